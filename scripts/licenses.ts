@@ -12,9 +12,9 @@ const NOTICES = ["node_modules/rapidoc/dist/rapidoc-min.js.LICENSE.txt", "src/re
 
 /** Returns the name, version and license text of every package that contains one of these files. */
 export function licensesOf(files: readonly string[]): string {
-  // Lua is embedded as data, so the bundler does not list it.
-  const lua = fileURLToPath(wasmUrl());
-  const folders = new Set([...files, lua].flatMap((file) => PACKAGE.exec(file)?.[0] ?? []));
+  // Lua and the pages are embedded as data, so the bundler does not list their packages.
+  const embedded = [fileURLToPath(wasmUrl()), "node_modules/preact", "node_modules/@noble/hashes"];
+  const folders = new Set([...files, ...embedded].flatMap((file) => PACKAGE.exec(file)?.[0] ?? []));
   const licenses = [...folders].toSorted().map((folder) => {
     const { name, version } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
     const license = readdirSync(folder).find((file) => LICENSE_FILE.test(file));

@@ -132,7 +132,7 @@ function Header({ view, health, paused, onPause }: HeaderProps) {
         ))}
       </nav>
       <nav class="elsewhere" aria-label="Reference">
-        <a href="/stories">Stories</a>
+        <a href="/playground">Playground</a>
         <a href="/swagger">API</a>
       </nav>
       <div class="bar-status">

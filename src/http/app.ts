@@ -31,6 +31,7 @@ import { Metrics } from "./metrics/metrics.ts";
 import { addStaleWarning } from "./metrics/requests.ts";
 import { memberDirectory, workerDirectory } from "./overview/directories.ts";
 import { overview } from "./overview/overview.ts";
+import { playground } from "./pages/playground.ts";
 import { root } from "./pages/root.ts";
 import { stories } from "./pages/stories.ts";
 import { ui } from "./pages/ui.ts";
@@ -96,6 +97,7 @@ export function createApp(options: NodeAppOptions) {
         ? { kind: "member", node: service.nodeId, reads: "", writes: "/via/leader" }
         : { kind: "worker", node: service.nodeId, reads: "", writes: "" },
     ),
+    playground(),
     stories(),
     setGet(parts),
     writeRead(parts),

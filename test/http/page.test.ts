@@ -60,3 +60,20 @@ describe("the page", () => {
     expect(policy).not.toMatch(/unsafe|https?:|\*/);
   });
 });
+
+test("the playground is at most 500 KB with gzip, and allows only its own script", async () => {
+  const get = (headers: Record<string, string>) =>
+    fetch(`${url}/playground`, { headers, decompress: false });
+  const packed = await get({ "accept-encoding": "br, gzip" });
+  expect(packed.headers.get("content-encoding")).toBe("gzip");
+  const bytes = Buffer.from(await packed.arrayBuffer());
+  expect(bytes.length).toBeLessThan(500_000);
+  const html = await (await get({ "accept-encoding": "gzip;q=0" })).text();
+  expect(html === Buffer.from(Bun.gunzipSync(bytes)).toString()).toBe(true);
+  const [, script = ""] = /<script type="module">(.*?)<\/script>/s.exec(html) ?? [];
+  expect(packed.headers.get("content-security-policy")).toStartWith(
+    `default-src 'none'; script-src 'sha256-${Bun.SHA256.hash(script, "base64")}';`,
+  );
+  const known = { "accept-encoding": "gzip", "if-none-match": packed.headers.get("etag")! };
+  expect((await get(known)).status).toBe(304);
+});

@@ -1,6 +1,7 @@
 /** Inspects the bytes of the executable. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
+import { gzippedPlayground } from "../../src/http/pages/playground-file.ts";
 import { INJECTED_BUGS } from "../../src/simulation/injected-bugs.ts";
 
 const EXECUTABLE = process.env.KVNODE_BINARY ?? "";
@@ -20,5 +21,10 @@ describe.skipIf(EXECUTABLE === "")("the executable", () => {
       return source.includes(sentence) || count(`"${name}"`) > count(`bug:"${name}"`);
     });
     expect(built).toEqual([]);
+  });
+
+  test("contains the playground, but not the parser that builds it", async () => {
+    expect(bytes.includes((await gzippedPlayground()).toBase64())).toBe(true);
+    expect(bytes.includes("node_modules/acorn/")).toBe(false);
   });
 });

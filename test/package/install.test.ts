@@ -92,6 +92,7 @@ async function expectToWork(folder: string, runtime: string): Promise<void> {
   for (const [path, part] of [
     ["/kv/greeting", "hello"],
     ["/ui/page.js", "/status"],
+    ["/playground", "Replication playground"],
     ["/swagger", "/swagger/scalar.js"],
     ["/swagger/scalar.js", "rapidoc v"],
   ] as const) {

@@ -30,7 +30,7 @@ function admitted(call: string): readonly (Holder | undefined)[] {
   if (/^(POST|DELETE) \/members/.test(call)) return ["admin"];
   if (/ \/(slowlog|clients)$/.test(call)) return ["admin"];
   const onKeys = / \/(kv|databases|usage|watch|batch|settle|get|set|put|read|write)\b/.test(call);
-  const harmless = / \/($|ui|swagger|stories|ping)/.test(call);
+  const harmless = / \/($|ui|swagger|playground|stories|ping)/.test(call);
   return [
     ...(call.startsWith("GET") ? (["read"] as const) : []),
     ...(["write", "admin"] as const),

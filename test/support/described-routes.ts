@@ -30,7 +30,7 @@ const TEMPLATES: Readonly<Record<string, string>> = {
 };
 
 /** These return HTML, which needs no example. */
-const PAGES = new Set(["/", "/stories"]);
+const PAGES = new Set(["/", "/playground", "/stories"]);
 
 export interface Operation {
   readonly summary?: string;

@@ -28,7 +28,8 @@ const TABLE: readonly (readonly [Rule, ...endpoints: string[]])[] = [
   [{ needs: "nothing", withPrefix: true, namesNodes: true }, "GET /health /ready"],
   [
     { needs: "read", withPrefix: true },
-    "GET /kv/* /kv /usage /watch /get/* /read /ping /databases /ui/* /stories /swagger /swagger/*",
+    "GET /kv/* /kv /usage /watch /get/* /read /ping /databases",
+    "GET /ui/* /playground /stories /swagger /swagger/*",
     proxied("GET", "/kv/*", "/kv", "/usage", "/watch", "/databases"),
   ],
   [{ needs: "read", withPrefix: true, namesNodes: true }, "GET /"],

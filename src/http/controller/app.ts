@@ -11,6 +11,7 @@ import { createVia, via } from "../forwarding/via.ts";
 import { ControllerMetrics } from "../metrics/controller.ts";
 import { controllerDirectory } from "../overview/directories.ts";
 import { overview } from "../overview/overview.ts";
+import { playground } from "../pages/playground.ts";
 import { controllerRoot } from "../pages/root.ts";
 import { stories } from "../pages/stories.ts";
 import { ui } from "../pages/ui.ts";
@@ -29,6 +30,7 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
   const routes = [
     controllerRoot(parts),
     ui({ kind: "controller", node: options.service.nodeId, reads: "/via/any", writes: "/via/any" }),
+    playground(),
     stories(),
     controllerHealth(parts),
     cluster(parts),

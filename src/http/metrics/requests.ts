@@ -32,6 +32,7 @@ const COUNTED_SEGMENTS = [
   "heartbeat",
   "events",
   "via",
+  "playground",
   "stories",
   "usage",
   "slowlog",

@@ -10,6 +10,7 @@ import { createVia, splitVia } from "../forwarding/via.ts";
 import { type LabNodes, labDirectory } from "../overview/directories.ts";
 import type { Fetch } from "../request/path.ts";
 import { errorAnswer, jsonOf } from "../response/answers.ts";
+import { playgroundPage } from "./playground.ts";
 import { STORY_PARTS, storiesPage } from "./stories.ts";
 import { CONSOLE_PARTS, consolePage, part } from "./ui.ts";
 
@@ -36,6 +37,7 @@ export function labPage(handlers: readonly LabHandler[], lab: LabNodes): Fetch {
     const known = PARTS[pathname];
     if (known !== undefined) return part(request, known);
     if (pathname === "/") return consolePage();
+    if (pathname === "/playground") return playgroundPage(request);
     if (pathname === "/stories") return storiesPage();
     if (pathname === "/ui/session") return jsonOf(session);
     if (pathname === "/overview") return jsonOf(await directory.look(request));

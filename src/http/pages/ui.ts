@@ -112,11 +112,15 @@ export async function part(request: Request, { text: read, type }: PagePart): Pr
   return new Response(text, { headers: { ...headers, "content-type": type } });
 }
 
-/** Whether Accept lists `text/html` with a nonzero weight (RFC 9110). Wildcards do not count. */
 export function wantsPage({ headers }: Request): boolean {
-  return (headers.get("accept") ?? "").split(",").some((range) => {
+  return accepts(headers.get("accept"), "text/html");
+}
+
+/** Whether the header lists `wanted` with a nonzero weight (RFC 9110). Wildcards do not count. */
+export function accepts(header: string | null, wanted: string): boolean {
+  return (header ?? "").split(",").some((range) => {
     const [type = "", ...parameters] = range.split(";").map((each) => each.trim().toLowerCase());
-    return type === "text/html" && !parameters.some((each) => /^q=0(\.0*)?$/.test(each));
+    return type === wanted && !parameters.some((each) => /^q=0(\.0*)?$/.test(each));
   });
 }
 

@@ -1,0 +1,48 @@
+/** `GET /playground`: one document that contains its script and styles. */
+import type { RouteDoc } from "../openapi/openapi.ts";
+import { namesTag } from "../request/preconditions.ts";
+import { rawRoute } from "../route.ts";
+import { gzippedPlayground } from "./playground-file.ts";
+import { accepts, PAGE_HEADERS } from "./ui.ts";
+
+const DOC: RouteDoc = {
+  tag: "operation",
+  summary: "Open the playground",
+  description:
+    "A web page that runs the replication code on a simulated network, where you control every " +
+    "message. It does not use this node's data.",
+  answer: { description: "The page.", contentType: "text/html" },
+};
+
+export function playground() {
+  return rawRoute("GET /playground", DOC, playgroundPage);
+}
+
+/** Set by the first request, because most nodes never get one. */
+let loaded: ReturnType<typeof load> | undefined;
+
+export async function playgroundPage(request: Request): Promise<Response> {
+  loaded ??= load().catch((error: unknown) => {
+    loaded = undefined;
+    throw error;
+  });
+  const { bodies, policy, hash } = await loaded;
+  const encoding = accepts(request.headers.get("accept-encoding"), "gzip") ? "gzip" : "identity";
+  const etag = `"${hash}-${encoding}"`;
+  const own = { "content-security-policy": policy, vary: "accept-encoding", etag };
+  const headers = new Headers({ ...PAGE_HEADERS, ...own });
+  if (namesTag(request.headers.get("if-none-match") ?? "", etag)) {
+    return new Response(null, { status: 304, headers });
+  }
+  if (encoding === "gzip") headers.set("content-encoding", encoding);
+  return new Response(bodies[encoding], { headers });
+}
+
+async function load() {
+  const gzipped = await gzippedPlayground();
+  const bodies = { gzip: new Blob([gzipped]), identity: new Blob([Bun.gunzipSync(gzipped)]) };
+  // The document has its policy in a meta tag, where `frame-ancestors` is not allowed.
+  const [policy] = /default-src [^"]+/.exec(await bodies.identity.text()) ?? [];
+  const hash = Bun.hash(gzipped).toString(16);
+  return { bodies, policy: `${policy}; frame-ancestors 'none'`, hash };
+}
