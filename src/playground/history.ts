@@ -1,0 +1,88 @@
+/** What the clients asked and saw, and the order that leaders gave their writes. */
+import type { Proposer } from "../api/proposer.ts";
+import { compareVersions, type Version } from "../entries/version.ts";
+import type { OperationOutcome } from "../lab/linearizability/history.ts";
+import { isClientKey } from "./phrasebook.ts";
+import type { Lane } from "./timeline.ts";
+
+export type Level = "local" | "atleast" | "linearizable";
+
+/** Times are stamps of `History`, which also order what happens at the same simulated time. */
+export interface ClientOperation {
+  /** Shared by the operations of one batch. */
+  readonly request: number;
+  readonly client: Lane;
+  readonly node: Lane;
+  readonly kind: "write" | "delete" | "read";
+  readonly level?: Level;
+  readonly key: string;
+  /** What was written or read. No two writes of a key have the same value. */
+  value?: string | undefined;
+  readonly invokedAt: number;
+  /** Infinity until the client has a reply or gives up. */
+  returnedAt: number;
+  outcome?: OperationOutcome;
+  /** Why it failed. */
+  reason?: string | undefined;
+  /** The version in the reply. */
+  version?: Version | undefined;
+  /** How many followers an acknowledged write waited for. */
+  quorum?: number;
+  /** Whether its node still acted as leader although a later one had been elected. */
+  atDeposedLeader?: boolean;
+}
+
+/** A write or delete that a leader has applied, whether or not it was committed. */
+export interface Applied extends Version {
+  readonly key: string;
+  readonly value: string | undefined;
+  readonly at: number;
+}
+
+export class History {
+  readonly operations: ClientOperation[] = [];
+  readonly applied: Applied[] = [];
+  readonly keys = new Set<string>();
+  /** The epoch of the latest leader. */
+  epoch = 0;
+  #stamps = 0;
+
+  get pending(): ClientOperation[] {
+    return this.operations.filter(({ outcome }) => outcome === undefined);
+  }
+
+  stamp(): number {
+    return ++this.#stamps;
+  }
+
+  /** Call it for each new leader. */
+  observe(leader: Proposer): void {
+    const { epoch } = leader;
+    const propose = leader.propose.bind(leader);
+    this.epoch = Math.max(this.epoch, epoch);
+    leader.propose = (writes, waiter) => {
+      const sequence = propose(writes, waiter);
+      for (const { key, value } of writes) {
+        if (isClientKey(key)) this.applied.push({ key, value, epoch, sequence, at: this.stamp() });
+      }
+      return sequence;
+    };
+  }
+
+  /** The writes that can explain this value, oldest first. An absent key may have several. */
+  sourcesOf(key: string, value: string | undefined, before = Number.POSITIVE_INFINITY): Applied[] {
+    const initial = { key, value: undefined, epoch: 0, sequence: 0, at: 0 };
+    return [initial, ...this.applied]
+      .filter((it) => it.key === key && it.value === value && it.at < before)
+      .sort(compareVersions);
+  }
+
+  /** Numbers versions 1, 2, 3 …, leaving out the nodes' own writes. */
+  numberOf(version: Version): number {
+    return this.applied.filter((write) => compareVersions(write, version) <= 0).length;
+  }
+
+  succeeded(...kinds: ClientOperation["kind"][]): ClientOperation[] {
+    return this.operations.filter(({ kind, outcome }) => outcome === "ok" && kinds.includes(kind));
+  }
+}

@@ -1,0 +1,100 @@
+/** A game, and its form as the fragment of a URL. */
+import type { InjectedBug } from "../api/injected-bug.ts";
+import { CHALLENGES, type Challenge } from "./challenges.ts";
+import { isMove, movesOf } from "./moves.ts";
+import { MOVES_MAX } from "./session.ts";
+import { type Settings, THREE } from "./steered-world.ts";
+import { STORIES, type Story } from "./stories/stories.ts";
+
+const LENGTH_MAX = 20_000;
+
+/** Without a challenge or a story, it is free play. */
+export interface Game {
+  readonly challenge?: Challenge | undefined;
+  readonly story?: Story | undefined;
+  readonly settings: Settings;
+  readonly moves: readonly string[];
+  /** Of the session that the link was made from. */
+  readonly checksum?: string | undefined;
+}
+
+/** Its message is for the learner, and contains nothing from the link. */
+export class BadLink extends Error {}
+
+export const OPENING: Game = { settings: THREE, moves: ["write 1 A x"] };
+
+/** The bugs that the moves of free play can expose. */
+export const BUGS: readonly InjectedBug[] = [
+  "no-fence",
+  "r-minus-1",
+  "tombstone-at-quorum",
+  "most-advanced",
+  "merge-all",
+  "blank-votes",
+  "forget-promise",
+  "quorum-early",
+  "read-unconfirmed",
+];
+
+export function fragmentOf({ challenge, story, settings, moves, checksum }: Game): string {
+  const { nodes, writeQuorum, hasDelay = false, hasFailover = false, bug = "none" } = settings;
+  const free = `nodes=${nodes}&quorum=${writeQuorum}&delay=${+hasDelay}&failover=${+hasFailover}`;
+  const scene = challenge
+    ? `challenge=${CHALLENGES.indexOf(challenge) + 1}`
+    : story
+      ? `story=${story.name}`
+      : free;
+  // The moves come last, so that the checksum reveals a link that was cut short.
+  return `#${scene}&bug=${bug}&check=${checksum}&moves=${moves.join(";").replaceAll(" ", "+")}`;
+}
+
+export function gameOf(fragment: string): Game {
+  const tooLong = `This link is longer than the playground's limit of ${MOVES_MAX} moves allows.`;
+  if (fragment.length > LENGTH_MAX) throw new BadLink(tooLong);
+  if (!fragment.includes("=")) return stepOfStory(fragment);
+  const fields = new URLSearchParams(fragment.slice(1));
+  const field = <T>(name: string, choices: readonly T[], textOf: (it: T, at: number) => string) =>
+    fields.has(name)
+      ? (choices.find((it, at) => textOf(it, at) === fields.get(name)) ?? damaged())
+      : undefined;
+  const challenge = field("challenge", CHALLENGES, (_, at) => `${at + 1}`);
+  const story = challenge ? undefined : field("story", STORIES, ({ name }) => name);
+  const fixed = (challenge ?? story)?.settings;
+  const nodes = field("nodes", [3, 6], String) ?? 3;
+  const settings = fixed ?? {
+    nodes,
+    writeQuorum: field("quorum", [...Array(nodes).keys()], String) ?? 1,
+    hasDelay: field("delay", [0, 1], String) !== 0,
+    hasFailover: field("failover", [0, 1], String) === 1,
+  };
+  const bug =
+    field("bug", ["none" as const, ...(fixed ? [fixed.bug] : BUGS)], String) ?? fixed?.bug;
+  const moves = movesOf(fields.get("moves") ?? "");
+  if (moves.length > MOVES_MAX) throw new BadLink(tooLong);
+  if (!moves.every(isMove)) damaged();
+  const checksum = fields.get("check") ?? undefined;
+  return {
+    challenge,
+    story,
+    settings: { ...settings, bug: bug === "none" ? undefined : bug },
+    moves,
+    checksum,
+  };
+}
+
+/** The moves of a story's first steps. */
+export function movesUpTo({ steps }: Story, count: number): string[] {
+  return steps.slice(0, count).flatMap(([, script]) => movesOf(script));
+}
+
+/** The links of `/stories`, such as `#unfenced-leader/correct/7`. Step 1 is the start. */
+function stepOfStory(fragment: string): Game {
+  const [name, run, step] = fragment.slice(1).split("/");
+  const story = STORIES.find((it) => it.name === name) ?? damaged();
+  const settings = run === "correct" ? { ...story.settings, bug: undefined } : story.settings;
+  return { story, settings, moves: movesUpTo(story, Math.max(0, Number(step) - 1 || 0)) };
+}
+
+function damaged(): never {
+  throw new BadLink("This link is damaged, or from another version; ask for a new one.");
+}

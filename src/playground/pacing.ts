@@ -1,0 +1,49 @@
+/** The moves that let time pass. They stop early, so that no timeout surprises the learner. */
+import { type SteeredWorld, TIME_MS_MAX } from "./steered-world.ts";
+import type { Flight } from "./traffic.ts";
+
+/** Nodes that can't win an election try forever, so playing needs an end. */
+const PLAY = { msMax: 6_000, stepsMax: 100 };
+
+/** Whether more will happen by itself, other than a timeout over a message that is held. */
+export function isBusy(world: SteeredWorld): boolean {
+  const { traffic, history, lanes, settings } = world;
+  if (world.elapsedMs >= TIME_MS_MAX) return false;
+  if (traffic.free().length > 0) return true;
+  const held = traffic.flights.filter(({ isHeld }) => isHeld);
+  if (held.length === 0 && history.pending.length > 0) return true;
+  if (held.some(({ id }) => !/entries|acknowledge|request-|reply/.test(id))) return false;
+  const running = lanes.filter((lane) => world.isRunning(lane));
+  const leaders = world.leaders.filter(({ lane }) => running.includes(lane));
+  const reachedBy = (one: string) => running.filter((it) => it !== one && !world.isCut(one, it));
+  const reconnects = leaders.some(({ lane, leader }) =>
+    leader.followerSlots.some(({ index, slot }) => {
+      return reachedBy(lane).includes(lanes[slot] ?? "") && !leader.followerView(index).connected;
+    }),
+  );
+  const canWrite = leaders.some((it) => reachedBy(it.lane).length >= it.leader.quorum.writes);
+  const failsOver = settings.hasFailover === true && !canWrite && running.length > 1;
+  return reconnects || failsOver || running.some((it) => world.groupAt(it)?.role === "candidate");
+}
+
+/** Yields after each visible event, until the nodes are at rest or `isDone`. */
+export function* play(world: SteeredWorld, isDone = () => false): Generator<void> {
+  const { timeline, clock } = world;
+  const endMs = clock.nowMs() + PLAY.msMax;
+  for (let steps = 0; steps < PLAY.stepsMax && !isDone(); steps++) {
+    const { news } = timeline;
+    world.run(endMs - clock.nowMs(), () => timeline.news > news || !isBusy(world));
+    if (timeline.news === news) return;
+    yield;
+  }
+}
+
+/** Delivers this message and those ahead of it on its connection. Other visible ones wait. */
+export function deliver(world: SteeredWorld, flight: Flight): void {
+  const { traffic, timeline, clock } = world;
+  const leftMs = Math.max(0, flight.leg.dueMs - clock.nowMs());
+  world.run(leftMs, undefined, (other) => !timeline.shows(other));
+  if (!traffic.flights.includes(flight)) return;
+  for (const each of [...traffic.ahead(flight), flight]) each.isHeld = false;
+  traffic.rush(flight);
+}

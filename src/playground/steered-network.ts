@@ -1,0 +1,154 @@
+/** The simulator's network, with each packet handed to `Traffic` instead of to a random timer. */
+import type { PeerMessage } from "../api/messages.ts";
+import type { CreateDelayLine } from "../replication/options.ts";
+import { createStream } from "../simulation/draw.ts";
+import type { LinkEnd, Packet, Wire } from "../simulation/faulty-link.ts";
+import { FaultyNetwork } from "../simulation/faulty-network.ts";
+import type { SimulatedProcess } from "../simulation/group-machine.ts";
+import type { VirtualClock } from "../simulation/virtual-clock.ts";
+import type { History } from "./history.ts";
+import { Phrasebook, routine } from "./phrasebook.ts";
+import type { Lane, Words } from "./timeline.ts";
+import type { Flight, Leg, Traffic } from "./traffic.ts";
+
+const LATENCY_MS = 10;
+const QUIET = { delayMs: LATENCY_MS, spread: 0, gridMs: 0, loss: 0, duplication: 0, reordering: 0 };
+
+interface NetworkParts {
+  readonly clock: VirtualClock;
+  readonly traffic: Traffic;
+  readonly history: History;
+  /** By slot. */
+  readonly lanes: readonly Lane[];
+  /** Records a node's state, so that a change appears before the message that reports it. */
+  look(lane: Lane): void;
+}
+
+export class SteeredNetwork extends FaultyNetwork {
+  readonly #parts: NetworkParts;
+  readonly #phrasebook = new Phrasebook();
+  /** By route, the wire on which a leader last announced itself. Its writes take the same. */
+  readonly #leading = new Map<string, Wire>();
+  /** The ends of dropped connections. A frozen node closes its end only when it resumes. */
+  readonly #broken = new WeakSet<LinkEnd>();
+  readonly #callers = new WeakSet<LinkEnd>();
+  /** A candidate repeats its question while it waits, and gets the same answers. */
+  readonly #lastPolls = new WeakMap<LinkEnd, string>();
+  /** The message that is being transmitted. */
+  #message: PeerMessage | undefined;
+  /** The write that is leaving the simulated delay. */
+  #leaving: Flight | undefined;
+
+  constructor(parts: NetworkParts) {
+    const { clock, lanes } = parts;
+    const random = createStream(0, "network");
+    super({ nodes: lanes.length, clock, random, parameters: QUIET, sent() {} });
+    this.#parts = parts;
+  }
+
+  /** A constant, also because powers and logarithms differ between JavaScript engines. */
+  override delayMs(): number {
+    return LATENCY_MS;
+  }
+
+  override transmit(end: LinkEnd, message: PeerMessage): number {
+    this.#message = message;
+    return super.transmit(end, message);
+  }
+
+  protected override travel(wire: Wire, packet: Packet): void {
+    const { traffic } = this.#parts;
+    const [from, to] = [this.#laneOf(wire.from), this.#laneOf(wire.to)];
+    const frame = packet.kind === "frame" ? this.#message : undefined;
+    const leg = this.#legOn(wire);
+    if (frame?.type === "lead") this.#leading.set(from + to, wire);
+    if (frame?.type === "entries" && this.#leaving !== undefined) {
+      traffic.flights.push(Object.assign(this.#leaving, { leg, frame }));
+      traffic.rush(this.#leaving);
+      this.#leaving = undefined;
+      return;
+    }
+    const other = packet.kind === "close" ? "connection closed" : "connected";
+    const words = frame === undefined ? routine(other) : this.#wordsOf(frame, wire);
+    if (!words.isRoutine) this.#parts.look(from);
+    traffic.send(frame?.type ?? "", { ...words, from, to, frame: frame ?? other, leg });
+  }
+
+  /** Shows each write in this leader's simulated delay as a message that can be held alone. */
+  delayLineOf(process: SimulatedProcess): CreateDelayLine {
+    const { traffic, clock, lanes } = this.#parts;
+    const from = lanes[process.slot] as Lane;
+    return (deliver) => {
+      let isCleared = false;
+      return {
+        clear: () => (isCleared = true),
+        hold: (deadlineMs, write) => {
+          const { entries, lane } = write;
+          const to = process.node.group.links?.peers[lane.follower]?.peer?.node ?? "";
+          const wire = this.#leading.get(from + to);
+          if (wire === undefined) return;
+          const onWire = this.#legOn(wire);
+          const leg: Leg = {
+            ...onWire,
+            queue: write,
+            continues: true,
+            dueMs: clock.nowMs() + Math.round(deadlineMs - process.clock.nowMs()) + LATENCY_MS,
+            obstacle: () => (process.gate.frozen ? `${from} is frozen` : onWire.obstacle()),
+            isLost: () => isCleared || wire.from.closed || onWire.isLost(),
+            land: () => {
+              this.#leaving = flight;
+              process.gate.run(() => deliver([write]));
+              this.#leaving = undefined;
+            },
+          };
+          const words = this.#phrasebook.wordsOfWrite(entries, from, to);
+          const frame = { type: "entries", entries };
+          const flight = traffic.send("entries", { ...words, from, to, frame, leg });
+        },
+      };
+    };
+  }
+
+  #wordsOf(frame: PeerMessage, { from, to }: Wire): Words {
+    if (frame.type !== "calls" || frame.bytes.length === 0) {
+      const isReading = this.#parts.history.pending.some(({ level }) => level === "linearizable");
+      const words = this.#phrasebook.wordsOf(
+        frame,
+        this.#laneOf(from),
+        this.#laneOf(to),
+        isReading,
+      );
+      if (frame.type !== "preVote" && frame.type !== "state") return words;
+      const isRepeated = this.#lastPolls.get(from) === words.text;
+      this.#lastPolls.set(from, words.text);
+      return isRepeated ? routine(words.text) : words;
+    }
+    // Calls and replies have the same type, but the caller speaks first.
+    if (!this.#callers.has(to)) this.#callers.add(from);
+    return { text: this.#callers.has(from) ? "do this for my client" : "my reply", tone: "plain" };
+  }
+
+  #legOn(wire: Wire): Leg {
+    const { from, to } = wire;
+    return {
+      queue: wire,
+      dueMs: this.#parts.clock.nowMs() + LATENCY_MS,
+      obstacle: () => {
+        if (this.cuts.isCut(from.host.slot, to.host.slot)) return "the link is cut";
+        return to.host.gate.frozen ? `${this.#laneOf(to)} is frozen` : undefined;
+      },
+      isLost: () => to.closed || !to.host.gate.alive || this.#broken.has(to),
+      drop: () => {
+        for (const end of [from, to]) {
+          this.#broken.add(end);
+          end.host.gate.run(() => end.gone("connection reset"));
+        }
+      },
+      land: () => this.arrive(wire),
+    };
+  }
+
+  #laneOf({ host }: LinkEnd): Lane {
+    return this.#parts.lanes[host.slot] as Lane;
+  }
+}

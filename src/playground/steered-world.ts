@@ -1,0 +1,175 @@
+/** A simulated group in which time passes, and messages arrive, only on request. */
+import type { InjectedBug } from "../api/injected-bug.ts";
+import type { Proposer } from "../api/proposer.ts";
+import type { KvService } from "../api/service.ts";
+import { createEngine } from "../engine/engine.ts";
+import type { Group } from "../replication/group.ts";
+import type { SimulatedProcess } from "../simulation/group-machine.ts";
+import { Trace } from "../simulation/trace.ts";
+import { VirtualClock } from "../simulation/virtual-clock.ts";
+import { History } from "./history.ts";
+import { LETTERS, PlaygroundMember } from "./member.ts";
+import { changesOf, emptyState, type NodeState, nextState } from "./node-state.ts";
+import { SteeredNetwork } from "./steered-network.ts";
+import { type Lane, Timeline } from "./timeline.ts";
+import { type Flight, Traffic } from "./traffic.ts";
+
+/** Undo replays everything, so this bounds how long it takes. */
+export const TIME_MS_MAX = 120_000;
+const FORMING_MS = 1_200;
+const FAILOVER_MS = 2_000;
+const LAB_DELAY = { minDelayMs: 10, maxDelayMs: 40 };
+
+export interface Settings {
+  readonly nodes: number;
+  readonly writeQuorum: number;
+  /** The lab's simulated delay, with which writes can overtake each other. */
+  readonly hasDelay?: boolean;
+  readonly hasFailover?: boolean;
+  readonly bug?: InjectedBug | undefined;
+}
+
+/** With the lab's delay, a write can be held for any time without breaking its link. */
+export const THREE = { nodes: 3, writeQuorum: 1, hasDelay: true };
+
+export class SteeredWorld {
+  readonly settings: Settings;
+  readonly parameters = { seed: 1, durable: true, clockDrift: 0 };
+  readonly skippedMs = 0;
+  readonly clock = new VirtualClock();
+  readonly trace = new Trace(() => 0, false);
+  readonly timeline = new Timeline(() => this.elapsedMs);
+  readonly traffic = new Traffic(this.clock, this.timeline);
+  readonly history = new History();
+  readonly lanes: readonly Lane[];
+  readonly network: SteeredNetwork;
+  readonly states = new Map<Lane, NodeState>();
+  /** The links that are cut, such as `A B`, each with the function that mends it. */
+  readonly cuts = new Map<string, () => void>();
+  /** The exceptions that have ended a node, as they would end a real one. */
+  readonly errors: unknown[] = [];
+  /** The nodes that were not running when the last leader was elected. */
+  downAtElection: readonly Lane[] = [];
+  /** Whether the messages of clients wait for the learner too. */
+  stopsClients = false;
+  /** Called when the nodes have finished reacting to something visible. */
+  settled = () => {};
+  readonly #machines: readonly PlaygroundMember[];
+  #settledNews = 0;
+
+  constructor(settings: Settings) {
+    const { nodes, writeQuorum, hasDelay, hasFailover } = settings;
+    const failoverMs = hasFailover ? FAILOVER_MS : undefined;
+    const ofMembers = { nodes, writeQuorum, failoverMs, ...(hasDelay && LAB_DELAY) };
+    this.settings = settings;
+    this.lanes = LETTERS.slice(0, nodes);
+    this.network = new SteeredNetwork(this);
+    this.#machines = this.lanes.map((_, slot) => new PlaygroundMember(this, slot, ofMembers));
+    for (const machine of this.#machines.toReversed()) machine.start();
+    this.run(FORMING_MS);
+    this.timeline.events.length = 0;
+    this.traffic.restartCount();
+  }
+
+  get elapsedMs(): number {
+    return this.clock.nowMs() - FORMING_MS;
+  }
+
+  /** The nodes that act as leader, the latest first. */
+  get leaders() {
+    const leaders = this.lanes.flatMap((lane) => {
+      const leader = this.groupAt(lane)?.leader;
+      return leader ? { lane, leader } : [];
+    });
+    return leaders.sort((one, other) => other.leader.epoch - one.leader.epoch);
+  }
+
+  machine(lane: Lane): PlaygroundMember {
+    return this.#machines[this.lanes.indexOf(lane)] as PlaygroundMember;
+  }
+
+  groupAt(lane: Lane): Group | undefined {
+    return this.machine(lane).process?.node.group;
+  }
+
+  /** As in production, a follower forwards writes only with automatic failover. */
+  serviceAt(lane: Lane): KvService {
+    const { service, forwarding } = this.machine(lane).process as SimulatedProcess;
+    return this.settings.hasFailover ? forwarding : service;
+  }
+
+  isRunning(lane: Lane): boolean {
+    return this.machine(lane).process?.gate.running === true;
+  }
+
+  isCut(one: Lane, other: Lane): boolean {
+    return this.cuts.has(linkOf(one, other));
+  }
+
+  /** Lets time pass until `isDone`, at most `ms`. Due messages arrive if `mayArrive` agrees. */
+  run(ms: number, isDone = () => false, mayArrive = (_flight: Flight) => true): void {
+    const { clock, traffic } = this;
+    const endMs = Math.min(clock.nowMs() + ms, FORMING_MS + TIME_MS_MAX);
+    for (this.#settle(); !isDone(); this.#settle()) {
+      const nowMs = clock.nowMs();
+      const due = traffic.free().find((flight) => flight.leg.dueMs <= nowMs && mayArrive(flight));
+      if (due !== undefined) traffic.land(due);
+      else if (!clock.runUntilNow(() => clock.nowMs() > nowMs, endMs - nowMs)) {
+        clock.skip(endMs - nowMs);
+        return;
+      }
+    }
+  }
+
+  /** Runs everything that takes no time. */
+  #settle(): void {
+    const { clock, traffic, timeline } = this;
+    for (;;) {
+      clock.advanceNow(0);
+      traffic.sweep();
+      const rushed = traffic.free().find(({ isRushed }) => isRushed);
+      if (rushed === undefined) break;
+      traffic.land(rushed);
+    }
+    if (this.#settledNews !== timeline.news) this.settled();
+    this.#settledNews = timeline.news;
+  }
+
+  /** Adds the changes of this node's state to the timeline. */
+  look(lane: Lane): void {
+    const last = this.states.get(lane) ?? emptyState(lane);
+    const state = nextState(last, this.groupAt(lane), this.history.keys);
+    this.states.set(lane, state);
+    for (const change of changesOf(last, state)) this.timeline.add(change);
+  }
+
+  crash(lane: Lane): void {
+    this.machine(lane).kill("process");
+    this.look(lane);
+  }
+
+  stepped({ slot }: SimulatedProcess): void {
+    this.look(this.lanes[slot] as Lane);
+  }
+
+  createEngine(leader: Proposer) {
+    this.history.observe(leader);
+    this.downAtElection = this.lanes.filter((lane) => !this.isRunning(lane));
+    return createEngine(leader);
+  }
+
+  delayLineOf(process: SimulatedProcess) {
+    return this.network.delayLineOf(process);
+  }
+
+  unexpectedError(name: string, error: unknown): void {
+    const lane = name.charAt(0);
+    this.errors.push(error);
+    this.timeline.note(`${lane} finds its state impossible, and stops.`, "bad");
+    this.crash(lane);
+  }
+}
+
+export function linkOf(one: Lane, other: Lane): string {
+  return [one, other].sort().join(" ");
+}

@@ -1,0 +1,133 @@
+import { describe, expect, test } from "bun:test";
+import { CHALLENGES, type Challenge } from "../../src/playground/challenges.ts";
+import { findNoOrder } from "../../src/playground/lights.ts";
+import { BadLink, fragmentOf, gameOf } from "../../src/playground/link.ts";
+import { movesOf } from "../../src/playground/moves.ts";
+import { MOVES_MAX, Session } from "../../src/playground/session.ts";
+import { type Settings, THREE } from "../../src/playground/steered-world.ts";
+import { byTier } from "../support/tier.ts";
+import { OTHER_SOLUTIONS } from "./other-solutions.ts";
+import { playRandomly } from "./random-moves.ts";
+
+const played = (script: string, settings: Settings = THREE) =>
+  new Session(settings, movesOf(script));
+
+function unmet({ goals, settings }: Challenge, script: string, change = {}): string[] {
+  const { world, findings } = played(script, { ...settings, ...change });
+  return Object.keys(goals).filter((goal) => !goals[goal]?.(world, findings));
+}
+
+describe("challenges", () => {
+  test.each(CHALLENGES.map((it, at) => [at + 1, it] as const))(
+    "%d is judged",
+    (number, challenge) => {
+      const { solution, goals, settings } = challenge;
+      expect(unmet(challenge, solution)).toEqual([]);
+      expect(unmet(challenge, OTHER_SOLUTIONS[number] ?? solution)).toEqual([]);
+      expect(unmet(challenge, "wait")).toEqual(Object.keys(goals));
+      expect(unmet(challenge, "write 1 A x; play; read 1 B x local")).not.toEqual([]);
+      if (settings.bug) expect(unmet(challenge, solution, { bug: undefined })).not.toEqual([]);
+    },
+  );
+
+  test("the first refuses a quorum that is too small or too large, and a crash too late", () => {
+    const [first] = CHALLENGES as [Challenge];
+    expect(unmet(first, first.solution.replace("quorum 2", "quorum 1"))).toHaveLength(2);
+    expect(unmet(first, first.solution.replace("quorum 2", "quorum 3"))).toHaveLength(1);
+    expect(unmet(first, `${first.solution.replace("crash B; ", "")}; crash B`)).toHaveLength(2);
+  });
+});
+
+test.each([
+  ["write 1 A x; drop A-B-entries; play", "B gets “catch up: x = 1” from A."],
+  ["crash B; promote B", "B has crashed; restart it first."],
+  ["crash A; crash B; promote C; play", "too few votes"],
+  ["write 1 A x; freeze B; deliver A-B-entries", "because B is frozen."],
+  ["clients on; write 1 A x; until A-1-reply; drop A-1-reply", "It cannot know whether"],
+  ["deliver A-B-vote-1", "does not exist."],
+  ["crash F", "there is no node F."],
+])("after %s, the timeline says: %s", (script, sentence) => {
+  expect(played(script).transcript.join("\n")).toContain(sentence);
+});
+
+test("on a connection, a held message blocks the later ones until the link times out", () => {
+  const script = "write 1 A x; hold A-C-entries; write 1 A y; play";
+  const atC = (more: string) =>
+    played(script + more, { nodes: 3, writeQuorum: 1 }).world.states.get("C");
+  expect(atC("")?.values).toEqual({});
+  expect(atC("; wait; wait; wait; wait")?.values).toEqual({ x: "1", y: "1" });
+});
+
+test.each([
+  ["write 1 A x; play; read 1 C x local; delete 1 A x; play; wait; read 1 C x local", []],
+  ["write 1 A x; hold A-C-entries; play; read 2 C x local", ["linearizable"]],
+  [
+    "write 1 A x; play; delete 1 A x; hold A-C-entries; play; read 1 C x local",
+    ["ownWrites", "linearizable"],
+  ],
+  ["write 1 A x; play; erase A; erase B; erase C", ["kept"]],
+])("%s breaks only %j", (script, lights) => {
+  const broken = Object.entries(played(script).findings).filter(([, it]) => it?.state === "broken");
+  expect(broken.map(([name]) => name)).toEqual(lights);
+});
+
+test.each([
+  ["wait", "simulated seconds"],
+  ["read 1 A x local", "moves"],
+])("repeating %s ends at the limit of %s", (move, unit) => {
+  const session = new Session(THREE, Array(MOVES_MAX + 1).fill(move));
+  expect(session.limit).toContain(unit);
+  expect(session.moves.length).toBeLessThanOrEqual(MOVES_MAX);
+});
+
+describe("links", () => {
+  test("a link replays, also from the middle of playing", () => {
+    const { session } = playRandomly(4, 20);
+    for (const move of ["restart B", "resume B", "promote B"]) session.make(move);
+    session.stepsOf("play").next();
+    const { settings, moves } = gameOf(
+      fragmentOf({ settings: session.world.settings, moves: session.moves }),
+    );
+    expect(new Session(settings, moves).transcript).toEqual(session.transcript);
+  });
+
+  test.each([
+    "#%",
+    "#challenge=13",
+    "#nodes=3&quorum=3",
+    "#challenge=1&bug=no-fence",
+    "#moves=constructor",
+    "#moves=crash+<b>",
+  ])("%s is damaged", (fragment) => {
+    expect(() => gameOf(fragment)).toThrow(BadLink);
+  });
+});
+
+test("random moves end no node, and lose nothing within the guarantees", () => {
+  let acknowledged = 0;
+  const runs = byTier({ quick: 50, all: 1_000 });
+  for (let seed = 1; seed <= runs; seed++) {
+    const { session, isSafe } = playRandomly(seed);
+    const { world } = session;
+    // A loss shows once there is a leader again.
+    const repairs = world.lanes.map((it) => `reconnect ${it}; crash ${it}; restart ${it}`);
+    const elections = world.lanes.map(
+      (it) => `promote ${it}; play; read 1 ${it} x linearizable; play`,
+    );
+    for (const move of movesOf(`heartbeats off; ${repairs.join(";")}; play`)) session.make(move);
+    for (const script of elections) {
+      for (const move of movesOf(script)) session.make(move);
+      if (world.leaders.length > 0) break;
+    }
+    const { kept, converges } = session.findings;
+    if (world.settings.bug === undefined) expect(world.errors, `seed ${seed}`).toEqual([]);
+    if (!isSafe) continue;
+    const strict = world.history.operations.filter(
+      ({ level }) => !level || level === "linearizable",
+    );
+    const broken = [kept, converges, findNoOrder(strict)].filter((it) => it?.state === "broken");
+    expect(broken, `seed ${seed}`).toEqual([]);
+    acknowledged += world.history.succeeded("write").length;
+  }
+  expect(acknowledged).toBeGreaterThan(runs);
+});
