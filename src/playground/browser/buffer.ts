@@ -6,9 +6,14 @@ export const Buffer = Polyfill;
 const decode: (this: Polyfill, encoding?: string, start?: number, end?: number) => string =
   Buffer.prototype.toString;
 const from = Buffer.from as (value: unknown, encoding?: unknown, length?: number) => Polyfill;
+// The polyfill's own UTF-8 code would take most of the time of a run with large values.
 const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+const strictDecoder = new TextDecoder("utf-8", { fatal: true });
 
 Object.assign(Buffer, {
+  byteLength: (text: string) =>
+    /[\x80-\uffff]/.test(text) ? encoder.encode(text).length : text.length,
   // Its base64 decoder accepts both alphabets.
   from: (value: unknown, encoding?: unknown, length?: number) =>
     from(value, encoding === "base64url" ? "base64" : encoding, length),
@@ -21,7 +26,7 @@ Object.assign(Buffer.prototype, {
     return base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
   },
   utf8Slice(this: Polyfill, start: number, end: number) {
-    return decode.call(this, "utf8", start, end);
+    return decoder.decode(this.subarray(start, end));
   },
   latin1Slice(this: Polyfill, start: number, end: number) {
     return decode.call(this, "latin1", start, end);
@@ -34,7 +39,11 @@ Object.assign(Buffer.prototype, {
   },
 });
 
-/** Decoding replaces invalid bytes, so only valid ones survive the round trip. */
 export function isUtf8(bytes: Polyfill): boolean {
-  return Buffer.from(bytes.toString()).equals(bytes);
+  try {
+    strictDecoder.decode(bytes);
+    return true;
+  } catch {
+    return false;
+  }
 }
