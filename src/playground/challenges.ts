@@ -45,7 +45,7 @@ export const CHALLENGES: readonly Challenge[] = [
     goals: {
       "A write gets its OK": acknowledged,
       "The leader A and a follower crash": twoCrashed,
-      "Another node is promoted by the four that are left": survives,
+      "The four that are left elect a leader": survives,
       "No smaller quorum would do": (world) =>
         survives(world) && world.leaders[0]?.leader.quorum.writes === 2,
     },
@@ -71,7 +71,8 @@ export const CHALLENGES: readonly Challenge[] = [
     },
     hint: "Hold the write on its way to C, press Play, and read at C. Then change the read level.",
     solution:
-      "write 1 A x; hold A-C-entries; play; read 1 C x local; read 1 C x atleast; deliver A-C-entries",
+      "write 1 A x; hold A-C-entries; play; read 1 C x local; read 1 C x atleast; " +
+      "deliver A-C-entries",
     lesson: "To see your own writes, read at the leader, or name the version that you need.",
     section: "chapter 5, Reading Your Own Writes",
     settings: THREE,

@@ -87,11 +87,12 @@ export function movesUpTo({ steps }: Story, count: number): string[] {
   return steps.slice(0, count).flatMap(([, script]) => movesOf(script));
 }
 
-/** The links of `/stories`, such as `#unfenced-leader/correct/7`. Step 1 is the start. */
+/** The links of `/stories`, such as `#no-fence` and `#unfenced-leader/correct/7`. */
 function stepOfStory(fragment: string): Game {
   const [name, run, step] = fragment.slice(1).split("/");
-  const story = STORIES.find((it) => it.name === name) ?? damaged();
+  const story = STORIES.find((it) => it.name === name || it.settings.bug === name) ?? damaged();
   const settings = run === "correct" ? { ...story.settings, bug: undefined } : story.settings;
+  // Their first step is the start.
   return { story, settings, moves: movesUpTo(story, Math.max(0, Number(step) - 1 || 0)) };
 }
 

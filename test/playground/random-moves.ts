@@ -3,6 +3,7 @@ import { BUGS } from "../../src/playground/link.ts";
 import { Session } from "../../src/playground/session.ts";
 import { between, chance, createStream, pick } from "../../src/simulation/draw.ts";
 
+const LEVELS = "local atleast linearizable";
 const ON_NODES = "crash restart restart erase freeze resume resume isolate reconnect promote force";
 
 /** Two of three seeds stay within the guarantees. */
@@ -28,8 +29,7 @@ export function playRandomly(seed: number, length = 50) {
   const kinds = [
     () => `${any("write write delete")} ${any("1 2")} ${leader()} ${any("x y")}`,
     () => `write ${any("1 2")} ${leader()} x`,
-    () =>
-      `read ${any("1 2")} ${pick(random, [node, leader])()} ${any("x y")} ${any("local atleast linearizable")}`,
+    () => `read ${any("1 2")} ${pick(random, [node, leader])()} ${any("x y")} ${any(LEVELS)}`,
     () => `${any("deliver deliver hold release drop")} ${message()}`,
     () => `${any(ON_NODES)} ${node()}`,
     () => `${any("restart resume reconnect promote")} ${node()}`,
@@ -51,4 +51,12 @@ export function playRandomly(seed: number, length = 50) {
     session.make(move);
   }
   return { session, isSafe };
+}
+
+/** Everything that these seeds show, for comparing JavaScript engines. */
+export function run(seeds: readonly number[]): string[] {
+  return seeds.map((seed) => {
+    const { transcript, findings, world } = playRandomly(seed).session;
+    return JSON.stringify([transcript, findings, world.history.operations]);
+  });
 }

@@ -76,7 +76,9 @@ export async function openPage(
   });
   page.on("pageerror", (error) => faults.push(String(error)));
   page.on("request", (request) => {
-    if (!request.url().startsWith(`${origin}/`)) faults.push(`it requested ${request.url()}`);
+    // A file has no origin, so it may request only itself.
+    const isOwn = request.url().startsWith(`${origin}/`) || request.url() === url.split("#")[0];
+    if (!isOwn) faults.push(`it requested ${request.url()}`);
   });
   page.on("response", (response) => {
     const isPart = new URL(response.url()).pathname.startsWith("/ui/");

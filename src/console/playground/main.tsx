@@ -1,4 +1,5 @@
 /** The browser entry point of the playground. */
 import { render } from "preact";
+import { Page } from "./page.tsx";
 
-render(<main>Playground</main>, document.getElementById("app") as HTMLElement);
+render(<Page />, document.getElementById("app") as HTMLElement);

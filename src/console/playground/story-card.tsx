@@ -1,0 +1,89 @@
+/** A story's captions, and the buttons that step through it. */
+import { movesUpTo } from "../../playground/link.ts";
+import type { Story } from "../../playground/stories/stories.ts";
+import { Button } from "../parts/controls.tsx";
+import { Card } from "../parts/layout.tsx";
+import { Choice } from "./moves-card.tsx";
+import type { Player } from "./player.ts";
+
+interface StoryProps {
+  readonly player: Player;
+  readonly story: Story;
+  /** How many steps have begun. */
+  readonly step: number;
+  readonly isTakenOver: boolean;
+  go(step: number, isTakenOver?: boolean): void;
+}
+
+/** How many steps of the story these moves begin with. */
+export function stepAfter(story: Story, moves: readonly string[]): number {
+  return story.steps.filter((_, at) => movesUpTo(story, at + 1).every((it, i) => it === moves[i]))
+    .length;
+}
+
+export function StoryCard({ player, story, step, isTakenOver, go }: StoryProps) {
+  const { title, about, steps, takeaway, settings } = story;
+  const { bug } = player.session.world.settings;
+  const [caption, , slip] = steps[step - 1] ?? [];
+  const isOver = step === steps.length;
+  const back = (to: number) => {
+    player.replay(movesUpTo(story, to));
+    go(to);
+  };
+  const forward = () => {
+    player.perform(movesUpTo(story, step + 1).slice(movesUpTo(story, step).length));
+    go(step + 1);
+  };
+  const choose = (code: string) =>
+    player.replay(player.session.moves, { bug: code === "Correct" ? undefined : settings.bug });
+  return (
+    <Card title={title} class="brief">
+      <p>{about}</p>
+      {settings.bug && (
+        <Choice
+          name="Code"
+          among={["With the bug", "Correct"]}
+          chosen={bug ? "With the bug" : "Correct"}
+          choose={choose}
+        />
+      )}
+      {isTakenOver ? (
+        <Button onClick={() => back(step)}>Back to the story</Button>
+      ) : (
+        <div class="telling">
+          <div class="buttons">
+            <Button look="strong" disabled={isOver} onClick={forward}>
+              {step === 0 ? "Begin" : "Next step"}
+            </Button>
+            <Button disabled={step === 0} onClick={() => back(step - 1)}>
+              Back
+            </Button>
+            {!("cluster" in settings) && <Button onClick={() => go(step, true)}>Take over</Button>}
+          </div>
+          <div role="status">
+            {caption && (
+              <p>
+                <strong>
+                  {step} of {steps.length}.
+                </strong>{" "}
+                {caption}
+              </p>
+            )}
+            {bug && slip && (
+              <p class="note note-failed">
+                <strong>The bug:</strong> {slip}
+              </p>
+            )}
+            {isOver &&
+              !player.isPlaying &&
+              (bug ? (
+                <Button onClick={() => choose("Correct")}>Replay on the correct code</Button>
+              ) : (
+                <p class="note">{takeaway}</p>
+              ))}
+          </div>
+        </div>
+      )}
+    </Card>
+  );
+}

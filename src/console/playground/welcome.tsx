@@ -1,0 +1,27 @@
+/** Leads through the first moves of free play, and then suggests more. */
+import { OPENING } from "../../playground/link.ts";
+import { Button } from "../parts/controls.tsx";
+import { Card } from "../parts/layout.tsx";
+import type { Player } from "./player.ts";
+import { tourStepOf } from "./tour.ts";
+
+const IDEAS = "What if a confirmation is dropped, or the leader crashes in the middle of a write?";
+
+export function Welcome({ player }: { readonly player: Player }) {
+  const again = (
+    <Button small onClick={() => player.replay(OPENING.moves)}>
+      Start over
+    </Button>
+  );
+  return (
+    <Card title="You are the network" class="brief" actions={again}>
+      <p class="suggestion" role="status">
+        {tourStepOf(player)?.text ?? IDEAS}
+      </p>
+      <p class="hint">
+        The nodes run kvnode's real code in this tab. For a goal, take a{" "}
+        <a href="#challenges">challenge</a>.
+      </p>
+    </Card>
+  );
+}

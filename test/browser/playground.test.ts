@@ -1,0 +1,106 @@
+/** The playground in real browsers, opened from a file. */
+import { beforeAll, describe, expect, test } from "bun:test";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { Page } from "playwright-core";
+import { gzippedPlayground } from "../../src/http/pages/playground-file.ts";
+import { CHALLENGES } from "../../src/playground/challenges.ts";
+import { OTHER_SOLUTIONS } from "../playground/other-solutions.ts";
+import { run } from "../playground/random-moves.ts";
+import { hasBrowser } from "../support/browser.ts";
+import { consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
+import { buttonOf, clickMoves } from "../support/playground.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { ENGINES, hasEngine, runIn } from "./engines.ts";
+
+const newDirectory = temporaryDirectories();
+const isSolved = (page: Page) => page.getByText("Solved.").isVisible();
+const brokenLights = (page: Page) => page.locator(".is-broken strong").allTextContents();
+
+for (const engine of ENGINES) {
+  test.if(hasEngine(engine))(`50 random sessions are the same in Bun and ${engine}`, async () => {
+    const seeds = Array.from({ length: 50 }, (_, at) => at + 1);
+    const entry = join(import.meta.dir, "../playground/random-moves.ts");
+    expect(await runIn<string[]>(engine, entry, seeds)).toEqual(run(seeds));
+  });
+}
+
+let url = "";
+beforeAll(async () => {
+  const file = join(newDirectory(), "playground.html");
+  await Bun.write(file, Bun.gunzipSync(await gzippedPlayground()));
+  url = pathToFileURL(file).href;
+});
+
+describe.if(hasBrowser)("challenges, by clicks alone", () => {
+  const open = consoleOpener();
+
+  test.each(CHALLENGES.map((it, at) => [at + 1, it] as const))("%d", async (number, challenge) => {
+    const page = await open(`${url}#challenges`);
+    await page.getByRole("link", { name: `${number}. ${challenge.title}` }).click();
+    await clickMoves(page, "wait");
+    expect(await isSolved(page)).toBe(false);
+    for (const script of [challenge.solution, OTHER_SOLUTIONS[number] ?? []].flat()) {
+      await buttonOf(page, "Start over").click();
+      expect(await isSolved(page)).toBe(false);
+      await clickMoves(page, script);
+      expect(await isSolved(page)).toBe(true);
+    }
+    await buttonOf(page, "Play the solution").click();
+    expect(await isSolved(page)).toBe(true);
+    if (number === 1) await expectAccessible(page);
+    if (challenge.settings.bug === undefined) return;
+    await buttonOf(page, "Replay on the correct code").click();
+    await page.getByText("Replayed without the bug.").waitFor();
+    expect(await brokenLights(page)).toEqual([]);
+  });
+});
+
+describe.if(hasBrowser)("the page", () => {
+  const open = consoleOpener();
+
+  test("its first suggestion works by keyboard, replays from its link, and is undone", async () => {
+    const page = await open(url);
+    await pressByKeyboard(page, buttonOf(page, "Hold").last());
+    await pressByKeyboard(page, buttonOf(page, "Play"));
+    await pressByKeyboard(page, page.locator('[data-move="read 1 C x local"]'));
+    expect(await brokenLights(page)).toEqual(["Read your writes", "Linearizability"]);
+    expect(await page.locator(".says.proof").allTextContents()).toContain("no x");
+    await expectAccessible(page);
+    await page.waitForURL(/read/);
+    await page.reload();
+    await pressByKeyboard(page, buttonOf(page, "store x = 1"));
+    expect(await page.getByRole("dialog").textContent()).toContain('"type": "entries"');
+    await page.keyboard.press("Escape");
+    expect(await page.getByRole("alert").count()).toBe(0);
+    await pressByKeyboard(page, buttonOf(page, "Undo"));
+    expect(await brokenLights(page)).toEqual([]);
+    await pressByKeyboard(page, page.getByRole("slider"), "End");
+    expect(await brokenLights(page)).toHaveLength(2);
+  });
+
+  test("with motion, Play goes on by itself until the client has its reply", async () => {
+    const page = await open(url, { reducedMotion: "no-preference" });
+    await buttonOf(page, "Play").click();
+    await page.getByText("None. Choose").waitFor();
+    expect(await page.locator(".says").allTextContents()).toContain("OK, version 1");
+  });
+
+  test("a link of /stories opens its step, where the learner takes over", async () => {
+    const page = await open(`${url}#replication-lag/correct/2`);
+    await page.getByText("1 of").waitFor();
+    await expectAccessible(page);
+    await buttonOf(page, "Take over").click();
+    await clickMoves(page, "crash A");
+    expect(await page.locator(".is-crashed strong").textContent()).toBe("A");
+  });
+
+  test.each([
+    ["is damaged", "moves=<img src=x>"],
+    ["is longer", `moves=${"wait;".repeat(10_000)}`],
+    ["no longer replays", "check=0&moves=wait"],
+  ])("it says that a link %s", async (problem, fragment) => {
+    const page = await open(`${url}#${fragment}`);
+    expect(await page.getByRole("alert").textContent()).toContain(problem);
+  });
+});
