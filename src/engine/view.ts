@@ -30,7 +30,6 @@ import {
 import { isInternal } from "../entries/internal-keys.ts";
 import { contentsOf, piecesOf } from "../entries/json-string.ts";
 import { type Bytes, bytesOf, isCollection, type PresentValue, sliceOf } from "../entries/value.ts";
-import type { Version } from "../entries/version.ts";
 import { ByKey } from "./by-key.ts";
 import type { MemberOrder } from "./collections/member-order.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
@@ -263,14 +262,9 @@ export class View {
     return expiresAtMs !== undefined && expiresAtMs <= this.clockMs ? undefined : (stored as Item);
   }
 
-  /** Sets the key's value. It gets the batch's version, unless it keeps `clientVersion`. */
-  put(
-    key: string,
-    { value, type }: PresentValue,
-    expiresAtMs?: number,
-    clientVersion?: Version,
-  ): Item {
-    const item = { key, value, type, expiresAtMs, clientVersion };
+  /** Sets the key's value. It gets the batch's version. */
+  put(key: string, { value, type }: PresentValue, expiresAtMs?: number): Item {
+    const item = { key, value, type, expiresAtMs, clientVersion: undefined };
     this.work.wrote("keys", this.#write(item), key.length + value.length);
     this.touch(item);
     this.work.stored();

@@ -36,6 +36,7 @@ const GAP_MAX = 65_536;
 export class Recent {
   /** Called with each tombstone of a key or member that the replica drops. */
   onDropped: ((tombstone: Entry) => void) | undefined;
+  /** The lowest sequence number whose state can be reconstructed. */
   #floor: number;
   #newest: number;
   #slots: (Put | undefined)[] = empty(SLOTS_MIN);
@@ -47,11 +48,6 @@ export class Recent {
   constructor(floor: number) {
     this.#floor = floor;
     this.#newest = floor;
-  }
-
-  /** The lowest sequence number whose state can be reconstructed. */
-  get floor(): number {
-    return this.#floor;
   }
 
   /** Whether a write was too far ahead to be recorded, so that no state can be reconstructed. */
