@@ -4,6 +4,7 @@ import { checkKey } from "../../api/keys.ts";
 import { fromOldTransaction, type OldTransaction, toOldAnswer } from "../../api/legacy/transact.ts";
 import { KEY_STATES } from "../../api/operations.ts";
 import { BATCH_BYTES_MAX, TTL_MS_MAX } from "../../api/transaction.ts";
+import { tryParse } from "../../base/json-text.ts";
 import { answerLike, type RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { checkValue, invalidRequest, readBody } from "../request/body.ts";
@@ -20,7 +21,7 @@ export function transact(parts: HttpParts) {
   // Compiled on first use, because most nodes never need it.
   let validator: ReturnType<typeof createValidator> | undefined;
   return route("POST /transact", DOC, async (request) => {
-    const body = parse(await readBody(request, limits));
+    const body = tryParse(await readBody(request, limits));
     validator ??= createValidator();
     if (!validator.Check(body)) throw invalidTransaction();
     const asked = fromOldTransaction(checked(body as OldTransaction, maxValueBytes));
@@ -39,7 +40,7 @@ function checked(transaction: OldTransaction, maxValueBytes: number): OldTransac
   const operations = transaction.operations.map((operation) => {
     checkKey(operation.key);
     if (operation.do !== "put" && operation.do !== "append") return operation;
-    const text = parse(operation.value);
+    const text = tryParse(operation.value);
     if (typeof text !== "string") throw invalidTransaction();
     if (operation.raw && Buffer.from(text, "base64").toString("base64") !== text)
       throw invalidTransaction();
@@ -47,14 +48,6 @@ function checked(transaction: OldTransaction, maxValueBytes: number): OldTransac
     return { ...operation, value, bytesMax: maxValueBytes };
   });
   return { ...transaction, operations };
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw invalidTransaction();
-  }
 }
 
 function invalidTransaction() {
