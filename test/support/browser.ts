@@ -89,12 +89,6 @@ export async function openPage(
   return { page, faults, close: () => page.context().close() };
 }
 
-export const PHONE: BrowserContextOptions = {
-  viewport: { width: 375, height: 740 },
-  isMobile: true,
-  hasTouch: true,
-};
-
 /** How far the page is wider than its window, in CSS pixels. */
 export async function sidewaysScroll(page: Page): Promise<number> {
   return await page.evaluate<number>("document.documentElement.scrollWidth - innerWidth");

@@ -46,10 +46,6 @@ class StallableEnd implements Link, LinkEvents {
     this.#events = events;
   }
 
-  get over(): boolean {
-    return this.#over;
-  }
-
   send(message: PeerMessage): number {
     return this.#over ? 0 : (this.inner?.send(message) ?? 0);
   }

@@ -4,18 +4,10 @@ import { expect, test } from "bun:test";
 import type { Operation } from "../../../src/api/operations.ts";
 import type { TransactionAnswer } from "../../../src/api/transaction.ts";
 import { refusal } from "../../../src/base/errors.ts";
-import { isInternal } from "../../../src/entries/internal-keys.ts";
-import { ManualLeader } from "./manual-leader.ts";
+import { ManualLeader, written } from "./manual-leader.ts";
 
 const increment = (key = "n"): Operation => ({ do: "increment", key, by: "1" });
 const valueIn = ({ results }: TransactionAnswer) => results[0]?.value;
-
-/** The client keys of each batch, as `key=value`. */
-function written({ batches }: ManualLeader): string[] {
-  return batches.map((batch) =>
-    batch.flatMap(({ key, value }) => (isInternal(key) ? [] : `${key}=${value}`)).join(" "),
-  );
-}
 
 /** A leader whose write of 1 to `n` is not committed yet. */
 function busyLeader(): ManualLeader {

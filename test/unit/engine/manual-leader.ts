@@ -10,6 +10,7 @@ import { KvError, refusal } from "../../../src/base/errors.ts";
 import { createEngine } from "../../../src/engine/engine.ts";
 import type { Interpreter } from "../../../src/engine/view.ts";
 import type { Entry, Write } from "../../../src/entries/entry.ts";
+import { isInternal } from "../../../src/entries/internal-keys.ts";
 import { stableQuorum } from "../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { Leader } from "../../../src/replication/leader/leader.ts";
@@ -142,4 +143,11 @@ export class ManualLeader implements Proposer {
   after(): () => void {
     return () => {};
   }
+}
+
+/** The client keys of each batch, as `key=value`. */
+export function written({ batches }: ManualLeader): string[] {
+  return batches.map((batch) =>
+    batch.flatMap(({ key, value }) => (isInternal(key) ? [] : `${key}=${value}`)).join(" "),
+  );
 }

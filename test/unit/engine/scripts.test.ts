@@ -2,21 +2,14 @@
 
 import { expect, test } from "bun:test";
 import type { Operation } from "../../../src/api/operations.ts";
-import { isInternal } from "../../../src/entries/internal-keys.ts";
 import {
   asScript,
   SCRIPT_INTERPRETER,
   valuesOfScript,
 } from "../../simulation/transactions/scripts.ts";
-import { ManualLeader } from "./manual-leader.ts";
+import { ManualLeader, written } from "./manual-leader.ts";
 
 const increment = (key: string): Operation => ({ do: "increment", key, by: "1" });
-
-function written({ batches }: ManualLeader): string[] {
-  return batches.map((batch) =>
-    batch.flatMap(({ key, value }) => (isInternal(key) ? [] : `${key}=${value}`)).join(" "),
-  );
-}
 
 test("a script waits for an uncommitted key that it did not declare", async () => {
   const leader = new ManualLeader(undefined, SCRIPT_INTERPRETER);

@@ -46,7 +46,7 @@ export class DiskModel {
     }
     for (const entry of incoming ?? []) {
       const stored = this.incoming.get(entry.key);
-      if (stored === undefined || compareVersions(entry, stored) > 0) {
+      if (stored === undefined || compareVersions(entry, stored) >= 0) {
         this.incoming.set(entry.key, entry);
       }
     }

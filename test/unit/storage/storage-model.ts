@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { blankRecord, type GroupRecord } from "../../../src/api/group-record.ts";
 import { type GroupChange, levelChange, type StoredGroup } from "../../../src/api/storage.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
-import { compareVersions } from "../../../src/entries/version.ts";
+import { DiskModel } from "../replication/disk-model.ts";
 
 /** A storage's contents in comparable form: entries sorted by key, and groups by number. */
 export type Kept = readonly {
@@ -24,22 +24,18 @@ function byKey(a: Entry, b: Entry): number {
   return a.key < b.key ? -1 : 1;
 }
 
-interface ModelGroup {
-  record: GroupRecord | undefined;
-  current: Map<string, Entry>;
-  incoming: Map<string, Entry>;
-}
-
 export class StorageModel {
-  readonly #groups = new Map<number, ModelGroup>();
+  readonly #groups = new Map<number, DiskModel>();
 
   commit(changes: readonly GroupChange[]): void {
-    for (const change of changes) this.#apply(change);
+    for (const change of changes) {
+      this.#groups.getOrInsert(change.group, new DiskModel()).commit([change]);
+    }
   }
 
   /** Simulates closing and opening the storage. */
   reopen(): void {
-    for (const group of this.#groups.values()) group.incoming = new Map();
+    for (const group of this.#groups.values()) group.reopen();
   }
 
   kept(): Kept {
@@ -49,28 +45,6 @@ export class StorageModel {
     }
     return keptBy(groups);
   }
-
-  #apply({ group, clearIncoming, incoming, adopt, forgotten, entries, record }: GroupChange): void {
-    const kept = this.#groups.get(group) ?? emptyGroup();
-    this.#groups.set(group, kept);
-    if (clearIncoming) kept.incoming = new Map();
-    for (const entry of incoming ?? []) {
-      const old = kept.incoming.get(entry.key);
-      if (old === undefined || compareVersions(entry, old) >= 0)
-        kept.incoming.set(entry.key, entry);
-    }
-    if (adopt) {
-      kept.current = kept.incoming;
-      kept.incoming = new Map();
-    }
-    for (const key of forgotten ?? []) kept.current.delete(key);
-    for (const entry of entries ?? []) kept.current.set(entry.key, entry);
-    if (record) kept.record = record;
-  }
-}
-
-function emptyGroup(): ModelGroup {
-  return { record: undefined, current: new Map(), incoming: new Map() };
 }
 
 const SEQUENCE_MAX = 2 ** 53 - 1;
