@@ -13,7 +13,7 @@ export interface TortureOptions {
   /** Injects network faults instead of killing nodes. */
   readonly network: boolean;
   /** Sends expensive requests instead of injecting faults. */
-  readonly overload?: boolean;
+  readonly overload?: boolean | "worst";
   /** With `partitioned` and `network`, runs two controllers on etcd. */
   readonly etcd?: boolean;
   /** With `network`, uses automatic failover instead of manual promotion. */
@@ -64,10 +64,12 @@ export function readOptions(args: readonly string[]): TortureOptions | undefined
     )
     .addOption(
       new Option(
-        "--overload",
+        "--overload [mix]",
         "inject no faults, but send the most expensive requests with starved CPUs, and check " +
           "that no leader is replaced and memory stays bounded (about 20 s a round)",
-      ).conflicts(["mode", "network"]),
+      )
+        .choices(["worst"])
+        .conflicts(["mode", "network"]),
     )
     .option("--etcd", "with --partitioned --network, run two controllers on etcd", false)
     .addOption(

@@ -32,6 +32,18 @@ export interface Mix {
   readonly busyLoops: number;
 }
 
+/** Of the known mixes, this one takes the most memory. */
+export const WORST_MIX: Mix = {
+  durationMs: 15_000,
+  redis: (["SUNIONSTORE", "MSET", "SMEMBERS", "a script that reads"] as const).map((pipeline) => ({
+    pipeline,
+    manner: "read",
+    clients: 50,
+  })),
+  http: { path: "/backup", clients: 20 },
+  busyLoops: 0,
+};
+
 /** The statistics of all overloads of a run. */
 export class OverloadCounts {
   answered = 0;

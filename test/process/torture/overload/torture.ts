@@ -12,7 +12,7 @@ import type { RestartableNode } from "../restartable-node.ts";
 import { type Run, runRounds, type Verdict } from "../run.ts";
 import { Tally } from "../tally.ts";
 import { TorturedGroup } from "../tortured-group.ts";
-import { describeMix, drawMix, type Mix, NODE_SETTINGS, overload } from "./overload.ts";
+import { describeMix, drawMix, type Mix, NODE_SETTINGS, overload, WORST_MIX } from "./overload.ts";
 import { writeData } from "./requests.ts";
 
 /** Every second group or cluster is in memory. */
@@ -109,9 +109,9 @@ async function fill([first]: readonly RestartableNode[]): Promise<void> {
   await writeData(first.redisPort);
 }
 
-function mixesOf({ seed }: Run): () => Mix {
-  const random = createSeededRandom(seed);
-  return () => drawMix(random);
+function mixesOf(run: Run): () => Mix {
+  const random = createSeededRandom(run.seed);
+  return () => (run.overload === "worst" ? WORST_MIX : drawMix(random));
 }
 
 function withRedis(count: number): Place[] {
