@@ -172,8 +172,8 @@ module.exports = {
       to: [
         inside("api", "entries"),
         PURE_BASE,
-        // The slow log formats its times, and the schema of an event lists its types.
-        "^src/(base/words|logging/log-events)\\.ts$",
+        // The slow log and write traces format times, and the schema of an event lists its types.
+        "^src/(base/(words|duration)|logging/log-events)\\.ts$",
         "^node_modules/@sinclair/typebox/",
       ],
       toTypes: ["^src/base/clock\\.ts$"],

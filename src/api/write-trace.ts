@@ -1,5 +1,6 @@
 /** A write trace: the leader's timeline of one write at each follower. */
-import type { Version } from "../entries/version.ts";
+import { formatDuration } from "../base/duration.ts";
+import { formatVersion, type Version } from "../entries/version.ts";
 import { list, object, orNull, real, type TypeOf, text, whole } from "./schema.ts";
 
 /** Since the leader accepted the write. Null if the step has not happened or is unknown. */
@@ -45,4 +46,31 @@ export interface WriteTrace
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
   readonly copies: readonly ReplicaTrace[];
+}
+
+export function toSeenWrite(trace: WriteTrace): SeenWrite {
+  const { entry, required, minDelayMs, maxDelayMs, storedMs, answeredMs, releasedBy } = trace;
+  return {
+    key: entry.key,
+    version: formatVersion(entry),
+    required,
+    minDelay: formatDuration(minDelayMs),
+    maxDelay: formatDuration(maxDelayMs),
+    storedMs: rounded(storedMs),
+    answeredMs: rounded(answeredMs),
+    releasedBy: releasedBy ?? null,
+    copies: trace.copies.map(({ node, delayMs, leftMs, arrivedMs, heldMs, confirmedMs }) => ({
+      node,
+      delayMs: rounded(delayMs),
+      leftMs: rounded(leftMs),
+      arrivedMs: rounded(arrivedMs),
+      heldMs: rounded(heldMs),
+      confirmedMs: rounded(confirmedMs),
+    })),
+  };
+}
+
+/** Rounds to a microsecond. Returns null if the step has not happened or is unknown. */
+function rounded(ms: number | undefined): number | null {
+  return ms === undefined ? null : Math.round(ms * 1_000) / 1_000;
 }

@@ -1,10 +1,8 @@
 /** `GET /lab/write`: the trace of one write on the leader. */
 
 import { object, orNull, text } from "../../api/schema.ts";
-import { SEEN_WRITE, type SeenWrite, type WriteTrace } from "../../api/write-trace.ts";
-import { formatDuration } from "../../base/duration.ts";
+import { SEEN_WRITE, toSeenWrite, type WriteTrace } from "../../api/write-trace.ts";
 import { KvError } from "../../base/errors.ts";
-import { formatVersion } from "../../entries/version.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { jsonOf } from "../response/answers.ts";
@@ -25,32 +23,7 @@ export function writeTrace({ service }: HttpParts) {
 const AGAIN = "The next write will be traced: write a key, then repeat this request.";
 
 function answerOf(trace: WriteTrace | undefined) {
-  if (trace === undefined) return { write: null, next: AGAIN };
-  const { entry, required, minDelayMs, maxDelayMs, storedMs, answeredMs, releasedBy } = trace;
-  const write: SeenWrite = {
-    key: entry.key,
-    version: formatVersion(entry),
-    required,
-    minDelay: formatDuration(minDelayMs),
-    maxDelay: formatDuration(maxDelayMs),
-    storedMs: rounded(storedMs),
-    answeredMs: rounded(answeredMs),
-    releasedBy: releasedBy ?? null,
-    copies: trace.copies.map(({ node, delayMs, leftMs, arrivedMs, heldMs, confirmedMs }) => ({
-      node,
-      delayMs: rounded(delayMs),
-      leftMs: rounded(leftMs),
-      arrivedMs: rounded(arrivedMs),
-      heldMs: rounded(heldMs),
-      confirmedMs: rounded(confirmedMs),
-    })),
-  };
-  return { write, next: AGAIN };
-}
-
-/** Rounds to a microsecond. Returns null if the step has not happened or is unknown. */
-function rounded(ms: number | undefined): number | null {
-  return ms === undefined ? null : Math.round(ms * 1_000) / 1_000;
+  return { write: trace ? toSeenWrite(trace) : null, next: AGAIN };
 }
 
 const DOC: RouteDoc = {

@@ -90,7 +90,7 @@ export function latencyChart(samples: readonly Sample[], width: number) {
   };
 }
 
-function axisLabel(ms: number): string {
+export function axisLabel(ms: number): string {
   return ms < 1_000
     ? `${Number(ms.toPrecision(2))} ms`
     : `${Number((ms / 1_000).toPrecision(2))} s`;
