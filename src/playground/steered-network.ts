@@ -12,7 +12,14 @@ import type { Lane, Words } from "./timeline.ts";
 import type { Flight, Leg, Traffic } from "./traffic.ts";
 
 const LATENCY_MS = 10;
-const QUIET = { delayMs: LATENCY_MS, spread: 0, gridMs: 0, loss: 0, duplication: 0, reordering: 0 };
+export const QUIET = {
+  delayMs: LATENCY_MS,
+  spread: 0,
+  gridMs: 0,
+  loss: 0,
+  duplication: 0,
+  reordering: 0,
+};
 
 interface NetworkParts {
   readonly clock: VirtualClock;

@@ -5,7 +5,16 @@ import { bundleForBrowser } from "./bundle.ts";
 
 const CONSOLE = join(import.meta.dir, "../../console");
 /** Later style sheets override earlier ones. */
-const STYLES = ["base", "forms", "frame", "tables", "playground", "experiment"];
+const STYLES = [
+  "base",
+  "forms",
+  "frame",
+  "tables",
+  "lab",
+  "write-trace",
+  "playground",
+  "experiment",
+];
 
 const read = (path: string) => Bun.file(join(CONSOLE, path)).text();
 /** A browser normalizes line endings before it hashes. */
