@@ -1,6 +1,6 @@
 /** Bundler options shared by the executable and the npm package. */
 import type { BunPlugin } from "bun";
-import { bundlePageScripts } from "../src/http/pages/page-script.ts";
+import { pageScript } from "../src/http/pages/page-script.ts";
 import { gzippedPlayground } from "../src/http/pages/playground-file.ts";
 import { luaModule } from "../src/redis/lua/wasm-file.ts";
 
@@ -35,7 +35,7 @@ export const PROGRAM = {
   format: "esm",
   define: {
     INJECTED_BUG: "undefined",
-    KVNODE_PAGE_SCRIPTS: JSON.stringify(await bundlePageScripts()),
+    KVNODE_PAGE_SCRIPT: JSON.stringify(await pageScript()),
     KVNODE_PLAYGROUND: JSON.stringify((await gzippedPlayground()).toBase64()),
     KVNODE_PROGRESS_THREAD: JSON.stringify(await bundleThread("src/serving/progress/thread.ts")),
     KVNODE_LUA_WASM: JSON.stringify(Buffer.from(luaModule()).toString("base64")),

@@ -54,7 +54,7 @@ const TASKS = {
   model: () => runInForeground(BUN, ["test/model/main.ts"]),
   simulate: (args) => runInForeground(BUN, ["test/simulation/main.ts", ...args]),
   playground: () => runInForeground(BUN, ["src/playground/build/main.ts", "dist/playground.html"]),
-  stories: (args) => runInForeground(BUN, ["test/simulation/stories/main.ts", ...args]),
+  stories: () => runInForeground(BUN, ["src/playground/build/main.ts", "dist/stories/index.html"]),
   fuzz: (args) => runAfterBuild(["test/fuzz/main.ts", ...args]),
   torture: (args) => runAfterBuild(["test/process/torture/main.ts", ...args]),
 };

@@ -29,7 +29,6 @@ export const LISTED = {
     "http/worker-changes.test.ts",
     // These start a simulator process for each injected bug.
     "simulation/schedules/",
-    "simulation/stories/",
     "simulation/transactions/",
   ],
   long: [
@@ -38,7 +37,6 @@ export const LISTED = {
     // Long simulations, and searches over many states of a group.
     "simulation/partitioned/schedules/schedules.test.ts",
     "simulation/simulator.test.ts",
-    "simulation/stories/stories.test.ts",
     "simulation/weeks.test.ts",
     "unit/cli/status-recovery.test.ts",
     "unit/replication/stale-members.test.ts",
@@ -51,11 +49,10 @@ export const LISTED = {
     "upgrade/from-0.1.test.ts",
     "upgrade/from-0.2.test.ts",
     "upgrade/from-0.3.test.ts",
-    // The lab and the stories in Chromium.
+    // The lab in Chromium.
     "browser/lab-faults.test.ts",
     "browser/lab-quorum.test.ts",
     "browser/lessons.test.ts",
-    "browser/stories.test.ts",
     // Many processes or much data.
     "bench/backlog-full.test.ts",
     "bench/peers.test.ts",

@@ -33,7 +33,6 @@ import { memberDirectory, workerDirectory } from "./overview/directories.ts";
 import { overview } from "./overview/overview.ts";
 import { playground } from "./pages/playground.ts";
 import { root } from "./pages/root.ts";
-import { stories } from "./pages/stories.ts";
 import { ui } from "./pages/ui.ts";
 import { type ActivitySources, type AppOptions, countWrites, withForwarded } from "./parts.ts";
 import { ResponseMemory } from "./response/response-memory.ts";
@@ -98,7 +97,6 @@ export function createApp(options: NodeAppOptions) {
         : { kind: "worker", node: service.nodeId, reads: "", writes: "" },
     ),
     playground(),
-    stories(),
     setGet(parts),
     writeRead(parts),
     putAdmin(parts),

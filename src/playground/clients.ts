@@ -1,6 +1,6 @@
 /** The two clients. Each request has a connection of its own, and is never retried. */
 import type { KvService } from "../api/service.ts";
-import { transactionOf } from "../api/transaction.ts";
+import { type TransactionAnswer, transactionOf } from "../api/transaction.ts";
 import { type ErrorCode, KvError } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { compareVersions } from "../entries/version.ts";
@@ -22,34 +22,39 @@ const REASONS: Partial<Record<ErrorCode, string>> = {
 
 export type Target = Pick<ClientOperation, "client" | "node" | "key">;
 
-interface Reply extends Words {
+export interface Reply extends Words {
   readonly frame: unknown;
-  /** What the client learns about its operation. */
-  readonly result: Partial<ClientOperation>;
+  /** What the client learns about an operation of its request. */
+  resultOf(part: Part): Partial<ClientOperation>;
 }
 
-interface Request extends Target, Pick<ClientOperation, "kind" | "value" | "level"> {
+export type Part = Pick<ClientOperation, "kind" | "key" | "value" | "level">;
+
+interface Request extends Omit<Target, "key"> {
   readonly text: string;
+  readonly parts: readonly Part[];
   perform(service: KvService): Promise<Reply>;
 }
 
-/** Writes the key's next value, 1, 2, 3 …, or deletes the key. */
+/** Writes the key's next value, or deletes the key. */
 export function write(world: SteeredWorld, target: Target, kind: "write" | "delete"): void {
-  const { history } = world;
   const { key } = target;
-  const earlier = history.operations.filter((it) => it.kind === "write" && it.key === key);
-  const value = kind === "write" ? `${earlier.length + 1}` : undefined;
+  const value = kind === "write" ? world.history.nextValueOf(key) : undefined;
   const text = value === undefined ? `delete ${key}` : `write ${describeValue(key, value)}`;
   const asked = transactionOf(
     value === undefined ? { do: "delete", key } : { do: "put", key, value },
   );
-  const perform = async (service: KvService): Promise<Reply> => {
-    const frame = await service.execute(asked);
-    const version = frame.version ?? undefined;
-    const said = version ? `OK, version ${history.numberOf(version)}` : `OK, there was no ${key}`;
-    return { text: said, tone: "good", frame, result: { version, quorum: frame.required } };
-  };
-  send(world, { ...target, kind, value, text, perform });
+  const perform = async (service: KvService) => okOf(world, await service.execute(asked));
+  send(world, { ...target, parts: [{ kind, key, value }], text, perform });
+}
+
+export function okOf({ history }: SteeredWorld, frame: TransactionAnswer): Reply {
+  const version = frame.version ?? undefined;
+  const what = version
+    ? `version ${history.numberOf(version)}`
+    : `there was no ${frame.results[0]?.key}`;
+  const resultOf = ({ kind }: Part) => (kind === "read" ? {} : { version, quorum: frame.required });
+  return { text: `OK, ${what}`, tone: "good", frame, resultOf };
 }
 
 /** At the level `atleast`, the client passes the newest version that it has written or read. */
@@ -65,34 +70,43 @@ export function read(world: SteeredWorld, target: Target, level: Level): void {
       : service.readLocal(key));
     const version = found && { epoch: found.epoch, sequence: found.sequence };
     const result = { value: found?.value, version };
-    return { text: describeValue(key, result.value), tone: "data", frame: result, result };
+    return {
+      text: describeValue(key, result.value),
+      tone: "data",
+      frame: result,
+      resultOf: () => result,
+    };
   };
   const how = level === "linearizable" ? ", linearizable" : "";
   const text = `read ${key}${newest ? `, version ≥ ${history.numberOf(newest)}` : how}`;
-  send(world, { ...target, kind: "read", level, text, perform });
+  send(world, { ...target, parts: [{ kind: "read", key, level }], text, perform });
 }
 
-function send(world: SteeredWorld, { text, perform, ...asked }: Request): void {
+export function send(world: SteeredWorld, { text, perform, client, node, parts }: Request): void {
   const { history, clock, timeline } = world;
-  const { client, node, key } = asked;
   const { process } = world.machine(node);
   const request = history.stamp();
-  const operation: ClientOperation = {
-    ...asked,
+  const shared = {
+    client,
+    node,
     request,
     invokedAt: request,
     returnedAt: Number.POSITIVE_INFINITY,
   };
-  history.operations.push(operation);
-  history.keys.add(key);
-  const end = (result: Partial<ClientOperation>) => {
-    Object.assign(operation, { outcome: "ok", ...result, returnedAt: history.stamp() });
+  const operations = parts.map((part): ClientOperation => ({ ...shared, ...part }));
+  const [operation] = operations as [ClientOperation];
+  history.operations.push(...operations);
+  for (const { key } of parts) history.keys.add(key);
+  const end = (resultOf: Reply["resultOf"]) => {
+    const returnedAt = history.stamp();
+    for (const it of operations) Object.assign(it, { outcome: "ok", ...resultOf(it), returnedAt });
     process?.unanswered.delete(broke);
     cancelTimeout();
   };
   const fail = (reason: string) => {
-    end({ outcome: process ? "unknown" : "refused", reason });
-    const doubt = process && asked.kind !== "read" ? " It cannot know whether it took effect." : "";
+    end(() => ({ outcome: process ? "unknown" : "refused", reason }));
+    const doubt =
+      process && operation.kind !== "read" ? " It cannot know whether it took effect." : "";
     const sentence = `Client ${client} gets no reply to “${text}”: ${reason}.${doubt}`;
     timeline.add({ kind: "state", lane: client, text: "no reply", tone: "bad", sentence });
   };
@@ -105,11 +119,11 @@ function send(world: SteeredWorld, { text, perform, ...asked }: Request): void {
     const [type, from] = to === node ? ["request", client] : ["reply", node];
     world.traffic.send(type, { ...words, from, to, request, leg, isRushed: !world.stopsClients });
   };
-  const reply = ({ result, ...words }: Reply) => {
+  const reply = ({ resultOf, ...words }: Reply) => {
     if (operation.outcome !== undefined) return;
     process?.unanswered.delete(broke);
     world.look(node);
-    carry(client, words, () => end(result));
+    carry(client, words, () => end(resultOf));
   };
   const serve = () => {
     operation.atDeposedLeader =
@@ -119,7 +133,9 @@ function send(world: SteeredWorld, { text, perform, ...asked }: Request): void {
       else world.unexpectedError(node, error);
     });
   };
-  carry(node, { text, tone: "plain", frame: asked }, () => process?.gate.run(serve));
+  carry(node, { text, tone: "plain", frame: parts.length > 1 ? parts : parts[0] }, () =>
+    process?.gate.run(serve),
+  );
   if (process === undefined) fail(`${node} is down`);
   else process.unanswered.add(broke);
 }
@@ -131,6 +147,6 @@ function replyOf({ code, message, outcome }: KvError): Reply {
     text: isUnknown ? `${reason}, outcome unknown` : `refused: ${reason}`,
     tone: "bad",
     frame: { error: code, message, outcome },
-    result: { outcome: isUnknown ? "unknown" : "refused", reason },
+    resultOf: () => ({ outcome: isUnknown ? "unknown" : "refused", reason }),
   };
 }

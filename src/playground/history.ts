@@ -77,6 +77,11 @@ export class History {
       .sort(compareVersions);
   }
 
+  /** The values of a key are 1, 2, 3 … */
+  nextValueOf(key: string): string {
+    return `${this.operations.filter((it) => it.kind === "write" && it.key === key).length + 1}`;
+  }
+
   /** Numbers versions 1, 2, 3 …, leaving out the nodes' own writes. */
   numberOf(version: Version): number {
     return this.applied.filter((write) => compareVersions(write, version) <= 0).length;

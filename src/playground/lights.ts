@@ -70,7 +70,7 @@ export function findLostWrite({ history, leaders }: SteeredWorld): Finding | und
 function findErasedWrite(world: SteeredWorld): Finding | undefined {
   const { history, lanes } = world;
   const write = latestAcknowledged(history).find((it) =>
-    lanes.every((lane) => !keeps(history, it, world.machine(lane).disk?.read(it.key)?.value)),
+    lanes.every((lane) => !keeps(history, it, world.nodeAt(lane)?.disk?.read(it.key)?.value)),
   );
   return (
     write &&
@@ -163,7 +163,9 @@ export function findNoOrder(operations: readonly ClientOperation[]): Finding | u
 }
 
 function findDivergence(world: SteeredWorld): Finding | undefined {
-  const { history, lanes, states } = world;
+  const { history, states, cluster } = world;
+  // Only some lanes of a cluster are meant to have the data.
+  const lanes = world.lanes.filter((lane) => !cluster || world.groupAt(lane));
   let finding: Finding | undefined;
   for (const key of history.keys) {
     const valueAt = (lane: string) => states.get(lane)?.values[key];

@@ -1,25 +1,26 @@
 /** The learner's moves. Each is a line of words, such as `write 1 A x` or `hold A-B-entries-1`. */
-import { KvError } from "../base/errors.ts";
-import { routesBetween } from "../simulation/cuts.ts";
+
 import { read, write } from "./clients.ts";
 import type { Level } from "./history.ts";
+import {
+  type Act,
+  MACHINE,
+  MESSAGE,
+  move,
+  NODE,
+  need,
+  operate,
+  processOf,
+  runningProcessOf,
+  setCut,
+  TARGET,
+} from "./move-parts.ts";
 import { emptyState } from "./node-state.ts";
 import { deliver, play } from "./pacing.ts";
-import { linkOf, type SteeredWorld } from "./steered-world.ts";
-import type { Lane } from "./timeline.ts";
+import type { SteeredWorld } from "./steered-world.ts";
+import { STORY_MOVES } from "./story-moves.ts";
+import { type Lane, nameOf } from "./timeline.ts";
 import type { Flight } from "./traffic.ts";
-
-/** Says why a move is impossible in this state. It is thrown before anything has changed. */
-export class ImpossibleMove extends Error {}
-
-/** A move that takes several steps returns an iterator over them. */
-type Act = (world: SteeredWorld, words: [string, string, string, string]) => unknown;
-
-const NODE = "[A-F]";
-const TARGET = `[12] ${NODE} [a-z]`;
-const MESSAGE = "\\w-\\w-[a-zA-Z]{1,20}(-\\d{1,5})?";
-
-const move = (form: string, act: Act) => ({ form: new RegExp(`^(${form})$`), act });
 
 const MOVES = {
   write: move(TARGET, (world, [client, node, key]) => write(world, { client, node, key }, "write")),
@@ -49,21 +50,21 @@ const MOVES = {
     world.timeline.note("One second passes.");
     world.run(1_000);
   }),
-  crash: move(NODE, (world, [lane]) => {
+  crash: move(MACHINE, (world, [lane]) => {
     processOf(world, lane);
-    world.timeline.note(`${lane} crashes.`, "bad");
+    world.timeline.note(`${nameOf(lane)} crashes.`, "bad");
     world.crash(lane);
   }),
-  restart: move(NODE, (world, [lane]) => {
+  restart: move(MACHINE, (world, [lane]) => {
     need(world.machine(lane).process === undefined, `${lane} is running already`);
-    world.timeline.note(`${lane} restarts.`);
+    world.timeline.note(`${nameOf(lane)} restarts.`);
     world.machine(lane).start();
   }),
   erase: move(NODE, (world, [lane]) => {
     world.timeline.note(`${lane} is down, and its disk is erased.`, "bad");
     world.states.set(lane, emptyState(lane));
     world.crash(lane);
-    world.machine(lane).loseDisk();
+    world.nodeAt(lane)?.loseDisk();
   }),
   freeze: move(NODE, (world, [lane]) => {
     runningProcessOf(world, lane).gate.stop();
@@ -103,7 +104,9 @@ const MOVES = {
   clients: move("on|off", (world, [state]) => (world.stopsClients = state === "on")),
 };
 
-export type MoveName = keyof typeof MOVES;
+const ALL_MOVES = { ...MOVES, ...STORY_MOVES };
+
+export type MoveName = keyof typeof ALL_MOVES;
 
 export function nameOfMove(text: string): MoveName {
   return text.split(" ")[0] as MoveName;
@@ -111,7 +114,12 @@ export function nameOfMove(text: string): MoveName {
 
 export function isMove(text: string): boolean {
   const name = nameOfMove(text);
-  return Object.hasOwn(MOVES, name) && MOVES[name].form.test(text.slice(name.length + 1));
+  return Object.hasOwn(ALL_MOVES, name) && ALL_MOVES[name].form.test(text.slice(name.length + 1));
+}
+
+/** The move that makes only the first steps of this one. */
+export function partOfMove(text: string, steps: number): string {
+  return `${/^(pass|await) \S+/.exec(text)?.[0] ?? "play"} ${steps}`;
 }
 
 /** Splits a list such as `crash A; play`. */
@@ -123,14 +131,11 @@ export function movesOf(script: string): string[] {
 export function makeMove(world: SteeredWorld, text: string): Iterable<void> {
   need(isMove(text), "there is no such move");
   const words = text.split(" ").slice(1) as Parameters<Act>[1];
-  const stranger = words.find((word) => /^[A-F]$/.test(word) && !world.lanes.includes(word));
+  const named = words.flatMap((word) => (/^[A-Z]+$/.test(word) ? [...word] : []));
+  const stranger = named.find((lane) => !world.lanes.includes(lane));
   need(stranger === undefined, `there is no node ${stranger}`);
-  const steps = MOVES[nameOfMove(text)].act(world, words);
+  const steps = ALL_MOVES[nameOfMove(text)].act(world, words);
   return steps instanceof Iterator ? steps : [];
-}
-
-function need(holds: boolean, otherwise: string): asserts holds {
-  if (!holds) throw new ImpossibleMove(otherwise);
 }
 
 function flightOf({ traffic }: SteeredWorld, id: string): Flight {
@@ -143,48 +148,8 @@ function setHeld(flight: Flight, isHeld: boolean): void {
   flight.isHeld = isHeld;
 }
 
-function processOf(world: SteeredWorld, lane: Lane) {
-  const { process } = world.machine(lane);
-  need(process !== undefined, `${lane} has crashed; restart it first`);
-  return process;
-}
-
-function runningProcessOf(world: SteeredWorld, lane: Lane) {
-  const process = processOf(world, lane);
-  need(!process.gate.frozen, `${lane} is frozen; resume it first`);
-  return process;
-}
-
-function setCut(world: SteeredWorld, one: Lane, other: Lane, isCut: boolean): void {
-  const { cuts, network } = world;
-  const link = linkOf(one, other);
-  if (one === other || cuts.has(link) === isCut) return;
-  const routes = routesBetween([world.machine(one).slot], [world.machine(other).slot]);
-  cuts.get(link)?.();
-  if (isCut) cuts.set(link, network.cuts.cut(routes));
-  else cuts.delete(link);
-}
-
 function promote(world: SteeredWorld, lane: Lane, force: boolean): void {
   need(world.groupAt(lane)?.leader === undefined, `${lane} leads already`);
   const what = force ? "become leader by force" : "become leader";
   operate(world, lane, what, () => world.serviceAt(lane).promote({ force }));
-}
-
-/** Sends an operator's request, which reaches the node at once. */
-function operate(world: SteeredWorld, lane: Lane, what: string, ask: () => Promise<unknown>) {
-  const { gate } = runningProcessOf(world, lane);
-  world.timeline.note(`${lane} is told to ${what}.`);
-  const failed = (error: unknown) => {
-    if (!(error instanceof KvError)) world.unexpectedError(lane, error);
-    else if (gate.alive) world.timeline.note(`${lane} cannot ${what}: ${whyNot(error)}.`, "bad");
-  };
-  gate.run(() => void ask().catch(failed));
-}
-
-function whyNot({ code, message, details }: KvError): string {
-  if (code === "unsafe" && "forceHelps" in details) return "too few votes, so it could lose writes";
-  // The rest is advice for the operator of a real node.
-  const [problem = ""] = message.replaceAll("http://", "").split(/[;:.]/);
-  return problem.charAt(0).toLowerCase() + problem.slice(1);
 }

@@ -3,23 +3,23 @@ import { KvError } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { Group } from "../replication/group.ts";
 import { describeValue } from "./phrasebook.ts";
-import type { Happening, Lane } from "./timeline.ts";
+import { CONTROLLER, type Happening, type Lane, nameOf } from "./timeline.ts";
 
 export interface NodeState {
   readonly lane: Lane;
-  readonly role: Group["role"] | "empty" | "crashed";
+  readonly role: Group["role"] | "empty" | "crashed" | "controller";
   readonly epoch: number;
   /** What a local read returns. A crashed node keeps the values that it had. */
   readonly values: Readonly<Record<string, string | undefined>>;
 }
 
 export function emptyState(lane: Lane): NodeState {
-  return { lane, role: "empty", epoch: 0, values: {} };
+  return { lane, role: lane === CONTROLLER ? "controller" : "empty", epoch: 0, values: {} };
 }
 
+/** Of a process that is alive. A worker has no group while it has no replica. */
 export function nextState(last: NodeState, group: Group | undefined, keys: Set<string>): NodeState {
-  if (group === undefined) return { ...last, role: "crashed" };
-  if (group.blank) return emptyState(last.lane);
+  if (group === undefined || group.blank) return emptyState(last.lane);
   const values = { ...last.values };
   try {
     for (const key of keys) values[key] = group.read(key)?.value;
@@ -46,8 +46,9 @@ export function* changesOf(
       candidate: "a candidate",
       follower: "a follower",
       empty: "empty",
+      controller: "running",
     };
-    const sentence = `${lane} is now ${what[role]}.`;
+    const sentence = `${nameOf(lane)} is now ${what[role]}.`;
     yield { kind: "state", lane, text: role, tone: "election", sentence };
   }
 }

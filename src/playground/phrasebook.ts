@@ -1,8 +1,11 @@
 /** Names each message between nodes by what it says. */
+
 import type { AcknowledgeMessage, PeerMessage, StateMessage } from "../api/messages.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
+import { votersOf } from "../entries/membership.ts";
 import { QUORUM_KEY, quorumOf } from "../entries/quorum-entry.ts";
+import { LETTERS } from "./member.ts";
 import type { Lane, Tone, Words } from "./timeline.ts";
 
 /** What a leader has asked of one follower, and not had confirmed yet. */
@@ -124,6 +127,10 @@ function listed(entries: readonly Entry[]): string {
 }
 
 function describeEntry(entry: Entry): string {
-  if (entry.key === QUORUM_KEY) return `quorum ${quorumOf(entry, 0).target}`;
+  if (entry.key === QUORUM_KEY) {
+    const { target, membership } = quorumOf(entry, 0);
+    const voters = membership && votersOf(membership).map((slot) => LETTERS[slot]);
+    return `quorum ${target}${voters ? `, voters ${voters.join("")}` : ""}`;
+  }
   return entry.value === undefined ? `${entry.key} deleted` : describeValue(entry.key, entry.value);
 }

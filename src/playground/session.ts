@@ -2,7 +2,8 @@
 import { injectBug } from "../api/injected-bug.ts";
 import { Trace } from "../simulation/trace.ts";
 import { type Finding, type Findings, findLostWrite, judge } from "./lights.ts";
-import { ImpossibleMove, makeMove } from "./moves.ts";
+import { ImpossibleMove } from "./move-parts.ts";
+import { makeMove, partOfMove } from "./moves.ts";
 import { type Settings, SteeredWorld, TIME_MS_MAX } from "./steered-world.ts";
 import { sentenceOf } from "./timeline.ts";
 
@@ -64,7 +65,7 @@ export class Session {
       const from = events.length;
       const { done } = withBug(world.settings, () => steps.next());
       if (count === 1 || world.timeline.news > news) this.recentFrom = from;
-      moves[at] = done ? move : `play ${count}`;
+      moves[at] = done ? move : partOfMove(move, count);
       if (done) return;
       yield;
     }

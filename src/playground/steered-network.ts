@@ -1,4 +1,5 @@
 /** The simulator's network, with each packet handed to `Traffic` instead of to a random timer. */
+
 import type { PeerMessage } from "../api/messages.ts";
 import type { CreateDelayLine } from "../replication/options.ts";
 import { createStream } from "../simulation/draw.ts";
@@ -7,6 +8,7 @@ import { FaultyNetwork } from "../simulation/faulty-network.ts";
 import type { SimulatedProcess } from "../simulation/group-machine.ts";
 import type { VirtualClock } from "../simulation/virtual-clock.ts";
 import type { History } from "./history.ts";
+import type { NodeState } from "./node-state.ts";
 import { Phrasebook, routine } from "./phrasebook.ts";
 import type { Lane, Words } from "./timeline.ts";
 import type { Flight, Leg, Traffic } from "./traffic.ts";
@@ -25,6 +27,7 @@ interface NetworkParts {
   readonly clock: VirtualClock;
   readonly traffic: Traffic;
   readonly history: History;
+  readonly states: ReadonlyMap<Lane, NodeState>;
   /** By slot. */
   readonly lanes: readonly Lane[];
   /** Records a node's state, so that a change appears before the message that reports it. */
@@ -39,7 +42,7 @@ export class SteeredNetwork extends FaultyNetwork {
   /** The ends of dropped connections. A frozen node closes its end only when it resumes. */
   readonly #broken = new WeakSet<LinkEnd>();
   readonly #callers = new WeakSet<LinkEnd>();
-  /** A candidate repeats its question while it waits, and gets the same answers. */
+  /** A candidate or a deposed leader repeats itself, and gets the same answers. */
   readonly #lastPolls = new WeakMap<LinkEnd, string>();
   /** The message that is being transmitted. */
   #message: PeerMessage | undefined;
@@ -118,14 +121,19 @@ export class SteeredNetwork extends FaultyNetwork {
 
   #wordsOf(frame: PeerMessage, { from, to }: Wire): Words {
     if (frame.type !== "calls" || frame.bytes.length === 0) {
-      const isReading = this.#parts.history.pending.some(({ level }) => level === "linearizable");
+      const { history, states } = this.#parts;
+      const mayServe = (node: Lane) =>
+        node === this.#laneOf(from) || states.get(node)?.role !== "leader";
+      const isReading = history.pending.some(
+        (it) => it.level === "linearizable" && mayServe(it.node),
+      );
       const words = this.#phrasebook.wordsOf(
         frame,
         this.#laneOf(from),
         this.#laneOf(to),
         isReading,
       );
-      if (frame.type !== "preVote" && frame.type !== "state") return words;
+      if (!["preVote", "state", "fenced"].includes(frame.type)) return words;
       const isRepeated = this.#lastPolls.get(from) === words.text;
       this.#lastPolls.set(from, words.text);
       return isRepeated ? routine(words.text) : words;

@@ -1,17 +1,20 @@
-/** A simulated group in which time passes, and messages arrive, only on request. */
+/** A simulated group or cluster in which time passes, and messages arrive, only on request. */
+
 import type { InjectedBug } from "../api/injected-bug.ts";
 import type { Proposer } from "../api/proposer.ts";
 import type { KvService } from "../api/service.ts";
 import { createEngine } from "../engine/engine.ts";
 import type { Group } from "../replication/group.ts";
 import type { SimulatedProcess } from "../simulation/group-machine.ts";
+import type { Machine, NodeMachine, Process } from "../simulation/machine.ts";
 import { Trace } from "../simulation/trace.ts";
 import { VirtualClock } from "../simulation/virtual-clock.ts";
+import { SteeredCluster } from "./cluster.ts";
 import { History } from "./history.ts";
 import { LETTERS, PlaygroundMember } from "./member.ts";
 import { changesOf, emptyState, type NodeState, nextState } from "./node-state.ts";
 import { SteeredNetwork } from "./steered-network.ts";
-import { type Lane, Timeline } from "./timeline.ts";
+import { CONTROLLER, type Lane, Timeline } from "./timeline.ts";
 import { type Flight, Traffic } from "./traffic.ts";
 
 /** Undo replays everything, so this bounds how long it takes. */
@@ -26,6 +29,10 @@ export interface Settings {
   /** The lab's simulated delay, with which writes can overtake each other. */
   readonly hasDelay?: boolean;
   readonly hasFailover?: boolean;
+  /** How many of the nodes start outside the group. */
+  readonly spares?: number;
+  /** Makes the nodes the workers of a cluster with one partition. */
+  readonly cluster?: { readonly replicas: number };
   readonly bug?: InjectedBug | undefined;
 }
 
@@ -54,18 +61,27 @@ export class SteeredWorld {
   stopsClients = false;
   /** Called when the nodes have finished reacting to something visible. */
   settled = () => {};
-  readonly #machines: readonly PlaygroundMember[];
+  readonly cluster: SteeredCluster | undefined;
+  readonly #members: readonly PlaygroundMember[];
   #settledNews = 0;
 
   constructor(settings: Settings) {
-    const { nodes, writeQuorum, hasDelay, hasFailover } = settings;
+    const { nodes, writeQuorum, hasDelay, hasFailover, spares = 0, cluster } = settings;
     const failoverMs = hasFailover ? FAILOVER_MS : undefined;
-    const ofMembers = { nodes, writeQuorum, failoverMs, ...(hasDelay && LAB_DELAY) };
+    const ofMembers = {
+      nodes: nodes - spares,
+      writeQuorum,
+      failoverMs,
+      ...(hasDelay && LAB_DELAY),
+    };
     this.settings = settings;
-    this.lanes = LETTERS.slice(0, nodes);
+    this.lanes = LETTERS.slice(0, nodes).concat(cluster ? CONTROLLER : []);
     this.network = new SteeredNetwork(this);
-    this.#machines = this.lanes.map((_, slot) => new PlaygroundMember(this, slot, ofMembers));
-    for (const machine of this.#machines.toReversed()) machine.start();
+    this.cluster = cluster && new SteeredCluster(this, { nodes, writeQuorum, ...cluster });
+    this.#members = cluster
+      ? []
+      : this.lanes.map((_, slot) => new PlaygroundMember(this, slot, ofMembers));
+    for (const lane of this.lanes.toReversed()) this.machine(lane).start();
     this.run(FORMING_MS);
     this.timeline.events.length = 0;
     this.traffic.restartCount();
@@ -84,18 +100,27 @@ export class SteeredWorld {
     return leaders.sort((one, other) => other.leader.epoch - one.leader.epoch);
   }
 
-  machine(lane: Lane): PlaygroundMember {
-    return this.#machines[this.lanes.indexOf(lane)] as PlaygroundMember;
+  machine(lane: Lane): Machine {
+    return (this.nodeAt(lane) ?? this.cluster?.controller) as Machine;
+  }
+
+  /** Undefined for the controller. */
+  nodeAt(lane: Lane): NodeMachine | undefined {
+    return (this.cluster?.workers ?? this.#members)[this.lanes.indexOf(lane)];
   }
 
   groupAt(lane: Lane): Group | undefined {
-    return this.machine(lane).process?.node.group;
+    const slot = this.lanes.indexOf(lane);
+    return (
+      this.cluster?.workerAt(slot)?.node.groups.get(0) ?? this.#members[slot]?.process?.node.group
+    );
   }
 
-  /** As in production, a follower forwards writes only with automatic failover. */
-  serviceAt(lane: Lane): KvService {
-    const { service, forwarding } = this.machine(lane).process as SimulatedProcess;
-    return this.settings.hasFailover ? forwarding : service;
+  /** By default, as in production, a follower forwards writes only with automatic failover. */
+  serviceAt(lane: Lane, forwards = this.settings.hasFailover): KvService {
+    const slot = this.lanes.indexOf(lane);
+    const ofMember = this.#members[slot]?.process?.[forwards ? "forwarding" : "service"];
+    return (ofMember ?? this.cluster?.workerAt(slot)?.service) as KvService;
   }
 
   isRunning(lane: Lane): boolean {
@@ -138,7 +163,9 @@ export class SteeredWorld {
   /** Adds the changes of this node's state to the timeline. */
   look(lane: Lane): void {
     const last = this.states.get(lane) ?? emptyState(lane);
-    const state = nextState(last, this.groupAt(lane), this.history.keys);
+    const state: NodeState = this.machine(lane).process
+      ? nextState(last, this.groupAt(lane), this.history.keys)
+      : { ...last, role: "crashed" };
     this.states.set(lane, state);
     for (const change of changesOf(last, state)) this.timeline.add(change);
   }
@@ -148,7 +175,7 @@ export class SteeredWorld {
     this.look(lane);
   }
 
-  stepped({ slot }: SimulatedProcess): void {
+  stepped({ slot }: Process): void {
     this.look(this.lanes[slot] as Lane);
   }
 

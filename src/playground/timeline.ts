@@ -2,6 +2,7 @@
 
 /** A node's letter, or a client's number. */
 export type Lane = string;
+export const CONTROLLER: Lane = "K";
 export type Tone = "plain" | "data" | "good" | "bad" | "election";
 
 export interface Words {
@@ -66,13 +67,15 @@ export function isClient(lane: Lane): boolean {
 }
 
 export function nameOf(lane: Lane): string {
+  if (lane === CONTROLLER) return "Controller";
   return isClient(lane) ? `Client ${lane}` : lane;
 }
 
 export function sentenceOf(event: Happening): string {
   if (!("message" in event)) return event.kind === "state" ? event.sentence : event.text;
   const { from, to, text } = event.message;
-  const inSentence = (lane: Lane) => nameOf(lane).replace("Client", "client");
+  const inSentence = (lane: Lane) =>
+    nameOf(lane).replace("Client", "client").replace("Controller", "the controller");
   if (event.kind === "sent") return `${nameOf(from)} sends “${text}” to ${inSentence(to)}.`;
   if (event.kind === "arrived") return `${nameOf(to)} gets “${text}” from ${inSentence(from)}.`;
   return `“${text}” never reaches ${inSentence(to)}.`;

@@ -59,14 +59,7 @@ interface Narrowing {
   readonly bytesMax: number;
 }
 
-/** Notified when each message is sent and when it arrives. */
-export interface PacketWatcher {
-  sent(packet: Packet, message: PeerMessage, route: Route): void;
-  arrived(packet: Packet): void;
-}
-
 export class FaultyNetwork implements Carrier {
-  watcher: PacketWatcher | undefined;
   readonly cuts: Cuts;
   readonly names = new Names();
   readonly #options: FaultyNetworkOptions;
@@ -193,7 +186,6 @@ export class FaultyNetwork implements Carrier {
     sent(said, host.slot, slot);
     const bytes = host.encoder.encode(said, end.protocol);
     const packet: Packet = { kind: "frame", bytes, sentAtMs: host.gate.nowMs };
-    this.watcher?.sent(packet, said, { from: host.slot, to: slot });
     if (!this.noisy || !chance(random, parameters.loss)) {
       this.#carry(wire, packet);
     }
@@ -297,9 +289,6 @@ export class FaultyNetwork implements Carrier {
       return;
     }
     if (to.host.gate.alive) {
-      if (!to.closed) {
-        this.watcher?.arrived(packet);
-      }
       to.host.gate.run(() => to.take(packet));
     } else if (to.host.machineUp && !from.closed) {
       this.#reset(from);

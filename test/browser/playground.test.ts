@@ -18,7 +18,7 @@ const isSolved = (page: Page) => page.getByText("Solved.").isVisible();
 const brokenLights = (page: Page) => page.locator(".is-broken strong").allTextContents();
 
 for (const engine of ENGINES) {
-  test.if(hasEngine(engine))(`50 random sessions are the same in Bun and ${engine}`, async () => {
+  test.if(hasEngine(engine))(`50 sessions and all stories match in Bun and ${engine}`, async () => {
     const seeds = Array.from({ length: 50 }, (_, at) => at + 1);
     const entry = join(import.meta.dir, "../playground/random-moves.ts");
     expect(await runIn<string[]>(engine, entry, seeds)).toEqual(run(seeds));

@@ -1,10 +1,10 @@
 /** The controller's HTTP API, with a real server, a real store and scripted workers. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { StorageError } from "../../src/api/storage.ts";
+import { MemoryControllerStore } from "../../src/simulation/memory-controller-store.ts";
 import { openControllerStore } from "../../src/storage/sqlite-controller.ts";
 import { call } from "../support/call.ts";
 import { beat, type HttpController, startHttpController } from "../support/http-controller.ts";
-import { MemoryControllerStore } from "../support/memory-controller-store.ts";
 import { ScriptedWorker, SETTINGS } from "../support/scripted-worker.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";

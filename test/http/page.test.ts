@@ -70,6 +70,7 @@ test("the playground is at most 500 KB with gzip, and allows only its own script
   expect(bytes.length).toBeLessThan(500_000);
   const html = await (await get({ "accept-encoding": "gzip;q=0" })).text();
   expect(html === Buffer.from(Bun.gunzipSync(bytes)).toString()).toBe(true);
+  expect(html === (await call("GET", `${url}/stories`)).text).toBe(true);
   const [, script = ""] = /<script type="module">(.*?)<\/script>/s.exec(html) ?? [];
   expect(packed.headers.get("content-security-policy")).toStartWith(
     `default-src 'none'; script-src 'sha256-${Bun.SHA256.hash(script, "base64")}';`,

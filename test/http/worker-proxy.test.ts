@@ -1,9 +1,9 @@
 /** `/via/{worker}/…`: the controller's proxy to registered workers. */
 import { afterAll, describe, expect, spyOn, test } from "bun:test";
+import { MemoryControllerStore } from "../../src/simulation/memory-controller-store.ts";
 import { call } from "../support/call.ts";
 import { startHttpController } from "../support/http-controller.ts";
 import { startHttpGroup } from "../support/http-group.ts";
-import { MemoryControllerStore } from "../support/memory-controller-store.ts";
 import { sendRaw, statusOf } from "../support/raw-http.ts";
 import { waitUntil } from "../support/wait-until.ts";
 

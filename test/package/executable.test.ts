@@ -11,14 +11,13 @@ describe.skipIf(EXECUTABLE === "")("the executable", () => {
 
   test("contains none of the simulator's injected bugs", () => {
     // Searches only the program's source, between two NULs, because the runtime is large.
-    const within = bytes.lastIndexOf('bug:"no-fence"');
+    const within = bytes.lastIndexOf('summary:"Open the playground"');
     const source = bytes.toString("latin1", bytes.lastIndexOf(0, within), bytes.indexOf(0, within));
     // A string that must be present, to prove that the search looks in the right place.
     expect(source.includes("A replicated key-value store in one executable")).toBe(true);
-    const count = (text: string) => source.split(text).length - 1;
-    // The stories name the injected bugs, but do not contain their code.
+    // The playground has the bugs, but only as compressed data that a node never runs.
     const built = Object.entries(INJECTED_BUGS).filter(([name, sentence]) => {
-      return source.includes(sentence) || count(`"${name}"`) > count(`bug:"${name}"`);
+      return source.includes(sentence) || source.includes(`"${name}"`);
     });
     expect(built).toEqual([]);
   });

@@ -1,6 +1,7 @@
 /** Sessions of random moves. This file also runs in browsers. */
-import { BUGS } from "../../src/playground/link.ts";
+import { BUGS, movesUpTo } from "../../src/playground/link.ts";
 import { Session } from "../../src/playground/session.ts";
+import { STORIES } from "../../src/playground/stories/stories.ts";
 import { between, chance, createStream, pick } from "../../src/simulation/draw.ts";
 
 const LEVELS = "local atleast linearizable";
@@ -25,7 +26,7 @@ export function playRandomly(seed: number, length = 50) {
   const leader = () => (chance(random, 0.8) && world.leaders[0]?.lane) || node();
   const message = () => pick(random, [...world.traffic.flights, { id: "A-B-vote-9" }]).id;
   const emptyWith = (erased = "") =>
-    world.lanes.filter((lane) => lane === erased || world.machine(lane).disk?.blank).length;
+    world.lanes.filter((lane) => lane === erased || world.nodeAt(lane)?.disk?.blank).length;
   const kinds = [
     () => `${any("write write delete")} ${any("1 2")} ${leader()} ${any("x y")}`,
     () => `write ${any("1 2")} ${leader()} x`,
@@ -53,10 +54,11 @@ export function playRandomly(seed: number, length = 50) {
   return { session, isSafe };
 }
 
-/** Everything that these seeds show, for comparing JavaScript engines. */
+/** Everything that these seeds and the stories show, for comparing JavaScript engines. */
 export function run(seeds: readonly number[]): string[] {
-  return seeds.map((seed) => {
-    const { transcript, findings, world } = playRandomly(seed).session;
+  const stories = STORIES.map((it) => new Session(it.settings, movesUpTo(it, it.steps.length)));
+  const sessions = [...seeds.map((seed) => playRandomly(seed).session), ...stories];
+  return sessions.map(({ transcript, findings, world }) => {
     return JSON.stringify([transcript, findings, world.history.operations]);
   });
 }

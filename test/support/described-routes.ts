@@ -14,8 +14,6 @@ const NOT_DESCRIBED = new Set([
   "GET /ui/page.css",
   "GET /ui/icon.svg",
   "GET /ui/session",
-  "GET /ui/stories.js",
-  "GET /ui/stories.css",
   "PUT /kv",
   "PUT /kv/",
   "GET /kv/",

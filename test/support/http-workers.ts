@@ -9,6 +9,7 @@ import { createApp } from "../../src/http/app.ts";
 import { Callee } from "../../src/routing/calls/callee.ts";
 import { systemClock } from "../../src/scheduling/system-clock.ts";
 import { createForward } from "../../src/serving/forward.ts";
+import { MemoryControllerStore } from "../../src/simulation/memory-controller-store.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { createHttpController } from "../../src/transport/http-controller.ts";
 import { createWebSocketNetwork } from "../../src/transport/web-socket-network.ts";
@@ -16,7 +17,6 @@ import { Worker, type WorkerSettings } from "../../src/worker/worker.ts";
 import { type HttpController, startHttpController } from "./http-controller.ts";
 import { MAX_VALUE_BYTES, PENDING_BYTES, waitUntilReady } from "./http-group.ts";
 import { HttpServer } from "./http-server.ts";
-import { MemoryControllerStore } from "./memory-controller-store.ts";
 
 const MEBIBYTE = 1024 * 1024;
 

@@ -15,10 +15,10 @@ import type { Node } from "../../src/replication/node.ts";
 import { Callee } from "../../src/routing/calls/callee.ts";
 import type { CalledService } from "../../src/routing/calls/methods.ts";
 import { linkedForward } from "../../src/simulation/linked-forward.ts";
+import { MemoryControllerStore } from "../../src/simulation/memory-controller-store.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { Worker, type WorkerSettings } from "../../src/worker/worker.ts";
 import { liveOf } from "./live-entries.ts";
-import { MemoryControllerStore } from "./memory-controller-store.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 
 export interface MemoryPartitionedOptions {

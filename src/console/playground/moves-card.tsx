@@ -95,7 +95,8 @@ function Faults({ world, has }: MovesProps) {
       {row("force", "Force to lead")}
       {has("promote") && (
         <p class="hint">
-          A promoted node needs {votes} of {lanes.length} votes, its own included, to lead in a new epoch.
+          A promoted node needs {votes} of {lanes.length} votes, its own included, to lead in a new
+          epoch.
           {has("force") && " With force, fewer will do."}
         </p>
       )}

@@ -16,7 +16,7 @@ export function useSession(): Session {
 
 /** Returns why the user's token lacks the permission, or undefined if it has it. */
 export function useDenial(needs: Permission | undefined): string | undefined {
-  // The stories page has no session.
+  // The playground has no session.
   const token = useContext(SessionContext)?.token ?? null;
   return needs && denialOf(token, needs);
 }

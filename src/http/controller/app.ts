@@ -13,7 +13,6 @@ import { controllerDirectory } from "../overview/directories.ts";
 import { overview } from "../overview/overview.ts";
 import { playground } from "../pages/playground.ts";
 import { controllerRoot } from "../pages/root.ts";
-import { stories } from "../pages/stories.ts";
 import { ui } from "../pages/ui.ts";
 import type { AppOptions } from "../parts.ts";
 import { createAtLeader } from "./at-leader.ts";
@@ -31,7 +30,6 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
     controllerRoot(parts),
     ui({ kind: "controller", node: options.service.nodeId, reads: "/via/any", writes: "/via/any" }),
     playground(),
-    stories(),
     controllerHealth(parts),
     cluster(parts),
     heartbeat(parts),

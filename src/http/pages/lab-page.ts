@@ -11,12 +11,9 @@ import { type LabNodes, labDirectory } from "../overview/directories.ts";
 import type { Fetch } from "../request/path.ts";
 import { errorAnswer, jsonOf } from "../response/answers.ts";
 import { playgroundPage } from "./playground.ts";
-import { STORY_PARTS, storiesPage } from "./stories.ts";
 import { CONSOLE_PARTS, consolePage, part } from "./ui.ts";
 
 const THIS_MACHINE = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/i;
-
-const PARTS = { ...CONSOLE_PARTS, ...STORY_PARTS };
 
 /** Handles a request, or returns undefined if the request is not for this handler. */
 export type LabHandler = (request: Request) => Promise<Response | undefined>;
@@ -34,11 +31,10 @@ export function labPage(handlers: readonly LabHandler[], lab: LabNodes): Fetch {
 
   async function route(request: Request): Promise<Response> {
     const { pathname, search } = new URL(request.url);
-    const known = PARTS[pathname];
+    const known = CONSOLE_PARTS[pathname];
     if (known !== undefined) return part(request, known);
     if (pathname === "/") return consolePage();
-    if (pathname === "/playground") return playgroundPage(request);
-    if (pathname === "/stories") return storiesPage();
+    if (pathname === "/playground" || pathname === "/stories") return playgroundPage(request);
     if (pathname === "/ui/session") return jsonOf(session);
     if (pathname === "/overview") return jsonOf(await directory.look(request));
     for (const handler of handlers) {

@@ -1,4 +1,4 @@
-/** `GET /playground`: one document that contains its script and styles. */
+/** `GET /playground` and `/stories`: one self-contained document, which looks at its own URL. */
 import type { RouteDoc } from "../openapi/openapi.ts";
 import { namesTag } from "../request/preconditions.ts";
 import { rawRoute } from "../route.ts";
@@ -14,8 +14,19 @@ const DOC: RouteDoc = {
   answer: { description: "The page.", contentType: "text/html" },
 };
 
+const STORIES_DOC: RouteDoc = {
+  ...DOC,
+  summary: "View the replication stories",
+  description:
+    "The playground, opened at its stories. They show how each of the simulator's injected bugs " +
+    "violates a guarantee, and what prevents that.",
+};
+
 export function playground() {
-  return rawRoute("GET /playground", DOC, playgroundPage);
+  return [
+    rawRoute("GET /playground", DOC, playgroundPage),
+    rawRoute("GET /stories", STORIES_DOC, playgroundPage),
+  ];
 }
 
 /** Set by the first request, because most nodes never get one. */

@@ -73,10 +73,10 @@ export interface PagePart {
 }
 
 export const SCRIPT_TYPE = "text/javascript; charset=utf-8";
-export const STYLE_TYPE = "text/css; charset=utf-8";
+const STYLE_TYPE = "text/css; charset=utf-8";
 
 export const CONSOLE_PARTS: Readonly<Record<string, PagePart>> = {
-  "/ui/page.js": { text: () => pageScript("page"), type: SCRIPT_TYPE },
+  "/ui/page.js": { text: pageScript, type: SCRIPT_TYPE },
   "/ui/page.css": { text: () => CONSOLE_STYLES, type: STYLE_TYPE },
   "/ui/icon.svg": { text: () => icon, type: "image/svg+xml" },
 };
@@ -90,15 +90,14 @@ export function ui(server: Omit<Session, "token">) {
   return [session, ...partRoutes(CONSOLE_PARTS)];
 }
 
-export function partRoutes(parts: typeof CONSOLE_PARTS): Route[] {
+function partRoutes(parts: typeof CONSOLE_PARTS): Route[] {
   return Object.entries(parts).map(([path, asset]) => {
     return { method: "GET", path, doc: undefined, handle: (request) => part(request, asset) };
   });
 }
 
 export function consolePage(): Response {
-  const html = documentOf({ title: "kvnode", parts: "/ui/", name: "page" });
-  return new Response(html, { headers: PAGE_HEADERS });
+  return new Response(DOCUMENT, { headers: PAGE_HEADERS });
 }
 
 /** Responds with an asset, or with 304 if the browser has it cached. */
@@ -124,30 +123,19 @@ export function accepts(header: string | null, wanted: string): boolean {
   });
 }
 
-interface Page {
-  readonly title: string;
-  /** The base URL of the assets, and the name of the script and the style sheet there. */
-  readonly parts: string;
-  readonly name: string;
-  /** Attributes of the root element, for the script. */
-  readonly data?: string;
-}
-
-export function documentOf({ title, parts, name, data = "" }: Page): string {
-  return `<!doctype html>
-<html lang="en"${data}>
+const DOCUMENT = `<!doctype html>
+<html lang="en">
   <head>
     <meta charset="utf-8">
     <meta name="viewport" content="width=device-width, initial-scale=1">
     <meta name="color-scheme" content="light dark">
-    <title>${title}</title>
-    <link rel="icon" href="${parts}icon.svg" type="image/svg+xml">
-    <link rel="stylesheet" href="${parts}${name}.css">
-    <script defer src="${parts}${name}.js"></script>
+    <title>kvnode</title>
+    <link rel="icon" href="/ui/icon.svg" type="image/svg+xml">
+    <link rel="stylesheet" href="/ui/page.css">
+    <script defer src="/ui/page.js"></script>
   </head>
   <body>
     <noscript>This page requires JavaScript. The HTTP API is described at /swagger/json.</noscript>
   </body>
 </html>
 `;
-}

@@ -1,31 +1,21 @@
 /** Prepared sessions with captions. */
 
-import { type Settings, THREE } from "../steered-world.ts";
+import { CLUSTERS } from "./clusters.ts";
+import { ELECTIONS } from "./elections.ts";
+import { REPLICAS } from "./replicas.ts";
+import type { Script } from "./script.ts";
+import { TEXTBOOK } from "./textbook.ts";
+import { TRANSACTIONS } from "./transactions.ts";
 
-export interface Story {
-  readonly name: string;
+export interface Story extends Script {
   /** The heading under which it is listed. */
   readonly topic: string;
-  readonly title: string;
-  readonly about: string;
-  readonly takeaway: string;
-  readonly settings: Settings;
-  /** The caption says what is done, so that it is true with and without the bug. */
-  readonly steps: readonly (readonly [caption: string, moves: string, slip?: string])[];
 }
 
-export const STORIES: readonly Story[] = [
-  {
-    name: "replication-lag",
-    topic: "From the textbook",
-    title: "Replication lag",
-    about: "A write is acknowledged as soon as one follower has it.",
-    takeaway: "The replicas agree again once no write is in flight.",
-    settings: THREE,
-    steps: [
-      ["A write is slow on its way to C.", "write 1 A x; hold A-C-entries; play"],
-      ["A client reads at both followers.", "read 2 C x local; read 2 B x local"],
-      ["The write reaches C.", "deliver A-C-entries; play; read 2 C x local"],
-    ],
-  },
-];
+export const STORIES: readonly Story[] = Object.entries({
+  "From the textbook": TEXTBOOK,
+  Elections: ELECTIONS,
+  "Replicas and catch-up": REPLICAS,
+  Transactions: TRANSACTIONS,
+  "Partitioned clusters": CLUSTERS,
+}).flatMap(([topic, scripts]) => scripts.map((script) => ({ ...script, topic })));

@@ -4,6 +4,8 @@
  */
 
 import type { Random } from "../../../src/base/random.ts";
+import type { ControllerOptions } from "../../../src/controller/controller.ts";
+import type { CallFaults } from "../../../src/simulation/calls.ts";
 import { between, chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
 import { drawCollections } from "../collections/workload.ts";
 import { drawForwarded } from "../forwarded/parameters.ts";
@@ -17,17 +19,13 @@ import {
 import { FAULTS, type FaultName } from "./faults/names.ts";
 
 /** Failure detection, and the faults of HTTP calls (heartbeats and forwarded listings). */
-export interface CallParameters {
+export interface CallParameters extends CallFaults {
   readonly heartbeatIntervalMs: number;
   readonly heartbeatTimeoutMs: number;
   readonly checkIntervalMs: number;
   /** How long a worker waits for the response to a heartbeat and to a forwarded request. */
   readonly heartbeatCallTimeoutMs: number;
   readonly forwardTimeoutMs: number;
-  /** Per-call probabilities that a request or response is lost, very late, or duplicated. */
-  readonly loss: number;
-  readonly late: number;
-  readonly duplication: number;
 }
 
 export interface ClusterParameters extends RunParameters<FaultName> {
@@ -101,5 +99,22 @@ function drawCalls(random: Random): CallParameters {
     loss: often(),
     late: often(),
     duplication: often(),
+  };
+}
+
+export function controllerSettingsOf(parameters: ClusterParameters): ControllerOptions {
+  const { calls, partitions, replicas, writeQuorum, workers, lateWorkers, movesAtOnce } =
+    parameters;
+  const expected = Array.from({ length: workers - lateWorkers }, (_, slot) => `http://w${slot}`);
+  return {
+    nodeId: "controller",
+    cluster: "simulation",
+    partitions,
+    replicas,
+    writeQuorum,
+    workers: expected,
+    heartbeatTimeoutMs: calls.heartbeatTimeoutMs,
+    checkIntervalMs: calls.checkIntervalMs,
+    rebalancePartitions: movesAtOnce,
   };
 }

@@ -44,12 +44,6 @@ export abstract class PlayStage<World extends StagedWorld, Name> {
     return this.at(name);
   }
 
-  protected startAll(): void {
-    for (const machine of this.world.allMachines.filter(({ process }) => process === undefined)) {
-      machine.start();
-    }
-  }
-
   /** Runs a schedule, then heals its faults and restarts all dead processes. */
   play(schedule: (stage: this) => void): void {
     try {
@@ -64,7 +58,9 @@ export abstract class PlayStage<World extends StagedWorld, Name> {
     for (const heal of this.heals) {
       heal();
     }
-    this.startAll();
+    for (const machine of this.world.allMachines.filter(({ process }) => process === undefined)) {
+      machine.start();
+    }
   }
 
   /** Runs until the condition holds. `what` describes the condition for the trace. */

@@ -10,8 +10,8 @@ import { Metrics } from "../../../src/http/metrics/metrics.ts";
 import { countingLogger, silentLogger } from "../../../src/logging/log.ts";
 import { CLUSTER_EVENTS, eventsOf } from "../../../src/logging/log-events.ts";
 import { systemClock } from "../../../src/scheduling/system-clock.ts";
+import { MemoryControllerStore } from "../../../src/simulation/memory-controller-store.ts";
 import { CONTROLLER_OPTIONS } from "../../support/http-controller.ts";
-import { MemoryControllerStore } from "../../support/memory-controller-store.ts";
 
 const SRC = resolve(import.meta.dir, "../../../src");
 const SOURCES = ["node", "worker", "controller"] as const;

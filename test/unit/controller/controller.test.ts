@@ -13,12 +13,12 @@ import { Controller, type ControllerOptions } from "../../../src/controller/cont
 import { ControllerView } from "../../../src/controller/service.ts";
 import { FIRST_EPOCH_MS } from "../../../src/entries/epoch.ts";
 import { silentLogger } from "../../../src/logging/log.ts";
+import { MemoryControllerStore } from "../../../src/simulation/memory-controller-store.ts";
 import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 import { versionOf } from "../../../src/storage/schema.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
 import { CONTROLLER_OPTIONS } from "../../support/http-controller.ts";
-import { MemoryControllerStore } from "../../support/memory-controller-store.ts";
 import { ScriptedWorker, SETTINGS } from "../../support/scripted-worker.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 

@@ -157,11 +157,7 @@ export class ClusterStage extends PlayStage<ClusterWorld, string> {
   }
 
   #slots(letters: string): number[] {
-    return [...letters].map((letter) => this.slotOf(letter));
-  }
-
-  protected slotOf(letter: string): number {
-    return this.machineOf(letter).slot;
+    return [...letters].map((letter) => this.machineOf(letter).slot);
   }
 }
 

@@ -3,6 +3,7 @@
  * the client history, and a set of invariant checkers for each partition.
  */
 
+import type { RecordChange } from "../../../../src/api/controller-store.ts";
 import type { HeartbeatAnswer } from "../../../../src/api/heartbeat.ts";
 import { partitionOf } from "../../../../src/api/placement.ts";
 import type { Proposer } from "../../../../src/api/proposer.ts";
@@ -10,6 +11,8 @@ import type { Writes } from "../../../../src/api/service.ts";
 import type { Transaction, TransactionAnswer } from "../../../../src/api/transaction.ts";
 import { isSlotKey } from "../../../../src/engine/once/slot-record.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
+import { Calls } from "../../../../src/simulation/calls.ts";
+import { ControllerMachine } from "../../../../src/simulation/controller-machine.ts";
 import { createStream } from "../../../../src/simulation/draw.ts";
 import { FaultyNetwork } from "../../../../src/simulation/faulty-network.ts";
 import type { Machine } from "../../../../src/simulation/machine.ts";
@@ -26,21 +29,13 @@ import { SimulatedWorld } from "../../world/simulated-world.ts";
 import { Decisions } from "../invariants/decisions.ts";
 import { describeCluster } from "../invariants/describe-cluster.ts";
 import { Leaderships } from "../invariants/leaderships.ts";
-import type { ClusterParameters } from "../parameters.ts";
-import { Calls } from "./calls.ts";
-import { ControllerMachine } from "./controller-machine.ts";
+import { type ClusterParameters, controllerSettingsOf } from "../parameters.ts";
 import { type KeySpace, keyOf, spreadKeys } from "./keys.ts";
 import type { WorkerProcess } from "./surroundings.ts";
 import { WorkerMachine } from "./worker-machine.ts";
 
 /** How long after it was sent a delete may still be applied, even if its client has timed out. */
 const LINGERS_MS = 20_000;
-
-/** Notified when each controller response is sent and when it arrives. */
-export interface HeartbeatWatcher {
-  told(answer: HeartbeatAnswer, to: number): void;
-  heard(answer: HeartbeatAnswer, by: number): void;
-}
 
 interface PartitionCheckers {
   readonly keys: readonly string[];
@@ -66,7 +61,6 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
   readonly answerListeners: ((answer: HeartbeatAnswer) => void)[] = [];
   /** Called after each step of any worker. */
   readonly observers: ((process: WorkerProcess) => void)[] = [];
-  heartbeats: HeartbeatWatcher | undefined;
   readonly #checkers: readonly PartitionCheckers[];
   /** The acknowledged entries, by key and by version without the epoch's fraction. */
   readonly #acknowledged = new Map<string, Entry>();
@@ -104,7 +98,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     });
     this.decisions = new Decisions((rule, message) => this.broken(rule, message));
     this.machines = Array.from({ length: workers }, (_, slot) => new WorkerMachine(this, slot));
-    this.controller = new ControllerMachine(this, workers);
+    this.controller = new ControllerMachine(this, workers, controllerSettingsOf(parameters));
     this.#checkers = Array.from({ length: partitions }, (_, partition) =>
       this.#createCheckers(partition),
     );
@@ -198,22 +192,21 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     this.steps += 1;
   }
 
+  controllerStored(changes: readonly RecordChange[]): void {
+    this.decisions.stored(changes);
+  }
+
   died({ slot }: WorkerMachine): void {
     for (const { watch } of this.#checkers) {
       watch.died(slot);
     }
   }
 
-  told(answer: HeartbeatAnswer, to: number): void {
+  told(answer: HeartbeatAnswer): void {
     this.decisions.told(answer);
-    this.heartbeats?.told(answer, to);
     for (const listener of this.answerListeners) {
       listener(answer);
     }
-  }
-
-  heard(answer: HeartbeatAnswer, by: number): void {
-    this.heartbeats?.heard(answer, by);
   }
 
   /** Tells the checkers about each application of a plain client's write or delete. */

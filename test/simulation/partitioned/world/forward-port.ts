@@ -6,10 +6,10 @@ import type { Version } from "../../../../src/entries/version.ts";
 import { silentLogger } from "../../../../src/logging/log.ts";
 import type { Node } from "../../../../src/replication/node.ts";
 import { Callee } from "../../../../src/routing/calls/callee.ts";
+import type { Returned } from "../../../../src/simulation/calls.ts";
 import { linkedForward } from "../../../../src/simulation/linked-forward.ts";
 import { liveOf } from "../../../support/live-entries.ts";
 import { isClientError } from "../../world/node-call.ts";
-import type { Returned } from "./calls.ts";
 import type { Surroundings, WorkerProcess } from "./surroundings.ts";
 
 /** Creates the port through which this process forwards requests. */

@@ -14,11 +14,11 @@ import { ElectedController } from "../../../../src/controller/election/service.t
 import { fromRecords } from "../../../../src/controller/records.ts";
 import { silentLogger } from "../../../../src/logging/log.ts";
 import { type ProcessClock, withScheduling } from "../../../../src/scheduling/process-clock.ts";
+import { MemoryControllerStore } from "../../../../src/simulation/memory-controller-store.ts";
 import { createSeededRandom } from "../../../../src/simulation/seeded-random.ts";
 import { VirtualClock } from "../../../../src/simulation/virtual-clock.ts";
 import { Decisions } from "../../../simulation/partitioned/invariants/decisions.ts";
 import { CONTROLLER_OPTIONS } from "../../../support/http-controller.ts";
-import { MemoryControllerStore } from "../../../support/memory-controller-store.ts";
 import { ScriptedWorker } from "../../../support/scripted-worker.ts";
 
 const SETTINGS = { ...CONTROLLER_OPTIONS, heartbeatTimeoutMs: 6_000, checkIntervalMs: 500 };

@@ -1,9 +1,5 @@
 /** A controller's store that keeps its records in memory. */
-import type {
-  ControllerStore,
-  RecordChange,
-  StoredRecord,
-} from "../../src/api/controller-store.ts";
+import type { ControllerStore, RecordChange, StoredRecord } from "../api/controller-store.ts";
 
 export class MemoryControllerStore implements ControllerStore {
   readonly #records = new Map<string, StoredRecord>();

@@ -4,12 +4,18 @@
  * duplicated or refused, and the target may crash while handling it. A request may still be
  * executed after its caller has timed out.
  */
-import type { Random } from "../../../../src/base/random.ts";
-import type { Cuts } from "../../../../src/simulation/cuts.ts";
-import { chance, logUniform } from "../../../../src/simulation/draw.ts";
-import type { Host } from "../../../../src/simulation/faulty-link.ts";
-import type { VirtualClock } from "../../../../src/simulation/virtual-clock.ts";
-import type { CallParameters } from "../parameters.ts";
+import type { Random } from "../base/random.ts";
+import type { Cuts } from "./cuts.ts";
+import { chance, logUniform } from "./draw.ts";
+import type { Host } from "./faulty-link.ts";
+import type { VirtualClock } from "./virtual-clock.ts";
+
+export interface CallFaults {
+  /** Per-call probabilities that a request or response is lost, very late, or duplicated. */
+  readonly loss: number;
+  readonly late: number;
+  readonly duplication: number;
+}
 
 /** The result of a call as its caller sees it. */
 export type Returned<T> =
@@ -37,7 +43,7 @@ export interface CallsOptions {
   readonly clock: VirtualClock;
   readonly cuts: Cuts;
   readonly random: Random;
-  readonly parameters: CallParameters;
+  readonly parameters: CallFaults;
   /** Draws the current delay of a route. */
   readonly delayMs: (from: number, to: number) => number;
 }
@@ -86,7 +92,7 @@ export class Calls {
     }
     const answer = (result: Returned<T>) => {
       if (target.gate.alive) {
-        this.#travel(target, call.from.slot, () => returned(result));
+        this.respond(target, call.from, result, () => returned(result));
       }
     };
     this.#whenDead(target, () => {
@@ -100,6 +106,11 @@ export class Calls {
         (error) => answer({ kind: "threw", error }),
       );
     });
+  }
+
+  /** Decides when a response arrives. */
+  protected respond(from: Host, to: Host, _result: Returned<unknown>, arrive: () => void): void {
+    this.#travel(from, to.slot, arrive);
   }
 
   readonly #deathListeners = new WeakMap<Host, (() => void)[]>();
