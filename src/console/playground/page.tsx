@@ -5,6 +5,7 @@ import { BadLink, gameOf, OPENING } from "../../playground/link.ts";
 import { STORIES } from "../../playground/stories/stories.ts";
 import { Button } from "../parts/controls.tsx";
 import { Card } from "../parts/layout.tsx";
+import { ExperimentView } from "./experiment/experiment-view.tsx";
 import { GameView, linkTo } from "./game-view.tsx";
 import { Player } from "./player.ts";
 
@@ -91,6 +92,7 @@ export function Page() {
               items={stories.map(({ name, title, about }) => [`story=${name}`, title, about])}
             />
           ))}
+        {tab === "experiment" && <ExperimentView />}
       </main>
     </>
   );
