@@ -46,8 +46,7 @@ export const CHALLENGES: readonly Challenge[] = [
       "A write gets its OK": acknowledged,
       "The leader A and a follower crash": twoCrashed,
       "The four that are left elect a leader": survives,
-      "No smaller quorum would do": (world) =>
-        survives(world) && world.leaders[0]?.leader.quorum.writes === 2,
+      "No smaller quorum would do": (world) => survives(world) && world.lastElection.quorum === 2,
     },
     hint:
       "Set the quorum, write, crash two nodes and promote a third, with Play after each. Two " +
@@ -225,7 +224,7 @@ export const CHALLENGES: readonly Challenge[] = [
 ];
 
 /** Whether the present leader was elected while two nodes were down, one of them node A. */
-function survives({ downAtElection: down, leaders }: SteeredWorld): boolean {
+function survives({ lastElection: { down }, leaders }: SteeredWorld): boolean {
   return leaders.length > 0 && down.length >= 2 && down.includes("A");
 }
 

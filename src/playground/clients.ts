@@ -1,15 +1,20 @@
 /** The two clients. Each request has a connection of its own, and is never retried. */
 import type { KvService } from "../api/service.ts";
 import { type TransactionAnswer, transactionOf } from "../api/transaction.ts";
+import { pushAll } from "../base/arrays.ts";
 import { type ErrorCode, KvError } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { compareVersions } from "../entries/version.ts";
 import type { ClientOperation, Level } from "./history.ts";
+import { need } from "./move-parts.ts";
 import { describeValue } from "./phrasebook.ts";
 import type { SteeredWorld } from "./steered-world.ts";
 import type { Lane, Words } from "./timeline.ts";
 
 const CLIENT_TIMEOUT_MS = 5_000;
+
+/** Each step looks at every message in flight. */
+const [PENDING_MAX, FLIGHTS_MAX] = [20, 200];
 
 const REASONS: Partial<Record<ErrorCode, string>> = {
   not_leader: "I do not lead",
@@ -53,7 +58,7 @@ export function okOf({ history }: SteeredWorld, frame: TransactionAnswer): Reply
   const what = version
     ? `version ${history.numberOf(version)}`
     : `there was no ${frame.results[0]?.key}`;
-  const resultOf = ({ kind }: Part) => (kind === "read" ? {} : { version, quorum: frame.required });
+  const resultOf = ({ kind }: Part) => (kind === "read" ? {} : { version });
   return { text: `OK, ${what}`, tone: "good", frame, resultOf };
 }
 
@@ -85,6 +90,8 @@ export function read(world: SteeredWorld, target: Target, level: Level): void {
 export function send(world: SteeredWorld, { text, perform, client, node, parts }: Request): void {
   const { history, clock, timeline } = world;
   const { process } = world.machine(node);
+  need(history.pending.length < PENDING_MAX, `${PENDING_MAX} requests wait already; press Play`);
+  need(world.traffic.flights.length < FLIGHTS_MAX, "too many messages are in flight; press Play");
   const request = history.stamp();
   const shared = {
     client,
@@ -95,7 +102,7 @@ export function send(world: SteeredWorld, { text, perform, client, node, parts }
   };
   const operations = parts.map((part): ClientOperation => ({ ...shared, ...part }));
   const [operation] = operations as [ClientOperation];
-  history.operations.push(...operations);
+  pushAll(history.operations, operations);
   for (const { key } of parts) history.keys.add(key);
   const end = (resultOf: Reply["resultOf"]) => {
     const returnedAt = history.stamp();
@@ -104,7 +111,7 @@ export function send(world: SteeredWorld, { text, perform, client, node, parts }
     cancelTimeout();
   };
   const fail = (reason: string) => {
-    end(() => ({ outcome: process ? "unknown" : "refused", reason }));
+    end(() => ({ outcome: process ? "unknown" : "refused" }));
     const doubt =
       process && operation.kind !== "read" ? " It cannot know whether it took effect." : "";
     const sentence = `Client ${client} gets no reply to “${text}”: ${reason}.${doubt}`;
@@ -147,6 +154,6 @@ function replyOf({ code, message, outcome }: KvError): Reply {
     text: isUnknown ? `${reason}, outcome unknown` : `refused: ${reason}`,
     tone: "bad",
     frame: { error: code, message, outcome },
-    resultOf: () => ({ outcome: isUnknown ? "unknown" : "refused", reason }),
+    resultOf: () => ({ outcome: isUnknown ? "unknown" : "refused" }),
   };
 }

@@ -22,12 +22,8 @@ export interface ClientOperation {
   /** Infinity until the client has a reply or gives up. */
   returnedAt: number;
   outcome?: OperationOutcome;
-  /** Why it failed. */
-  reason?: string | undefined;
   /** The version in the reply. */
   version?: Version | undefined;
-  /** How many followers an acknowledged write waited for. */
-  quorum?: number;
   /** Whether its node still acted as leader although a later one had been elected. */
   atDeposedLeader?: boolean;
 }

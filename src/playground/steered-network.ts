@@ -134,8 +134,9 @@ export class SteeredNetwork extends FaultyNetwork {
         isReading,
       );
       if (!["preVote", "state", "fenced"].includes(frame.type)) return words;
-      const isRepeated = this.#lastPolls.get(from) === words.text;
-      this.#lastPolls.set(from, words.text);
+      const poll = frame.type === "state" && frame.epoch === 0 ? frame.type : words.text;
+      const isRepeated = this.#lastPolls.get(from) === poll;
+      this.#lastPolls.set(from, poll);
       return isRepeated ? routine(words.text) : words;
     }
     // Calls and replies have the same type, but the caller speaks first.

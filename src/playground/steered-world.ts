@@ -4,6 +4,7 @@ import type { InjectedBug } from "../api/injected-bug.ts";
 import type { Proposer } from "../api/proposer.ts";
 import type { KvService } from "../api/service.ts";
 import { createEngine } from "../engine/engine.ts";
+import { QUORUM_KEY, quorumOf } from "../entries/quorum-entry.ts";
 import type { Group } from "../replication/group.ts";
 import type { SimulatedProcess } from "../simulation/group-machine.ts";
 import type { Machine, NodeMachine, Process } from "../simulation/machine.ts";
@@ -55,8 +56,8 @@ export class SteeredWorld {
   readonly cuts = new Map<string, () => void>();
   /** The exceptions that have ended a node, as they would end a real one. */
   readonly errors: unknown[] = [];
-  /** The nodes that were not running when the last leader was elected. */
-  downAtElection: readonly Lane[] = [];
+  /** The nodes that were down when the last leader was elected, and the quorum then. */
+  lastElection = { down: [] as Lane[], quorum: 0 };
   /** Whether the messages of clients wait for the learner too. */
   stopsClients = false;
   /** Called when the nodes have finished reacting to something visible. */
@@ -181,7 +182,9 @@ export class SteeredWorld {
 
   createEngine(leader: Proposer) {
     this.history.observe(leader);
-    this.downAtElection = this.lanes.filter((lane) => !this.isRunning(lane));
+    const down = this.lanes.filter((lane) => !this.isRunning(lane));
+    const { target } = quorumOf(leader.replica.get(QUORUM_KEY), this.settings.writeQuorum);
+    this.lastElection = { down, quorum: target };
     return createEngine(leader);
   }
 

@@ -33,7 +33,7 @@ describe("challenges", () => {
   test("the first refuses a quorum that is too small or too large, and a crash too late", () => {
     const [first] = CHALLENGES as [Challenge];
     expect(unmet(first, first.solution.replace("quorum 2", "quorum 1"))).toHaveLength(2);
-    expect(unmet(first, first.solution.replace("quorum 2", "quorum 3"))).toHaveLength(1);
+    expect(unmet(first, `${first.solution.replace("2", "3")}; quorum 2; play`)).toHaveLength(1);
     expect(unmet(first, `${first.solution.replace("crash B; ", "")}; crash B`)).toHaveLength(2);
   });
 });
@@ -45,6 +45,7 @@ test.each([
   ["write 1 A x; freeze B; deliver A-B-entries", "because B is frozen."],
   ["clients on; write 1 A x; until A-1-reply; drop A-1-reply", "It cannot know whether"],
   ["deliver A-B-vote-1", "does not exist."],
+  ["write 1 A x;".repeat(21), "20 requests wait already"],
   ["crash F", "there is no node F."],
 ])("after %s, the timeline says: %s", (script, sentence) => {
   expect(played(script).transcript.join("\n")).toContain(sentence);

@@ -109,7 +109,7 @@ function LaneHead({ world, lane }: { readonly world: SteeredWorld; readonly lane
   const cuts = world.lanes.filter((other) => world.isCut(lane, other));
   return (
     <div class={`head is-${condition ?? "client"}`}>
-      <strong>{nameOf(lane)}</strong>
+      <strong>{nameOf(lane).replace("Controller", "Con\u00adtroller")}</strong>
       {condition !== "controller" && <span>{condition}</span>}
       {cuts.length > 0 && (
         <span class="tone-bad">

@@ -28,7 +28,11 @@ export function GameView({ player }: { readonly player: Player }) {
   const [chosen, choose] = useState<{ light: LightName } | undefined>(undefined);
   const [position, setPosition] = useState(() => {
     const step = story ? stepAfter(story, moves) : 0;
-    return { step, isTakenOver: !story || moves.length > movesUpTo(story, step).length };
+    return {
+      step,
+      isTakenOver:
+        !story || (!story.settings.cluster && moves.length > movesUpTo(story, step).length),
+    };
   });
   useUpdates(player);
   const shown = [chosen && findings[chosen.light], ...Object.values(findings)].find(

@@ -58,7 +58,7 @@ export function StoryCard({ player, story, step, isTakenOver, go }: StoryProps) 
             <Button disabled={step === 0} onClick={() => back(step - 1)}>
               Back
             </Button>
-            {!("cluster" in settings) && <Button onClick={() => go(step, true)}>Take over</Button>}
+            {!settings.cluster && <Button onClick={() => go(step, true)}>Take over</Button>}
           </div>
           <div role="status">
             {caption && (
