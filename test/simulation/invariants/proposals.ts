@@ -24,6 +24,7 @@ export class Proposals {
   readonly #broken: (rule: Rule, message: string, key?: string) => void;
   /** By key and version, what was written. */
   readonly #writes = new Map<string, Write[]>();
+  readonly #epochs = new Set<number>();
 
   constructor(broken: (rule: Rule, message: string, key?: string) => void) {
     this.#broken = broken;
@@ -31,6 +32,11 @@ export class Proposals {
 
   /** Intercepts the proposals of a new leader. */
   observe(leader: Proposer): void {
+    // Only a founder's epoch is whole, and it may recur if the founder loses its data.
+    if (this.#epochs.has(leader.epoch) && !Number.isInteger(leader.epoch)) {
+      this.#broken("leaders", `two leaders were elected in epoch ${leader.epoch}`);
+    }
+    this.#epochs.add(leader.epoch);
     // The election may have given entries new versions.
     for (const entry of leader.replica.above(0, leader.sequence, Number.POSITIVE_INFINITY)) {
       if (entry.epoch === leader.epoch) this.#record(entry, entry);

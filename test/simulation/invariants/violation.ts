@@ -9,7 +9,7 @@ export const RULES = {
   refused: "no refused write is ever visible",
   backwards: "a key on a node never reverts to before an acknowledged write",
   held: "an acknowledged write is held by the leader and the required number of followers",
-  leaders: "at most one leader acknowledges writes in an epoch",
+  leaders: "at most one leader is elected, and acknowledges writes, in an epoch",
   bounds: "memory use stays within its limits",
   grows: "monotonic counters never decrease",
   loss: "no node warns of possible loss while the guarantees cover all faults",
