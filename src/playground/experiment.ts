@@ -1,5 +1,4 @@
 /** Measures write latency at each quorum on six simulated nodes, and compares their replicas. */
-import { injectBug } from "../api/injected-bug.ts";
 import { transactionOf } from "../api/transaction.ts";
 import { type SeenWrite, toSeenWrite, type WriteTrace } from "../api/write-trace.ts";
 import { readMs } from "../base/duration.ts";
@@ -72,8 +71,6 @@ export class Experiment {
 
   /** Runs one round, in which all clients write at once. */
   step(): void {
-    // The switch is global, and a challenge may have left it on.
-    injectBug(undefined);
     this.isDone = this.#rounds.next().done === true;
   }
 

@@ -95,8 +95,8 @@ function wordsOfElection(message: PeerMessage): Words {
     case "fetched":
       return say(`you lack ${listed(ofClients(message.entries)) || "nothing"}`, "data");
     case "compared": {
-      const gone = message.absent.map((key) => ({ key, value: undefined, epoch: 0, sequence: 0 }));
-      return carrying("take mine:", ofClients([...message.entries, ...gone]));
+      const gone = message.absent.filter(isClientKey).join(", ");
+      return gone ? say(`discard ${gone}`, "data") : carrying("take", ofClients(message.entries));
     }
     case "recordIncarnation":
       return say("note an erased disk");
@@ -132,5 +132,7 @@ function describeEntry(entry: Entry): string {
     const voters = membership && votersOf(membership).map((slot) => LETTERS[slot]);
     return `quorum ${target}${voters ? `, voters ${voters.join("")}` : ""}`;
   }
-  return entry.value === undefined ? `${entry.key} deleted` : describeValue(entry.key, entry.value);
+  return entry.value === undefined
+    ? `the delete of ${entry.key}`
+    : describeValue(entry.key, entry.value);
 }

@@ -13,7 +13,7 @@ export class Session {
   readonly world: SteeredWorld;
   /** A new session with these moves has the same history, also in the middle of a `play`. */
   readonly moves: string[] = [];
-  /** Where the events of the last step begin in the timeline. */
+  /** Where the events of the last move begin, or of its last step while it runs. */
   recentFrom = 0;
   #lost: Finding | undefined;
 
@@ -60,11 +60,11 @@ export class Session {
     const { world, moves } = this;
     const at = moves.length;
     const steps = this.#run(move);
+    const start = world.timeline.events.length;
     for (let count = 1; ; count++) {
-      const { news, events } = world.timeline;
-      const from = events.length;
+      const from = world.timeline.events.length;
       const { done } = withBug(world.settings, () => steps.next());
-      if (count === 1 || world.timeline.news > news) this.recentFrom = from;
+      this.recentFrom = done ? start : from;
       moves[at] = done ? move : partOfMove(move, count);
       if (done) return;
       yield;

@@ -109,8 +109,8 @@ function LaneHead({ world, lane }: { readonly world: SteeredWorld; readonly lane
   const cuts = world.lanes.filter((other) => world.isCut(lane, other));
   return (
     <div class={`head is-${condition ?? "client"}`}>
-      <strong>{nameOf(lane).replace("Controller", "Con\u00adtroller")}</strong>
-      {condition !== "controller" && <span>{condition}</span>}
+      <strong>{condition ? lane : nameOf(lane)}</strong>
+      <span>{condition}</span>
       {cuts.length > 0 && (
         <span class="tone-bad">
           {cuts.length === world.lanes.length - 1 ? "isolated" : `no link to ${cuts.join(", ")}`}

@@ -44,7 +44,7 @@ export function GameView({ player }: { readonly player: Player }) {
     <PlayerContext.Provider value={player}>
       <div class={position.isTakenOver ? (challenge ? "game challenge" : "game") : "game watched"}>
         {challenge && <ChallengeCard {...{ player, challenge, findings }} />}
-        {story && <StoryCard {...{ player, story, go }} {...position} />}
+        {story && <StoryCard {...{ player, story, go }} {...position} harm={shown?.sentence} />}
         {!challenge && !story && <Welcome player={player} />}
         <Stage player={player} isSteerable={position.isTakenOver} broken={shown} seeks={chosen} />
         {position.isTakenOver && <MovesCard world={world} has={has} />}

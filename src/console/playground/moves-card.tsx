@@ -100,6 +100,9 @@ function Faults({ world, has }: MovesProps) {
           {has("force") && " With force, fewer will do."}
         </p>
       )}
+      {world.cuts.size > 0 && (
+        <p class="hint">A message waits at a cut for up to 3 s, and is then lost.</p>
+      )}
       {repairs.length > 0 && (
         <div class="buttons repairs">
           {repairs.map((move) => (

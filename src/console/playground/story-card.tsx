@@ -12,6 +12,8 @@ interface StoryProps {
   /** How many steps have begun. */
   readonly step: number;
   readonly isTakenOver: boolean;
+  /** The explanation of a broken light. */
+  readonly harm: string | undefined;
   go(step: number, isTakenOver?: boolean): void;
 }
 
@@ -21,7 +23,7 @@ export function stepAfter(story: Story, moves: readonly string[]): number {
     .length;
 }
 
-export function StoryCard({ player, story, step, isTakenOver, go }: StoryProps) {
+export function StoryCard({ player, story, step, isTakenOver, harm, go }: StoryProps) {
   const { title, about, steps, takeaway, settings } = story;
   const { bug } = player.session.world.settings;
   const [caption, , slip] = steps[step - 1] ?? [];
@@ -52,8 +54,12 @@ export function StoryCard({ player, story, step, isTakenOver, go }: StoryProps) 
       ) : (
         <div class="telling">
           <div class="buttons">
-            <Button look="strong" disabled={isOver} onClick={forward}>
-              {step === 0 ? "Begin" : "Next step"}
+            <Button
+              look="strong"
+              disabled={isOver && !bug}
+              onClick={isOver ? () => choose("Correct") : forward}
+            >
+              {step === 0 ? "Begin" : isOver && bug ? "Remove the bug" : "Next step"}
             </Button>
             <Button disabled={step === 0} onClick={() => back(step - 1)}>
               Back
@@ -74,13 +80,9 @@ export function StoryCard({ player, story, step, isTakenOver, go }: StoryProps) 
                 <strong>The bug:</strong> {slip}
               </p>
             )}
-            {isOver &&
-              !player.isPlaying &&
-              (bug ? (
-                <Button onClick={() => choose("Correct")}>Replay on the correct code</Button>
-              ) : (
-                <p class="note">{takeaway}</p>
-              ))}
+            {isOver && !player.isPlaying && (
+              <p class={bug ? "note note-failed" : "note"}>{bug ? harm : takeaway}</p>
+            )}
           </div>
         </div>
       )}

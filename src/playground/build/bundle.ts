@@ -18,7 +18,6 @@ const MODULES: Readonly<Record<string, string>> = {
 const GLOBALS = Object.entries({
   "promise.ts": "{ DrainablePromise as Promise, runAsync as $runAsync }",
   "buffer.ts": "{ Buffer }",
-  "bun.ts": "* as Bun",
 })
   .map(([file, names]) => `import ${names} from ${JSON.stringify(join(SHIMS, file))};`)
   .join("");
