@@ -166,3 +166,17 @@ test("the waiting scripts of clients that have stopped sending do not all run", 
   for (const wire of wires) wire.socket.end();
   expect((await Promise.all(replies)).join("")).toContain("the following ones did not run");
 });
+
+test("a command that has waited long for memory runs only if its client is there", async () => {
+  const { leader } = pair;
+  using other = dial(leader);
+  // Each reserves the whole input share, until it has been too slow for 2 s.
+  using slow = dialMany(leader, 2);
+  using late = dialMany(leader, 2);
+  for (const wire of slow) wire.socket.write(`*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$5000000\r\n${PAGE}`);
+  await other.oneByOne(["PING", "PING"]);
+  const replies = late.map((wire, at) => wire.ask(["SET", `late${at}`, PAGE.repeat(2)]));
+  late[1]?.socket.end();
+  expect(await Promise.all(replies)).toEqual([OK, expect.stringContaining("did not run")]);
+  expect(await other.ask("EXISTS late1")).toBe(":0\r\n");
+});

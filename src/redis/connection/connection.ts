@@ -224,6 +224,13 @@ export class Connection {
       const next = this.#parser.peek();
       if (next === undefined || (client.heldBytes > 0 && !this.#throttle.hasRoom(0))) break;
       this.#dueAtMs ??= nowMs;
+      if (client.input.takeWaitedMs() > LEFTOVER_MS) {
+        // The socket was paused meanwhile, so the end of the connection may be still unread.
+        this.#dueAtMs = Number.NEGATIVE_INFINITY;
+        this.#busy = true;
+        void this.origin.readWaiting(0).then(this.#proceed);
+        break;
+      }
       if (client.ended && nowMs > this.#dueAtMs + LEFTOVER_MS) {
         client.quits = true;
         this.#outbox.add(GAVE_UP);

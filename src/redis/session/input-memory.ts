@@ -18,6 +18,7 @@ export class InputRoom implements Holder {
   readonly #budget: Budget;
   readonly #resume: () => void;
   #wait: Promise<boolean> | undefined;
+  #waitedMs = 0;
   #filledBytes = 0;
   #lapsesAtMs = Number.POSITIVE_INFINITY;
 
@@ -31,17 +32,26 @@ export class InputRoom implements Holder {
     return this.#wait !== undefined;
   }
 
+  /** Returns the length of its last wait, once. */
+  takeWaitedMs(): number {
+    const waitedMs = this.#waitedMs;
+    this.#waitedMs = 0;
+    return waitedMs;
+  }
+
   /** Returns whether a command of this size may continue. If not, it starts to wait. */
   reserve(bytes: number): boolean {
     if (this.isWaiting || bytes <= this.expectedBytes) return !this.isWaiting;
     this.expectedBytes = bytes;
     if (this.waitsForClient || this.#budget.tryReserve(this, COPIES * bytes)) return true;
     const wait = this.#budget.reserve(this, COPIES * bytes, PATIENCE);
+    const sinceMs = performance.now();
     this.#wait = wait;
     this.#lapsesAtMs = Number.POSITIVE_INFINITY;
     void wait.then((isGranted) => {
       if (this.#wait !== wait) return;
       this.#wait = undefined;
+      this.#waitedMs = performance.now() - sinceMs;
       this.waitsForClient = this.isRefused = !isGranted;
       this.#resume();
     });
