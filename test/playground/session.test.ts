@@ -104,10 +104,12 @@ describe("links", () => {
   });
 });
 
-test("random moves end no node, and lose nothing within the guarantees", () => {
+const RUNS = 50;
+const FIRST_SEEDS = Array.from({ length: byTier({ quick: 1, all: 20 }) }, (_, at) => at * RUNS + 1);
+
+test.each(FIRST_SEEDS)("random moves from seed %d keep the guarantees", (first) => {
   let acknowledged = 0;
-  const runs = byTier({ quick: 50, all: 1_000 });
-  for (let seed = 1; seed <= runs; seed++) {
+  for (let seed = first; seed < first + RUNS; seed++) {
     const { session, isSafe } = playRandomly(seed);
     const { world } = session;
     // A loss shows once there is a leader again.
@@ -130,5 +132,5 @@ test("random moves end no node, and lose nothing within the guarantees", () => {
     expect(broken, `seed ${seed}`).toEqual([]);
     acknowledged += world.history.succeeded("write").length;
   }
-  expect(acknowledged).toBeGreaterThan(runs);
+  expect(acknowledged).toBeGreaterThan(RUNS);
 });
