@@ -50,6 +50,8 @@ export type Sent<T> =
 export interface Sender {
   /** Asked just before a call leaves the node. If it returns true, the call ends as `unsent`. */
   withdraws(): boolean;
+  /** Asked while a call has no reply. If it returns true, the leader is told not to start it. */
+  isUnwanted(nowMs: number): boolean;
 }
 
 /** Forwards the requests on keys. `to` is the other node's URL. The promises never reject. */

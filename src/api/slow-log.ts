@@ -47,7 +47,7 @@ export class SlowLog {
 
   giveBack(timing: Timing): void {
     timing.reset();
-    timing.origin = undefined;
+    timing.origin = timing.isWithdrawn = undefined;
     if (this.#spare.length < SPARE_MAX) this.#spare.push(timing);
   }
 

@@ -3,7 +3,7 @@
  * with the request, and reuses it for later ones. Requests without one are not timed.
  */
 import type { CommitTimes } from "./disk.ts";
-import type { Origin } from "./origin.ts";
+import { hasGivenUp, type Origin } from "./origin.ts";
 import type { Transaction } from "./transaction.ts";
 
 type Wait = "nothing" | "queue" | "leader" | "disk" | "quorum";
@@ -23,12 +23,19 @@ export class Timing {
   transaction: Transaction | undefined;
   /** Where the request came from. A write without an origin is never dropped for its client. */
   origin: Origin | undefined;
+  /** For a forwarded request, whether its node has withdrawn it. */
+  isWithdrawn: (() => boolean) | undefined;
   #wait: Wait = "nothing";
   #sinceMs = 0;
   #commit: CommitTimes | undefined;
 
   constructor(origin?: Origin) {
     this.origin = origin;
+  }
+
+  /** Whether the request must not start anymore, because its client has left. */
+  isUnwanted(nowMs: number): boolean {
+    return this.isWithdrawn?.() ?? hasGivenUp(this.origin, nowMs);
   }
 
   reset(): void {

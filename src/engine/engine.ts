@@ -172,10 +172,11 @@ class LeaderEngine implements Engine {
     return !expensive || !this.#parts.cleanup.holdsBack(expensive);
   }
 
-  #isFlooded({ request: { expensive }, queuedAtMs }: Ticket): boolean {
-    return (
-      expensive !== undefined && this.#parts.interpreter.isFlooded?.(expensive, queuedAtMs) === true
-    );
+  /** Whether the client of an expensive request has left, or probably has. */
+  #isUnwanted({ request: { expensive, timing }, queuedAtMs }: Ticket): boolean {
+    if (expensive === undefined) return false;
+    if (timing?.isUnwanted(this.#leader.monotonicMs())) return true;
+    return this.#parts.interpreter.isFlooded?.(expensive, queuedAtMs) === true;
   }
 
   /** A request that is first in all its queues is one that can't run yet. */
@@ -203,7 +204,7 @@ class LeaderEngine implements Engine {
         batch.propose();
         batch = new Batch(this.#parts);
       }
-      const isLate = deadlineMs <= this.#expiredMs || this.#isFlooded(ticket);
+      const isLate = deadlineMs <= this.#expiredMs || this.#isUnwanted(ticket);
       // A queue of expensive requests would otherwise keep running long after their clients left.
       const isReady = !(isLate && request.expensive) && this.#isReady(request, batch);
       if (!isReady && !isLate) {

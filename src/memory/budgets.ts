@@ -17,6 +17,7 @@ export function createBudgets(settings: ShareSettings, { longWork }: ProcessCloc
     commands: of(input, settings.pendingBytes),
     bodies: of(input, settings.pendingBytes),
     readAhead: of(input),
+    calls: of(input),
     replies: of(replies),
     watches: of(replies),
     // With one budget, a client's watch could wait for room that its own sources hold.
@@ -25,5 +26,6 @@ export function createBudgets(settings: ShareSettings, { longWork }: ProcessCloc
     deliveries: of(messages),
     events: of(messages),
     subscriptions: of(messages),
+    backlogs: of(messages),
   };
 }

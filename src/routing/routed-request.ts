@@ -119,6 +119,10 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender 
     return !!attempt && this.#router.outages.holdsBack(attempt, this.#sentAtMs) && this.#writes;
   }
 
+  isUnwanted(nowMs: number): boolean {
+    return this.#timing?.isUnwanted(nowMs) === true;
+  }
+
   get #writes(): boolean {
     return this.#call.writes && !this.#call.repeats?.onlyReads(this.#request);
   }

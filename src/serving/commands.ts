@@ -70,6 +70,7 @@ export function watchGroup(node: Node, server: ReturnType<typeof createCommands>
   const { peers, channels, discovery } = server;
   const close = node.clock.every(CHECK_EVERY_MS, () => {
     peers.probe();
+    server.budgets.backlogs.usedBytes = peers.backlogBytes;
     server.counts.sample(node.clock.nowMs());
     channels.dropIfIsolated();
     server.notifier.check();

@@ -113,14 +113,15 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const shared = { ...settings, logger, stalls, slowLog, version };
       const about = { settings, logger, stalls, version, durable: directory !== undefined };
       const { server, interpreter } = createCommands({ ...about, node, service: anyKey, peers });
-      const paced = new PacedCalls(systemClock, settings.replicationTimeoutMs);
+      const { budgets } = server;
+      const paced = new PacedCalls(systemClock, settings.replicationTimeoutMs, budgets.calls);
       const callee = new Callee({ ...shared, service: here, node, clock: systemClock, paced });
       connections.redisClients = () => server.clients.size;
       connections.callLinks = () => callee.links + peers.links;
       const app = createApp({
         ...shared,
         service: served.service,
-        budgets: server.budgets,
+        budgets,
         metrics,
         connections,
         recentEvents: logger.recent,

@@ -64,15 +64,20 @@ test("a transaction whose reply can't fit is refused, and applies nothing", asyn
   expect(await wire.ask("EXISTS refused")).toBe(":0\r\n");
 });
 
-test("a burst of large writes waits for memory instead of being refused", async () => {
-  using wires = dialMany(pair.leader, 50);
-  const set = ["SET", "page", "x".repeat(900_000)];
-  const replies = await Promise.all(wires.map((wire) => wire.pipelined([set, set])));
-  expect(new Set(replies.flat())).toEqual(new Set([OK]));
-  const multi = ["MULTI", set, set, set, "EXEC"];
-  const results = await Promise.all(wires.map(async (wire) => (await wire.pipelined(multi)).pop()));
-  expect(new Set(results)).toEqual(new Set([`*3\r\n${OK.repeat(3)}`]));
-});
+test.each(["leader", "follower"] as const)(
+  "a burst of large writes at the %s waits",
+  async (role) => {
+    using wires = dialMany(pair[role], 50);
+    const set = ["SET", "page", "x".repeat(900_000)];
+    const replies = await Promise.all(wires.map((wire) => wire.pipelined([set, set])));
+    expect(new Set(replies.flat())).toEqual(new Set([OK]));
+    const multi = ["MULTI", set, set, set, "EXEC"];
+    const results = await Promise.all(
+      wires.map(async (wire) => (await wire.pipelined(multi)).pop()),
+    );
+    expect(new Set(results)).toEqual(new Set([`*3\r\n${OK.repeat(3)}`]));
+  },
+);
 
 test("clients that stall within large commands do not block the others", async () => {
   using stalled = dialMany(pair.leader, 6);
@@ -165,6 +170,17 @@ test("the waiting scripts of clients that have stopped sending do not all run", 
   await Promise.race(replies);
   for (const wire of wires) wire.socket.end();
   expect((await Promise.all(replies)).join("")).toContain("the following ones did not run");
+});
+
+test("a follower withdraws the forwarded scripts of clients that have left", async () => {
+  using wires = dialMany(pair.follower, 24);
+  // The scripts differ, so the leader can't tell from one that the next is slow too.
+  const runaway = (at: number) => ["EVAL", `while ${at} do end`, "0"];
+  for (const [at, wire] of wires.entries()) await wire.send(encode(runaway(at)));
+  for (const wire of wires) wire.socket.end();
+  const replies = await Promise.all(wires.map((wire) => wire.rest()));
+  const ran = replies.filter((reply) => reply.includes("SCRIPT_TIMEOUT"));
+  expect(ran.length).toBeWithin(1, wires.length - 4);
 });
 
 test("a command that has waited long for memory runs only if its client is there", async () => {

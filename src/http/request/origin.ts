@@ -5,6 +5,7 @@ import { systemClock } from "../../scheduling/system-clock.ts";
 
 export class RequestOrigin implements Origin {
   readonly waitsSinceMs = systemClock.nowMs();
+  readonly dueAtMs = this.waitsSinceMs;
   /** The runtime does not tell when a connection was opened. */
   openAtMs = Number.NEGATIVE_INFINITY;
   isAbandoned = false;

@@ -1,5 +1,6 @@
 /** Commands that iterate over keys. A token with a prefix sees only its own keys. */
 
+import { LEFTOVER_MS } from "../../api/origin.ts";
 import { compileKeyGlob, prefixOfGlob } from "../../base/glob.ts";
 import { syntaxError } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
@@ -12,7 +13,7 @@ import {
   type Reply,
   ReplyError,
 } from "../resp/reply.ts";
-import { type Client, type Commands, LEFTOVER_MS } from "../session/client.ts";
+import type { Client, Commands } from "../session/client.ts";
 import type { Rewind } from "../session/rewind.ts";
 import { toInteger } from "./arguments.ts";
 import { atNode, typeNameOf } from "./shapes.ts";

@@ -4,6 +4,7 @@
  */
 
 import type { Socket } from "bun";
+import { hasGivenUp, LEFTOVER_MS } from "../../api/origin.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import type { TextBytes } from "../../base/utf8.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
@@ -17,7 +18,7 @@ import { errorReply } from "../resp/errors.ts";
 import { Outbox, type Output } from "../resp/outbox.ts";
 import { Parser } from "../resp/parser.ts";
 import type { Reply } from "../resp/reply.ts";
-import { Client, LEFTOVER_MS, type Server } from "../session/client.ts";
+import { Client, type Server } from "../session/client.ts";
 import { refuseSize } from "../session/input-limits.ts";
 import type { Waiter } from "../session/keyspace.ts";
 import { ConnectionOrigin } from "../session/origin.ts";
@@ -83,8 +84,6 @@ export class Connection {
   #finished = false;
   #killed = false;
   #abandonAtMs = Number.POSITIVE_INFINITY;
-  /** Since when the next command has been waiting for its turn, or for room for its reply. */
-  #dueAtMs: number | undefined;
 
   /** `done` is called when nothing is left to do. */
   constructor(socket: Socket<unknown>, server: Server, turn: Turn, done: () => void) {
@@ -134,7 +133,7 @@ export class Connection {
     this.client.room.read();
     this.#throttle.drained();
     // The runtime also reports this right after the client has stopped sending.
-    if (this.#outbox.blocked) this.#dueAtMs = undefined;
+    if (this.#outbox.blocked) this.origin.dueAtMs = Number.POSITIVE_INFINITY;
     this.#outbox.drain();
     this.resume();
   }
@@ -142,7 +141,6 @@ export class Connection {
   /** Called when the client stops sending. Commands already received still run, as in Redis. */
   ended(): void {
     this.client.ended = true;
-    this.client.room.hasEnded = true;
     this.client.unblock?.();
     this.resume();
   }
@@ -216,22 +214,22 @@ export class Connection {
   }
 
   #runCommands(startedAtMs: number, gatheredUnits: number): number {
-    const { client } = this;
+    const { client, origin } = this;
     client.quits ||= startedAtMs > this.#abandonAtMs;
     let units = gatheredUnits;
     let nowMs = startedAtMs;
     while (!this.#busy && !client.quits && !this.#outbox.blocked) {
       const next = this.#parser.peek();
       if (next === undefined || (client.heldBytes > 0 && !this.#throttle.hasRoom(0))) break;
-      this.#dueAtMs ??= nowMs;
-      if (client.input.takeWaitedMs() > LEFTOVER_MS) {
-        // The socket was paused meanwhile, so the end of the connection may be still unread.
-        this.#dueAtMs = Number.NEGATIVE_INFINITY;
+      const pausedMs = client.input.takeWaitedMs();
+      origin.dueAtMs = Math.min(origin.dueAtMs, nowMs - pausedMs);
+      if (pausedMs > LEFTOVER_MS) {
+        // The end of the connection may still be unread.
         this.#busy = true;
-        void this.origin.readWaiting(0).then(this.#proceed);
+        void origin.readWaiting(0).then(this.#proceed);
         break;
       }
-      if (client.ended && nowMs > this.#dueAtMs + LEFTOVER_MS) {
+      if (hasGivenUp(origin, nowMs)) {
         client.quits = true;
         this.#outbox.add(GAVE_UP);
         break;
@@ -260,7 +258,6 @@ export class Connection {
         if (client.unblock !== undefined) this.#timer.discard();
         reply.then(this.#answered, this.#failed);
       } else {
-        this.#dueAtMs = undefined;
         this.#plan = reply;
         this.#timer.planned(reply);
         client.room.isMerged = reply instanceof Pipeline;
@@ -283,7 +280,7 @@ export class Connection {
     else if (this.#killed && !this.#busy) this.terminate();
     else this.#throttle.update(this.#parser, this.#busy, this.#outbox.blocked);
     const isDrained = isIdle && this.#throttle.heldBytes === 0;
-    if (isDrained) this.origin.waitsSinceMs = Number.POSITIVE_INFINITY;
+    if (isDrained) this.origin.waitsSinceMs = this.origin.dueAtMs = Number.POSITIVE_INFINITY;
   }
 
   #next(nowMs: number): ReturnType<typeof dispatch> {
@@ -312,7 +309,7 @@ export class Connection {
     if (reply.length > 0 || this.client.closed) {
       room.answered(reply.length);
       if (queue === undefined) input.release();
-      this.#dueAtMs = undefined;
+      this.origin.dueAtMs = Number.POSITIVE_INFINITY;
     }
     if (reply.length > GATHERED_UNITS_MAX) server.madeGarbage(REPLY_COPIES * reply.length);
     const nowMs = this.#clock.nowMs();

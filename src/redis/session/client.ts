@@ -2,6 +2,7 @@
 
 import { randomInt } from "node:crypto";
 import type { Grant, Operation } from "../../api/operations.ts";
+import { hasGivenUp } from "../../api/origin.ts";
 import type { Condition } from "../../api/transaction.ts";
 import type { CollectionType } from "../../base/collection-types.ts";
 import { hostAndPort, withoutMapping } from "../../base/loopback.ts";
@@ -21,13 +22,6 @@ import type { ConnectionOrigin } from "./origin.ts";
 import type { RedisParts } from "./parts.ts";
 import { ReplyRoom } from "./reply-memory.ts";
 import type { Change, Rewind } from "./rewind.ts";
-
-/**
- * How long the commands of a closed connection keep running. Without a limit, clients that time out
- * and reconnect would pile up work that outlasts the overload. A client that has only stopped
- * sending may be gone too, so one of its commands waits for no longer than this either.
- */
-export const LEFTOVER_MS = 2_000;
 
 /** The state shared by all connections of a node. */
 export interface Server extends RedisParts {
@@ -240,7 +234,10 @@ export class Client implements Session {
     this.localAddress = hostAndPort(peer.localAddress, server.port);
     this.reads = new FreshReads(server.service, input);
     this.input = new InputRoom(server.budgets.commands, () => controls.resume());
-    this.room = new ReplyRoom(server, this.account, () => peer.terminate());
+    this.room = new ReplyRoom(server, this.account, {
+      hasGivenUp: () => hasGivenUp(controls.origin, server.clock.nowMs()),
+      terminate: () => peer.terminate(),
+    });
     this.keyspace = new Keyspace(server, this);
   }
 

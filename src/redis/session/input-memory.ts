@@ -32,7 +32,7 @@ export class InputRoom implements Holder {
     return this.#wait !== undefined;
   }
 
-  /** Returns the length of its last wait, once. */
+  /** Returns how long it has waited since the last call. A growing command waits repeatedly. */
   takeWaitedMs(): number {
     const waitedMs = this.#waitedMs;
     this.#waitedMs = 0;
@@ -51,7 +51,7 @@ export class InputRoom implements Holder {
     void wait.then((isGranted) => {
       if (this.#wait !== wait) return;
       this.#wait = undefined;
-      this.#waitedMs = performance.now() - sinceMs;
+      this.#waitedMs += performance.now() - sinceMs;
       this.waitsForClient = this.isRefused = !isGranted;
       this.#resume();
     });

@@ -17,6 +17,7 @@ interface Input {
 
 export class ConnectionOrigin implements Origin {
   waitsSinceMs = Number.POSITIVE_INFINITY;
+  dueAtMs = Number.POSITIVE_INFINITY;
   openAtMs: number;
   isAbandoned = false;
   receivedBytes = 0;

@@ -24,6 +24,7 @@ const STUCK_MS = 2_000;
 const UNREAD_MS_MAX = 10_000;
 
 type Parts = Pick<RedisParts, "budgets"> & { readonly clients: { readonly size: number } };
+type Controls = { hasGivenUp(): boolean; terminate(): void };
 
 /** How much one connection's current command may read and write. */
 export class ReplyRoom implements Holder {
@@ -31,12 +32,10 @@ export class ReplyRoom implements Holder {
   waitsForClient = false;
   /** Set while a merged pipeline starts. If it needs more room, it is divided instead. */
   isMerged = false;
-  /** The client has stopped sending, and may have disconnected. */
-  hasEnded = false;
   readonly #budget: Budget;
   readonly #clients: Parts["clients"];
   readonly #account: Account;
-  readonly #disconnect: () => void;
+  readonly #connection: Controls;
   /** The size of a reservation, and so the limit for one command or MULTI. */
   readonly #reservationBytes: number;
   /** Whether the current command has a reservation. */
@@ -44,11 +43,11 @@ export class ReplyRoom implements Holder {
   /** When the client last took a part of its replies. */
   #readAtMs = 0;
 
-  constructor({ budgets, clients }: Parts, account: Account, disconnect: () => void) {
+  constructor({ budgets, clients }: Parts, account: Account, connection: Controls) {
     this.#budget = budgets.replies;
     this.#clients = clients;
     this.#account = account;
-    this.#disconnect = disconnect;
+    this.#connection = connection;
     this.#reservationBytes = Math.min(TOUCHED_BYTES_MAX, this.#budget.bytesMax);
   }
 
@@ -72,8 +71,7 @@ export class ReplyRoom implements Holder {
   async grow(): Promise<void> {
     if (this.#isReserved) return;
     this.sent();
-    const sinceMs = performance.now();
-    const patience = { stuckMs: STUCK_MS, usedMs: this.#account.usedMs(sinceMs) };
+    const patience = { stuckMs: STUCK_MS, usedMs: this.#account.usedMs(performance.now()) };
     if (!(await this.#budget.reserve(this, this.#reservationBytes, patience))) {
       throw refusal(
         "overloaded",
@@ -82,8 +80,7 @@ export class ReplyRoom implements Holder {
       );
     }
     this.#isReserved = true;
-    // Otherwise the commands of clients that time out and reconnect would outlast the overload.
-    if (this.hasEnded && performance.now() - sinceMs > STUCK_MS) {
+    if (this.#connection.hasGivenUp()) {
       throw refusal(
         "overloaded",
         "The node is overloaded, so this command did not run; try again.",
@@ -116,6 +113,6 @@ export class ReplyRoom implements Holder {
 
   hurry(): void {
     const unreadMs = this.#budget.clock.nowMs() - this.#readAtMs;
-    if (this.waitsForClient && unreadMs > UNREAD_MS_MAX) this.#disconnect();
+    if (this.waitsForClient && unreadMs > UNREAD_MS_MAX) this.#connection.terminate();
   }
 }

@@ -72,9 +72,9 @@ export class Callee {
       levelMax: levelMaxOf(from),
       isCallerWorking: () => options.clock.longWork.isWorking(from.instance),
       slowLog: options.slowLog,
-      run(method, request, timing) {
+      run(method, request, bytes, timing) {
         const start = () => method.run(options, request, timing);
-        return options.paced ? options.paced.run(request, start) : start();
+        return options.paced ? options.paced.run(request, bytes, timing, start) : start();
       },
       block: (wait) => options.service.block(wait),
       received: (it) => options.node.groups.get(it.partition)?.leader?.engine.received(it),

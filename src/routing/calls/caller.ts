@@ -102,7 +102,15 @@ export class Caller implements KeyForward {
     const link = open ?? this.#dial(to);
     const deadlineMs = clock.longWork.sharedClock.at(madeAtMs) + timeoutMs;
     return new Promise((resolve) => {
-      link.add({ method, request, sender, madeAtMs, deadlineMs, resolve } as Call);
+      link.add({
+        method,
+        request,
+        sender,
+        madeAtMs,
+        deadlineMs,
+        isWithdrawn: false,
+        resolve,
+      } as Call);
       if (this.#closed) link.retire();
     });
   }

@@ -21,8 +21,8 @@ export interface IncomingCallsOptions extends Omit<IncomingWaitsOptions, "errorO
   /** The highest feature level that the caller supports. */
   readonly levelMax: number;
   readonly slowLog: SlowLog | undefined;
-  /** Runs a call. It may throw synchronously. */
-  run(method: Method, request: unknown, timing: Timing | undefined): unknown;
+  /** Runs a call that had this size on the link. It may throw synchronously. */
+  run(method: Method, request: unknown, bytes: number, timing: Timing | undefined): unknown;
   /** Converts what a call threw to the error that the caller gets. */
   errorOf(thrown: unknown, method: Pick<Method, "name">): KvError;
   /** Called when a piece of a large batch has arrived. */
@@ -35,6 +35,7 @@ export class IncomingCalls implements LinkEvents {
   readonly #stream: BatchStream;
   readonly #waits: IncomingWaits;
   readonly #cancelCheck: Cancel;
+  readonly #withdrawn = new Set<number>();
   /** The replies that wait to be encoded, from `#nextReply` on. */
   #replies: (Reply | undefined)[] = [];
   #nextReply = 0;
@@ -99,9 +100,16 @@ export class IncomingCalls implements LinkEvents {
   }
 
   #read(from: ByteReader): void {
+    const { left } = from;
     const record = readCall(from);
     if ("kind" in record) {
       this.#waits.read(record);
+      return;
+    }
+    if (record.method === undefined) {
+      // A number stays here if its reply was already on the way.
+      if (this.#withdrawn.size > UNANSWERED_MAX) this.#withdrawn.clear();
+      this.#withdrawn.add(record.id);
       return;
     }
     const { id, method, request } = record;
@@ -114,11 +122,14 @@ export class IncomingCalls implements LinkEvents {
     this.#running += 1;
     const { run, errorOf, slowLog, clock } = this.#options;
     const timing = slowLog?.borrow();
-    if (timing !== undefined) timing.startedAtMs = clock.nowMs();
+    if (timing !== undefined) {
+      timing.startedAtMs = clock.nowMs();
+      timing.isWithdrawn = () => this.#withdrawn.has(id);
+    }
     const failed = (thrown: unknown) =>
       this.#finish({ kind: "error", id, error: errorOf(thrown, method) }, method, request, timing);
     try {
-      Promise.resolve(run(method, request, timing)).then(
+      Promise.resolve(run(method, request, left - from.left, timing)).then(
         (answer) => this.#finish({ kind: "answer", id, method, answer }, method, request, timing),
         failed,
       );
@@ -138,6 +149,7 @@ export class IncomingCalls implements LinkEvents {
       slowLog.giveBack(timing);
     }
     this.#running -= 1;
+    this.#withdrawn.delete(reply.id);
     this.#active = true;
     this.#reply(reply);
   }

@@ -12,13 +12,21 @@ import type { Cancel } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
 import type { KvError } from "../../base/errors.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
+import { levelMaxOf } from "../../links/builds.ts";
 import { dial, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { SequenceWindow } from "../../replication/leader/sequence-window.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { BatchStream } from "./batch-stream.ts";
 import { OutgoingWaits } from "./outgoing-waits.ts";
-import { type Invocation, readReply, UNANSWERED_MAX, writeCall, writeReceipt } from "./records.ts";
+import {
+  type Invocation,
+  readReply,
+  UNANSWERED_MAX,
+  writeCall,
+  writeReceipt,
+  writeWithdrawal,
+} from "./records.ts";
 
 /** An unused link is closed after this time, well before the callee would close it. */
 export const IDLE_MS = 30_000;
@@ -28,6 +36,8 @@ export const TRUSTED_MS = 4_000;
 export const REDIAL_MS = 1_000;
 /** Ensures that an idle link is closed on time, however long the timeout of a call is. */
 const SWEEP_MS_MAX = 5_000;
+/** While calls have no reply, their senders are asked this often whether they still want one. */
+const BUSY_SWEEP_MS_MAX = 250;
 
 const UNSENT = { kind: "unsent" } as const;
 const LOST = { kind: "lost" } as const;
@@ -37,6 +47,7 @@ export interface Call extends Invocation {
   readonly madeAtMs: number;
   /** On the clock that leaves out long commands. */
   readonly deadlineMs: number;
+  isWithdrawn: boolean;
   resolve(sent: Sent<unknown> | Promise<Sent<unknown>>): void;
 }
 
@@ -62,6 +73,9 @@ export class OutgoingCalls {
   /** The calls without a result, by number. Their deadlines are in the same order. */
   readonly #calls = new SequenceWindow<Call>(0);
   readonly #receipts: Receipt[] = [];
+  /** The numbers of the calls whose withdrawal has not been sent. */
+  readonly #withdrawals: number[] = [];
+  #takesWithdrawals = false;
   /** The number of the last call that the peer may have run. */
   #lastSent = 0;
   /** How many sent calls have no reply, including those that have timed out. */
@@ -149,6 +163,7 @@ export class OutgoingCalls {
     } else {
       this.#node = peer.node;
       this.#peerAddress = peer.address;
+      this.#takesWithdrawals = levelMaxOf(peer) >= 3;
       this.#resume();
     }
   }
@@ -167,6 +182,10 @@ export class OutgoingCalls {
     const receipt = this.#receipts.pop();
     if (receipt !== undefined) {
       writeReceipt(to, receipt);
+      return true;
+    }
+    if (this.#withdrawals.length > 0) {
+      writeWithdrawal(to, this.#withdrawals.pop() as number);
       return true;
     }
     if (call === undefined || this.#unanswered === UNANSWERED_MAX) return this.#blocked.write(to);
@@ -238,8 +257,20 @@ export class OutgoingCalls {
       this.#close(isSilent ? `silent for more than ${timeoutMs} ms` : "no longer needed");
       return;
     }
-    const leftMs = (oldest?.deadlineMs ?? dueMs + timeoutMs) - dueMs;
+    if (this.#takesWithdrawals) this.#withdrawUnwanted(nowMs);
+    const leftMs = oldest ? Math.min(oldest.deadlineMs - dueMs, BUSY_SWEEP_MS_MAX) : timeoutMs;
     this.#cancelSweep = clock.after(Math.min(Math.ceil(leftMs), SWEEP_MS_MAX), () => this.#sweep());
+  }
+
+  /** Deadlines leave out long commands, so a leader's queue could outlast its clients by far. */
+  #withdrawUnwanted(nowMs: number): void {
+    for (let id = this.#calls.first; id <= this.#lastSent; id++) {
+      const call = this.#calls.get(id);
+      if (call === undefined || call.isWithdrawn || !call.sender?.isUnwanted(nowMs)) continue;
+      call.isWithdrawn = true;
+      this.#withdrawals.push(id);
+      this.#stream.flushSoon();
+    }
   }
 
   #closeIfFinished(): void {

@@ -34,6 +34,8 @@ const SILENCE_MS = { min: 100, max: 3_600_000 };
 const WAIT_ANSWER = optional(ANSWER);
 const RECEIPT = fields<Receipt>({ partition: COUNT, slot: NAME, serial: COUNT });
 
+/** The client of this call has left. Only for callees that support feature level 3. */
+const WITHDRAWN = 249;
 /** A replayed answer to `execute`, for callers that support feature level 3. */
 const REPLAYED = 250;
 /** A receipt, from feature level 2 on. It has no number and no reply. */
@@ -50,6 +52,9 @@ export interface Invocation {
   readonly method: Method;
   readonly request: unknown;
 }
+
+/** Without a method, it withdraws an earlier call. */
+type CallRecord = { readonly id: number } & (Invocation | { readonly method: undefined });
 
 export type WaitRecord = { readonly id: number } & (
   | { readonly kind: "wait"; readonly wait: Wait; readonly silenceMs: number }
@@ -90,6 +95,11 @@ export function writeCancel(to: ByteWriter, id: number): void {
   to.byte(WAIT_ENDS);
 }
 
+export function writeWithdrawal(to: ByteWriter, id: number): void {
+  to.count(id);
+  to.byte(WITHDRAWN);
+}
+
 export function writeReceipt(to: ByteWriter, receipt: Receipt): void {
   to.count(0);
   to.byte(RECEIVED);
@@ -97,9 +107,10 @@ export function writeReceipt(to: ByteWriter, receipt: Receipt): void {
 }
 
 /** Throws FrameError if the bytes are not a caller's record. */
-export function readCall(from: ByteReader): (Invocation & { readonly id: number }) | WaitRecord {
+export function readCall(from: ByteReader): CallRecord | WaitRecord {
   const id = from.count();
   const tag = from.byte();
+  if (tag === WITHDRAWN) return { id, method: undefined };
   if (tag === WAIT_ENDS) return { kind: "cancel", id };
   if (tag === RECEIVED) return { kind: "receipt", id, receipt: RECEIPT.read(from) };
   if (tag === WAITS) {

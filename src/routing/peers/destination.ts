@@ -48,6 +48,10 @@ export class Destination {
     return this.#link?.instance;
   }
 
+  get backlogBytes(): number {
+    return this.#backlog.bytes;
+  }
+
   get congested(): boolean {
     return this.#backlog.bytes > CONGESTED_BYTES && this.#reachable;
   }

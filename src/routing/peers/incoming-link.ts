@@ -63,6 +63,10 @@ export class IncomingLink implements LinkEvents {
     return this.#stream.heldBytes;
   }
 
+  get backlogBytes(): number {
+    return this.#unhandled.bytes + this.#answers.bytes;
+  }
+
   message(message: PeerMessage): void {
     const { link, directory, held } = this.#options;
     this.#active = true;

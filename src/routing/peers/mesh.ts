@@ -2,6 +2,7 @@
 
 import type { HelloMessage } from "../../api/messages.ts";
 import type { AskOptions, Isolation, Peers, Topic, TopicHandler } from "../../api/peers.ts";
+import { maxOf } from "../../base/arrays.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
@@ -10,7 +11,7 @@ import { peerBytesOf } from "../../memory/shares.ts";
 import type { Node } from "../../replication/node.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { holdTooMuch, LINKS_MAX } from "../calls/callee.ts";
-import { Destination, type DestinationParts } from "./destination.ts";
+import { Destination, type DestinationParts, SILENT_BYTES_MAX } from "./destination.ts";
 import type { Directory } from "./directory.ts";
 import { IncomingLink } from "./incoming-link.ts";
 import { type Answer, type Message, PROBE } from "./records.ts";
@@ -73,6 +74,16 @@ export class Mesh implements Peers {
   /** How many links other nodes have open to this one. */
   get links(): number {
     return this.#incoming.size;
+  }
+
+  /**
+   * The memory of waiting messages. Destinations share theirs, and any beyond those for a silent
+   * node still count as the input of their publishers, who wait for `room`.
+   */
+  get backlogBytes(): number {
+    const unsent = Array.from(this.#destinations.values(), ({ backlogBytes }) => backlogBytes);
+    const unhandled = this.#incoming.values().reduce((sum, link) => sum + link.backlogBytes, 0);
+    return Math.min(maxOf(unsent, 0), SILENT_BYTES_MAX) + unhandled;
   }
 
   get count(): number {

@@ -68,7 +68,7 @@ const ROWS: Record<string, Row[]> = {
     inScript("ZADD zset -# a#; ZSCAN zset 0; ZRANGE zset 0 9; ZREM zset a#"),
     inScript("LPUSH list a; LRANGE list 0 9; RPOP list"),
   ],
-  pubsub: ["PUBSUB NUMSUB news"],
+  pubsub: ["PUBSUB NUMSUB news; PUBSUB NUMPAT"],
   connection: ["PING"],
   server: ["INFO; DBSIZE; MEMORY USAGE hash", "/status"],
 };
