@@ -9,6 +9,8 @@
  *   {"keyBase64":"/w==","db":0,…}     an entry or a collection with a binary key
  *   {"in":"H…","member":{"field":"f","value":"v"}}     a member of the collection with this ID
  *   {"in":"H…","removed":"Zg=="}                       its `shortName` in base64
+ *   {"in":"L…","part":"ends","member":{…}}             a member that is stored with others
+ *   {"in":"L…","replaces":"ends"}                      discards the members above of this part
  *   {"db":0,"key":"c","type":"hash","id":"H…"}         may have "ends", and a stream its history
  *   {"reset":true}                    discard all entries above
  *   {"moment":4000,"entries":3,"resets":1,"sha256":"…"}
@@ -24,7 +26,7 @@
  * backup starts declares format 1, which earlier releases read. If such a line follows after all,
  * they still refuse the backup before they write anything, because `entries` does not count it.
  * In the same way, 0.3 refuses a backup that has lines with "keyBase64", which `binary` counts,
- * or members of a stream with "group", which `groups` counts.
+ * or members of a stream with "group", which `groups` counts, and 0.4 one with "replaces".
  */
 export const BACKUP_FORMAT = 2;
 
@@ -50,6 +52,10 @@ export function isGroupLine(line: string): boolean {
   return /^\{"in":"(?:[^"\\]|\\.)*","member":\{"group":/.test(line);
 }
 
+export function isReplacingLine(line: string): boolean {
+  return line.endsWith('"}') && /^\{"in":"(?:[^"\\]|\\.)*","replaces":/.test(line);
+}
+
 export interface BackupHead {
   readonly kvnode: "backup";
   readonly format: number;
@@ -71,6 +77,8 @@ export interface BackupEnd {
   /** The same for "in", without the group records of streams, which `groups` counts. */
   readonly members?: number;
   readonly groups?: number;
+  /** The lines with "replaces", which `members` leaves out too. */
+  readonly replaced?: number;
   /** How many of those lines are resets. */
   readonly resets: number;
   /** The hex checksum of all bytes before this line. */

@@ -90,11 +90,6 @@ export function hasPositions(type: CollectionType): boolean {
   return DESCRIPTORS[type].name.form === "position";
 }
 
-/** A small collection of such a type is one entry. */
-export function mayBePacked(type: CollectionType): boolean {
-  return DESCRIPTORS[type].name.form === "bytes";
-}
-
 export function hasScores(type: CollectionType): boolean {
   return DESCRIPTORS[type].value?.form === "score";
 }

@@ -119,7 +119,7 @@ async function* operationsIn(source: BackupSource, end: BackupEnd): AsyncGenerat
 
 /** The lines between the last reset and the trailer. */
 async function* linesIn(source: BackupSource, end: BackupEnd): AsyncGenerator<Numbered> {
-  const last = 1 + end.entries + (end.members ?? 0);
+  const last = 1 + end.entries + (end.members ?? 0) + (end.replaced ?? 0);
   let [number, resets] = [0, 0];
   for await (const line of linesOf(unchanged(source, end))) {
     number += 1;

@@ -127,6 +127,13 @@ const STRINGS: Sample = {
 
 const MEMBERS = times(300, (index) => `m${index}`);
 const SCRIPT = "return(redis.call('hget',KEYS[1],'a'))";
+const EXTENDS = `local call, queue, log = redis.call, KEYS[1], KEYS[2]
+  local ids = {}
+  for at = 1, 130 do call('rpush', queue, at) ids[at] = call('xadd', log, '*', 'name', at) end
+  local all = call('lrange', queue, 0, 299)
+  all[301], all[302] = call('lindex', queue, -280), call('xrevrange', log, '+', '-')[280][2][2]
+  call('rpop', queue, 130) call('xdel', log, unpack(ids))
+  return all`.replaceAll(" ", "\t");
 const list = (...words: string[]) => `*${words.length}\r\n${words.map(bulk).join("")}`;
 
 const COLLECTIONS: Sample = {
@@ -143,6 +150,8 @@ const COLLECTIONS: Sample = {
       `LPOP ${key("list")}`,
       `ZADD ${key("scores")} 2.5 b -1 a`,
       `XADD ${key("stream")} 5-1 field value`,
+      ["RPUSH", key("queue"), ...MEMBERS],
+      ...MEMBERS.map((member, index) => `XADD ${key("log")} 1-${index} name ${member}`),
       // This sorted set is dropped, and its name is reused for another type.
       `ZADD ${key("reused")} 1 gone`,
       `DEL ${key("reused")}`,
@@ -166,6 +175,8 @@ const COLLECTIONS: Sample = {
       [`ZRANGE ${key("scores")} 0 -1 WITHSCORES`]: list("a", "-1", "b", "2.5"),
       [`XRANGE ${key("stream")} - +`]: `*1\r\n*2\r\n${bulk("5-1")}${list("field", "value")}`,
       [`LRANGE ${key("reused")} 0 -1`]: list("kept"),
+      // At feature level 3, this puts chunks behind the single members, and removes them again.
+      [`EVAL ${EXTENDS} 2 ${key("queue")} ${key("log")}`]: list(...MEMBERS, "m150", "m150"),
       "SELECT 2": OK,
       [`GET ${key("list")}`]: bulk("elsewhere"),
       [`HGETALL ${key("hash")}`]: list("c", "3"),

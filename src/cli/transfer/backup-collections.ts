@@ -30,7 +30,7 @@ export type Numbered = readonly [line: string, number: number];
 export class BackupCollections {
   readonly #byKey = new Map<string, Planned>();
   readonly #byId = new Map<string, Planned>();
-  /** By ID and short name, the last line that removes a member. */
+  /** By ID and short name or part, the last line that removes it. */
   readonly #removedAt = new Map<string, Map<string, number>>();
   /** The members that wait to be written. Those of several collections may alternate. */
   readonly #waiting = new Map<Planned, string[]>();
@@ -52,10 +52,13 @@ export class BackupCollections {
 
   /** Takes a member's line in the second pass, and yields the chunks that are due. */
   *add([line, number]: Numbered): Generator<BulkOperation> {
-    const { id, member } = readBackupMember(line);
+    const { id, member, part } = readBackupMember(line);
     const planned = this.#byId.get(id);
     if (planned === undefined || member === undefined) return;
-    if (this.#isRemovedAfter(number, planned, member)) return;
+    const isRemoved = part
+      ? (this.#removedAt.get(id)?.get(part) ?? 0) > number
+      : this.#isRemovedAfter(number, planned, member);
+    if (isRemoved) return;
     const { members, units } = this.#waitingSize;
     if (members === CHUNK_MAX.members || units + member.length > CHUNK_MAX.units) {
       yield* this.#flush();

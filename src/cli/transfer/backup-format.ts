@@ -8,6 +8,7 @@ import type { CollectionType } from "../../base/collection-types.ts";
 import { UsageError } from "../../base/exit-code.ts";
 import { memberTexts } from "../../base/json-text.ts";
 import { parseObject } from "../../client/exchange.ts";
+import { AFTER_CHUNK } from "../../entries/collections/member-chunks.ts";
 import { ID_LENGTH, typeOfId } from "../../entries/collections/metadata.ts";
 import type { HistoryJson } from "../../entries/collections/stream-history.ts";
 import { count } from "../output.ts";
@@ -32,7 +33,9 @@ export interface BackupMember {
   readonly id: string;
   /** As JSON text. */
   readonly member: string | undefined;
-  /** The short name of a member that was removed. */
+  /** The part that the member is in. It starts with a character that no name has. */
+  readonly part: string | undefined;
+  /** The short name of a member, or a part, whose earlier lines no longer count. */
   readonly removed: string | undefined;
 }
 
@@ -56,10 +59,12 @@ export function readBackupEntry(line: string): BackupEntry {
 export function readBackupMember(line: string): BackupMember {
   const members = memberTexts(line);
   const removed = members.get("removed");
+  const part = members.get("part") ?? members.get("replaces");
   return {
     id: JSON.parse(members.get("in") ?? "") as string,
     member: members.get("member"),
-    removed: removed && atob(removed.slice(1, -1)),
+    part: part && AFTER_CHUNK + part,
+    removed: removed ? atob(removed.slice(1, -1)) : part && AFTER_CHUNK + part,
   };
 }
 
@@ -141,7 +146,7 @@ export class BackupCheck {
     const { lines, resets } = this.#seen;
     const others = (end.others ?? 0) + (end.binary ?? 0);
     const members = (end.members ?? 0) + (end.groups ?? 0);
-    const entries = lines - 1 - members;
+    const entries = lines - 1 - members - (end.replaced ?? 0);
     const fits =
       end.entries === entries - others && end.resets === resets && Number.isInteger(end.moment);
     if (!fits || end.sha256 !== this.#checksum.copy().digest("hex")) {

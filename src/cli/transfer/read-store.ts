@@ -171,22 +171,23 @@ function entryOf(text: string): StoredEntry {
 
 /** Collects the members in the lines of a backup. */
 class GatheredMembers {
-  /** By ID and short name. */
-  readonly #members = new Map<string, Map<string, CollectionMember>>();
+  /** By ID, and by short name or part. */
+  readonly #members = new Map<string, Map<string, CollectionMember[]>>();
 
   add(line: string): void {
-    const { id, member: text, removed = "" } = readBackupMember(line);
-    const members = this.#members.get(id) ?? new Map<string, CollectionMember>();
-    this.#members.set(id, members);
+    const { id, member: text, part, removed = "" } = readBackupMember(line);
+    const members = this.#members.getOrInsertComputed(id, () => new Map());
     const member = text && memberFromJson(typeOfBackupId(id), JSON.parse(text));
-    if (member) members.set(shortName(member.name), member);
-    else members.delete(removed);
+    if (!member) members.delete(removed);
+    else if (part) members.getOrInsert(part, []).push(member);
+    else members.set(shortName(member.name), [member]);
   }
 
   /** Lists, sorted sets and streams are in their own order, and the others sorted by name. */
   take({ id, type, ...rest }: BackupCollection): Contents {
     const sortKey = ({ name, value }: CollectionMember) => (hasScores(type) ? value + name : name);
     const members = [...(this.#members.get(id)?.values() ?? [])]
+      .flat()
       .sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1))
       .map((member) => JSON.stringify(memberToJson(type, member)));
     this.#members.delete(id);

@@ -1,6 +1,7 @@
-/** One collection's members in order, as a batch sees them. */
+/** One collection's members in order, as a batch sees them. A chunk counts as one. */
 
 import { GROUP_MARK } from "../../entries/collections/group-records.ts";
+import { chunkSize } from "../../entries/collections/member-chunks.ts";
 import { type CollectionMember, isGroupRecord } from "../../entries/collections/member-entry.ts";
 import { AFTER_ALL, type CollectionIndex } from "../../entries/store/collection-index.ts";
 import { PendingOrder } from "./pending-order.ts";
@@ -17,6 +18,10 @@ export class MemberOrder extends PendingOrder<CollectionMember> {
   readonly #start: number;
   /** The rank in the index of the stored member that was read last. */
   #lastRead: number;
+  /** How many more members than entries the replica has, and how the batch has changed that. */
+  #storedSurplus: number | undefined;
+  #pendingSurplus = 0;
+  #surplusByKey: Map<string, number> | undefined;
 
   constructor(index: CollectionIndex, prefix: string) {
     const start = index.rank(prefix);
@@ -26,6 +31,19 @@ export class MemberOrder extends PendingOrder<CollectionMember> {
     this.#index = index;
     this.#start = start;
     this.#lastRead = start;
+  }
+
+  /** Like `size`, but it counts the members of chunks. */
+  get members(): number {
+    this.#storedSurplus ??= this.#index.surplus(this.#start, this.stored);
+    return this.size + this.#storedSurplus + this.#pendingSurplus;
+  }
+
+  /** Like `rank`, but it counts the members of chunks. */
+  membersBefore(sortKey: string): number {
+    let members = this.rank(sortKey) + this.#index.surplus(this.#start, this.storedRank(sortKey));
+    for (const [key, surplus] of this.#surplusByKey ?? []) if (key < sortKey) members += surplus;
+    return members;
   }
 
   /** The member with this rank, which must be below `size`. */
@@ -44,7 +62,14 @@ export class MemberOrder extends PendingOrder<CollectionMember> {
   }
 
   apply({ sortKey, member }: MemberChange): void {
+    const { size } = this;
     this.change(sortKey, member);
+    const surplus = (this.size - size) * Math.max(0, chunkSize(sortKey) - 1);
+    if (surplus === 0) return;
+    this.#pendingSurplus += surplus;
+    this.#surplusByKey ??= new Map();
+    // An addition and a removal cancel each other.
+    if (!this.#surplusByKey.delete(sortKey)) this.#surplusByKey.set(sortKey, surplus);
   }
 
   protected storedRank(sortKey: string): number {

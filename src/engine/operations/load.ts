@@ -73,9 +73,12 @@ export const LOAD_HANDLERS: Handlers<Load> = {
 function addMembers({ key, type, members }: Load, view: View): void {
   if (hasPositions(type)) {
     const elements = new List(view, key, type);
-    for (const { name, value } of members) {
-      if (name === "") elements.push("last", [value]);
-      else elements.set(name, value);
+    if (members.every(({ name }) => name !== "")) elements.setAll(members);
+    else {
+      for (const { name, value } of members) {
+        if (name === "") elements.push("last", [value]);
+        else elements.set(name, value);
+      }
     }
     return;
   }

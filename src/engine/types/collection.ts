@@ -10,11 +10,12 @@
 import {
   type CollectionType,
   hasIds,
+  hasPositions,
   hasScores,
-  mayBePacked,
 } from "../../base/collection-types.ts";
 import {
   type CollectionMember,
+  type End,
   type MemberOutline,
   memberKey,
   PREFIX_LENGTH,
@@ -25,11 +26,13 @@ import {
 import {
   formatMetadata,
   fromDigits,
+  type Metadata,
   parseMetadata,
   toDigits,
 } from "../../entries/collections/metadata.ts";
-import { PackedMembers } from "../../entries/collections/packed-members.ts";
+import { PackedMembers, type PackedOrder } from "../../entries/collections/packed-members.ts";
 import { type View, wrongType } from "../view.ts";
+import { ChunkedMembers } from "./chunked-members.ts";
 import { SeparateMembers } from "./separate-members.ts";
 
 /** A page of a scan. `cursor` is 0 on the last one. */
@@ -38,8 +41,6 @@ export interface MemberPage {
   readonly cursor: number;
 }
 
-export type End = "first" | "last";
-
 export class Collection {
   readonly key: string;
   readonly type: CollectionType;
@@ -47,7 +48,7 @@ export class Collection {
   /** Empty until it is created. */
   #id = "";
   /** Once it has outgrown the packed form, it stays large until it is replaced. */
-  #members: PackedMembers | SeparateMembers = ABSENT;
+  #members: PackedMembers | SeparateMembers | ChunkedMembers = ABSENT;
   #extra = "";
   #exists = false;
   readonly #expiresAtMs: number | undefined;
@@ -63,12 +64,13 @@ export class Collection {
     const item = view.live(view.outline(key));
     if (item === undefined) return;
     if (item.type !== type) throw wrongType(key);
-    const { id, size, bytes, extra, isPacked } = parseMetadata(item.value);
+    const metadata = parseMetadata(item.value);
+    const { id, size, bytes, extra, isPacked } = metadata;
     this.#id = id;
     this.#exists = true;
     this.#members = isPacked
-      ? new PackedMembers(extra, size, bytes, hasScores(type))
-      : new SeparateMembers(view, id, size, bytes);
+      ? new PackedMembers(extra, size, bytes, packedOrderOf(type))
+      : this.#largeForm(metadata);
     if (!isPacked) this.#extra = extra;
     this.#expiresAtMs = item.expiresAtMs;
   }
@@ -93,8 +95,15 @@ export class Collection {
    */
   get length(): number {
     const members = this.#members;
-    if (members instanceof SeparateMembers) members.size = members.order.size;
-    return members.size;
+    return members instanceof PackedMembers ? members.size : members.count();
+  }
+
+  protected get chunks(): ChunkedMembers | undefined {
+    return this.#members instanceof ChunkedMembers ? this.#members : undefined;
+  }
+
+  protected get isPacked(): boolean {
+    return this.#members instanceof PackedMembers;
   }
 
   /** What the type keeps in the metadata. Setting it creates an absent stream. */
@@ -117,7 +126,7 @@ export class Collection {
 
   /** The length of a member's value, which is not copied. */
   lengthOf(name: string): number | undefined {
-    if (!(this.#members instanceof SeparateMembers)) return this.get(name)?.length;
+    if (this.#members instanceof PackedMembers) return this.get(name)?.length;
     const member = this.#members.outline(name);
     return member && valueLengthOf(member);
   }
@@ -130,6 +139,13 @@ export class Collection {
     return isNew;
   }
 
+  /** Like `set`, for a member of a list or stream that sorts before or after all others. */
+  protected addAt(end: End, name: string, value: string): void {
+    if (this.#id === "") this.#create();
+    if (!this.#members.add(end, name, value)) this.#unpack().add(end, name, value);
+    this.#changed(name, value);
+  }
+
   /** Sets a hash's names and values, which alternate from `start` on. Returns how many are new. */
   setPairs(pairs: readonly string[], start: number): number {
     let at = start;
@@ -140,7 +156,7 @@ export class Collection {
       for (const names: string[] = []; packed && at < pairs.length; at += 2) {
         const name = pairs[at] as string;
         const value = pairs[at + 1] as string;
-        if (names.includes(name) || !packed.append(name, value)) break;
+        if (names.includes(name) || !packed.add("last", name, value)) break;
         this.view.countPacked(this.#id, name, value);
         names.push(name);
       }
@@ -190,11 +206,21 @@ export class Collection {
     return members;
   }
 
+  /** Removes the members with these ascending ranks. */
+  deleteAt(ranks: readonly number[]): void {
+    this.view.work.expectReads(ranks.length);
+    const { chunks } = this;
+    if (chunks !== undefined && ranks.length > 0) {
+      this.view.work.unheld(() => chunks.deleteAt(ranks));
+      this.#save();
+    } else for (const { name } of ranks.map((rank) => this.at(rank, false))) this.delete(name);
+  }
+
   /** Removes the members of `slice(start, end)`, or if that is less work, copies the others. */
   deleteSlice(start: number, end: number, records = 0): void {
     const { length } = this;
     if (end - start <= COPIED_ABOVE || end - start <= (length + records) / 2) {
-      for (const { name } of this.slice(start, end, false)) this.delete(name);
+      this.deleteAt(range(start, end));
     } else this.replace([...this.slice(0, start), ...this.slice(end, length)]);
   }
 
@@ -205,8 +231,7 @@ export class Collection {
       this.replace(this.slice(start, end));
       return;
     }
-    const outside = [...this.slice(0, start, false), ...this.slice(end, length, false)];
-    for (const { name } of outside) this.delete(name);
+    this.deleteAt([...range(0, start), ...range(end, length)]);
   }
 
   /** Removes up to `count` members at one end, and returns them from that end inward. */
@@ -217,6 +242,7 @@ export class Collection {
     const members = this.slice(start, start + taken);
     const singlyMax = taken === length ? COPIED_ABOVE : Math.max(TAKEN_SINGLY_MAX, length / 2);
     if (taken > singlyMax) this.deleteSlice(start, start + taken);
+    else if (this.chunks !== undefined) this.deleteAt(range(start, start + taken));
     else for (const member of members) this.delete(member.name, member);
     return end === "first" ? members : members.reverse();
   }
@@ -262,18 +288,29 @@ export class Collection {
 
   #create(): void {
     this.#id = this.view.pending.newId(this.type);
-    if (mayBePacked(this.type) && this.view.featureLevel >= 2) {
-      this.#members = new PackedMembers("", 0, 0, hasScores(this.type));
+    const { type } = this;
+    if (!hasIds(type) && this.view.featureLevel >= (hasPositions(type) ? 3 : 2)) {
+      this.#members = new PackedMembers("", 0, 0, packedOrderOf(type));
     } else this.#unpack();
   }
 
-  /** Gives each member its own entry. The ID stays, and with it the order of HTTP's pages. */
-  #unpack(): SeparateMembers {
-    const separate = new SeparateMembers(this.view, this.#id);
+  /** The ID stays, and with it the order of HTTP's pages. */
+  #unpack(): SeparateMembers | ChunkedMembers {
+    const large = this.#largeForm({ id: this.#id, size: 0, bytes: 0, extra: "" });
     this.view.pending.created.push(this.#id);
-    for (const { name, value } of (this.#members as PackedMembers).all()) separate.set(name, value);
-    this.#members = separate;
-    return separate;
+    for (const { name, value } of (this.#members as PackedMembers).all()) {
+      large.add("last", name, value);
+    }
+    this.#members = large;
+    return large;
+  }
+
+  #largeForm(metadata: Metadata): SeparateMembers | ChunkedMembers {
+    const { type, view } = this;
+    const { id, size, bytes, ends } = metadata;
+    return ends !== undefined || ((hasPositions(type) || hasIds(type)) && view.featureLevel >= 3)
+      ? new ChunkedMembers(view, metadata, hasIds(type))
+      : new SeparateMembers(view, id, size, bytes);
   }
 
   #changed(name: string, value: string | undefined): void {
@@ -292,7 +329,14 @@ export class Collection {
     const isPacked = members instanceof PackedMembers;
     const { size, bytes } = members;
     const extra = isPacked ? members.text : this.#extra;
-    const value = formatMetadata({ id: this.#id, size, bytes, extra, isPacked });
+    const value = formatMetadata({
+      id: this.#id,
+      size,
+      bytes,
+      extra,
+      isPacked,
+      ends: this.chunks?.ends,
+    });
     this.view.putMetadata({
       key: this.key,
       value,
@@ -300,6 +344,16 @@ export class Collection {
       expiresAtMs: this.#expiresAtMs,
     });
   }
+}
+
+function packedOrderOf(type: CollectionType): PackedOrder {
+  return hasScores(type) ? "score" : hasPositions(type) ? "name" : "insertion";
+}
+
+export function range(start: number, end: number): number[] {
+  const ranks: number[] = [];
+  for (let rank = start; rank < end; rank++) ranks.push(rank);
+  return ranks;
 }
 
 /** It stays empty, because the first member creates another form. */

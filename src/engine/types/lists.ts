@@ -4,10 +4,14 @@
  */
 
 import type { CollectionType } from "../../base/collection-types.ts";
-import { prefixOf } from "../../entries/collections/member-entry.ts";
+import {
+  type CollectionMember,
+  type End,
+  prefixOf,
+} from "../../entries/collections/member-entry.ts";
 import { fromSortable, toSortable } from "../../entries/collections/sortable.ts";
 import type { View } from "../view.ts";
-import { Collection, type End } from "./collection.ts";
+import { Collection } from "./collection.ts";
 
 export class List extends Collection {
   constructor(view: View, key: string, type: CollectionType = "list") {
@@ -16,20 +20,29 @@ export class List extends Collection {
 
   push(end: End, elements: readonly string[]): void {
     const step = end === "first" ? -1 : 1;
-    const edge = this.#edge(end);
-    let position = edge === undefined ? 0 : Math.round(this.#positionAt(edge));
+    const edge = this.#edge(end, false);
+    let position = edge === undefined ? 0 : Math.round(fromSortable(edge.name));
     for (const element of elements) {
       position += step;
-      this.set(toSortable(position), element);
+      this.addAt(end, toSortable(position), element);
     }
   }
 
   pop(end: End): string | undefined {
-    const edge = this.#edge(end);
-    if (edge === undefined) return undefined;
-    const member = this.at(edge);
-    this.delete(member.name, member);
-    return member.value;
+    const member = this.#edge(end, true);
+    if (member !== undefined) this.delete(member.name, member);
+    return member?.value;
+  }
+
+  /** Sets elements at their positions. They are added outward, so that they fill whole chunks. */
+  setAll(members: readonly CollectionMember[]): void {
+    const first = this.#edge("first", false)?.name ?? "";
+    const values = new Map(members.map(({ name, value }) => [name, value]));
+    const names = [...values.keys()].sort();
+    const before = names.filter((name) => name < first).reverse();
+    for (const name of [...before, ...names.slice(before.length)]) {
+      this.set(name, values.get(name) as string);
+    }
   }
 
   /** Yields the ranks of the elements with this value, among `searched` from one end. */
@@ -44,11 +57,17 @@ export class List extends Collection {
 
   /** Returns the first step at which it finds the value, or `end`. A generator would be slower. */
   #search(value: string, from: End, start: number, end: number): number {
-    const order = this.view.orderOf(prefixOf(this.id));
-    for (let step = start; step < end; step++) {
-      const rank = from === "first" ? step : order.size - 1 - step;
-      this.view.work.readMember(this.id, rank);
-      if (order.hasValueAt(rank, value)) return step;
+    const { chunks, length } = this;
+    const order = chunks || this.isPacked ? undefined : this.view.orderOf(prefixOf(this.id));
+    for (let step = start; step < end; ) {
+      const rank = from === "first" ? step : length - 1 - step;
+      const passed =
+        chunks?.passed(rank, value, from) ??
+        Number(!(order?.hasValueAt(rank, value) ?? this.at(rank).value === value));
+      for (let at = 0; at < (passed || 1); at++)
+        this.view.work.readMember(this.id, from === "first" ? rank + at : rank - at);
+      if (passed === 0) return step;
+      step += passed;
     }
     return end;
   }
@@ -89,9 +108,11 @@ export class List extends Collection {
     }
   }
 
-  #edge(end: End): number | undefined {
+  #edge(end: End, values: boolean): CollectionMember | undefined {
+    const known = this.chunks?.edge(end);
+    if (known !== undefined) return values ? this.held(known) : known;
     const { length } = this;
-    return length === 0 ? undefined : end === "first" ? 0 : length - 1;
+    return length === 0 ? undefined : this.at(end === "first" ? 0 : length - 1, values);
   }
 
   #positionAt(index: number): number {

@@ -3,6 +3,7 @@
 import { GROUP_MARK } from "../../entries/collections/group-records.ts";
 import {
   type CollectionMember,
+  type End,
   isGroupRecord,
   isNamedByKey,
   isScored,
@@ -36,6 +37,12 @@ export class SeparateMembers {
     return this.#view.orderOf(this.#prefix);
   }
 
+  /** Corrects `size` by the index. */
+  count(): number {
+    this.size = this.order.size;
+    return this.size;
+  }
+
   get(name: string): string | undefined {
     return this.read(memberKey(this.#prefix, name))?.value;
   }
@@ -67,6 +74,10 @@ export class SeparateMembers {
     else if (old === undefined) this.size += 1;
     this.bytes += value.length + (old === undefined ? name.length : -valueLengthOf(old));
     return old === undefined;
+  }
+
+  add(_: End, name: string, value: string): boolean {
+    return this.set(name, value);
   }
 
   delete(name: string, known?: MemberOutline): boolean {

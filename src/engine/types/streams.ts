@@ -19,13 +19,10 @@ import {
 } from "../../entries/collections/stream-entry.ts";
 import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 import type { View } from "../view.ts";
-import { Collection } from "./collection.ts";
+import { Collection, range } from "./collection.ts";
 
 /** Which entries a trim keeps: the newest so many, or those from an ID on. */
 export type Retention = { readonly maxLength: number } | { readonly minId: StreamId };
-
-/** A partial trim stops after this many bytes, far below what a request may touch. */
-const TRIMMED_BYTES_MAX = 1024 * 1024;
 
 export class Stream extends Collection {
   #history: StreamHistory | undefined;
@@ -69,7 +66,7 @@ export class Stream extends Collection {
   /** The entry's ID must be greater than the last one. */
   append({ id, fields }: StreamEntry): void {
     this.update({ lastId: id, entriesAdded: this.history.entriesAdded + 1 });
-    this.set(nameOfId(id), joinFields(fields));
+    this.addAt("last", nameOfId(id), joinFields(fields));
   }
 
   /** Returns true if the entry existed. */
@@ -161,17 +158,17 @@ export class Stream extends Collection {
     return excess;
   }
 
-  /** Like `trim`, but removes at most `limit` entries, and fewer if they are large. */
+  /** Like `trim`, but removes at most `limit` entries, and only whole chunks. */
   trimPartly(retention: Retention, limit: number): number {
-    const count = Math.min(limit, this.#excess(retention));
-    const names: string[] = [];
-    for (let bytes = 0; names.length < count && bytes < TRIMMED_BYTES_MAX; ) {
-      const { name, value } = this.at(names.length);
-      names.push(name);
-      bytes += value.length;
-    }
-    for (const name of names) this.delete(name);
-    return names.length;
+    const { chunks } = this;
+    const isByLength = chunks !== undefined && "maxLength" in retention;
+    const most = Math.min(
+      limit,
+      isByLength ? this.size - retention.maxLength : this.#excess(retention),
+    );
+    const count = most <= 0 ? 0 : (chunks?.inWholeParts(most) ?? most);
+    if (count > 0) this.deleteAt(range(0, count));
+    return count;
   }
 
   #excess(retention: Retention): number {

@@ -25,6 +25,8 @@ export interface CollectionMember {
   readonly value: string;
 }
 
+export type End = "first" | "last";
+
 export interface MemberOutline extends CollectionMember {
   /** The size of the value, if a read has left it out. */
   readonly valueBytes?: number | undefined;

@@ -194,6 +194,8 @@ function fieldsFromJson(json: unknown): string | undefined {
 }
 
 /** The JSON text of each packed member. */
-export function packedToJson(type: CollectionType, packed: string): string[] {
-  return new PackedMembers(packed).all().map((one) => JSON.stringify(memberToJson(type, one)));
+export function packedToJson(type: CollectionType, packed: string, placed = false): string[] {
+  return new PackedMembers(packed)
+    .all()
+    .map((one) => JSON.stringify(memberToJson(type, one, placed)));
 }

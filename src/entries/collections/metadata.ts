@@ -18,6 +18,18 @@ export const CHUNKS_CODE = "A";
 /** Follows the ID if the members are packed. That needs feature level 2. */
 export const PACKED_MARK = "+".charCodeAt(0);
 
+/** Follows the ID of a list or stream that may have chunks. That needs feature level 3. */
+const ENDS_MARK = "*".charCodeAt(0);
+
+/** The first and the last chunk of a list or stream, and the number of entries between them. */
+export interface Ends {
+  readonly entries: number;
+  readonly head: string;
+  readonly headSize: number;
+  readonly tail: string;
+  readonly tailSize: number;
+}
+
 export interface Metadata {
   readonly id: string;
   readonly size: number;
@@ -26,6 +38,7 @@ export interface Metadata {
   /** The packed members, or whatever else the type keeps, such as a stream's last ID. */
   readonly extra: string;
   readonly isPacked?: boolean;
+  readonly ends?: Ends | undefined;
 }
 
 /**
@@ -51,26 +64,48 @@ export function collectionId(
   return code + moved.join("");
 }
 
-export function formatMetadata({ id, size, bytes, extra, isPacked }: Metadata): string {
-  return `${id}${isPacked ? "+" : ""}${size},${bytes},${extra}`;
+export function formatMetadata({ id, size, bytes, extra, isPacked, ends }: Metadata): string {
+  if (ends === undefined) return `${id}${isPacked ? "+" : ""}${size},${bytes},${extra}`;
+  const { entries, head, headSize, tail, tailSize } = ends;
+  const sizes = `${entries},${headSize},${head.length},${tailSize},${tail.length}`;
+  return `${id}*${size},${bytes},${sizes},${head}${tail}${extra}`;
 }
 
 export function parseMetadata(value: string): Metadata {
-  const isPacked = value.charCodeAt(ID_LENGTH) === PACKED_MARK;
-  let at = isPacked ? ID_LENGTH + 1 : ID_LENGTH;
-  let size = 0;
-  let bytes = 0;
-  for (; value.charCodeAt(at) >= FIRST_DIGIT; at++)
-    size = 10 * size + value.charCodeAt(at) - FIRST_DIGIT;
-  while (value.charCodeAt(++at) >= FIRST_DIGIT)
-    bytes = 10 * bytes + value.charCodeAt(at) - FIRST_DIGIT;
-  return { id: value.slice(0, ID_LENGTH), size, bytes, extra: value.slice(at + 1), isPacked };
+  const mark = value.charCodeAt(ID_LENGTH);
+  const isPacked = mark === PACKED_MARK;
+  let at = isPacked || mark === ENDS_MARK ? ID_LENGTH + 1 : ID_LENGTH;
+  function next(): number {
+    let number = 0;
+    for (let code = value.charCodeAt(at++); code >= FIRST_DIGIT; code = value.charCodeAt(at++)) {
+      number = 10 * number + code - FIRST_DIGIT;
+    }
+    return number;
+  }
+  const size = next();
+  const bytes = next();
+  let ends: Ends | undefined;
+  if (mark === ENDS_MARK) {
+    const entries = next();
+    const headSize = next();
+    const headLength = next();
+    const tailSize = next();
+    const tailLength = next();
+    const head = value.slice(at, at + headLength);
+    at += headLength + tailLength;
+    ends = { entries, head, headSize, tail: value.slice(at - tailLength, at), tailSize };
+  }
+  return { id: value.slice(0, ID_LENGTH), size, bytes, extra: value.slice(at), isPacked, ends };
 }
 
 /** The memory of the members of the collection with this metadata value. */
 export function memoryOfMembers(value: string): number {
-  const { size, bytes, extra, isPacked } = parseMetadata(value);
-  return isPacked ? extra.length : bytes + MEMBER_BYTES * size;
+  const { size, bytes, extra, isPacked, ends } = parseMetadata(value);
+  if (isPacked) return extra.length;
+  // A member of a chunk takes two bytes for its lengths.
+  return (
+    bytes + (ends ? MEMBER_BYTES * ends.entries + 2 * (size - ends.entries) : MEMBER_BYTES * size)
+  );
 }
 
 const FIRST_DIGIT = 0x30;

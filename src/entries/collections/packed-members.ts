@@ -1,22 +1,24 @@
 /**
- * The members of a small hash, set or sorted set, in one byte string within its metadata. Each is
- * its name and its value, both preceded by their length. A length takes one byte below 128, and
- * otherwise two. A sorted set is in order; the others are in order of insertion.
+ * The members of a small collection or of a chunk, in one byte string. Each is its name and its
+ * value, both preceded by their length. A length takes one byte below 128, and otherwise two. Those
+ * of a hash or set are in order of insertion, and all others in their collection's order.
  *
  * Commands work on the string itself. At this size, walking it is quicker than building an index.
  */
-import { type CollectionMember, INLINE_LENGTH } from "./member-entry.ts";
+import { type CollectionMember, type End, INLINE_LENGTH } from "./member-entry.ts";
 
 /** Every change replicates the whole string, so beyond this, separate entries are cheaper. */
 export const PACKED_MAX = { members: 64, bytes: 2_048 };
 
 const LONG = 0x80;
 
+export type PackedOrder = "insertion" | "score" | "name";
+
 export class PackedMembers {
   text: string;
   size: number;
   bytes: number;
-  readonly #isScored: boolean;
+  readonly #order: PackedOrder;
   /** The member that was parsed last: its rank, its start, and the bounds of its two parts. */
   #rank = -1;
   #start = 0;
@@ -26,11 +28,11 @@ export class PackedMembers {
   #end = 0;
 
   /** Only changes need more than the text. */
-  constructor(text: string, size = 0, bytes = 0, isScored = false) {
+  constructor(text: string, size = 0, bytes = 0, order: PackedOrder = "insertion") {
     this.text = text;
     this.size = size;
     this.bytes = bytes;
-    this.#isScored = isScored;
+    this.#order = order;
   }
 
   get(name: string): string | undefined {
@@ -50,32 +52,39 @@ export class PackedMembers {
   set(name: string, value: string): boolean | undefined {
     const old = this.get(name);
     if (!this.#grow(name, value, old)) return undefined;
-    if (this.#isScored) {
+    if (this.#order !== "insertion") {
       this.#splice("");
-      this.rank(value + name);
+      this.rank(this.#order === "score" ? value + name : name);
       this.#end = this.#start;
     }
     this.#splice(lengthOf(name) + name + lengthOf(value) + value);
     return old === undefined;
   }
 
-  /** Like `set`, for a member that is known to be new. Not for sorted sets. */
-  append(name: string, value: string): boolean {
-    const fits = this.#grow(name, value, undefined);
-    if (fits) this.text += lengthOf(name) + name + lengthOf(value) + value;
-    return fits;
-  }
-
-  delete(name: string): boolean {
-    const old = this.get(name);
-    if (old === undefined) return false;
-    this.#splice("");
-    this.size -= 1;
-    this.bytes -= name.length + old.length;
+  /** Like `set`, for a new member that belongs at this end. */
+  add(end: End, name: string, value: string): boolean {
+    if (!this.#grow(name, value, undefined)) return false;
+    const member = lengthOf(name) + name + lengthOf(value) + value;
+    this.text = end === "first" ? member + this.text : this.text + member;
+    this.#rewind();
     return true;
   }
 
-  /** In a sorted set, how many members sort before this score and name. */
+  delete(name: string): boolean {
+    return this.take(name) !== undefined;
+  }
+
+  /** Removes a member, and returns its value. */
+  take(name: string): string | undefined {
+    const old = this.get(name);
+    if (old === undefined) return undefined;
+    this.#splice("");
+    this.size -= 1;
+    this.bytes -= name.length + old.length;
+    return old;
+  }
+
+  /** How many members sort before this name, which in a sorted set follows a score. */
   rank(position: string): number {
     for (this.#rewind(); this.#next() && this.#isBefore(position); );
     return this.#rank;
@@ -107,7 +116,7 @@ export class PackedMembers {
 
   #isBefore(position: string): boolean {
     const { text } = this;
-    const length = this.#end - this.#valueStart;
+    const length = this.#order === "score" ? this.#end - this.#valueStart : 0;
     for (let at = 0; at < length; at++) {
       const order = text.charCodeAt(this.#valueStart + at) - position.charCodeAt(at);
       // It is NaN if the position has ended.

@@ -41,6 +41,7 @@ export class CollectionIndex {
   #members = new LazyIndex(
     (number, from) => this.#compareMember(number, from),
     (number) => this.#target(number),
+    (number) => this.#records.surplus(number),
   );
   /** The metadata entries by ID. During a rename, two have the same. */
   readonly #owners = new RankedIndex((number, from) => this.#compareOwner(number, from));
@@ -90,6 +91,11 @@ export class CollectionIndex {
     if (order < 0 && this.#compareMember(members.at(end - 1), 0) < 0) return ~end;
     const rank = members.rank();
     return this.#compareMember(members.at(rank), 0) === 0 ? rank : ~rank;
+  }
+
+  /** How many more members than entries these ranks have, because they include chunks. */
+  surplus(rank: number, count: number): number {
+    return this.#members.ordered().weight(rank, count);
   }
 
   keyAt(rank: number): string {

@@ -4,7 +4,7 @@
  *
  * A waiting number has one possible slot. If that is taken, it is indexed at once.
  */
-import { type Compare, RankedIndex } from "./ranked-index.ts";
+import { type Compare, RankedIndex, type Weigh } from "./ranked-index.ts";
 
 /** Indexing this many records takes a few milliseconds. */
 const SLOTS = 2_048;
@@ -14,6 +14,7 @@ const VACATED = -1;
 export class LazyIndex {
   readonly #compare: Compare;
   readonly #target: (number: number) => void;
+  readonly #weigh: Weigh | undefined;
   readonly #index: RankedIndex;
   readonly #slots = new Int32Array(SLOTS);
   readonly #used: number[] = [];
@@ -21,10 +22,11 @@ export class LazyIndex {
   #collisions = 0;
 
   /** `target` makes a record the target of `compare`. Any method may call it. */
-  constructor(compare: Compare, target: (number: number) => void) {
+  constructor(compare: Compare, target: (number: number) => void, weigh?: Weigh) {
     this.#compare = compare;
     this.#target = target;
-    this.#index = new RankedIndex(compare);
+    this.#weigh = weigh;
+    this.#index = new RankedIndex(compare, weigh);
   }
 
   get size(): number {
@@ -39,7 +41,7 @@ export class LazyIndex {
 
   /** An empty index with the same order. */
   emptied(): LazyIndex {
-    return new LazyIndex(this.#compare, this.#target);
+    return new LazyIndex(this.#compare, this.#target, this.#weigh);
   }
 
   add(number: number): void {

@@ -29,14 +29,21 @@ export function difference(order: number, common: number): number {
 interface Block {
   numbers: Int32Array;
   count: number;
+  /** The weights of the records, once they were needed, and their sum. */
+  weights: Uint8Array | undefined;
+  weight: number | undefined;
 }
+
+/** A record's weight is below 256, and does not change while it is in the index. */
+export type Weigh = (number: number) => number;
 
 export class RankedIndex {
   /** Counts additions and removals, so that iterators notice them. */
   changes = 0;
   readonly #compare: Compare;
+  readonly #weigh: Weigh;
   /** No block is empty, unless it is the only one. */
-  readonly #blocks: Block[] = [{ numbers: new Int32Array(FIRST_BLOCK), count: 0 }];
+  readonly #blocks: Block[] = [blockOf(new Int32Array(FIRST_BLOCK), 0)];
   #tree: Int32Array | undefined;
   #size = 0;
   /** The result of the last search. */
@@ -45,9 +52,11 @@ export class RankedIndex {
   /** The block of the last `at`, and the rank of its first number. Most reads are consecutive. */
   #recent: Block | undefined;
   #recentRank = 0;
+  #recentAt = 0;
 
-  constructor(compare: Compare) {
+  constructor(compare: Compare, weigh: Weigh = () => 0) {
     this.#compare = compare;
+    this.#weigh = weigh;
   }
 
   get size(): number {
@@ -114,7 +123,33 @@ export class RankedIndex {
     }
     this.#recent = this.#blocks[at] as Block;
     this.#recentRank = rank - left;
+    this.#recentAt = at;
     return this.#recent.numbers[left] as number;
+  }
+
+  /** The total weight of `count` records from this rank on. It takes a step for each block. */
+  weight(rank: number, count: number): number {
+    if (count > 0) this.at(rank);
+    let total = 0;
+    let place = rank - this.#recentRank;
+    for (let at = this.#recentAt, left = count; left > 0; at++, place = 0) {
+      const block = this.#blocks[at] as Block;
+      const taken = Math.min(left, block.count - place);
+      if (taken === block.count) block.weight ??= this.#sum(block, 0, taken);
+      total += taken === block.count ? (block.weight as number) : this.#sum(block, place, taken);
+      left -= taken;
+    }
+    return total;
+  }
+
+  #sum(block: Block, place: number, count: number): number {
+    if (block.weights === undefined) {
+      block.weights = new Uint8Array(BLOCK);
+      block.weights.set(block.numbers.subarray(0, block.count).map(this.#weigh));
+    }
+    let sum = 0;
+    for (let at = place; at < place + count; at++) sum += block.weights[at] as number;
+    return sum;
   }
 
   /** Adds the record that is the target. */
@@ -137,6 +172,10 @@ export class RankedIndex {
     if (count === block.numbers.length) enlarge(block, count * 2);
     if (this.#place < count) block.numbers.copyWithin(this.#place + 1, this.#place, count);
     block.numbers[this.#place] = number;
+    if (block.weights !== undefined) {
+      block.weights.copyWithin(this.#place + 1, this.#place, count)[this.#place] =
+        this.#weigh(number);
+    }
     this.#resize(block, 1);
   }
 
@@ -144,6 +183,7 @@ export class RankedIndex {
   remove(number: number): void {
     const block = this.#find(number, this.#compare);
     block.numbers.copyWithin(this.#place, this.#place + 1, block.count);
+    block.weights?.copyWithin(this.#place, this.#place + 1, block.count);
     this.#resize(block, -1);
     this.#join(this.#at);
     if (this.#at > 0) this.#join(this.#at - 1);
@@ -215,6 +255,7 @@ export class RankedIndex {
 
   #resize(block: Block, change: 1 | -1): void {
     block.count += change;
+    block.weight = undefined;
     this.#size += change;
     this.changes += 1;
     this.#recent = undefined;
@@ -233,7 +274,8 @@ export class RankedIndex {
     const numbers = new Int32Array(kept === BLOCK ? FIRST_BLOCK : BLOCK);
     numbers.set(block.numbers.subarray(kept));
     block.count = kept;
-    this.#blocks.splice(this.#at + 1, 0, { numbers, count: BLOCK - kept });
+    block.weight = undefined;
+    this.#blocks.splice(this.#at + 1, 0, blockOf(numbers, BLOCK - kept));
     this.#tree = undefined;
     if (this.#place < kept) return;
     this.#at += 1;
@@ -249,6 +291,7 @@ export class RankedIndex {
     if (lower.numbers.length < BLOCK) enlarge(lower, BLOCK);
     lower.numbers.set(upper.numbers.subarray(0, upper.count), lower.count);
     lower.count += upper.count;
+    lower.weights = lower.weight = undefined;
     this.#blocks.splice(at + 1, 1);
     this.#tree = undefined;
   }
@@ -265,6 +308,10 @@ export class RankedIndex {
     this.#tree = tree;
     return tree;
   }
+}
+
+function blockOf(numbers: Int32Array, count: number): Block {
+  return { numbers, count, weights: undefined, weight: undefined };
 }
 
 function enlarge(block: Block, capacity: number): void {

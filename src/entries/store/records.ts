@@ -25,6 +25,7 @@ import {
   valueIn,
   valueStartAt,
 } from "../body.ts";
+import { chunkSizeIn } from "../collections/member-chunks.ts";
 import { isMemberKind, KIND_AT, PREFIX_LENGTH } from "../collections/member-entry.ts";
 import { ID_LENGTH, PACKED_MARK, parseMetadata } from "../collections/metadata.ts";
 import type { Entry, WalkedEntry } from "../entry.ts";
@@ -90,6 +91,13 @@ export class Records {
   memberKind(number: number): number {
     const kind = this.reservedByte(number, KIND_AT);
     return isMemberKind(kind) && this.#keyLength >= PREFIX_LENGTH ? kind : 0;
+  }
+
+  /** For the key of a collection's member, how many more members than one its entry holds. */
+  surplus(number: number): number {
+    const { bytes } = this.#locate(number);
+    const end = this.#offset + HEADER + this.#keyLength;
+    return Math.max(0, chunkSizeIn(bytes[end - 2] as number, bytes[end - 1] as number) - 1);
   }
 
   /** The byte at this position of a key that has the reserved prefix. Otherwise 0. */

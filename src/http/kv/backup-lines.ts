@@ -1,6 +1,8 @@
 /** Formats entries as the lines that src/api/backup.ts describes. */
 
 import { isBinaryKey, keyToBase64 } from "../../base/binary-keys.ts";
+import type { CollectionType } from "../../base/collection-types.ts";
+import { chunkSize } from "../../entries/collections/member-chunks.ts";
 import {
   idOfMember,
   isGroupRecord,
@@ -36,25 +38,54 @@ export function keyLine(entry: ReadEntry, partition: number | undefined, sinceMs
   return `{${name},${type === undefined ? field.replace(/[\r\n]+/g, " ") : field}${ends}}`;
 }
 
-export function memberLine({ key, value }: ReadEntry, partition: number | undefined): string {
-  const id = idOfMember(key);
-  const head = `{"in":${idText(id, partition)}`;
-  if (value === undefined) {
-    // The key of a group record holds its whole name.
-    const name = isGroupRecord(key) ? shortName(shortNameIn(key)) : shortNameIn(key);
-    return `${head},"removed":"${btoa(name)}"}`;
-  }
-  const member = memberToJson(typeOfId(id), memberOf(key, value), true);
-  return `${head},"member":${JSON.stringify(member)}}`;
-}
+/** Beyond this many, every part counts as written before. */
+const PARTS_KNOWN_MAX = 50_000;
+/** The part that the metadata of a list or stream holds. No chunk has this name. */
+const ENDS = "ends";
 
-/** The lines of the members that this key's entry holds itself. */
-export function packedLines(entry: ReadEntry, partition: number | undefined): string[] {
-  const { type, value } = entry;
-  if (!isCollection(type) || value === undefined) return [];
-  const { extra, isPacked } = parseMetadata(value);
-  const id = ownIdText(entry, partition);
-  return isPacked ? packedToJson(type, extra).map((it) => `{"in":${id},"member":${it}}`) : [];
+/** Writes the members of one backup. */
+export class MemberLines {
+  /** The parts that have lines. Only a change of one needs a line that 0.4 does not know. */
+  readonly #parts = new Set<string>();
+
+  /** The lines for the entry of a member or a chunk. */
+  ofEntry({ key, value }: ReadEntry, partition: number | undefined): string[] {
+    const id = idOfMember(key);
+    const [type, head] = [typeOfId(id), `{"in":${idText(id, partition)}`];
+    const size = chunkSize(key);
+    if (size > 0) {
+      const part = `${btoa(shortNameIn(key).slice(0, -1))}.${size}`;
+      return this.#ofPart(head, type, part, value ?? "");
+    }
+    if (value === undefined) {
+      // The key of a group record holds its whole name.
+      const name = isGroupRecord(key) ? shortName(shortNameIn(key)) : shortNameIn(key);
+      return [`${head},"removed":"${btoa(name)}"}`];
+    }
+    return [`${head},"member":${JSON.stringify(memberToJson(type, memberOf(key, value), true))}}`];
+  }
+
+  /** The lines of the members that this key's entry holds itself. */
+  ofKey(entry: ReadEntry, partition: number | undefined): string[] {
+    const { type, value } = entry;
+    if (!isCollection(type) || value === undefined) return [];
+    const { extra, isPacked, ends } = parseMetadata(value);
+    const head = `{"in":${ownIdText(entry, partition)}`;
+    if (ends !== undefined) return this.#ofPart(head, type, ENDS, ends.head + ends.tail);
+    return isPacked ? packedToJson(type, extra, true).map((it) => `${head},"member":${it}}`) : [];
+  }
+
+  #ofPart(head: string, type: CollectionType, part: string, packed: string): string[] {
+    const lines = packedToJson(type, packed, true).map(
+      (member) => `${head},"part":"${part}","member":${member}}`,
+    );
+    const parts = this.#parts;
+    if (parts.size === PARTS_KNOWN_MAX || parts.has(head + part)) {
+      return [`${head},"replaces":"${part}"}`, ...lines];
+    }
+    if (lines.length > 0) parts.add(head + part);
+    return lines;
+  }
 }
 
 /** Each version of a packed collection gets another ID, which discards the earlier members. */

@@ -10,6 +10,7 @@ import {
   isBinaryKeyLine,
   isGroupLine,
   isMemberLine,
+  isReplacingLine,
 } from "../../api/backup.ts";
 import { HELD, HOLD_CALL, HOLD_MS_MAX } from "../../api/hold.ts";
 import { hasBinaryKey } from "../../api/keys.ts";
@@ -31,7 +32,7 @@ import { countOf, type Query } from "../request/query.ts";
 import { jsonOf, LINES_HEADERS, STREAMED } from "../response/answers.ts";
 import { ResponseMemory } from "../response/response-memory.ts";
 import { route } from "../route.ts";
-import { delayedLine, keyLine, memberLine, packedLines } from "./backup-lines.ts";
+import { delayedLine, keyLine, MemberLines } from "./backup-lines.ts";
 import { localBackup, type Source, type SourceEvent } from "./backup-local.ts";
 import { PARTITION_IN_QUERY } from "./contents.ts";
 import { databasesInUse, FIRST_KEY } from "./list.ts";
@@ -120,6 +121,7 @@ function readQuery(query: Query) {
 class BackupText {
   readonly #moment: Source["watch"];
   readonly #checksum = createHash("sha256");
+  readonly #memberLines = new MemberLines();
   readonly #beganAtMs = performance.now();
   /** Returns undefined if no other requests are active. */
   readonly #currentPause: () => typeof PAUSE | undefined;
@@ -132,6 +134,7 @@ class BackupText {
   #binary = 0;
   #members = 0;
   #groups = 0;
+  #replaced = 0;
   #resets = 0;
   /** How long the last page took to produce. */
   #pageMs = 0;
@@ -157,7 +160,8 @@ class BackupText {
       start: (controller) => controller.enqueue(this.#bytes(`${JSON.stringify(head)}\n`)),
       pull: async (controller) => {
         const isChasing =
-          this.#entries + this.#others + this.#members + this.#groups > this.#firstLines;
+          this.#entries + this.#others + this.#members + this.#groups + this.#replaced >
+          this.#firstLines;
         await (isChasing ? this.#keepUp() : this.#pause());
         const beganAtMs = performance.now();
         const events = await this.#moment.next();
@@ -227,22 +231,26 @@ class BackupText {
       this.#firstLines -= 1;
       return "";
     }
-    if (isMemberKey(key)) return this.#counted(memberLine(entry, partition));
+    if (isMemberKey(key)) return this.#ofOneEntry(this.#memberLines.ofEntry(entry, partition));
     // There is nothing to delete, and the line would keep earlier releases from reading the backup.
     const isFirstOfKind = hasBinaryKey([key])
       ? this.#binary === 0
       : databaseOf(key) > 0 && this.#others === 0;
     if (value === undefined && isFirstOfKind) return "";
-    const lines = packedLines(entry, partition);
-    // The estimate counts entries, and these members have none.
-    this.#firstLines += lines.length;
-    lines.push(keyLine(entry, partition, this.#sinceMs()));
+    const members = this.#memberLines.ofKey(entry, partition);
+    return this.#ofOneEntry([...members, keyLine(entry, partition, this.#sinceMs())]);
+  }
+
+  #ofOneEntry(lines: readonly string[]): string {
+    // The estimate counts entries.
+    this.#firstLines += lines.length - 1;
     return lines.map((line) => this.#counted(line)).join("");
   }
 
   #counted(line: string): string {
     if (line.startsWith('{"key":')) this.#entries += 1;
     else if (isGroupLine(line)) this.#groups += 1;
+    else if (isReplacingLine(line)) this.#replaced += 1;
     else if (isMemberLine(line)) this.#members += 1;
     else if (isBinaryKeyLine(line)) this.#binary += 1;
     else this.#others += 1;
@@ -262,6 +270,7 @@ class BackupText {
       ...binary,
       ...members,
       ...(this.#groups > 0 && { groups: this.#groups }),
+      ...(this.#replaced > 0 && { replaced: this.#replaced }),
       resets: this.#resets,
       sha256,
     };

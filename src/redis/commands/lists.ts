@@ -1,8 +1,8 @@
 /** Commands on lists. */
-import type { End } from "../../engine/types/collection.ts";
+
 import { List } from "../../engine/types/lists.ts";
 import type { View } from "../../engine/view.ts";
-import type { CollectionMember } from "../../entries/collections/member-entry.ts";
+import type { CollectionMember, End } from "../../entries/collections/member-entry.ts";
 import { syntaxError, wrongArity } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { array, echoed, integer, nil, OK, type Reply, ReplyError } from "../resp/reply.ts";
@@ -52,7 +52,7 @@ export const LISTS: Commands = {
     const limit = Math.abs(count) || Number.POSITIVE_INFINITY;
     const ranks = list.ranksOf(args[3] ?? "", count < 0 ? "last" : "first");
     const found = [...ranks.take(Math.min(limit, list.length))];
-    for (const { name } of found.map((index) => list.at(index, false))) list.delete(name);
+    list.deleteAt(count < 0 ? found.reverse() : found);
     return integer(found.length);
   }),
   ltrim: writes(4, changes("l ltrim"), trim),

@@ -3,9 +3,9 @@
 import type { CollectionType } from "../../base/collection-types.ts";
 import { looksDecimal } from "../../base/long-double.ts";
 import type { EventType } from "../../engine/key-events.ts";
-import { Collection, type End } from "../../engine/types/collection.ts";
+import { Collection } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
-import type { CollectionMember } from "../../entries/collections/member-entry.ts";
+import type { CollectionMember, End } from "../../entries/collections/member-entry.ts";
 import { syntaxError } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { array, echoed, nil, type Reply, ReplyError } from "../resp/reply.ts";

@@ -1,7 +1,7 @@
 /** Commands on the members of sorted sets. See also sorted-ranges.ts and sorted-unions.ts. */
 
-import type { End } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
+import type { End } from "../../entries/collections/member-entry.ts";
 import { fromSortable, type Scored, toScored } from "../../entries/collections/sortable.ts";
 import { syntaxError } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";

@@ -3,6 +3,8 @@
 import { keyFields } from "../../base/binary-keys.ts";
 import { joined } from "../../entries/chunks.ts";
 import { RECORDS } from "../../entries/collections/group-records.ts";
+import { chunkOf, membersIn } from "../../entries/collections/member-chunks.ts";
+import type { CollectionMember } from "../../entries/collections/member-entry.ts";
 import {
   idOfMember,
   isMemberKey,
@@ -10,7 +12,7 @@ import {
   sortKeyOf,
 } from "../../entries/collections/member-entry.ts";
 import { isRecord, memberToJson, packedToJson } from "../../entries/collections/member-json.ts";
-import { parseMetadata, typeOfId } from "../../entries/collections/metadata.ts";
+import { type Ends, parseMetadata, typeOfId } from "../../entries/collections/metadata.ts";
 import { typeFields } from "../../entries/collections/stream-history.ts";
 import { clientKey, databaseOf } from "../../entries/databases.ts";
 import { type Entry, versionOf } from "../../entries/entry.ts";
@@ -67,10 +69,16 @@ export function* lineOf(entry: Entry, replica: Replica, clockMs: number): Genera
   const ttl = Number.isFinite(ttlMs) ? `,"ttl":"${ttlMs}ms"` : "";
   if (entry.value === undefined || ttlMs <= 0) yield `{${key},"deleted":true}\n`;
   else if (isCollection(entry.type)) {
-    const { id, extra, isPacked } = parseMetadata(entry.value);
+    const { id, extra, isPacked, ends } = parseMetadata(entry.value);
     yield `{${key},${typeFields(entry.type, entry.value)}${ttl},"members":[`;
     if (isPacked) yield packedToJson(entry.type, extra).join();
-    else yield* membersOf(id, replica);
+    else {
+      let separator = "";
+      for (const member of membersOf(id, replica, ends)) {
+        yield separator + JSON.stringify(memberToJson(entry.type, member));
+        separator = ",";
+      }
+    }
     yield "]}\n";
   } else {
     const { value, raw } = toJson(joined(entry, replica));
@@ -80,18 +88,22 @@ export function* lineOf(entry: Entry, replica: Replica, clockMs: number): Genera
 }
 
 /** Each step looks its place up again, because the replica may change between steps. */
-function* membersOf(id: string, replica: Replica): Generator<string> {
+function* membersOf(id: string, replica: Replica, ends?: Ends): Generator<CollectionMember> {
+  yield* chunkOf(ends?.head).all();
+  const tail = chunkOf(ends?.tail).all();
   const [prefix, type] = [prefixOf(id), typeOfId(id)];
   for (let from = prefix; ; ) {
     const { collections } = replica;
     const rank = collections.rank(from);
-    if (rank >= collections.rank(prefix + AFTER_ALL)) return;
+    if (rank >= collections.rank(prefix + AFTER_ALL)) return yield* tail;
     const member = collections.memberAt(rank);
+    const sortKey = sortKeyOf(collections.keyAt(rank), member);
     if (isRecord(type, member) && member.name.startsWith(RECORDS.derived)) {
       from = prefix + RECORDS.derived + AFTER_ALL;
       continue;
     }
-    yield (from === prefix ? "" : ",") + JSON.stringify(memberToJson(type, member));
-    from = `${sortKeyOf(collections.keyAt(rank), member)}\0`;
+    if (isRecord(type, member)) yield* tail.splice(0);
+    yield* membersIn(member);
+    from = `${sortKey}\0`;
   }
 }

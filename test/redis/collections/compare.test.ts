@@ -12,12 +12,12 @@ import { hasRedis70, portOf, redisNodes } from "../nodes.ts";
 import { times, Wire } from "../wire.ts";
 import { BITMAPS, HYPERLOGLOGS, LARGE_STRINGS } from "./bits.ts";
 import { HASHES } from "./hashes.ts";
-import { LISTS } from "./lists.ts";
+import { LISTS, LONG_LISTS } from "./lists.ts";
 import { key, LONG, line, of, often, type RandomCommands } from "./random-lines.ts";
 import { SETS } from "./sets.ts";
 import { SORTED_SETS } from "./sorted-sets.ts";
 import { STREAM_GROUPS } from "./stream-groups.ts";
-import { STREAMS } from "./streams.ts";
+import { LONG_STREAMS, STREAMS } from "./streams.ts";
 
 const TYPES: Readonly<Record<string, RandomCommands>> = {
   bitmaps: BITMAPS,
@@ -28,6 +28,8 @@ const TYPES: Readonly<Record<string, RandomCommands>> = {
   lists: LISTS,
   "sorted sets": SORTED_SETS,
   streams: STREAMS,
+  "long lists": LONG_LISTS,
+  "long streams": LONG_STREAMS,
   "consumer groups": STREAM_GROUPS,
 };
 

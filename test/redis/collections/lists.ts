@@ -8,6 +8,7 @@ import {
   of,
   often,
   type RandomCommands,
+  sized,
   some,
 } from "./random-lines.ts";
 
@@ -40,4 +41,32 @@ export const LISTS: RandomCommands = {
     line(of("BLMPOP"), of("0|x"), of("2"), key, key, end),
   ),
   dump: (name) => `LRANGE ${name} 0 -1`,
+};
+
+const deep = fc.integer({ min: -300, max: 300 }).map(String);
+const longKey = of("@a|@a|@a|@b");
+/** Around the limits of a chunk. */
+const run = fc
+  .tuple(fc.constantFrom(3, 30, 63, 64, 65, 129), fc.nat(30))
+  .map(([length, first]) => Array.from({ length }, (_, at) => `e${(first + at) % 40}`).join(" "));
+const element = fc.oneof(
+  sized,
+  fc.nat(40).map((number) => `e${number}`),
+);
+
+export const LONG_LISTS: RandomCommands = {
+  ...LISTS,
+  command: fc.oneof(
+    often(line(of("LPUSH|RPUSH"), longKey, fc.oneof(run, some(element, 9))), 3),
+    line(of("LPOP|RPOP"), longKey, of("1|2|63|64|65|130")),
+    line(of("LPOP|RPOP|LLEN"), longKey),
+    line(of("LINDEX"), longKey, deep),
+    line(of("LRANGE"), longKey, deep, deep),
+    line(of("LTRIM"), longKey, of("0|1|64|70"), of("-1|-2|-65|400")),
+    line(of("LSET"), longKey, deep, element),
+    line(of("LREM"), longKey, of("0|1|-1|3|-3"), element),
+    often(line(of("LINSERT"), longKey, of("BEFORE|AFTER"), element, element), 2),
+    line(of("LPOS"), longKey, element, of("RANK 3|RANK -2|COUNT 0|COUNT 0 MAXLEN 70")),
+    line(of("LMOVE"), longKey, longKey, end, end),
+  ),
 };

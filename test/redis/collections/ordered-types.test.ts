@@ -65,7 +65,7 @@ test("a generated ID has the time of day, and never goes back with the clock", a
   expect(replies).toEqual([OK, bulk(`${ahead}-18446744073709551615`), bulk(`${ahead + 1}-0`)]);
 });
 
-test("a trim with ~ removes a bounded number of entries, and never too many", async () => {
+test("a trim with ~ removes whole chunks up to its limit, and never too many entries", async () => {
   await wire.pipelined(times(300, (at) => `XADD long ${at + 1} f v`));
   const replies = await wire.oneByOne([
     "XADD long MAXLEN ~ 10 301 f v",
@@ -75,10 +75,10 @@ test("a trim with ~ removes a bounded number of entries, and never too many", as
     "XTRIM long MAXLEN ~ 10 LIMIT 0",
     "XLEN long",
   ]);
-  expect(replies).toEqual([bulk("301-0"), ":201\r\n", ":7\r\n", ":92\r\n", ":92\r\n", ":10\r\n"]);
+  expect(replies).toEqual([bulk("301-0"), ":237\r\n", ":0\r\n", ":128\r\n", ":64\r\n", ":45\r\n"]);
 });
 
-test("a trim with ~ removes fewer entries if they are large", async () => {
+test("a trim with ~ is exact for entries that are too large for chunks", async () => {
   await wire.pipelined(times(20, () => `XADD heavy * f ${"v".repeat(VALUE_BYTES - 3)}`));
-  expect(await wire.ask("XTRIM heavy MAXLEN ~ 0")).toBe(":11\r\n");
+  expect(await wire.ask("XTRIM heavy MAXLEN ~ 0")).toBe(":20\r\n");
 });

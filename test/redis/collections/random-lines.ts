@@ -43,3 +43,6 @@ export const index = of(
   "0|0|1|2|3|7|-1|-1|-2|-5|99|-99|x|9223372036854775807|-9223372036854775808",
 );
 export const count = of("0|1|2|3|99|-1|x");
+
+/** Around the longest value in a chunk of a list or stream, and above a small list. */
+export const sized = fc.constantFrom(100, 247, 248, 256, 257, 2_100).map((n) => "\xe9".repeat(n));

@@ -1,5 +1,6 @@
 import fc from "fast-check";
-import { key, line, member, of, often, type RandomCommands, some } from "./random-lines.ts";
+import { key, line, member, of, often, type RandomCommands, sized, some } from "./random-lines.ts";
+import { STREAM_GROUPS } from "./stream-groups.ts";
 
 const MAX = "18446744073709551615";
 const plain = fc.tuple(fc.nat(12), of("|-0|-1|-2|-10")).map((parts) => parts.join(""));
@@ -52,4 +53,27 @@ export const STREAMS: RandomCommands = {
     after,
   ),
   dump: (name) => `XRANGE ${name} - +`,
+};
+
+const deep = fc.nat(400).map((sequence) => `1-${sequence}`);
+/** It has tabs, because spaces separate the arguments. */
+const ADDS = "for\tat=1,ARGV[1]\tdo\tredis.call('xadd',KEYS[1],'1-*','f',at)end";
+
+/** With consumer groups, at sizes around the limits of a chunk. */
+export const LONG_STREAMS: RandomCommands = {
+  ...STREAM_GROUPS,
+  generic: fc.oneof(
+    often(line(of(`EVAL ${ADDS} 1 @a`), of("30|63|64|65|129"))),
+    of("DEL @a|COPY @a @b REPLACE|RENAME @b @a"),
+  ),
+  command: fc.oneof(
+    often(line(of("XADD @a 1-* f|XADD @a MAXLEN 200 1-* f"), fc.oneof(member, sized)), 6),
+    line(of("XDEL @a"), some(deep, 9)),
+    line(of("XTRIM @a"), fc.oneof(of("MAXLEN 64|MAXLEN 130|MAXLEN 300"), line(of("MINID"), deep))),
+    line(of("XRANGE @a|XREVRANGE @a"), deep, deep, of("COUNT 1|COUNT 70")),
+    line(of("XREAD COUNT 3 STREAMS @a"), deep),
+    of("XGROUP CREATE @a g 0 MKSTREAM|XLEN @a|XINFO GROUPS @a|XAUTOCLAIM @a g b 0 0 COUNT 9"),
+    line(of("XREADGROUP GROUP g a"), of("COUNT 1|COUNT 65"), of("STREAMS @a"), of(">|>|0")),
+    line(of("XACK @a g|XCLAIM @a g b 0"), some(deep)),
+  ),
 };

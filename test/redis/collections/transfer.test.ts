@@ -221,6 +221,29 @@ test.each(["group", "cluster"])("a backup of a %s is exact while elements move",
   expect((await copy.scard("{q}s")) + (await copy.scard("{q}t"))).toBe(50);
 });
 
+test.each(["linearizable", "local"])("a %s backup follows changes of chunks", async (level) => {
+  const redis = await emptied(leader);
+  await redis.lpush("list", ...MANY, LONG);
+  for (const name of SOME) await redis.xadd("stream", "1-*", name, "");
+  // The backup can't end before its reader has taken these.
+  for (const at of times(300, String)) await redis.set(at, "x".repeat(100_000));
+  let [backup, isChanged] = ["", false];
+  const { body } = await nodes.open(leader, `GET /backup?level=${level}`);
+  for await (const text of body!.pipeThrough(new TextDecoderStream())) {
+    backup += text;
+    if (isChanged || !backup.includes('"key":"stream"')) continue;
+    isChanged = true;
+    await redis.multi().lpop("list").lpush("list", "short").rpop("list", 70).exec();
+    await redis.multi().lrem("list", 0, "m900").linsert("list", "AFTER", "m500", LONG).exec();
+    await redis.multi().xdel("stream", "1-99", "1-199").xtrim("stream", "MAXLEN", 130).exec();
+  }
+  expect(backup).toContain('"replaces"');
+  const copy = await emptied(target);
+  await run(target, ["restore", "-"], backup);
+  expect(await copy.lrange("list", 0, -1)).toEqual(await redis.lrange("list", 0, -1));
+  expect(await streamOf(copy, "stream")).toEqual(await streamOf(redis, "stream"));
+});
+
 test.each(["linearizable", "local"])(
   "a %s backup is exact while consumers change",
   async (level) => {

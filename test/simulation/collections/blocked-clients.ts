@@ -17,7 +17,7 @@ import {
 } from "../../../src/simulation/draw.ts";
 import { isClientError } from "../world/node-call.ts";
 import { anySite, type CollectionWorld, type Site } from "./sites.ts";
-import { call, requestOf } from "./workload.ts";
+import { call, padded, requestOf } from "./workload.ts";
 
 export interface Sent {
   readonly does: "push" | "pop" | "move" | "read" | "claim" | "ack";
@@ -89,7 +89,7 @@ export class BlockedClients {
   }
 
   protected adding(elements: readonly string[]): Transaction {
-    return requestOf(call("RPUSH", this.queue, ...elements));
+    return requestOf(call("RPUSH", this.queue, ...elements.map((it) => padded(it, this.random))));
   }
 
   protected drawWait(): Pick<Sent, "does"> & Pick<Wait, "call" | "type"> {

@@ -12,9 +12,9 @@ import {
   parseRecord,
   RECORDS,
 } from "../../../src/entries/collections/group-records.ts";
+import { chunkOf, membersIn } from "../../../src/entries/collections/member-chunks.ts";
 import { type CollectionMember, prefixOf } from "../../../src/entries/collections/member-entry.ts";
 import { MEMBER_BYTES, parseMetadata } from "../../../src/entries/collections/metadata.ts";
-import { PackedMembers } from "../../../src/entries/collections/packed-members.ts";
 import { nameOfId, splitId } from "../../../src/entries/collections/stream-entry.ts";
 import { hasMetadata } from "../../../src/entries/value.ts";
 import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
@@ -120,7 +120,7 @@ export class CollectionChecks {
 function read(replica: Replica, key: string) {
   const entry = replica.get(key);
   if (entry?.value === undefined || !hasMetadata(entry.type)) return undefined;
-  const { id, size, bytes, extra, isPacked } = parseMetadata(entry.value);
+  const { id, size, bytes, extra, isPacked, ends } = parseMetadata(entry.value);
   if (entry.type === "chunks") {
     return { text: textOf(key, joined(entry, replica).value), records: [], size, isWhole: true };
   }
@@ -128,14 +128,19 @@ function read(replica: Replica, key: string) {
     const order = new MemberOrder(replica.collections, prefixOf(id) + start);
     return Array.from({ length: order.size }, (_, rank) => order.at(rank));
   };
-  const own = isPacked ? new PackedMembers(extra).all() : stored("");
+  const entries = stored("");
+  const [head, tail] = [chunkOf(isPacked ? extra : ends?.head).all(), chunkOf(ends?.tail).all()];
+  const own = [...head, ...entries.flatMap(membersIn), ...tail];
   const records = entry.type === "stream" ? stored(GROUP_MARK) : [];
   const members = [...own, ...records];
   const found = members.reduce((sum, { name, value }) => sum + name.length + value.length, 0);
   const items = members.map(({ name, value }) => (entry.type === "list" ? value : [name, value]));
   const text = `${key}, a ${entry.type} of ${size}, has ${JSON.stringify(items)}`;
-  const isWhole = own.length === size && found + records.length * MEMBER_BYTES === bytes;
-  return { text, records, size: isPacked ? 0 : size + records.length, isWhole };
+  const isWhole =
+    own.length === size &&
+    found + records.length * MEMBER_BYTES === bytes &&
+    entries.length === (isPacked ? 0 : (ends?.entries ?? size));
+  return { text, records, size: entries.length + records.length, isWhole };
 }
 
 function textOf(key: string, value = ""): string {

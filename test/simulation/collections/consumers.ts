@@ -7,14 +7,16 @@ import type { RedisCall } from "../../../src/api/operations.ts";
 import { chance, pick } from "../../../src/simulation/draw.ts";
 import { BlockedClients, type Sent } from "./blocked-clients.ts";
 import type { Site } from "./sites.ts";
-import { call, requestOf } from "./workload.ts";
+import { call, padded, requestOf } from "./workload.ts";
 
 const GROUP = "workers";
 const CONSUMERS = ["ann", "bob", "cy"];
 
 export class Consumers extends BlockedClients {
   protected override adding(elements: readonly string[]) {
-    const adds = elements.map((element) => call("XADD", this.queue, "*", element, "v"));
+    const adds = elements.map((element) =>
+      call("XADD", this.queue, "*", element, padded("v", this.random)),
+    );
     return requestOf(call("XGROUP", "CREATE", this.queue, GROUP, "0", "MKSTREAM"), ...adds);
   }
 

@@ -59,6 +59,12 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     resize(keys, target, [last, ...others]);
     return last;
   },
+  LSET(keys, key, [index, element = ""]) {
+    const items = itemsOf(keys, key, "list");
+    if (Number(index) >= items.length) throw new Failure();
+    resize(keys, key, items.with(Number(index), element));
+    return "+OK";
+  },
   LTRIM(keys, key, [start]) {
     const items = itemsOf(keys, key, "list");
     if (items.length > -Number(start)) resize(keys, key, items.slice(Number(start)));

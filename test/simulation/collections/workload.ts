@@ -104,7 +104,8 @@ function onMembers({ random, keys, unique, strings }: Drawing): Operation {
   const [, , set = "", hash = "", zset = ""] = keys;
   const list = () => pick(random, keys.slice(0, 2));
   const names = () => [...new Set([1, 2, 3].map(() => pick(random, NAMES)))];
-  const elements = () => Array.from({ length: between(random, 1, 3) }, () => `e${unique()}`);
+  const element = () => padded(`e${unique()}`, random);
+  const elements = () => Array.from({ length: pick(random, [1, 2, 3, 11]) }, element);
   const add = () => ["INCRBY", "u32", pick(random, COUNTERS), `${between(random, 1, 999)}`];
   if (strings) return call("BITFIELD", list(), ...add(), ...(chance(random, 0.5) ? add() : []));
   return pick(random, [
@@ -112,6 +113,7 @@ function onMembers({ random, keys, unique, strings }: Drawing): Operation {
     () => call("LPUSH", list(), ...elements()),
     () => call("LPOP", list(), pick(random, ["1", "1", "3"])),
     () => call("LPOP", list(), "1"),
+    () => call("LSET", list(), `${between(random, 0, 9)}`, element()),
     () => call("RPOPLPUSH", list(), list()),
     () => (chance(random, 0.7) ? call("LRANGE", list(), "0", "-1") : trim(list())),
     () => call(pick(random, ["SADD", "SADD", "SREM"]), set, ...names()),
@@ -122,8 +124,13 @@ function onMembers({ random, keys, unique, strings }: Drawing): Operation {
   ])();
 }
 
+/** Four of most sizes fill a chunk, and the last needs its own entry. */
+export function padded(text: string, random: Random): string {
+  return text.padEnd(pick(random, [0, 240, 240, 240, 240, 300]), ".");
+}
+
 function trim(list: string): Operation {
-  return call("LTRIM", list, "-4", "-1");
+  return call("LTRIM", list, "-9", "-1");
 }
 
 function onWholeKey({ random, keys }: Drawing): Operation {

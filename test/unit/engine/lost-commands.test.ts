@@ -7,17 +7,17 @@ import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts
 import type { InterpreterParts } from "../../../src/redis/interpreter/script-session.ts";
 import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { HASHES } from "../../redis/collections/hashes.ts";
-import { LISTS } from "../../redis/collections/lists.ts";
+import { LISTS, LONG_LISTS } from "../../redis/collections/lists.ts";
 import { key, line, of, often } from "../../redis/collections/random-lines.ts";
 import { SETS } from "../../redis/collections/sets.ts";
 import { SORTED_SETS } from "../../redis/collections/sorted-sets.ts";
-import { STREAMS } from "../../redis/collections/streams.ts";
+import { LONG_STREAMS, STREAMS } from "../../redis/collections/streams.ts";
 import { SEED } from "../../support/seed.ts";
 import { cases } from "../../support/tier.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 const KEYS = ["@a", "@b", "@c", "@s", "@set", "@lex"];
-const server = { maxValueBytes: 1_000, counts: { hits: 0, misses: 0 } };
+const server = { maxValueBytes: 9_000, counts: { hits: 0, misses: 0 } };
 const { run } = createInterpreter({ server } as InterpreterParts);
 
 async function ask(leader: ManualLeader, command: string): Promise<string | undefined> {
@@ -41,7 +41,7 @@ function leaderOf(entries: readonly Entry[]): ManualLeader {
   return new ManualLeader(replica, { run });
 }
 
-test.each(Object.entries({ HASHES, LISTS, SETS, SORTED_SETS, STREAMS }))(
+test.each(Object.entries({ HASHES, LISTS, LONG_LISTS, SETS, SORTED_SETS, STREAMS, LONG_STREAMS }))(
   "commands on %s are answered whichever earlier ones were lost",
   async (_, { command }) => {
     const random = createSeededRandom(SEED);
@@ -62,14 +62,16 @@ test.each(Object.entries({ HASHES, LISTS, SETS, SORTED_SETS, STREAMS }))(
   },
 );
 
-test("a queue that has lost a push reports its true length, and drains to nothing", async () => {
+test.each([
+  ["single members", 3_000, ["a", "b c", "d"], "ad"],
+  ["chunks", 250, ["a b c d e f g h i", "j k l m", "n"], "abcdefmn"],
+])("a queue of %s that has lost a push drains to nothing", async (_, length, pushes, left) => {
   const old = leaderOf([]);
-  for (const elements of ["a", "b c", "d"]) await ask(old, `RPUSH @a ${elements}`);
-  const leader = leaderOf(old.batches.toSpliced(1, 1).flat());
-  const replies = [];
-  for (const command of ["LLEN", "LPOP", "LPOP", "LLEN"]) {
-    replies.push(await ask(leader, `${command} @a`));
+  for (const push of pushes) {
+    await ask(old, `RPUSH @a ${push.replace(/\w/g, (letter) => letter.repeat(length))}`);
   }
-  expect(replies).toEqual([":2\r\n", "$1\r\na\r\n", "$1\r\nd\r\n", ":0\r\n"]);
+  const leader = leaderOf(old.batches.toSpliced(1, 1).flat());
+  expect(await ask(leader, "LLEN @a")).toBe(`:${left.length}\r\n`);
+  for (const letter of left) expect(await ask(leader, "LPOP @a")).toEndWith(`${letter}\r\n`);
   expect(leader.replica.keys).toBe(0);
 });

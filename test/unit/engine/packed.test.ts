@@ -4,7 +4,7 @@ import { parseCursor } from "../../../src/engine/operations/members.ts";
 import { Collection } from "../../../src/engine/types/collection.ts";
 import { PACKED_MAX } from "../../../src/entries/collections/packed-members.ts";
 import { toSortable } from "../../../src/entries/collections/sortable.ts";
-import { packedLines } from "../../../src/http/kv/backup-lines.ts";
+import { MemberLines } from "../../../src/http/kv/backup-lines.ts";
 import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { times } from "../../redis/wire.ts";
 import { SEED } from "../../support/seed.ts";
@@ -97,7 +97,8 @@ test("an HTTP cursor survives the change of form", async () => {
 
 test("in a backup, a later version does not inherit the members of an earlier one", async () => {
   const leader = new ViewLeader();
-  const ids = () => packedLines(leader.replica.get("k")!, 0).map((line) => JSON.parse(line).in);
+  const ids = () =>
+    new MemberLines().ofKey(leader.replica.get("k")!, 0).map((line) => JSON.parse(line).in);
   await setAll(leader, ["a", "b"]);
   const before = ids();
   await leader.run("k", (view) => new Collection(view, "k", "hash").delete("a"));
