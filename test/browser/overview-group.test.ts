@@ -12,6 +12,7 @@ import {
 } from "../support/console.ts";
 import { freePort } from "../support/free-port.ts";
 import { type Group, type GroupNode, startGroup, startNode } from "../support/kvnode-process.ts";
+import { untilBody } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 let group: Group;
@@ -63,12 +64,7 @@ describe.skipIf(!hasBrowser)("the overview of a group", () => {
     await waitUntil(() => call("GET", `${spare.url}/health`), { what: "the spare node" });
     await add(spare.url);
     await boxOf(page, "spare").getByText("follower").waitFor();
-    await waitUntil(
-      async () => (await call("GET", `${spare.url}/members`)).body.changing === null,
-      {
-        what: "the change to complete",
-      },
-    );
+    await untilBody(`${spare.url}/members`, ({ changing }) => changing === null);
 
     await pressByKeyboard(page, members.getByRole("button", { name: "Remove spare" }));
     await answerDialog(page, "Remove spare");

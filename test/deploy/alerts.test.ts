@@ -12,6 +12,7 @@ import { type KvnodeProcess, type Launch, startKvnode } from "../support/kvnode-
 import { has } from "../support/needs.ts";
 import { canMount, mountSmallDisk } from "../support/small-disk.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { untilReady } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import {
   ALERTS,
@@ -53,12 +54,6 @@ async function start(...args: Parameters<typeof spawn>): Promise<KvnodeProcess> 
 async function kill(...nodes: KvnodeProcess[]): Promise<void> {
   for (const node of nodes) node.kill("SIGKILL");
   await Promise.all(nodes.map(({ finished }) => finished));
-}
-
-async function untilReady(urls: readonly string[]): Promise<void> {
-  for (const url of urls) {
-    await waitUntil(async () => (await fetch(`${url}/ready`)).ok, { what: `${url} to be ready` });
-  }
 }
 
 async function untilMetric(url: string, line: RegExp, request?: BunFetchRequestInit) {
@@ -121,13 +116,13 @@ describe("alerts of a group with automatic failover", () => {
     const first = await up(0);
     const installation = [await hold(20)];
     const second = await up(1);
-    await untilReady(urls.slice(0, 2));
+    await untilReady(...urls.slice(0, 2));
     await write(urls[0]);
     installation.push(await hold(20));
     // An installation that never completes must eventually raise alerts.
     await expectAlerts([...installation, await hold(30)], ["NodeDown", "FollowerBehind"]);
     const third = await up(2);
-    await untilReady(urls);
+    await untilReady(...urls);
     await untilMetric(urls[0], /^kvnode_possible_losses 0/m);
     const since = await scrape(urls);
     await write(urls[0]);
@@ -141,7 +136,7 @@ describe("alerts of a group with automatic failover", () => {
     const isWritten = async () =>
       (await call("PUT", `${urls[1]}/kv/key`, { value: 2 })).status === 200;
     await waitUntil(isWritten, { what: "a new leader" });
-    await untilReady(urls.slice(1));
+    await untilReady(...urls.slice(1));
     // A failover, with the node back within two minutes, is not worth an alert.
     await expectAlerts([healthy, leaderless, await hold(1), healthy], []);
     await expectAlerts([healthy, await hold(10)], ["NodeDown", "FollowerBehind"]);
@@ -158,14 +153,14 @@ describe("alerts of a group with automatic failover", () => {
   scenario("bootstrapped again after two of three disks were lost", lost, async (expectAlerts) => {
     const { urls, up, wipe, hold } = threeMachines();
     const nodes = await Promise.all([0, 1, 2].map(up));
-    await untilReady(urls);
+    await untilReady(...urls);
     await write(urls[0]);
     await untilMetric(urls[0], /^kvnode_commit_watermark [1-9]/m);
     const healthy = await hold(5);
     await kill(...nodes);
     for (const at of [0, 1]) wipe(at);
     await Promise.all([0, 1].map(up));
-    await untilReady(urls.slice(0, 2));
+    await untilReady(...urls.slice(0, 2));
     await expectAlerts([healthy, await hold(1)], ["PossibleLoss"]);
     // Without any history, the alert fires when the third node shows the earlier group's data.
     await up(2);
@@ -184,7 +179,7 @@ describe("alerts of a group with a fixed leader", () => {
     await expectAlerts([await hold(20)], []);
     const env = { FOLLOWERS: others.join(","), WRITE_QUORUM: "1", REPLICATION_TIMEOUT: "300ms" };
     await start(leader, env);
-    await untilReady(urls);
+    await untilReady(...urls);
     const healthy = await hold(5);
 
     await call("PATCH", `${leader}/config`, { minDelay: "30s", maxDelay: "30s" });
@@ -202,7 +197,7 @@ describe("alerts of a group with a fixed leader", () => {
     // A healthy group in another job must not suppress the alerts.
     const [other = ""] = newUrls(1);
     await start(other, {});
-    await untilReady([other]);
+    await untilReady(other);
     const both = new Map([...alone.scrape, ...(await scrape([other], { job: "kvnode-other" }))]);
     await expectAlerts([{ scrape: both, minutes: 1 }], ["WritesRefused"]);
   });
@@ -215,9 +210,9 @@ describe("alerts of a group with a fixed leader", () => {
       start(leader, {}),
       start(address, { ROLE: "follower" }),
     ]);
-    await untilReady([leader]);
+    await untilReady(leader);
     await call("POST", `${leader}/members`, { address, readOnly: true });
-    await untilReady(urls);
+    await untilReady(...urls);
     await kill(distant);
     await untilMetric(leader, /^kvnode_follower_connected\{.*\} 0/m);
     await expectAlerts([{ scrape: await scrape(urls), minutes: 20 }], minor.alerts);
@@ -229,7 +224,7 @@ describe("alerts of a group with a fixed leader", () => {
     const [leader = "", follower = ""] = urls;
     await start(follower, { ROLE: "follower" });
     const node = await start(leader, { FOLLOWERS: follower, WRITE_QUORUM: "0" });
-    await untilReady(urls);
+    await untilReady(...urls);
     await kill(node);
     await untilMetric(follower, /^kvnode_synced 0/m);
     const leaderless = { scrape: await scrape(urls), minutes: 1 };
@@ -266,12 +261,12 @@ describe("alerts of a partitioned cluster", () => {
       if (nodes.length === 2) {
         // After one HEARTBEAT_TIMEOUT, the controller places partitions without the third worker.
         await untilMetric(controller, allUnderReplicated);
-        await untilReady(workers.slice(0, 2));
+        await untilReady(...workers.slice(0, 2));
       }
     }
     const allOk = /^kvnode_partitions\{state="ok"\} 4/m;
     await untilMetric(controller, allOk);
-    await untilReady(workers);
+    await untilReady(...workers);
     const since = await scrape(urls);
     await write(workers[0] ?? "");
     const healthy = await hold(5);
@@ -305,7 +300,7 @@ describe("alerts of a single node", () => {
     using _ = { [Symbol.dispose]: disk.unmount };
     const [url = ""] = newUrls(1);
     await start(url, { DATA_DIR: join(disk.path, "data") });
-    await untilReady([url]);
+    await untilReady(url);
     const filling = join(disk.path, "filling");
     expect(() => appendFileSync(filling, Buffer.alloc(32 * 1024 * 1024))).toThrow("ENOSPC");
     const fails = async () => {
@@ -315,7 +310,7 @@ describe("alerts of a single node", () => {
     const failing = { scrape: await scrape([url]), minutes: 1 };
     await expectAlerts([failing], full.alerts);
     rmSync(filling);
-    await untilReady([url]);
+    await untilReady(url);
     await expectChecks([failing, { scrape: await scrape([url]), minutes: 2 }], [fired([], "now")]);
   });
 
@@ -329,7 +324,7 @@ describe("alerts of a single node", () => {
     async (expectAlerts) => {
       const [url = ""] = newUrls(1);
       await start(url, { DATA_DIR: newDirectory() });
-      await untilReady([url]);
+      await untilReady(url);
       const real = adjusted(await scrape([url]), {
         kvnode_memory_limit_bytes: 1_000,
         kvnode_memory_used_bytes: 550,
@@ -372,7 +367,7 @@ describe("alerts of a single node", () => {
     const [url = ""] = newUrls(1);
     const preload = ["--preload", join(import.meta.dir, "break-digest.ts")];
     await start(url, {}, { command: [process.execPath, ...preload, "src/main.ts"] });
-    await untilReady([url]);
+    await untilReady(url);
     const healthy = { scrape: await scrape([url]), minutes: 15 };
     expect((await fetch(`${url}/digest`)).status).toBe(500);
     const failed = { scrape: await scrape([url]), minutes: 15 };

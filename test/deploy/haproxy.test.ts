@@ -9,6 +9,7 @@ import { freePort, freePorts } from "../support/free-port.ts";
 import { type KvnodeProcess, runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { untilReady } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { startDnsServer } from "./dns-server.ts";
 
@@ -78,9 +79,7 @@ describe.if(process.platform === "linux" && has("haproxy"))("HAProxy", () => {
         startKvnode(["serve"], { env: { ...env, REDIS_PORT: String(redisPort) } }),
       );
     }
-    for (const member of MEMBERS) {
-      await waitUntil(async () => (await fetch(`http://${member}/ready`)).ok, { what: member });
-    }
+    await untilReady(...MEMBERS.map((member) => `http://${member}`));
   });
 
   afterAll(async () => {

@@ -7,7 +7,7 @@ import { freePort } from "../support/free-port.ts";
 import { startKvnode } from "../support/kvnode-process.ts";
 import { has, succeeds } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { untilReady } from "../support/until-answer.ts";
 
 const BINARY = process.env.KVNODE_BINARY;
 const USER = 10_001;
@@ -45,7 +45,7 @@ test.skipIf(BINARY === undefined || !canIsolate)(
     };
     for (const [method, body] of [["PUT", { value: 1 }], ["GET"]] as const) {
       const node = startKvnode([], launch);
-      await waitUntil(async () => (await fetch(`${url}/ready`)).ok, { what: "the node" });
+      await untilReady(url);
       expect((await call(method, `${url}/kv/key`, body)).status).toBe(200);
       node.kill("SIGTERM");
       expect(await node.finished).toMatchObject({ code: 0, stderr: "" });

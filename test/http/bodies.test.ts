@@ -3,6 +3,7 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { connect, type Socket } from "node:net";
 import { call } from "../support/call.ts";
 import { MAX_VALUE_BYTES, PENDING_BYTES, startHttpNode } from "../support/http-group.ts";
+import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const FITTING = PENDING_BYTES / MAX_VALUE_BYTES;
@@ -41,10 +42,7 @@ describe("many senders of large bodies", () => {
     expect((await call("PUT", `${node.url}/kv/small`, { value: 1 })).status).toBe(200);
 
     for (const socket of sockets.splice(0)) socket.destroy();
-    await waitUntil(
-      async () => (await call("PUT", `${node.url}/kv/large`, { value })).status === 200,
-      { what: "a large write to be accepted again" },
-    );
+    await untilStatus(200, "PUT", `${node.url}/kv/large`, { value });
     expect((await call("GET", `${node.url}/kv?limit=1000`)).body.items).toHaveLength(2);
     expect(node.errors).toEqual([]);
     await node.stop();

@@ -7,7 +7,7 @@ import {
   startHttpNode,
   waitUntilEqual,
 } from "../support/http-group.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { untilStatus } from "../support/until-answer.ts";
 
 const group = await startHttpGroup({ followers: 2, writeQuorum: 2 });
 const leader = group.leader;
@@ -244,9 +244,7 @@ describe("health", () => {
     await using small = await startHttpGroup({ followers: 1, writeQuorum: 1 });
     expect((await call("GET", `${small.leader.url}/ready`)).body.ready).toBe(true);
     await small.followers[0]?.stop();
-    await waitUntil(async () => !(await fetch(`${small.leader.url}/ready`)).ok, {
-      what: "the leader to lose its follower",
-    });
+    await untilStatus(503, "GET", `${small.leader.url}/ready`);
     const ready = await call("GET", `${small.leader.url}/ready`);
     expect(ready.status).toBe(503);
     expect(ready.body.reason).toBeString();

@@ -3,6 +3,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { waitUntilReady } from "../support/http-group.ts";
 import { type HttpWorker, placesOf, startHttpWorkers } from "../support/http-workers.ts";
+import { untilBody, untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const cluster = await startHttpWorkers({ workers: 4, failsFast: true });
@@ -66,11 +67,7 @@ describe("at a worker", () => {
 
     const written = await put(cluster.workers[0]!, "by-hand", "real");
     expect(written.status).toBe(200);
-    await waitUntil(
-      async () =>
-        (await call("GET", `${replicas[0]!.url}/kv/by-hand?level=local`)).body.value === "real",
-      { what: "the real value on the replica" },
-    );
+    await untilBody(`${replicas[0]!.url}/kv/by-hand?level=local`, ({ value }) => value === "real");
     await post(replicas[0]!, "/replicate/by-hand", { value: "again", version: 999_999 });
     const read = await call("GET", `${replicas[0]!.url}/kv/by-hand?level=local`);
     expect(read.body.value).toBe("real");
@@ -117,13 +114,7 @@ describe("a failover scenario", () => {
     await primary.stop();
     const living = cluster.workers.filter((worker) => worker !== primary);
     for (const { url } of living) {
-      const read = await waitUntil(
-        async () => {
-          const answer = await call("GET", `${url}/kv/demo-key`);
-          return answer.status === 200 ? answer : undefined;
-        },
-        { what: "the value after the failover" },
-      );
+      const read = await untilStatus(200, "GET", `${url}/kv/demo-key`);
       expect(read.body.value).toBe("demo-value");
       expect(read.body.node).not.toBe(primary.id);
     }

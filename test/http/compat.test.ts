@@ -2,6 +2,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { type Answer, call } from "../support/call.ts";
 import { type HttpNode, startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
+import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const group = await startHttpGroup({ followers: 3, writeQuorum: 3 });
@@ -10,9 +11,7 @@ const follower = group.followers[0] as HttpNode;
 /** A leader whose only follower is down, so that no write can reach its quorum. */
 const broken = await startHttpGroup({ followers: 1, writeQuorum: 1 });
 await broken.followers[0]?.stop();
-await waitUntil(async () => !(await fetch(`${broken.leader.url}/ready`)).ok, {
-  what: "the leader to lose its follower",
-});
+await untilStatus(503, "GET", `${broken.leader.url}/ready`);
 afterAll(async () => {
   await group.stop();
   await broken.stop();

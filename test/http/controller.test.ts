@@ -7,6 +7,7 @@ import { call } from "../support/call.ts";
 import { beat, type HttpController, startHttpController } from "../support/http-controller.ts";
 import { ScriptedWorker, SETTINGS } from "../support/scripted-worker.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { untilBody, untilReady } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -32,14 +33,10 @@ async function startPlaced(controller: HttpController) {
     await beating;
     await controller.stop();
   };
-  await waitUntil(
-    async () => {
-      const { body } = await call("GET", `${controller.url}/status`);
-      const states = body.partitions.map((one: { state: string }) => one.state);
-      return states.length === SETTINGS.partitions && states.every((one: string) => one === "ok");
-    },
-    { what: "every partition to be ok" },
-  );
+  await untilBody(`${controller.url}/status`, ({ partitions }) => {
+    const states = partitions.map((one: { state: string }) => one.state);
+    return states.length === SETTINGS.partitions && states.every((one: string) => one === "ok");
+  });
   return { ...controller, workers, silent, stop };
 }
 
@@ -74,9 +71,7 @@ describe("before any worker has registered", () => {
       expect(early.body.reason).toMatch(
         /^The controller is still collecting heartbeats .* of 600ms\)\.$/,
       );
-    await waitUntil(async () => (await call("GET", `${controller.url}/ready`)).status === 200, {
-      what: "the controller to be ready",
-    });
+    await untilReady(controller.url);
     expect(controller.controller.uptimeMs).toBeGreaterThanOrEqual(600);
   });
 });
@@ -313,13 +308,9 @@ describe("a worker that stops sending heartbeats", () => {
     const { primary } = (await call("GET", `${url}/map?key=k`)).body;
     const victim = IDS.find((id) => primary === `http://${id}:8000`) as string;
     silent.add(victim);
-    await waitUntil(
-      async () => {
-        const { body } = await call("GET", `${url}/map?key=k`);
-        return body.primary !== primary && body.state !== "taking over" && body.epoch > 1;
-      },
-      { what: "another primary" },
-    );
+    await untilBody(`${url}/map?key=k`, (place) => {
+      return place.primary !== primary && place.state !== "taking over" && place.epoch > 1;
+    });
     const health = await call("GET", `${url}/health`);
     expect(health.body.workers_count).toBe(3);
     const down = (await call("GET", `${url}/workers`)).body.workers.find(
@@ -327,9 +318,7 @@ describe("a worker that stops sending heartbeats", () => {
     );
     expect(down.status).toBe("down");
     silent.delete(victim);
-    await waitUntil(async () => (await call("GET", `${url}/health`)).body.workers_count === 4, {
-      what: "the worker to be back",
-    });
+    await untilBody(`${url}/health`, (health) => health.workers_count === 4);
     const types = (await call("GET", `${url}/events`)).body.events.map(
       (event: { type: string }) => event.type,
     );
@@ -393,9 +382,7 @@ describe("while the disk rejects writes", () => {
     expect([ready.status, ready.body.error]).toEqual([503, "storage_failed"]);
     expect((await call("GET", `${url}/metrics`)).text).toContain("kvnode_storage_healthy 0");
     broken = false;
-    await waitUntil(async () => (await call("GET", `${url}/ready`)).status === 200, {
-      what: "it to be ready again",
-    });
+    await untilReady(url);
     await beat(url, [new ScriptedWorker("w2")]);
     await controller.stop();
   });

@@ -4,14 +4,12 @@ import { call } from "../support/call.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 import { startHttpWorkers } from "../support/http-workers.ts";
 import { sendRaw, statusOf } from "../support/raw-http.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { untilReady } from "../support/until-answer.ts";
 
 const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
 const cluster = await startHttpWorkers({ workers: 2, failsFast: true });
 // A controller is ready only after one heartbeat timeout.
-await waitUntil(async () => (await call("GET", `${cluster.controller.url}/ready`)).body.ready, {
-  what: "the controller to be ready",
-});
+await untilReady(cluster.controller.url);
 for (const { url } of [group.leader, cluster.workers[0]!]) {
   expect((await call("PUT", `${url}/kv/k`, { value: 1 })).status).toBe(200);
 }

@@ -3,6 +3,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { expectDescribed } from "../support/described-routes.ts";
 import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
+import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const cluster = await startHttpWorkers({ workers: 4 });
@@ -60,13 +61,7 @@ describe("a key", () => {
     expect(replicas).toHaveLength(2);
     expect(others).toHaveLength(1);
     for (const { id, url } of [primary, ...replicas]) {
-      const read = await waitUntil(
-        async () => {
-          const answer = await call("GET", `${url}/kv/local?level=local`);
-          return answer.status === 200 ? answer : undefined;
-        },
-        { what: `the replica on ${id}` },
-      );
+      const read = await untilStatus(200, "GET", `${url}/kv/local?level=local`);
       expect(read.body.node).toBe(id);
     }
     const elsewhere = await call("GET", `${others[0]!.url}/kv/local?level=local`);

@@ -20,6 +20,7 @@ import { startAlone } from "../support/long-command.ts";
 import { startScriptedNode, statusOf } from "../support/scripted-node.ts";
 import { runShell } from "../support/shell.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const newDirectory = temporaryDirectories();
@@ -486,9 +487,7 @@ describe("kvnode cluster", () => {
     await cluster.untilPrinted("exited on SIGKILL");
     const env = { HOST: "127.0.0.1", PORT: String(port + 2), ROLE: "follower", NODE_ID: "again" };
     const again = startNode(env);
-    await waitUntil(async () => (await fetch(`${again.url}/health`)).ok, {
-      what: "the node to listen",
-    });
+    await untilStatus(200, "GET", `${again.url}/health`);
     const { stderr } = await cluster.stop("SIGINT");
     expect(stderr).not.toContain("all nodes are stopped");
     expect(stderr).toContain(`process ${again.pid} (`);

@@ -6,7 +6,7 @@ import { KVNODE_COMMAND, runKvnode, startKvnode } from "../support/kvnode-proces
 import { longCommand } from "../support/long-command.ts";
 import { startedFamily, untilEnded, writeFamily } from "../support/process-family.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { untilStatus } from "../support/until-answer.ts";
 
 const newDirectory = temporaryDirectories();
 const nodes = longCommand("lock", { followers: 1 });
@@ -28,8 +28,7 @@ async function start(
 }
 
 async function untilFree(name: string): Promise<void> {
-  const isFree = async () => (await fetch(`${nodes.group.leader.url}/kv/${name}`)).status === 404;
-  await waitUntil(isFree, { what: "the lock to be free" });
+  await untilStatus(404, "GET", `${nodes.group.leader.url}/kv/${name}`);
 }
 
 describe.skipIf(notLinux)("no process of a command outlives its lock", () => {

@@ -8,6 +8,7 @@ import { beat } from "../support/http-controller.ts";
 import { type Finished, runKvnode, startNode } from "../support/kvnode-process.ts";
 import { ScriptedWorker, SETTINGS } from "../support/scripted-worker.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -25,9 +26,7 @@ async function startIn(directory: string, env: Record<string, string> = {}) {
     CHECK_INTERVAL: "50ms",
     ...env,
   });
-  await waitUntil(async () => (await call("GET", `${started.url}/health`)).status === 200, {
-    what: "the controller to start",
-  });
+  await untilStatus(200, "GET", `${started.url}/health`);
   return started;
 }
 

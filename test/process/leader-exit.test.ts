@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { type GroupNode, startGroup } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { untilBody } from "../support/until-answer.ts";
 
 describe("a leader that receives SIGTERM", () => {
   test("completes its pending writes, then exits with 0", async () => {
@@ -11,9 +11,7 @@ describe("a leader that receives SIGTERM", () => {
     const writes = Array.from({ length: 5 }, (_, key) =>
       call("PUT", `${group.leader.url}/kv/${key}`, { value: key }),
     );
-    await waitUntil(async () => (await call("GET", `${group.leader.url}/status`)).body.keys === 5, {
-      what: "the writes to be in flight",
-    });
+    await untilBody(`${group.leader.url}/status`, ({ keys }) => keys === 5);
     group.leader.kill("SIGTERM");
     const answers = await Promise.all(writes);
     expect(answers.map(({ status }) => status)).toEqual([200, 200, 200, 200, 200]);
@@ -27,9 +25,7 @@ describe("a leader that receives SIGTERM", () => {
     const [follower] = group.followers as [GroupNode];
     follower.kill("SIGSTOP");
     const write = call("PUT", `${group.leader.url}/kv/a`, { value: 1 });
-    await waitUntil(async () => (await call("GET", `${group.leader.url}/status`)).body.keys === 1, {
-      what: "the write to be in flight",
-    });
+    await untilBody(`${group.leader.url}/status`, ({ keys }) => keys === 1);
     group.leader.kill("SIGTERM");
     const answer = await write;
     expect(answer.status).toBe(504);

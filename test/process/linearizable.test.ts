@@ -11,6 +11,7 @@ import {
   startNode,
   waitUntilReady,
 } from "../support/kvnode-process.ts";
+import { untilReady } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 /** The minimum length of a history. The clients continue until all faults have been injected. */
@@ -74,9 +75,7 @@ describe("a real group's history (N=6, W=3)", () => {
   });
 
   test("of local reads on a follower is not linearizable, and the checker detects it", async () => {
-    await waitUntil(async () => (await fetch(`${group.leader.url}/ready`)).ok, {
-      what: "the leader to be ready",
-    });
+    await untilReady(group.leader.url);
     // Every write is acknowledged before it can reach the follower, so reads there are stale.
     const late = { writeQuorum: 1, minDelay: "50ms", maxDelay: "100ms" };
     expect((await call("PATCH", `${group.leader.url}/config`, late)).status).toBe(200);

@@ -5,6 +5,7 @@ import { call } from "../support/call.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { DEPLOYMENTS, processFleet } from "../support/process-fleet.ts";
 import { FULL_SUITE } from "../support/tier.ts";
+import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const { start, startThree } = processFleet();
@@ -27,8 +28,7 @@ const digestOf = async ({ url }: GroupNode) => (await call("GET", `${url}/digest
 
 /** Retries while a partition's primary is being replaced. */
 function change(node: GroupNode, method: string, key: string, body?: object) {
-  const succeeds = async () => (await call(method, `${node.url}/kv/${key}`, body)).status === 200;
-  return waitUntil(succeeds, { what: `${method} ${key}` });
+  return untilStatus(200, method, `${node.url}/kv/${key}`, body);
 }
 
 test.each(FULL_SUITE ? [...DEPLOYMENTS] : [DEPLOYMENTS[1]])(

@@ -13,7 +13,7 @@ import {
 import { startLocalCluster } from "../support/local-cluster.ts";
 import { runShell } from "../support/shell.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { untilBody, untilStatus } from "../support/until-answer.ts";
 
 const makeDirectory = temporaryDirectories();
 
@@ -65,10 +65,7 @@ describe("a leader that was killed", () => {
     expect(promoted.stdout).toContain(first.url);
     await expectAllThere(first);
 
-    await waitUntil(
-      async () => (await call("GET", `${second.url}/status?data=false`)).body.leader === first.url,
-      { what: "the other nodes to learn of the new leader" },
-    );
+    await untilBody(`${second.url}/status?data=false`, ({ leader }) => leader === first.url);
     const put = await on(second, "put", "after", "1");
     expect(put).toMatchObject({ code: 0 });
     expect(put.stderr).toBe(`${second.url} is a follower; writing to its leader ${first.url}.\n`);
@@ -138,9 +135,7 @@ describe("a leader that was killed", () => {
     // respond.
     second.kill("SIGSTOP");
     const waiting = call("PUT", `${group.leader.url}/kv/waits`, { value: 1 });
-    await waitUntil(async () => (await call("GET", `${first.url}/kv/waits`)).status === 200, {
-      what: "the write to be in flight",
-    });
+    await untilStatus(200, "GET", `${first.url}/kv/waits`);
     const promoted = await on(first, "promote");
     expect(promoted.code).toBe(0);
     const { status, body } = await waiting;
@@ -162,21 +157,13 @@ describe("a lower quorum that can't be committed", () => {
     const [first] = group.followers as [GroupNode, GroupNode];
     await first.stop("SIGKILL");
     // A change sent before the leader notices the loss would stay pending instead of being refused.
-    await waitUntil(async () => (await call("GET", `${group.leader.url}/ready`)).status === 503, {
-      what: "the leader to lose its quorum",
-    });
-    const patch = (body: unknown) => call("PATCH", `${group.leader.url}/config`, body);
-    const refused = await waitUntil(
-      async () => {
-        const answer = await patch({ writeQuorum: 1 });
-        return answer.status === 503 ? answer : undefined;
-      },
-      { what: "the refusal" },
-    );
+    await untilStatus(503, "GET", `${group.leader.url}/ready`);
+    const config = `${group.leader.url}/config`;
+    const refused = await untilStatus(503, "PATCH", config, { writeQuorum: 1 });
     expect(refused.body.error).toBe("not_enough_replicas");
     expect(JSON.stringify(refused.body)).toContain(first.url);
-    expect((await call("GET", `${group.leader.url}/config`)).body.writeQuorum).toBe(2);
-    const forced = await patch({ writeQuorum: 1, force: true });
+    expect((await call("GET", config)).body.writeQuorum).toBe(2);
+    const forced = await call("PATCH", config, { writeQuorum: 1, force: true });
     expect([forced.status, forced.body.writeQuorum]).toEqual([200, 1]);
     expect((await call("PUT", `${group.leader.url}/kv/a`, { value: 1 })).status).toBe(200);
     await group.stop();

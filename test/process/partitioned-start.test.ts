@@ -13,6 +13,7 @@ import {
   waitUntilReady,
 } from "../support/kvnode-process.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { untilBody } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -50,14 +51,8 @@ async function startTwo() {
 
 /** Returns the controller's reason for refusing this worker, as the worker reports it. */
 async function refusalOf(worker: GroupNode): Promise<string> {
-  return waitUntil(
-    async () => {
-      const { controllerState, controllerReason } = (await call("GET", `${worker.url}/status`))
-        .body;
-      return controllerState === "refused" ? controllerReason : undefined;
-    },
-    { what: `${worker.id} to be refused` },
-  );
+  const status = await untilBody(`${worker.url}/status`, (it) => it.controllerState === "refused");
+  return status.controllerReason;
 }
 
 function expectOneLine({ code, stdout, stderr }: Finished, ...parts: string[]): void {

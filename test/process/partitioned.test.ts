@@ -5,6 +5,7 @@ import { systemRandom } from "../../src/base/random.ts";
 import type { Answered } from "../linearizability/recorder.ts";
 import { call } from "../support/call.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { untilBody } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { Ledger } from "./torture/ledger.ts";
 import { Load } from "./torture/load.ts";
@@ -172,10 +173,7 @@ describe("a controller and four workers", () => {
     await nodes.controller.kill();
     await traffic.load.writeAllKeys(WAIT_MS);
     const { url } = nodes.regular[0] as RestartableNode;
-    await waitUntil(
-      async () => (await call("GET", `${url}/status`)).body.controllerState === "lost",
-      { what: "a worker to lose its controller" },
-    );
+    await untilBody(`${url}/status`, ({ controllerState }) => controllerState === "lost");
     expect((await call("GET", `${url}/ready`)).status).toBe(200);
     await traffic.load.writeAllKeys(WAIT_MS);
     nodes.controller.start();

@@ -7,6 +7,7 @@ import { freePort, freePorts } from "../support/free-port.ts";
 import { type GroupNode, runKvnode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { FULL_SUITE } from "../support/tier.ts";
+import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 type Env = Readonly<Record<string, string>>;
@@ -80,8 +81,7 @@ const read = async ({ url }: GroupNode, key: string) =>
 
 async function change({ url }: GroupNode, method: "PUT" | "DELETE", key: string): Promise<void> {
   const body = method === "PUT" ? { value: key } : undefined;
-  const succeeds = async () => (await call(method, `${url}/kv/${key}`, body)).status === 200;
-  await waitUntil(succeeds, { what: `${method} ${key}` });
+  await untilStatus(200, method, `${url}/kv/${key}`, body);
 }
 
 async function untilAllHave(nodes: readonly GroupNode[], key: string, status: number) {

@@ -6,7 +6,7 @@ import { constants } from "node:os";
 import { freePort, freePorts } from "../support/free-port.ts";
 import { KVNODE_COMMAND, startGroup } from "../support/kvnode-process.ts";
 import { has, succeeds } from "../support/needs.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { untilReady } from "../support/until-answer.ts";
 
 const ENVIRONMENT = { PATH: process.env.PATH ?? "", HOME: process.env.HOME ?? "" };
 
@@ -16,17 +16,12 @@ function startAfter(line: string, args: readonly string[]) {
   return Bun.spawn(command, { env: ENVIRONMENT, stdin: "ignore", stdout: "ignore" });
 }
 
-async function untilReady(port: number): Promise<void> {
-  const url = `http://127.0.0.1:${port}/ready`;
-  await waitUntil(async () => (await fetch(url)).ok, { what: `port ${port} to be ready` });
-}
-
 describe("closing the terminal (SIGHUP)", () => {
   test("stops a cluster that was started without nohup, and all its nodes", async () => {
     const [port = 0] = freePorts(2);
     const args = ["cluster", "--port", String(port), "--followers", "1"];
     const cluster = startAfter("true", args);
-    await untilReady(port);
+    await untilReady(`http://127.0.0.1:${port}`);
     cluster.kill("SIGHUP");
     await cluster.exited;
     await expect(fetch(`http://127.0.0.1:${port}/health`)).rejects.toThrow();
@@ -38,10 +33,10 @@ describe("closing the terminal (SIGHUP)", () => {
   ])("does not stop %s started with nohup", async (_what, argsOf) => {
     const [port = 0] = freePorts(2);
     const started = startAfter("trap '' HUP", argsOf(port));
-    await untilReady(port);
+    await untilReady(`http://127.0.0.1:${port}`);
     started.kill("SIGHUP");
     started.kill("SIGHUP");
-    await untilReady(port);
+    await untilReady(`http://127.0.0.1:${port}`);
     started.kill("SIGTERM");
     expect(await started.exited).toBe(0);
   });
@@ -56,7 +51,7 @@ test.each([
   const started = Bun.spawn(command, { env: ENVIRONMENT, stdout: "pipe", stderr: "pipe" });
   await started.stdout.cancel();
   await started.stderr.cancel();
-  await untilReady(port);
+  await untilReady(`http://127.0.0.1:${port}`);
   const url = `http://127.0.0.1:${port}/kv/key`;
   const written = await fetch(url, { method: "PUT", body: '{"value":1}' });
   expect(written.status).toBe(200);

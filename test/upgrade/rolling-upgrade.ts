@@ -3,6 +3,7 @@ import { expect } from "bun:test";
 import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
+import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { PARTITIONS, type Release } from "./deployments.ts";
 import { type Fleet, isUpgraded, type Place } from "./fleet.ts";
@@ -201,6 +202,5 @@ export class RollingUpgrade {
 
 /** The old leader has handed over to an old node. This makes old nodes forward to a new one. */
 export async function promote({ url }: Place): Promise<void> {
-  const leads = async () => (await call("POST", `${url}/admin/promote`)).status === 200;
-  await waitUntil(leads, { what: `${url} to be promoted` });
+  await untilStatus(200, "POST", `${url}/admin/promote`);
 }

@@ -3,6 +3,7 @@ import { expect } from "bun:test";
 import { partitionIn } from "../../src/api/placement.ts";
 import { bulk, OK, times, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
+import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { PARTITIONS, type Version } from "./deployments.ts";
 
@@ -30,15 +31,7 @@ const urlOf = ({ url }: Endpoint, name: string, kind: string) => `${url}/kv/${ke
 
 /** Waits for this status, because a node that has just started may have no leader yet. */
 async function read(at: Endpoint, name: string, kind: string, status = 200) {
-  const answer = await waitUntil(
-    async () => {
-      const got = await call("GET", urlOf(at, name, kind));
-      expect(got).toMatchObject({ status });
-      return got;
-    },
-    { what: `${keyOf(name, kind)} at ${at.url}` },
-  );
-  return answer.body;
+  return (await untilStatus(status, "GET", urlOf(at, name, kind))).body;
 }
 
 const PLAIN: Sample = {

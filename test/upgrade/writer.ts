@@ -2,6 +2,7 @@
 import { expect } from "bun:test";
 import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
+import { untilBody } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const KEYS = 50;
@@ -98,13 +99,7 @@ export class Writer {
     expect(this.#acknowledged.size).toBe(KEYS);
     for (const url of urls) {
       for (const [key, value] of this.#acknowledged) {
-        const found = await waitUntil(
-          async () => {
-            const { body } = await call("GET", `${url}/kv/${key}`);
-            return Number(body.value) >= value ? body : undefined;
-          },
-          { what: `${key} = ${value} at ${url}` },
-        );
+        const found = await untilBody(`${url}/kv/${key}`, (body) => Number(body.value) >= value);
         expect(Number(found.value)).toBeLessThanOrEqual(this.#attempted.get(key) ?? 0);
       }
     }

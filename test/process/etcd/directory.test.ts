@@ -5,13 +5,8 @@ import { call } from "../../support/call.ts";
 import { HAS_ETCD, startEtcd } from "../../support/etcd.ts";
 import type { GroupNode } from "../../support/kvnode-process.ts";
 import { processFleet } from "../../support/process-fleet.ts";
-import {
-  etcdCluster,
-  untilLeading,
-  untilSettled,
-  untilShown,
-  writeEverywhere,
-} from "./etcd-cluster.ts";
+import { untilBody } from "../../support/until-answer.ts";
+import { etcdCluster, untilLeading, untilSettled, writeEverywhere } from "./etcd-cluster.ts";
 
 const fleet = processFleet();
 const { newDirectory, start } = fleet;
@@ -24,7 +19,7 @@ async function expectRefusal(node: GroupNode, text: string): Promise<void> {
 }
 
 const untilUnready = (node: GroupNode, text: string) =>
-  untilShown(node, "/ready", ({ reason = "" }) => reason.includes(text));
+  untilBody(`${node.url}/ready`, ({ reason = "" }) => reason.includes(text));
 
 describe.skipIf(!HAS_ETCD)("a controller with CONTROLLER_STORE", () => {
   test("moves its directory into an empty etcd once, and the directory can't fork", async () => {
@@ -109,7 +104,7 @@ describe.skipIf(!HAS_ETCD)("a controller with CONTROLLER_STORE", () => {
 
     await etcd.replaceData(newest);
     await etcd.start();
-    await untilShown(worker, "/status", ({ controllerState }) => controllerState === "heard");
+    await untilBody(`${worker.url}/status`, ({ controllerState }) => controllerState === "heard");
     await etcd.replaceData(old);
     await etcd.start();
     await untilUnready(controller, "etcd holds an older state");

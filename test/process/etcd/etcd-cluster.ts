@@ -3,6 +3,7 @@ import { call } from "../../support/call.ts";
 import { freePort } from "../../support/free-port.ts";
 import { type GroupNode, waitUntilReady } from "../../support/kvnode-process.ts";
 import type { Env, processFleet } from "../../support/process-fleet.ts";
+import { untilBody } from "../../support/until-answer.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
 export const FAST = { HEARTBEAT_INTERVAL: "200ms", HEARTBEAT_TIMEOUT: "2s" };
@@ -30,22 +31,9 @@ export function etcdCluster({ start, newDirectory }: ReturnType<typeof processFl
   return { startController, startWorkers };
 }
 
-/** Waits until the node's response to a GET satisfies `holds`, and returns its body. */
-export async function untilShown(
-  node: Addressed,
-  path: string,
-  holds: (body: Awaited<ReturnType<typeof call>>["body"]) => boolean,
-) {
-  const probe = async () => {
-    const { body } = await call("GET", `${node.url}${path}`);
-    return holds(body) && body;
-  };
-  return waitUntil(probe, { what: `${holds} at ${node.id}${path}`, intervalMs: 50 });
-}
-
 /** Waits until every partition has three members and nothing moves, and returns the status. */
 export function untilSettled(controller: Addressed) {
-  return untilShown(controller, "/status", ({ partitions = [] }) => {
+  return untilBody(`${controller.url}/status`, ({ partitions = [] }) => {
     const isSettled = (each: { state: string; members: unknown[] }) =>
       each.state === "ok" && each.members.length === 3;
     return partitions.length > 0 && partitions.every(isSettled);
@@ -53,7 +41,7 @@ export function untilSettled(controller: Addressed) {
 }
 
 export function untilLeading(controller: GroupNode) {
-  return untilShown(controller, "/ready", ({ election }) => election?.leads === true);
+  return untilBody(`${controller.url}/ready`, ({ election }) => election?.leads === true);
 }
 
 /** Enough keys to reach each of the eight partitions. */

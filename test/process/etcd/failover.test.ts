@@ -6,14 +6,8 @@ import { HAS_ETCD, startEtcd } from "../../support/etcd.ts";
 import { freePort } from "../../support/free-port.ts";
 import { runKvnode } from "../../support/kvnode-process.ts";
 import { processFleet } from "../../support/process-fleet.ts";
-import {
-  etcdCluster,
-  FAST,
-  untilLeading,
-  untilSettled,
-  untilShown,
-  writeEverywhere,
-} from "./etcd-cluster.ts";
+import { untilBody } from "../../support/until-answer.ts";
+import { etcdCluster, FAST, untilLeading, untilSettled, writeEverywhere } from "./etcd-cluster.ts";
 
 const fleet = processFleet();
 const { newDirectory } = fleet;
@@ -42,7 +36,7 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
     expect(performance.now() - frozenMs).toBeLessThan(20_000);
 
     first.kill("SIGCONT");
-    const after = await untilShown(first, "/status", ({ node }) => node === "c2");
+    const after = await untilBody(`${first.url}/status`, ({ node }) => node === "c2");
     expect(after.events.slice(0, before.events.length)).toEqual(before.events);
     const down = after.events.filter(({ type }: { type: string }) => type === "worker_down");
     expect(down).toMatchObject([{ worker: "w1" }]);
@@ -54,13 +48,13 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
     await using etcd = await startEtcd(newDirectory());
     const [first, second] = await startTwo(etcd.url);
     const [victim, worker] = await startWorkers([second, first]);
-    const standby = await untilShown(second, "/ready", ({ ready }) => ready);
+    const standby = await untilBody(`${second.url}/ready`, ({ ready }) => ready);
     expect(standby.election).toMatchObject({ leads: false, leader: { id: "c1" } });
     expect(await metricsOf(first)).toContain("kvnode_controller_leader 1");
     expect(await metricsOf(second)).toContain("kvnode_controller_leader 0");
     expect(await metricsOf(second)).not.toContain("kvnode_workers{");
     expect((await call("GET", `${second.url}/via/w2/health`)).body.node).toBe("w2");
-    await untilShown(first, "/overview", ({ nodes }) => nodes.at(-1).role === "standby");
+    await untilBody(`${first.url}/overview`, ({ nodes }) => nodes.at(-1).role === "standby");
     expect((await runKvnode(["status", "--node", first.url])).stdout).toMatch(/^c2 .* stands by/m);
 
     for (const node of [first, victim]) node.kill("SIGKILL");
@@ -78,7 +72,10 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
     expect((await call("POST", `${second.url}/admin/drain`, { worker: "w3" })).status).toBe(200);
     expect((await first.stop()).code).toBe(0);
     expect(first.stdout()).toContain("controller.deposed");
-    const { events, workers } = await untilShown(second, "/status", ({ node }) => node === "c2");
+    const { events, workers } = await untilBody(
+      `${second.url}/status`,
+      ({ node }) => node === "c2",
+    );
     expect(workers).toContainEqual(expect.objectContaining({ id: "w3", status: "draining" }));
     expect(JSON.stringify(events)).not.toContain("worker_down");
   }, 60_000);
@@ -89,9 +86,9 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
     const [victim, worker] = await startWorkers(controllers);
     await etcd.kill();
     const isNamed = (text: unknown) => String(text).includes("is unreachable; start it");
-    await untilShown(worker, "/status", ({ controllerReason }) => isNamed(controllerReason));
+    await untilBody(`${worker.url}/status`, ({ controllerReason }) => isNamed(controllerReason));
     for (const controller of controllers) {
-      await untilShown(controller, "/ready", ({ reason }) => isNamed(reason));
+      await untilBody(`${controller.url}/ready`, ({ reason }) => isNamed(reason));
       expect(await metricsOf(controller)).toContain("kvnode_storage_healthy 0");
     }
     for (const { url } of controllers) {
@@ -106,7 +103,9 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
     expect((await call("GET", `${victim.url}/kv/key0`)).body.value).toBe("without etcd");
 
     victim.kill("SIGKILL");
-    await untilShown(worker, "/overview", ({ headline }) => /led by w1 /.test(headline.sentence));
+    await untilBody(`${worker.url}/overview`, ({ headline }) =>
+      /led by w1 /.test(headline.sentence),
+    );
     await etcd.start();
     await writeEverywhere(worker, "with etcd");
     for (const controller of controllers) await controller.untilPrinted("etcd.recovered");

@@ -5,8 +5,9 @@ import { EtcdStore } from "../../../src/storage/etcd/store.ts";
 import { call } from "../../support/call.ts";
 import { type EtcdServer, HAS_ETCD, startEtcdCluster } from "../../support/etcd.ts";
 import { processFleet } from "../../support/process-fleet.ts";
+import { untilBody } from "../../support/until-answer.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { etcdCluster, untilLeading, untilShown } from "./etcd-cluster.ts";
+import { etcdCluster, untilLeading } from "./etcd-cluster.ts";
 
 const PASSWORD = "plum,42@ca:ke/";
 const LEADER = { id: "c", address: "http://c:1", instance: "i", attempt: 1 };
@@ -80,7 +81,9 @@ describe.skipIf(!HAS_ETCD)("with a user, a controller", () => {
       LOG_LEVEL: "debug",
     });
     await untilLeading(right);
-    await untilShown(wrong, "/ready", ({ reason }) => /correct CONTROLLER_STORE_USER/.test(reason));
+    await untilBody(`${wrong.url}/ready`, ({ reason }) =>
+      /correct CONTROLLER_STORE_USER/.test(reason),
+    );
     for (const node of [right, wrong]) {
       for (const path of ["/", "/ready", "/status", "/config", "/overview", "/metrics"]) {
         expect(await (await fetch(node.url + path)).text()).not.toContain("plum");

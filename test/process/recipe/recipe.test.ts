@@ -4,6 +4,7 @@ import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import { call } from "../../support/call.ts";
 import { canMount, mountSmallDisk } from "../../support/small-disk.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
+import { untilStatus } from "../../support/until-answer.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { commandsUnder, Machines } from "./machines.ts";
 
@@ -37,10 +38,7 @@ async function allReady(group: Machines): Promise<void> {
 
 /** Writes the key, retrying until it succeeds. */
 async function put(group: Machines, name: string, key: string): Promise<void> {
-  const written = async () => {
-    return (await call("PUT", `${group.urlOf(name)}/kv/${key}`, { value: key })).status === 200;
-  };
-  await waitUntil(written, { what: `${key} to be written at ${name}`, timeoutMs: 30_000 });
+  await untilStatus(200, "PUT", `${group.urlOf(name)}/kv/${key}`, { value: key });
 }
 
 async function expectKeys(group: Machines, name: string, keys: readonly string[]): Promise<void> {

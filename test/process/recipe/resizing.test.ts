@@ -3,6 +3,7 @@ import { afterEach, expect, test } from "bun:test";
 import type { MemberList } from "../../../src/api/members.ts";
 import { call } from "../../support/call.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { untilReady } from "../../support/until-answer.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { httpWrite, Writer } from "../../upgrade/writer.ts";
 import { commandsUnder, Machines } from "./machines.ts";
@@ -25,7 +26,7 @@ async function deploy(...spare: string[]): Promise<Writer> {
   const addresses = [...THREE, ...spare].map((name) => `${name}:5000`);
   machines = new Machines(newDirectory(), addresses);
   await runOn(THREE, commandsUnder("Three machines")[0]);
-  await untilReady(THREE);
+  await allReady(THREE);
   writer = new Writer(httpWrite(() => machines.urlOf("db2")));
   await writer.reaches(50);
   return writer;
@@ -38,12 +39,8 @@ async function runOn(names: readonly string[], lines: readonly string[] = []): P
   }
 }
 
-async function untilReady(names: readonly string[]): Promise<void> {
-  for (const name of names) {
-    const isReady = async () => (await fetch(`${machines.urlOf(name)}/ready`)).ok;
-    await waitUntil(isReady, { what: `${name} to be ready` });
-  }
-}
+const allReady = (names: readonly string[]) =>
+  untilReady(...names.map((name) => machines.urlOf(name)));
 
 async function membership() {
   const list: MemberList = (await call("GET", `${machines.urlOf("db2")}/members`)).body;
@@ -57,7 +54,7 @@ async function expectDataAfterRestart(writes: Writer, names: readonly string[]):
   const before = await membership();
   for (const name of names) await machines.lose(name);
   await runOn(names, ["sudo systemctl start kvnode"]);
-  await untilReady(names);
+  await allReady(names);
   expect(await membership()).toEqual(before);
   await writes.verify(names.map((name) => machines.urlOf(name)));
 }
