@@ -1,8 +1,9 @@
 /** A short run of `npm run fuzz` with a new seed each time, and tests of the fuzzer's own parts. */
 import { describe, expect, test } from "bun:test";
+import { UsageError } from "../support/script.ts";
 import { SEED } from "../support/seed.ts";
 import { hasGrown, MemoryRecord } from "./memory-trend.ts";
-import { readOptions, UsageError } from "./options.ts";
+import { readOptions } from "./options.ts";
 import { parseAnswers } from "./raw-answers.ts";
 import { fuzz } from "./run.ts";
 

@@ -1,10 +1,10 @@
 /** `npm run fuzz`: sends invalid input to real nodes. See `--help`. */
 import { Presets, SingleBar } from "cli-progress";
-import { type FuzzOptions, readOptions, UsageError } from "./options.ts";
+import { printLine, printNote } from "../../src/cli/output.ts";
+import { EXIT_FOUND, runScript } from "../support/script.ts";
+import { type FuzzOptions, readOptions } from "./options.ts";
 import { type FuzzResult, fuzz } from "./run.ts";
 
-const EXIT_FOUND = 1;
-const EXIT_USAGE = 2;
 /** Without a terminal, one line is printed per this fraction of progress. */
 const LINE_EVERY = 0.1;
 const LAPS = 5;
@@ -13,7 +13,7 @@ const SHRINK_MS_MAX = 60_000;
 async function main(): Promise<number> {
   const options = readOptions(process.argv.slice(2));
   if (options === undefined) return 0;
-  note(`seed ${options.seed}: ${options.requests} requests, ${options.frames} frames`);
+  printNote(`seed ${options.seed}: ${options.requests} requests, ${options.frames} frames`);
   const startedAtMs = performance.now();
   const progress = createProgress();
   const result = await fuzz(
@@ -21,7 +21,7 @@ async function main(): Promise<number> {
     { progress: progress.show },
   );
   progress.stop();
-  say(describe(result, options, (performance.now() - startedAtMs) / 1000));
+  printLine(describe(result, options, (performance.now() - startedAtMs) / 1000));
   return result.failures.length === 0 ? 0 : EXIT_FOUND;
 }
 
@@ -31,7 +31,7 @@ function createProgress() {
     const show = (share: number, campaign: string) => {
       if (share - shown < LINE_EVERY) return;
       shown = Math.floor(share / LINE_EVERY) * LINE_EVERY;
-      note(`${Math.round(share * 100)} %: ${campaign}`);
+      printNote(`${Math.round(share * 100)} %: ${campaign}`);
     };
     return { show, stop: () => {} };
   }
@@ -72,18 +72,4 @@ function megabytes(bytes: number): string {
   return `${(bytes / 1024 ** 2).toFixed(1)} MiB`;
 }
 
-function say(text: string): void {
-  process.stdout.write(`${text}\n`);
-}
-
-function note(text: string): void {
-  process.stderr.write(`${text}\n`);
-}
-
-try {
-  process.exitCode = await main();
-} catch (error) {
-  if (!(error instanceof UsageError)) throw error;
-  note(error.message);
-  process.exitCode = EXIT_USAGE;
-}
+await runScript(main);

@@ -1,18 +1,18 @@
 /** `npm run torture` kills real nodes under load. See `--help` for details. */
 
 import { Presets, SingleBar } from "cli-progress";
+import { printLine, printNote } from "../../../src/cli/output.ts";
 import { endProcesses } from "../../support/kvnode-process.ts";
+import { EXIT_FOUND, runScript } from "../../support/script.ts";
 import { isIsolated, runIsolated, whyNoNamespaces } from "./network/namespaces.ts";
 import { tortureNetwork } from "./network/torture.ts";
-import { readOptions, type TortureOptions, UsageError } from "./options.ts";
+import { readOptions, type TortureOptions } from "./options.ts";
 import { tortureClusterOverload, tortureOverload } from "./overload/torture.ts";
 import { tortureClusterNetwork } from "./partitioned/network/torture.ts";
 import { torturePartitioned } from "./partitioned/torture.ts";
 import type { Verdict } from "./run.ts";
 import { torture } from "./torture.ts";
 
-const EXIT_FOUND = 1;
-const EXIT_USAGE = 2;
 const EXIT_INTERRUPTED = 130;
 /** The number of rounds per progress line when the output is not a terminal. */
 const LINE_EVERY = 5;
@@ -24,11 +24,11 @@ async function main(): Promise<number> {
     const lacksEtcd = options.etcd && Bun.which("etcd") === null;
     const problem = lacksEtcd ? "etcd is not installed" : whyNoNamespaces();
     if (problem === undefined) return await runIsolated();
-    print(`SKIPPED network faults: ${problem}`);
+    printLine(`SKIPPED network faults: ${problem}`);
     return 0;
   }
   const what = describeTarget(options);
-  note(`seed ${options.seed}: ${options.rounds} rounds, ${what}`);
+  printNote(`seed ${options.seed}: ${options.rounds} rounds, ${what}`);
   const startedAtMs = performance.now();
   const progress = createProgress(options.rounds);
   const stop = new AbortController();
@@ -38,11 +38,11 @@ async function main(): Promise<number> {
     ...options,
     stop: stop.signal,
     onRound: progress.show,
-    onSkipped: (what) => note(`SKIPPED ${what}`),
+    onSkipped: (what) => printNote(`SKIPPED ${what}`),
   });
   progress.stop();
   await endProcesses();
-  print(describe(verdict, options, (performance.now() - startedAtMs) / 1000));
+  printLine(describe(verdict, options, (performance.now() - startedAtMs) / 1000));
   if (verdict.failure !== undefined) return EXIT_FOUND;
   return verdict.tally.rounds < options.rounds ? EXIT_INTERRUPTED : 0;
 }
@@ -62,7 +62,7 @@ function describeTarget({ network, partitioned, overload, mode }: TortureOptions
 function createProgress(rounds: number) {
   if (!process.stderr.isTTY) {
     const show = (done: number, description: string) => {
-      if (done % LINE_EVERY === 0) note(`round ${done + 1} of ${rounds}, ${description}`);
+      if (done % LINE_EVERY === 0) printNote(`round ${done + 1} of ${rounds}, ${description}`);
     };
     return { show, stop: () => {} };
   }
@@ -93,18 +93,4 @@ function describe(verdict: Verdict, options: TortureOptions, seconds: number): s
   return [...tally.describe(options), ...found, last].join("\n");
 }
 
-function print(text: string): void {
-  process.stdout.write(`${text}\n`);
-}
-
-function note(text: string): void {
-  process.stderr.write(`${text}\n`);
-}
-
-try {
-  process.exitCode = await main();
-} catch (error) {
-  if (!(error instanceof UsageError)) throw error;
-  note(error.message);
-  process.exitCode = EXIT_USAGE;
-}
+await runScript(main);

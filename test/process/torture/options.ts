@@ -1,5 +1,6 @@
 /** Strict parsing of the options of `npm run torture`. */
-import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
+import { Command, Option } from "commander";
+import { integerBetween, parseOptions, randomSeed, UsageError } from "../../support/script.ts";
 
 export type Mode = "disk" | "memory" | "both";
 
@@ -20,9 +21,6 @@ export interface TortureOptions {
   readonly failoverTimeout?: string;
 }
 
-/** A usage error, with a one-sentence message. */
-export class UsageError extends Error {}
-
 /** Parses `--rounds 200 …`. Returns undefined for `--help`; throws UsageError on bad input. */
 export function readOptions(args: readonly string[]): TortureOptions | undefined {
   const command = new Command("npm run torture --")
@@ -37,9 +35,6 @@ export function readOptions(args: readonly string[]): TortureOptions | undefined
         "it tests a controller and four or five workers, which it kills, pauses, wipes, " +
         "drains and shuts down while partitions move.",
     )
-    .allowExcessArguments(false)
-    .exitOverride()
-    .configureOutput({ writeErr: () => {} })
     .option("--rounds <count>", "number of rounds", integerBetween(1, 1e6), 200)
     .option(
       "--seed <number>",
@@ -78,16 +73,8 @@ export function readOptions(args: readonly string[]): TortureOptions | undefined
         "with --network, use automatic failover with this FAILOVER_TIMEOUT instead of promotion",
       ).conflicts("partitioned"),
     );
-  try {
-    command.parse([...args], { from: "user" });
-  } catch (error) {
-    if (!(error instanceof CommanderError)) throw error;
-    if (error.exitCode === 0) return undefined;
-    throw new UsageError(
-      `${error.message.replace(/^error: /, "")} (see npm run torture -- --help)`,
-    );
-  }
-  const options = command.opts<TortureOptions>();
+  const options = parseOptions<TortureOptions>(command, args);
+  if (options === undefined) return undefined;
   if (options.failoverTimeout !== undefined && !options.network) {
     throw new UsageError("--failover-timeout requires --network (see npm run torture -- --help)");
   }
@@ -97,16 +84,4 @@ export function readOptions(args: readonly string[]): TortureOptions | undefined
     );
   }
   return options;
-}
-
-function integerBetween(least: number, most: number): (text: string) => number {
-  return (text) => {
-    const value = /^\d{1,10}$/.test(text) ? Number(text) : Number.NaN;
-    if (value >= least && value <= most) return value;
-    throw new InvalidArgumentError(`Expected an integer from ${least} to ${most}.`);
-  };
-}
-
-function randomSeed(): number {
-  return Math.floor(Math.random() * 2 ** 31);
 }

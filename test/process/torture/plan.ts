@@ -1,8 +1,6 @@
 /** The faults of a round, drawn from a seed. Every round includes a kill -9. */
 import { type Random, randomBelow } from "../../../src/base/random.ts";
 
-export type Victim = "leader" | "follower";
-
 /** What happens to a killed leader. */
 export type LeaderEnd =
   | "returns"

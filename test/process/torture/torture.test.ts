@@ -2,10 +2,11 @@
 
 import { expect, test } from "bun:test";
 import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
+import { UsageError } from "../../support/script.ts";
 import { SEED } from "../../support/seed.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 import { killScenario } from "./kill-round.ts";
-import { readOptions, UsageError } from "./options.ts";
+import { readOptions } from "./options.ts";
 import { describePlan, drawPlans, type RoundPlan } from "./plan.ts";
 import { Tally } from "./tally.ts";
 import { drawSettings } from "./torture.ts";

@@ -1,6 +1,6 @@
 /** The one or two faults of a round in a cluster, drawn from a seed. */
 import type { Random } from "../../../../src/base/random.ts";
-import { deckOf } from "../plan.ts";
+import { deckOf, type Possible } from "../plan.ts";
 
 /** Faults in which a process exits or stalls without warning. */
 export const DISRUPTIVE = [
@@ -31,13 +31,6 @@ export type Fault = (typeof DISRUPTIVE)[number] | (typeof HARMLESS)[number];
 
 /** The faults in the order in which they start. */
 export type RoundPlan = readonly [Fault] | readonly [Fault, Fault];
-
-export interface Possible {
-  /** The workers have disks, so their data survives a restart. */
-  readonly durable: boolean;
-  /** One of the disks can be filled. */
-  readonly fillable: boolean;
-}
 
 /**
  * Half of the rounds have two faults, at least one of them disruptive. Without disks there is only
