@@ -69,10 +69,7 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     leader = startNode({ ...place("leader"), ...own });
     await Promise.all([leader, follower].map(waitUntilReady));
   });
-  afterAll(async () => {
-    for (const node of [leader, follower]) node?.kill("SIGKILL");
-    await Promise.all([leader?.finished, follower?.finished]);
-  });
+  afterAll(() => Promise.all([leader?.stop("SIGKILL"), follower?.stop("SIGKILL")]));
 
   test("opens odd keys from the tree, and shows markup as text", async () => {
     const page = await open({});

@@ -12,11 +12,11 @@ import {
   pressByKeyboard,
 } from "../support/console.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { type Cluster, startCluster } from "./cluster-processes.ts";
+import { startCluster } from "./cluster-processes.ts";
 
 const PARTITIONS = 16;
 const makeDirectory = temporaryDirectories();
-let cluster: Cluster;
+let cluster: Awaited<ReturnType<typeof startCluster>>;
 
 function rowOf(page: Page, worker: string) {
   const has = page.getByRole("heading", { name: worker });
@@ -77,7 +77,7 @@ describe.skipIf(!hasBrowser)("the overview of a partitioned cluster", () => {
     await rowOf(page, "worker2")
       .getByRole("img", { name: /primary: \d+ partition/ })
       .waitFor();
-    cluster.restart("controller");
+    cluster.start("controller");
     await boxOf(page, "controller").getByText("down").waitFor({ state: "detached" });
     await cluster.allWell();
   });
@@ -91,7 +91,7 @@ describe.skipIf(!hasBrowser)("the overview of a partitioned cluster", () => {
 
     await cluster.kill("controller");
     await page.getByText("failover needs a controller").waitFor();
-    cluster.restart("controller");
+    cluster.start("controller");
     await page.getByText("worker2 is down.").waitFor();
   });
 });

@@ -6,7 +6,12 @@ import { generateKeyPairSync } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts } from "../support/free-port.ts";
-import { type Finished, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
+import {
+  type Finished,
+  type KvnodeProcess,
+  startKvnode,
+  stopAll,
+} from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -74,8 +79,7 @@ export class ControlPlane {
   }
 
   async stop(): Promise<void> {
-    for (const one of this.#processes) one.kill("SIGKILL");
-    await Promise.all(this.#processes.map(({ finished }) => finished));
+    await stopAll(this.#processes, "SIGKILL");
   }
 
   /** Sends a request to the API server. A PATCH is a strategic merge. */

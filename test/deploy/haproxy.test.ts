@@ -6,7 +6,7 @@ import { Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { EventReader } from "../support/event-stream.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
-import { type KvnodeProcess, runKvnode, startKvnode } from "../support/kvnode-process.ts";
+import { type KvnodeProcess, runKvnode, startKvnode, stopAll } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { untilReady } from "../support/until-answer.ts";
@@ -83,9 +83,7 @@ describe.if(process.platform === "linux" && has("haproxy"))("HAProxy", () => {
   });
 
   afterAll(async () => {
-    const all = [...proxies, ...nodes.values()];
-    for (const one of all) one.kill("SIGKILL");
-    await Promise.all(all.map(({ finished }) => finished));
+    await stopAll([...proxies, ...nodes.values()], "SIGKILL");
     dns?.close();
   });
 

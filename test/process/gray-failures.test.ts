@@ -1,5 +1,5 @@
 /** Leadership avoids a node that lags far behind, and leaves one whose disk is slow. */
-import { afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { SLOW_COMMIT_MS } from "../../src/api/disk.ts";
@@ -8,67 +8,46 @@ import type { ControllerStatus, StatusAnswer } from "../../src/api/status.ts";
 import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
-import {
-  type GroupNode,
-  startKvnode,
-  startNode,
-  stopAll,
-  waitUntilReady,
-} from "../support/kvnode-process.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { type GroupNode, waitUntilReady } from "../support/kvnode-process.ts";
+import { type Env, processFleet, type Three } from "../support/process-fleet.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-type Env = Readonly<Record<string, string>>;
-
-const newDirectory = temporaryDirectories(FAST_ROOT);
-const COMMON = { HOST: "127.0.0.1", LOG_FORMAT: "json" };
+const fleet = processFleet();
+const { newDirectory } = fleet;
 const CAN_SLOW_DISKS = FULL_SUITE && process.platform === "linux";
 /** Just slow enough. A write can wait for eight commits in a handover, and must not time out. */
 const SLOW_MS = 1.2 * SLOW_COMMIT_MS;
 /** More than the lag that an election tolerates. */
 const MISSED_WRITES = 40;
 
-let running: GroupNode[] = [];
-
-afterEach(async () => {
-  await stopAll(running, "SIGKILL");
-  running = [];
-});
+const WITH_SLOW_DISK = [
+  process.execPath,
+  "--preload",
+  join(import.meta.dir, "../support/slow-disk.ts"),
+  join(import.meta.dir, "../../src/main.ts"),
+];
 
 function start(env: Env): GroupNode {
-  const node = env.SLOW_FILE === undefined ? startNode(env) : startWithSlowDisk(env);
-  running.push(node);
-  return node;
-}
-
-function startWithSlowDisk(env: Env): GroupNode {
-  const command = [
-    process.execPath,
-    "--preload",
-    join(import.meta.dir, "../support/slow-disk.ts"),
-    join(import.meta.dir, "../../src/main.ts"),
-  ];
-  const url = `http://127.0.0.1:${env.PORT}`;
-  return { ...startKvnode(["serve"], { command, env }), id: env.NODE_ID ?? "", url, env };
+  return fleet.start(env, env.SLOW_FILE === undefined ? undefined : WITH_SLOW_DISK);
 }
 
 /** Starts a group of three, whose first node leads. Each node also gets its own settings. */
-async function startThree(...own: [Env, Env, Env]): Promise<[GroupNode, GroupNode, GroupNode]> {
+async function startThree(...own: [Env, Env, Env]): Promise<Three> {
   const ports = freePorts(3);
   const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
   const nodes = own.map((env, index) => {
     const place = { NODE_ID: `node${index + 1}`, PORT: String(ports[index]) };
-    return start({ ...COMMON, ...place, MEMBERS, FAILOVER_TIMEOUT: "1s", ...env });
+    return start({ ...place, MEMBERS, FAILOVER_TIMEOUT: "1s", ...env });
   });
   await Promise.all(nodes.map(waitUntilReady));
-  return nodes as [GroupNode, GroupNode, GroupNode];
+  return nodes as Three;
 }
 
 /** Starts a controller and three workers, each of which has a replica of every partition. */
 async function startCluster(partitions: number, envOf: (id: string) => Env) {
   const timers = { HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOUT: "2s" };
-  const shared = { ...COMMON, ...timers, PARTITIONS: String(partitions) };
+  const shared = { ...timers, PARTITIONS: String(partitions) };
   const controller = start({
     ...shared,
     ROLE: "controller",
@@ -120,10 +99,6 @@ async function writeUntil({ url }: GroupNode, done: Promise<unknown>): Promise<u
   return [...codes];
 }
 
-async function kill(node: GroupNode): Promise<void> {
-  await node.stop("SIGKILL");
-}
-
 describe("a follower that lags", () => {
   test("lets an up-to-date one win, although its own timer expires first", async () => {
     const [leader, current, laggard] = await startThree(
@@ -131,7 +106,7 @@ describe("a follower that lags", () => {
       { FAILOVER_TIMEOUT: "10m" },
       { DATA_DIR: newDirectory() },
     );
-    await kill(laggard);
+    await laggard.stop("SIGKILL");
     for (let key = 0; key < MISSED_WRITES; key++) {
       expect((await call("PUT", `${leader.url}/kv/${key}`, { value: key })).status).toBe(200);
     }
@@ -147,15 +122,15 @@ describe("a follower that lags", () => {
     const members = (await status()).partitions[0]?.members ?? [];
     const [primary, laggard, current] = members.map(({ id }) => {
       return workers.find((worker) => worker.id === id);
-    }) as [GroupNode, GroupNode, GroupNode];
-    await kill(laggard);
+    }) as Three;
+    await laggard.stop("SIGKILL");
     for (let key = 0; key < MISSED_WRITES; key++) {
       expect((await call("PUT", `${primary.url}/kv/${key}`, { value: key })).status).toBe(200);
     }
     const lagAtController = async () =>
       (await status()).partitions[0]?.members.find(({ id }) => id === laggard.id)?.lagEntries;
     await waitUntil(lagAtController, { what: "the primary to report the lag" });
-    await kill(primary);
+    await primary.stop("SIGKILL");
     start(laggard.env);
     const takeover = async () => (await status()).events.find(({ type }) => type === "takeover");
     expect((await waitUntil(takeover, { what: "a takeover" })).worker).toBe(current.id);

@@ -20,7 +20,7 @@ async function keysAt(url: string): Promise<unknown> {
 describe("kvnode prove, with faults", () => {
   test("kills the leader, promotes another node and finds no violation", async () => {
     const group = await startGroup({ followers: 3, env: { WRITE_QUORUM: "2" } });
-    const { kill, start, stop } = restartable(group);
+    const { kill, start, stop } = restartable([group.leader, ...group.followers]);
     const desk = startFaultServer({ kill, start });
     const report = join(newDirectory(), "report.html");
     const options = ["--node", group.leader.url, "--for", "4s", "--report", report];
@@ -36,7 +36,7 @@ describe("kvnode prove, with faults", () => {
 
   test("reverts all faults and cleans up on Ctrl-C", async () => {
     const group = await startGroup({ followers: 3, env: { WRITE_QUORUM: "2" } });
-    const { freeze, thaw, stop } = restartable(group);
+    const { freeze, thaw, stop } = restartable([group.leader, ...group.followers]);
     const desk = startFaultServer({ freeze, thaw });
     const options = ["--node", group.leader.url, "--for", "10m"];
     const proving = startKvnode(["prove", ...options, ...desk.flags]);
@@ -73,7 +73,7 @@ describe("kvnode prove, with faults", () => {
         partitions: 8,
         makeDirectory: newDirectory,
       });
-      const desk = startFaultServer({ kill: cluster.kill, start: cluster.restart });
+      const desk = startFaultServer({ kill: cluster.kill, start: cluster.start });
       const options = ["--node", cluster.url, "--for", "3s"];
       const { code, stdout } = await runKvnode(["prove", ...options, ...desk.flags]);
       expect({ code, stdout }).toEqual({

@@ -1,51 +1,23 @@
 /** Real data directories that are replaced by older copies, in a group and in a cluster. */
-import { afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
 import type { ControllerStatus } from "../../src/api/status.ts";
 import { call } from "../support/call.ts";
-import { freePort, freePorts } from "../support/free-port.ts";
-import { type GroupNode, runKvnode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { freePort } from "../support/free-port.ts";
+import { type GroupNode, runKvnode, waitUntilReady } from "../support/kvnode-process.ts";
+import { type Env, processFleet, type Three } from "../support/process-fleet.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-type Env = Readonly<Record<string, string>>;
-/** The leader comes first. */
-type Three = [GroupNode, GroupNode, GroupNode];
-
-const newDirectory = temporaryDirectories(FAST_ROOT);
+const fleet = processFleet();
+const { newDirectory } = fleet;
 const LOST = Array.from({ length: 20 }, (_, index) => `lost${index}`);
 
-let running: GroupNode[] = [];
+const start = (env: Env) => fleet.start({ ...env, DATA_DIR: env.DATA_DIR ?? newDirectory() });
+const startGroup = () => fleet.startThree(["group", "disk"], { FAILOVER_TIMEOUT: "1s" });
 
-afterEach(async () => {
-  await Promise.all(running.map(kill));
-  running = [];
-});
-
-function start(env: Env): GroupNode {
-  const DATA_DIR = env.DATA_DIR ?? newDirectory();
-  const node = startNode({ HOST: "127.0.0.1", LOG_FORMAT: "json", ...env, DATA_DIR });
-  running.push(node);
-  return node;
-}
-
-async function kill(node: GroupNode): Promise<void> {
-  await node.stop("SIGKILL");
-}
-
-async function startGroup(): Promise<Three> {
-  const ports = freePorts(3);
-  const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
-  const nodes = ports.map((port, index) =>
-    start({ NODE_ID: `node${index + 1}`, PORT: String(port), MEMBERS, FAILOVER_TIMEOUT: "1s" }),
-  );
-  await Promise.all(nodes.map(waitUntilReady));
-  return nodes as Three;
-}
-
-/** Starts a controller and three workers with one partition. */
+/** Starts a controller and three workers with one partition. The primary comes first. */
 async function startCluster(): Promise<Three> {
   const shared = { HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOUT: "2s", PARTITIONS: "1" };
   const own = { ROLE: "controller", NODE_ID: "controller", CHECK_INTERVAL: "100ms" };
@@ -69,7 +41,7 @@ function snapshot(node: GroupNode): () => Promise<void> {
   cpSync(directory, copy, { recursive: true });
   node.kill("SIGCONT");
   return async () => {
-    await kill(node);
+    await node.stop("SIGKILL");
     rmSync(directory, { recursive: true });
     cpSync(copy, directory, { recursive: true });
   };
@@ -119,11 +91,11 @@ describe.each([
       const [leader, follower, away] = nodes;
       await change(leader, "PUT", "deleted");
       await untilAllHave(nodes, "deleted", 200);
-      await kill(away);
+      await away.stop("SIGKILL");
       const restore = snapshot(follower);
       await change(leader, "DELETE", "deleted");
       for (const key of LOST) await change(leader, "PUT", key);
-      await kill(leader);
+      await leader.stop("SIGKILL");
       await restore();
       const [other] = [start(follower.env), start(away.env)];
       await change(other, "PUT", "since");

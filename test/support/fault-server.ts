@@ -1,5 +1,5 @@
 /** Commands for `kvnode prove` that kill, start, freeze and resume a test's nodes. */
-import { type Group, type GroupNode, startNode, stopAll } from "./kvnode-process.ts";
+import { type GroupNode, startNode, stopAll } from "./kvnode-process.ts";
 
 /** The fault actions. Each takes a node ID and resolves when it is done. */
 export type FaultActions = Readonly<Record<string, (id: string) => unknown>>;
@@ -36,9 +36,9 @@ export function startFaultServer(deeds: FaultActions): FaultServer {
   };
 }
 
-/** A group whose nodes can be stopped and restarted one by one. */
-export function restartable(group: Group) {
-  const nodes = new Map([group.leader, ...group.followers].map((node) => [node.id, node]));
+/** Lets these nodes be stopped and restarted one by one. */
+export function restartable(started: readonly GroupNode[]) {
+  const nodes = new Map(started.map((node) => [node.id, node]));
   const nodeOf = (id: string): GroupNode => {
     const node = nodes.get(id);
     if (node === undefined) throw new Error(`there is no node ${id}`);
@@ -51,6 +51,6 @@ export function restartable(group: Group) {
     },
     freeze: (id: string) => nodeOf(id).kill("SIGSTOP"),
     thaw: (id: string) => nodeOf(id).kill("SIGCONT"),
-    stop: () => stopAll([...nodes.values()]),
+    stop: (signal?: NodeJS.Signals) => stopAll([...nodes.values()], signal),
   };
 }

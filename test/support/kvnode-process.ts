@@ -167,9 +167,12 @@ export async function startGroup(options: {
 }
 
 /** Starts `kvnode serve` with these settings; NODE_ID and PORT must be among them. */
-export function startNode(env: Readonly<Record<string, string>>): GroupNode {
+export function startNode(
+  env: Readonly<Record<string, string>>,
+  command = KVNODE_COMMAND,
+): GroupNode {
   const limit = env.TEST_OPEN_FILES ? ["prlimit", `--nofile=${env.TEST_OPEN_FILES}`] : [];
-  const node = startKvnode(["serve"], { env, command: [...limit, ...KVNODE_COMMAND] });
+  const node = startKvnode(["serve"], { env, command: [...limit, ...command] });
   return { ...node, id: env.NODE_ID ?? "", url: `http://127.0.0.1:${env.PORT}`, env };
 }
 

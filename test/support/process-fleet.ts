@@ -26,8 +26,8 @@ export function processFleet() {
   const running: GroupNode[] = [];
   afterEach(() => stopAll(running.splice(0), "SIGKILL"));
 
-  function start(env: Env): GroupNode {
-    const node = startNode({ ...COMMON, ...env });
+  function start(env: Env, command?: readonly string[]): GroupNode {
+    const node = startNode({ ...COMMON, ...env }, command);
     running.push(node);
     return node;
   }

@@ -5,8 +5,8 @@ import { Client } from "../../../src/client/client.ts";
 import type { Lock, LockOptions } from "../../../src/client/lock.ts";
 import type { AddOptions, Entry } from "../../../src/client/types.ts";
 import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
-import { freePort } from "../../support/free-port.ts";
-import { type GroupNode, startNode, waitUntilReady } from "../../support/kvnode-process.ts";
+import type { GroupNode } from "../../support/kvnode-process.ts";
+import { startAlone } from "../../support/long-command.ts";
 import { startLosingProxy } from "../../support/losing-proxy.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { KeylessCounter } from "./keyless-counter.ts";
@@ -17,14 +17,10 @@ import { Tally } from "./tally.ts";
 let node: GroupNode;
 
 beforeAll(async () => {
-  const env = { HOST: "127.0.0.1", PORT: String(freePort()), WRITE_QUORUM: "0" };
-  node = startNode({ ...env, ROLE: "leader", NODE_ID: "alone" });
-  await waitUntilReady(node);
+  node = await startAlone({ ROLE: "leader" });
 });
 
-afterAll(async () => {
-  await node.stop();
-});
+afterAll(() => node.stop());
 
 /** Returns the violations found when every tenth response to a write is lost. */
 async function found(label: string, Connected: typeof Client): Promise<readonly string[]> {
