@@ -23,13 +23,9 @@ async function startGroup(open: Connections) {
   for (const node of group) open.defer(() => node.kill("SIGKILL"));
   const clients = [...group, ...group].map((node) => open.ioredis(portOf(node)));
   for (const client of clients) client.on("error", () => {});
-  const findLeader = async () => {
-    const states = await Promise.all(group.map((node) => nodes.ask(node, "GET /status")));
-    return group.find((_, index) => states[index]?.body.role === "leader");
-  };
   const killLeader = async () => {
     // A stall may have caused an election already.
-    const leader = await waitUntil(findLeader, { what: "a leader" });
+    const leader = await nodes.leaderAmong(group);
     const survivor = leader === group[0] ? group[1] : group[0];
     for (const { options } of clients) {
       if (options.port === portOf(leader)) options.port = portOf(survivor);
@@ -38,11 +34,8 @@ async function startGroup(open: Connections) {
   };
   /** The leader's port comes first. */
   const findPorts = async () => {
-    for (const node of group) {
-      const isUpgraded = async () => (await nodes.ask(node, "GET /status")).body.upgraded;
-      await waitUntil(isUpgraded, { what: "the upgrade marker" });
-    }
-    const leader = await waitUntil(findLeader, { what: "a leader" });
+    await nodes.upgraded(...group);
+    const leader = await nodes.leaderAmong(group);
     const [first = 0, second = 0] = group.filter((node) => node !== leader).map(portOf);
     return [portOf(leader), first, second] as const;
   };

@@ -52,10 +52,7 @@ export function atEveryPlace() {
       hasRedis && waitUntil(() => redis?.stdout().includes("Ready to accept"), { what: "Redis" }),
     ]);
     // Scripts, databases and pub/sub are refused until a node knows that all others support them.
-    for (const node of [leader, first, second, ...workers]) {
-      const isUpgraded = async () => (await nodes.ask(node, "GET /status")).body.upgraded;
-      await waitUntil(isUpgraded, { what: "the upgrade marker" });
-    }
+    await nodes.upgraded(leader, first, second, ...workers);
     ports = {
       Redis: [redisPort, redisPort],
       leader: [portOf(leader), portOf(first)],

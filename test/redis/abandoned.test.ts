@@ -37,13 +37,9 @@ describe.each(["TCP", "TLS"])("over %s", (transport) => {
   });
 
   async function roles() {
-    const findLeader = async () => {
-      const all = await Promise.all(group.map((node) => nodes.ask(node, "GET /status")));
-      const isUpgraded = all.every(({ body }) => body.upgraded);
-      return isUpgraded ? group[all.findIndex(({ body }) => body.role === "leader")] : undefined;
-    };
     await nodes.ready(...group);
-    const leader = await waitUntil(findLeader, { what: "a leader" });
+    await nodes.upgraded(...group);
+    const leader = await nodes.leaderAmong(group);
     const [follower, other] = group.filter((node) => node !== leader) as [GroupNode, GroupNode];
     return { leader, follower, other };
   }

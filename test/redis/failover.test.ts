@@ -2,7 +2,6 @@
 import { expect, test } from "bun:test";
 import { freePorts } from "../support/free-port.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { OK, times } from "./wire.ts";
 
@@ -37,14 +36,8 @@ test("forwarded writes are applied once and get their replies, through two failo
   let alive = ports.map((port) => nodes.start({ ...env, PORT: String(port) }));
   await nodes.ready(...alive);
   for (const signal of ["SIGSTOP", "SIGKILL"] as const) {
-    const leader = await waitUntil(
-      async () => {
-        const all = await Promise.all(alive.map((node) => nodes.ask(node, "GET /status")));
-        const isUpgraded = all.every(({ body }) => body.upgraded);
-        return isUpgraded ? alive[all.findIndex(({ body }) => body.role === "leader")] : undefined;
-      },
-      { what: "a leader" },
-    );
+    await nodes.upgraded(...alive);
+    const leader = await nodes.leaderAmong(alive);
     alive = alive.filter((node) => node !== leader);
     using stack = new DisposableStack();
     stack.defer(() => leader.kill("SIGKILL"));

@@ -44,10 +44,7 @@ describe.each(Object.entries(DEPLOYMENTS))("a %s", (kind, start) => {
 
   beforeAll(async () => {
     [first, second, third] = await start();
-    for (const node of [first, second, third]) {
-      const isUpgraded = async () => (await nodes.ask(node, "GET /status")).body.upgraded;
-      await waitUntil(isUpgraded, { what: "the upgrade marker" });
-    }
+    await nodes.upgraded(first, second, third);
   });
   afterAll(() => nodes[Symbol.asyncDispose]());
 

@@ -79,6 +79,23 @@ export class GuardedNodes implements AsyncDisposable {
     }
   }
 
+  /** Waits until each of these nodes knows that all others support its features. */
+  async upgraded(...nodes: readonly GroupNode[]): Promise<void> {
+    for (const node of nodes) {
+      const isUpgraded = async () => (await this.ask(node, "GET /status")).body.upgraded;
+      await waitUntil(isUpgraded, { what: "the upgrade marker" });
+    }
+  }
+
+  /** Waits until one of these nodes is the leader, and returns it. */
+  leaderAmong(nodes: readonly GroupNode[]): Promise<GroupNode> {
+    const find = async () => {
+      const answers = await Promise.all(nodes.map((node) => this.ask(node, "GET /status")));
+      return nodes[answers.findIndex(({ body }) => body.role === "leader")];
+    };
+    return waitUntil(find, { what: "a leader" });
+  }
+
   /** `call` is a method and a path: `GET /status`. */
   async ask(node: GroupNode, call: string, asking: Asking = {}): Promise<Answer> {
     return answerOf(await this.open(node, call, asking));
