@@ -1,10 +1,8 @@
 /** Runs a library's scenario at each kind of node, and at a real Redis if one is installed. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { beforeAll, describe, expect, test } from "bun:test";
 import { portOf, redisNodes } from "../redis/nodes.ts";
 import { freePort } from "../support/free-port.ts";
-import { type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";
-import { waitUntil } from "../support/wait-until.ts";
 
 export const HOST = "127.0.0.1";
 
@@ -40,16 +38,13 @@ export function atEveryPlace() {
   const { nodes, directory } = redisNodes();
   const hasRedis = has("redis-server");
   const redisPort = freePort();
-  let redis: KvnodeProcess | undefined;
   let ports: Record<"Redis" | "leader" | "follower" | "worker", [number, number]>;
 
   beforeAll(async () => {
-    const words = ["--bind", HOST, "--port", String(redisPort), "--save", ""];
-    if (hasRedis) redis = startKvnode(words, { command: ["redis-server"], cwd: directory() });
     const [[leader, first, second], { workers }] = await Promise.all([
       nodes.group({ ...PATIENT, FAILOVER_TIMEOUT: "60s" }),
       nodes.cluster(directory(), { ...PATIENT, HEARTBEAT_TIMEOUT: "60s" }),
-      hasRedis && waitUntil(() => redis?.stdout().includes("Ready to accept"), { what: "Redis" }),
+      hasRedis && nodes.redisServer(redisPort, directory()),
     ]);
     // Scripts, databases and pub/sub are refused until a node knows that all others support them.
     await nodes.upgraded(leader, first, second, ...workers);
@@ -60,7 +55,6 @@ export function atEveryPlace() {
       worker: [portOf(workers[0]), portOf(workers[1])],
     };
   });
-  afterAll(() => redis?.kill("SIGKILL"));
 
   return (title: string, { run, expected }: Scenario, options: CheckOptions = {}) => {
     const { skip = false, concurrent = false, partitioned = true } = options;

@@ -4,7 +4,7 @@ import type { ConnectionOptions } from "node:tls";
 import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";
 import { GuardedNodes, PATIENT } from "../support/guarded-nodes.ts";
-import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
+import { type GroupNode, runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { Wire } from "./wire.ts";
@@ -28,6 +28,14 @@ class RedisNodes extends GuardedNodes {
     const leader = this.start({ ...PATIENT, ...env, FOLLOWERS: follower.url });
     await this.ready(leader, follower);
     return { leader, follower };
+  }
+
+  /** A real Redis that keeps its files in `cwd`, for comparing replies. */
+  async redisServer(port: number, cwd: string): Promise<void> {
+    const words = ["--bind", "127.0.0.1", "--port", String(port), "--save", ""];
+    const redis = startKvnode(words, { command: ["redis-server"], cwd });
+    this.started.push(redis);
+    await redis.untilPrinted("Ready to accept");
   }
 }
 

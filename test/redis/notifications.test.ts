@@ -1,9 +1,9 @@
 /** Keyspace notifications and shard channels on real nodes, and compared with Redis 7.0. */
 
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { beforeAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { freePort } from "../support/free-port.ts";
-import { type GroupNode, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
+import type { GroupNode } from "../support/kvnode-process.ts";
 import { SEED } from "../support/seed.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { blockAt } from "./blocking/blocked.ts";
@@ -209,15 +209,7 @@ async function eventsOf(port: number, lines: readonly string[]): Promise<string[
 
 describe.skipIf(!hasRedis70())("as in Redis 7.0", () => {
   const redisPort = freePort();
-  let redis: KvnodeProcess;
-
-  beforeAll(async () => {
-    const words = ["--bind", "127.0.0.1", "--port", String(redisPort), "--save", ""];
-    redis = startKvnode(words, { command: ["redis-server"], cwd: directory() });
-    await redis.untilPrinted("Ready to accept");
-  });
-
-  afterAll(() => redis.kill("SIGKILL"));
+  beforeAll(() => nodes.redisServer(redisPort, directory()));
 
   test.each(Object.entries(TYPES))(
     "random commands on %s send the same events",

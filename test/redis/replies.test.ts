@@ -2,12 +2,11 @@
  * Compares kvnode's replies with Redis's. RECORD_REDIS=1 regenerates recorded.json from
  * redis-server 7.0.
  */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { beforeAll, describe, expect, test } from "bun:test";
 import { freePort } from "../support/free-port.ts";
-import { type GroupNode, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
+import type { GroupNode } from "../support/kvnode-process.ts";
 import { SEED } from "../support/seed.ts";
 import { FULL_SUITE } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
 import { randomLines, randomPipeline } from "./corpus.ts";
 import { dial, hasRedis70, portOf, redisNodes } from "./nodes.ts";
 import { play, playScript, RECORDED } from "./play.ts";
@@ -19,7 +18,6 @@ const WAYS = ["oneByOne", "pipelined"] as const;
 const PLACES = ["leader", "follower", "leader on disk", "failover follower", "worker"] as const;
 const hasRedis = hasRedis70();
 const redisPort = freePort();
-let redis: KvnodeProcess | undefined;
 let places: Record<(typeof PLACES)[number], GroupNode>;
 
 beforeAll(async () => {
@@ -29,13 +27,8 @@ beforeAll(async () => {
     nodes.cluster(directory(), {}),
   ]);
   places = { ...pair, "leader on disk": first, "failover follower": second, worker: workers[0] };
-  if (!hasRedis) return;
-  const words = ["--bind", "127.0.0.1", "--port", String(redisPort), "--save", ""];
-  redis = startKvnode(words, { command: ["redis-server"], cwd: directory() });
-  await waitUntil(() => redis?.stdout().includes("Ready to accept"), { what: "Redis" });
+  if (hasRedis) await nodes.redisServer(redisPort, directory());
 });
-
-afterAll(() => redis?.kill("SIGKILL"));
 
 test.skipIf(!hasRedis)("the recorded replies are those of Redis 7.0", async () => {
   const replies = await playScript(redisPort, "oneByOne");

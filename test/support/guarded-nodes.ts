@@ -2,7 +2,7 @@
 import { type Answer, answerOf } from "./call.ts";
 import type { Credentials, Holder } from "./credentials.ts";
 import { freePorts } from "./free-port.ts";
-import { type GroupNode, startNode, stopAll } from "./kvnode-process.ts";
+import { type GroupNode, type KvnodeProcess, startNode, stopAll } from "./kvnode-process.ts";
 import { waitUntil } from "./wait-until.ts";
 
 type Texts = Readonly<Record<string, string>>;
@@ -22,7 +22,7 @@ export interface Asking {
 /** Kills its nodes when it is disposed of. */
 export class GuardedNodes implements AsyncDisposable {
   readonly credentials: Credentials;
-  readonly #started: GroupNode[] = [];
+  protected readonly started: KvnodeProcess[] = [];
 
   constructor(credentials: Credentials) {
     this.credentials = credentials;
@@ -31,7 +31,7 @@ export class GuardedNodes implements AsyncDisposable {
   /** One node with these settings and no other credentials. */
   start(env: Texts): GroupNode {
     const node = startNode({ HOST: "127.0.0.1", PORT: String(freePorts(1)[0]), ...env });
-    this.#started.push(node);
+    this.started.push(node);
     return "TLS_CERT" in env ? { ...node, url: node.url.replace("http", "https") } : node;
   }
 
@@ -113,7 +113,7 @@ export class GuardedNodes implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await stopAll(this.#started, "SIGKILL");
+    await stopAll(this.started, "SIGKILL");
   }
 }
 
