@@ -6,6 +6,7 @@ import { Nodes } from "../../src/client/nodes.ts";
 import { watchKeys } from "../../src/client/watch.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 import { startHttpWorkers } from "../support/http-workers.ts";
+import { serveLocally } from "../support/local-server.ts";
 
 const group = await startHttpGroup({ followers: 2, writeQuorum: 2 });
 const kv = connect(group.leader.url);
@@ -98,16 +99,12 @@ describe("watch", () => {
     const left = Promise.withResolvers<void>();
     const start = (stream: ReadableStreamDefaultController) => stream.enqueue(": kvnode\n\n");
     const limits = { timeoutMs: 10_000, silenceMs: 300 };
-    const silent = Bun.serve({
-      hostname: "127.0.0.1",
-      port: 0,
-      fetch: ({ signal }) => {
-        // Each attempt reads the limits, and the real node must not be mistaken for a silent one.
-        limits.silenceMs = SILENCE_MS;
-        signal.addEventListener("abort", () => left.resolve());
-        const headers = { "content-type": "text/event-stream" };
-        return new Response(new ReadableStream({ start }), { headers });
-      },
+    const silent = serveLocally(({ signal }) => {
+      // Each attempt reads the limits, and the real node must not be mistaken for a silent one.
+      limits.silenceMs = SILENCE_MS;
+      signal.addEventListener("abort", () => left.resolve());
+      const headers = { "content-type": "text/event-stream" };
+      return new Response(new ReadableStream({ start }), { headers });
     });
     const nodes = new Nodes([`127.0.0.1:${silent.port}`, group.leader.url]);
     const watch = watchKeys(nodes, { prefix: "d" }, limits);

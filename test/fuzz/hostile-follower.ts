@@ -1,5 +1,6 @@
 /** A fake follower: a real leader connects to it, and it sends whatever the fuzzer chooses. */
 import { createServer, type Server, type Socket } from "node:net";
+import { listenLocally } from "../support/local-server.ts";
 import { RawLink } from "./raw-link.ts";
 import { openingAnswer } from "./web-socket-bytes.ts";
 
@@ -7,6 +8,8 @@ import { openingAnswer } from "./web-socket-bytes.ts";
 const CONNECT_TIMEOUT_MS = 10_000;
 
 export class HostileFollower {
+  /** Where it listens, once it does. */
+  port = 0;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   #waiting: RawLink | undefined;
@@ -16,16 +19,8 @@ export class HostileFollower {
     this.#server = createServer((socket) => this.#accept(socket));
   }
 
-  /** Where it listens, once it does. */
-  get port(): number {
-    const address = this.#server.address();
-    return typeof address === "object" && address !== null ? address.port : 0;
-  }
-
-  listen(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#server.listen(0, "127.0.0.1", resolve);
-    });
+  async listen(): Promise<void> {
+    this.port = await listenLocally(this.#server);
   }
 
   stop(): void {

@@ -1,5 +1,6 @@
 /** A server that receives the head of each request and may respond with any bytes. */
 import { createServer, type Socket } from "node:net";
+import { listenLocally } from "../support/local-server.ts";
 
 export interface RawServer {
   readonly port: number;
@@ -7,7 +8,7 @@ export interface RawServer {
 }
 
 /** Listens on a free port of 127.0.0.1; `asked` is called once for each connection. */
-export function rawServer(asked: (socket: Socket, head: string) => void): Promise<RawServer> {
+export async function rawServer(asked: (socket: Socket, head: string) => void): Promise<RawServer> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     let head = "";
@@ -21,16 +22,11 @@ export function rawServer(asked: (socket: Socket, head: string) => void): Promis
       if (head.includes("\r\n\r\n")) asked(socket, head);
     });
   });
-  return new Promise((resolve) => {
-    server.listen(0, "127.0.0.1", () => {
-      const address = server.address();
-      resolve({
-        port: typeof address === "object" && address !== null ? address.port : 0,
-        stop() {
-          for (const socket of sockets) socket.destroy();
-          server.close();
-        },
-      });
-    });
-  });
+  return {
+    port: await listenLocally(server),
+    stop() {
+      for (const socket of sockets) socket.destroy();
+      server.close();
+    },
+  };
 }

@@ -1,6 +1,6 @@
 /** `kvnode import --from`, from real Redis servers into a real node. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { connect, createServer, type Socket } from "node:net";
 import type { Subprocess } from "bun";
 import { Redis } from "ioredis";
 import { duplicateFilter } from "../../src/cli/import/redis/scan.ts";
@@ -9,6 +9,7 @@ import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";
 import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
+import { listenLocally } from "../support/local-server.ts";
 import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -70,8 +71,7 @@ describe.if(has("redis-server"))("an import from Redis", () => {
         client.resume();
       });
     });
-    await new Promise<void>((resolve) => proxy.listen(freePort(), "127.0.0.1", resolve));
-    const result = await run(urlOf((proxy.address() as AddressInfo).port, database));
+    const result = await run(urlOf(await listenLocally(proxy), database));
     proxy.close();
     return result;
   }

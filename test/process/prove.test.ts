@@ -7,6 +7,7 @@ import { call } from "../support/call.ts";
 import { restartable, startFaultServer } from "../support/fault-server.ts";
 import { type Group, runKvnode, startGroup, startKvnode } from "../support/kvnode-process.ts";
 import { startLabCluster, startPartitionedLab } from "../support/lab-cluster.ts";
+import { serveLocally } from "../support/local-server.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -97,20 +98,16 @@ describe("kvnode prove", () => {
 
   test("detects a node that returns stale values, and draws the violation", async () => {
     const first = new Map<string, string>();
-    const staleServer = Bun.serve({
-      hostname: "127.0.0.1",
-      port: 0,
-      async fetch(request) {
-        const { pathname, search } = new URL(request.url);
-        const { method } = request;
-        const body = method === "GET" ? null : await request.text();
-        const answer = await fetch(group.leader.url + pathname + search, { method, body });
-        const text = await answer.text();
-        const isRead = method === "GET" && pathname.startsWith("/kv/") && answer.ok;
-        if (isRead && !first.has(pathname)) first.set(pathname, text);
-        const old = isRead ? first.get(pathname) : undefined;
-        return new Response(old ?? text, { status: answer.status });
-      },
+    const staleServer = serveLocally(async (request) => {
+      const { pathname, search } = new URL(request.url);
+      const { method } = request;
+      const body = method === "GET" ? null : await request.text();
+      const answer = await fetch(group.leader.url + pathname + search, { method, body });
+      const text = await answer.text();
+      const isRead = method === "GET" && pathname.startsWith("/kv/") && answer.ok;
+      if (isRead && !first.has(pathname)) first.set(pathname, text);
+      const old = isRead ? first.get(pathname) : undefined;
+      return new Response(old ?? text, { status: answer.status });
     });
     const report = join(newDirectory(), "report.html");
     const node = staleServer.url.origin;

@@ -2,9 +2,9 @@
 import { afterAll, expect, test } from "bun:test";
 import { createServer } from "node:net";
 import { Credentials } from "../support/credentials.ts";
-import { freePort } from "../support/free-port.ts";
 import { GuardedNodes } from "../support/guarded-nodes.ts";
 import { runKvnode, startGroup } from "../support/kvnode-process.ts";
+import { listenLocally } from "../support/local-server.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
@@ -13,8 +13,7 @@ const proxy = createServer((socket) => {
   asked++;
   socket.destroy();
 });
-const port = freePort();
-await new Promise<void>((listening) => proxy.listen(port, "127.0.0.1", listening));
+const port = await listenLocally(proxy);
 afterAll(() => void proxy.close());
 
 const names = ["ALL_PROXY", "HTTP_PROXY", "HTTPS_PROXY", "WS_PROXY"];

@@ -8,6 +8,7 @@ import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";
 import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
+import { serveLocally } from "../support/local-server.ts";
 import { statusOf } from "../support/raw-http.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { FULL_SUITE } from "../support/tier.ts";
@@ -79,14 +80,10 @@ test("node endpoints reveal nothing without the secret, and clients need no secr
 test("both ends must prove the secret", async () => {
   const [none, other] = await Promise.all([startFollower({}), startFollower({ PEER_SECRET: "x" })]);
   let links = 0;
-  using mirror = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    fetch({ headers }) {
-      if (headers.has("upgrade")) links += 1;
-      const last = headers.get(HANDSHAKE_HEADER)?.split(" ").at(-1) ?? "";
-      return new Response("", { headers: { [HANDSHAKE_HEADER]: last } });
-    },
+  using mirror = serveLocally(({ headers }) => {
+    if (headers.has("upgrade")) links += 1;
+    const last = headers.get(HANDSHAKE_HEADER)?.split(" ").at(-1) ?? "";
+    return new Response("", { headers: { [HANDSHAKE_HEADER]: last } });
   });
   const leader = nodes.start({ PEER_SECRET, FOLLOWERS: [none.url, other.url, mirror.url].join() });
   await nodes.start({ FOLLOWERS: other.url }).untilPrinted("requires a peer secret");

@@ -1,5 +1,6 @@
 /** A TCP proxy in front of a local port, which can lose what the server sends. */
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { connect, createServer, type Socket } from "node:net";
+import { listenLocally } from "./local-server.ts";
 
 export class CuttingProxy implements Disposable {
   /** While set, the server's bytes are discarded. */
@@ -23,8 +24,7 @@ export class CuttingProxy implements Disposable {
         });
       }
     });
-    await new Promise<void>((resolve) => this.#server.listen(0, "127.0.0.1", resolve));
-    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+    return `http://127.0.0.1:${await listenLocally(this.#server)}`;
   }
 
   /** Closes the open connections. Later ones work again. */

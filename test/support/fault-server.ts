@@ -1,5 +1,6 @@
 /** Commands for `kvnode prove` that kill, start, freeze and resume a test's nodes. */
 import { type GroupNode, startNode, stopAll } from "./kvnode-process.ts";
+import { serveLocally } from "./local-server.ts";
 
 /** The fault actions. Each takes a node ID and resolves when it is done. */
 export type FaultActions = Readonly<Record<string, (id: string) => unknown>>;
@@ -15,15 +16,11 @@ export interface FaultServer {
 /** Starts a server through which the commands trigger these actions. */
 export function startFaultServer(deeds: FaultActions): FaultServer {
   const done: string[] = [];
-  const server = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    async fetch(request) {
-      const [, deed = "", id = ""] = new URL(request.url).pathname.split("/");
-      await deeds[deed]?.(id);
-      done.push(`${deed} ${id}`);
-      return new Response();
-    },
+  const server = serveLocally(async (request) => {
+    const [, deed = "", id = ""] = new URL(request.url).pathname.split("/");
+    await deeds[deed]?.(id);
+    done.push(`${deed} ${id}`);
+    return new Response();
   });
   const commandOf = (deed: string) => {
     const ask = `process.exit((await fetch("${server.url}${deed}/{node}")).ok ? 0 : 1)`;

@@ -1,7 +1,7 @@
 /** A proxy in front of a node that drops responses and delays requests, like a bad network. */
 import { createServer, type IncomingMessage } from "node:http";
-import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
+import { listenLocally } from "./local-server.ts";
 
 export interface LosingProxy {
   readonly url: string;
@@ -37,10 +37,9 @@ export async function startLosingProxy(
     response.writeHead(answer.status, { "content-type": "application/json" });
     response.end(await answer.text());
   });
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const stop = () => new Promise<void>((resolve) => void server.close(() => resolve()));
   return {
-    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    url: `http://127.0.0.1:${await listenLocally(server)}`,
     asked,
     deliver: () => Promise.all(kept.splice(0).map((send) => send())),
     stop: async () => {

@@ -1,6 +1,6 @@
 /** A fake node for states that are hard to produce in a real one, to test how commands react. */
 import { onTestFinished } from "bun:test";
-import type { Server } from "bun";
+import { serveLocally } from "./local-server.ts";
 
 export interface ScriptedNode {
   readonly url: string;
@@ -37,16 +37,12 @@ export function startScriptedNode(
   answer: (call: string, url: string) => Response | undefined,
 ): ScriptedNode {
   const asked: string[] = [];
-  const server: Server<undefined> = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    fetch(request) {
-      const call = `${request.method} ${new URL(request.url).pathname}`;
-      asked.push(call);
-      return answer(call, url) ?? Response.json({ error: "not_found" }, { status: 404 });
-    },
+  const server = serveLocally((request) => {
+    const call = `${request.method} ${new URL(request.url).pathname}`;
+    asked.push(call);
+    return answer(call, url) ?? Response.json({ error: "not_found" }, { status: 404 });
   });
   onTestFinished(() => server.stop(true));
-  const url = `http://127.0.0.1:${server.port}`;
+  const url: string = server.url.origin;
   return { url, asked, stop: () => server.stop(true) };
 }

@@ -1,13 +1,12 @@
 /** A stand-in for a node that freezes after the first line of a backup. */
+import { serveLocally } from "./local-server.ts";
 export function startStallingNode(): { readonly url: string; stop(): Promise<void> } {
   const head = '{"kvnode":"backup","format":1,"made":"2026-01-31T12:00:00.000Z"}\n';
-  const server = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    fetch: () =>
+  const server = serveLocally(
+    () =>
       new Response(new ReadableStream({ start: (body) => body.enqueue(Buffer.from(head)) }), {
         headers: { "content-type": "application/x-ndjson" },
       }),
-  });
+  );
   return { url: server.url.origin, stop: () => server.stop(true) };
 }

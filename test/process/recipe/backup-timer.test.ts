@@ -5,6 +5,7 @@ import { join, resolve } from "node:path";
 import { freePorts } from "../../support/free-port.ts";
 import { type HttpGroup, startHttpGroup } from "../../support/http-group.ts";
 import { runKvnode } from "../../support/kvnode-process.ts";
+import { serveLocally } from "../../support/local-server.ts";
 import { has } from "../../support/needs.ts";
 import { KVNODE_IN_SHELL } from "../../support/shell.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
@@ -61,14 +62,10 @@ test("the unit keeps the newest backups and unrelated files", async () => {
 });
 
 test("the unit deletes nothing if the backup fails or KEEP is invalid", async () => {
-  const broken = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    fetch: ({ url }) => {
-      const { pathname } = new URL(url);
-      if (pathname !== "/backup") return fetch(group.leader.url + pathname);
-      return Response.json({ error: "storage_failed" }, { status: 503 });
-    },
+  const broken = serveLocally(({ url }) => {
+    const { pathname } = new URL(url);
+    if (pathname !== "/backup") return fetch(group.leader.url + pathname);
+    return Response.json({ error: "storage_failed" }, { status: 503 });
   });
   const failed = await runUnit(OLD, { KEEP: "1", KVNODE_URL: broken.url.origin });
   await broken.stop(true);

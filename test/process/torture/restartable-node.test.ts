@@ -1,14 +1,11 @@
 /** A failed round must say which request went wrong. */
 import { expect, test } from "bun:test";
+import { serveLocally } from "../../support/local-server.ts";
 import { RestartableNode } from "./restartable-node.ts";
 
 test("a response that never ends is reported with its request and its node", async () => {
   const endless = () => new ReadableStream({ start: (body) => body.enqueue("{") });
-  using server = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    fetch: () => new Response(endless()),
-  });
+  using server = serveLocally(() => new Response(endless()));
   const env = { NODE_ID: "node1", ADDRESS: server.url.origin };
   const node = new RestartableNode({ env, ended() {} });
   await expect(node.ask("GET", "/kv", undefined, 50)).rejects.toThrow("GET /kv on node1 failed: ");

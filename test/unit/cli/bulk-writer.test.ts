@@ -1,15 +1,12 @@
 import { expect, test } from "bun:test";
 import { NodeClient } from "../../../src/cli/nodes/node-client.ts";
 import { BulkWriter, IN_FLIGHT_MAX } from "../../../src/cli/transfer/bulk-writer.ts";
+import { serveLocally } from "../../support/local-server.ts";
 
 /** Writes 1,000 keys to a worker with 64 partitions, which responds to each batch with `answer`. */
 async function writeAll(answer: () => Promise<Response>): Promise<number> {
   const status = () => Response.json({ cluster: { partitions: 64 } });
-  using server = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    fetch: ({ method }) => (method === "GET" ? status() : answer()),
-  });
+  using server = serveLocally(({ method }) => (method === "GET" ? status() : answer()));
   const writer = await BulkWriter.at(new NodeClient(server.url.origin, 10_000), { distinct: true });
   for (let key = 0; key < 1_000; key++) await writer.add({ key: `k${key}`, text: "{}" });
   await writer.end();

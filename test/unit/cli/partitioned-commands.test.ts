@@ -5,6 +5,7 @@ import { checkCluster } from "../../../src/cli/check/check-cluster.ts";
 import { findPartitioned } from "../../../src/cli/nodes/discovery.ts";
 import { NodeClient } from "../../../src/cli/nodes/node-client.ts";
 import { showCluster, summaryOf } from "../../../src/cli/status/show-cluster.ts";
+import { serveLocally } from "../../support/local-server.ts";
 
 const NO_REPORTS = { statuses: new Map(), loading: [] };
 
@@ -26,16 +27,12 @@ afterEach(() => print.mockRestore());
 
 /** Starts a node with these responses by path and query. Other requests get a 404. */
 function listen(routes: Routes): string {
-  const server = Bun.serve({
-    port: 0,
-    hostname: "127.0.0.1",
-    fetch(request) {
-      const { pathname, search } = new URL(request.url);
-      const answer = routes[pathname + search] ?? routes[pathname];
-      return answer === undefined
-        ? Response.json({ error: "not_found", message: "There is none." }, { status: 404 })
-        : Response.json(answer());
-    },
+  const server = serveLocally((request) => {
+    const { pathname, search } = new URL(request.url);
+    const answer = routes[pathname + search] ?? routes[pathname];
+    return answer === undefined
+      ? Response.json({ error: "not_found", message: "There is none." }, { status: 404 })
+      : Response.json(answer());
   });
   onTestFinished(() => server.stop(true));
   return server.url.origin;

@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { createServer, type Server } from "node:net";
 import { streamFrom } from "../../../src/net/http-stream.ts";
+import { listenLocally } from "../../support/local-server.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
 const servers: { stop(): unknown }[] = [];
@@ -23,8 +24,7 @@ async function answering(pieces: readonly string[]): Promise<string> {
     socket.end();
   });
   servers.push({ stop: () => server.close() });
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  return `http://127.0.0.1:${(server.address() as { port: number }).port}`;
+  return `http://127.0.0.1:${await listenLocally(server)}`;
 }
 
 async function textFrom(url: string): Promise<string> {

@@ -1,30 +1,23 @@
 /** HTTP requests over links that are cut or slow: what is delayed, and in which direction. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { createDetour } from "../../../src/transport/detour.ts";
 import { LinkFaults } from "../../../src/transport/link-faults.ts";
 import { freePort } from "../../support/free-port.ts";
+import { serveLocally } from "../../support/local-server.ts";
 
 const WHOLE = { cut: false, delayMs: 0 };
 const CUT = { cut: true, delayMs: 0 };
 const never = new AbortController().signal;
 
-let node: ReturnType<typeof Bun.serve>;
-let called: PromiseWithResolvers<void>;
+let called = Promise.withResolvers<void>();
 /** The request bodies that the node received, in order. */
 const received: string[] = [];
 
-beforeAll(() => {
-  node = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    async fetch(request) {
-      const body = await request.text();
-      received.push(body);
-      called.resolve();
-      return new Response(`${body} back`);
-    },
-  });
-  called = Promise.withResolvers();
+const node = serveLocally(async (request) => {
+  const body = await request.text();
+  received.push(body);
+  called.resolve();
+  return new Response(`${body} back`);
 });
 
 afterAll(() => node.stop(true));
