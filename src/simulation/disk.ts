@@ -45,7 +45,6 @@ export class Disk {
   readonly conditions: DiskConditions = { full: false, syncMs: 0, crash: undefined };
   readonly #groups = new Map<number, KeptGroup>();
   readonly #everStored = new Map<string, Entry>();
-  #commits = 0;
   /** The files that the node has written for its operator, by name. */
   readonly files = new Map<string, string>();
   /** Set if there is room for commits, but not for such a file. */
@@ -96,11 +95,6 @@ export class Disk {
     };
   };
 
-  /** The number of transactions committed so far. */
-  get commits(): number {
-    return this.#commits;
-  }
-
   /** Whether a node started on this disk would be empty, because it was never synced. */
   get blank(): boolean {
     return ![...this.#groups.values()].some(({ record }) => (record?.synced ?? 0) > 0);
@@ -141,7 +135,6 @@ export class Disk {
   }
 
   #keep(changes: readonly GroupChange[]): void {
-    this.#commits += 1;
     for (const change of changes) {
       const kept = this.#group(change.group);
       if (change.clearIncoming === true) {

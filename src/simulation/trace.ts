@@ -18,7 +18,6 @@ export class Trace {
   readonly #keeps: boolean;
   readonly #lines: TraceLine[] = [];
   #hash = 0x811c9dc5;
-  #events = 0;
 
   constructor(nowMs: () => number, keeps: boolean) {
     this.#nowMs = nowMs;
@@ -27,11 +26,6 @@ export class Trace {
 
   get lines(): readonly TraceLine[] {
     return this.#lines;
-  }
-
-  /** The number of events so far. */
-  get events(): number {
-    return this.#events;
   }
 
   /** 8 hexadecimal digits that depend only on the events and their times. */
@@ -49,7 +43,6 @@ export class Trace {
 
   /** Records a frequent event by hashing `numbers`. `text` is called only if lines are kept. */
   note(numbers: readonly number[], text: () => string): void {
-    this.#events += 1;
     this.#mix(Math.round(this.#nowMs() * 1_000));
     for (const number of numbers) {
       this.#mix(number);
@@ -60,7 +53,6 @@ export class Trace {
   }
 
   #mixText(text: string): void {
-    this.#events += 1;
     this.#mix(Math.round(this.#nowMs() * 1_000));
     for (let at = 0; at < text.length; at++) {
       this.#mix(text.charCodeAt(at));
