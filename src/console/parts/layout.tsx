@@ -55,11 +55,8 @@ export function Table({ label, headings, class: name, hasGroups, children }: Tab
   );
 }
 
-/**
- * Measures the element that gets the returned ref, in CSS pixels. It must always be rendered. When
- * `content` changes, it is measured again before the browser paints.
- */
-export function useSize(content?: unknown) {
+/** Measures the element that gets the returned ref, in CSS pixels. It must always be rendered. */
+export function useSize() {
   const element = useRef<HTMLDivElement>(null);
   const [width, setWidth] = useState(320);
   const [height, setHeight] = useState(320);
@@ -73,6 +70,6 @@ export function useSize(content?: unknown) {
     observer.observe(measured);
     measure();
     return () => observer.disconnect();
-  }, [content]);
+  }, []);
   return [element, width, height] as const;
 }
