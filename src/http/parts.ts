@@ -118,11 +118,7 @@ export function rangesFor(request: Request, parts: HttpParts): KeyParts {
 }
 
 function viewOf(token: Token | undefined, parts: HttpParts, database: number): KeyParts {
-  let views = VIEWS.get(token ?? parts);
-  if (views === undefined) {
-    views = [];
-    VIEWS.set(token ?? parts, views);
-  }
+  const views = VIEWS.getOrInsertComputed(token ?? parts, () => []);
   const { service, writes } = parts;
   views[database] ??= {
     ...parts,

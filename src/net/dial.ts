@@ -10,7 +10,7 @@
 import { connect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { hostnameOf } from "../base/loopback.ts";
-import { type Random, systemRandom } from "../base/random.ts";
+import { systemRandom } from "../base/random.ts";
 import type { TimeoutClock } from "../scheduling/long-work.ts";
 import { systemClock } from "../scheduling/system-clock.ts";
 import { tlsFailureOf } from "./tls-failure.ts";
@@ -138,7 +138,6 @@ export async function whyClosed(address: string, socket?: Socket): Promise<Error
 /** Limits the connection attempts to one node, and backs off after failures. */
 export class DialBackoff {
   readonly #address: string;
-  readonly #random: Random;
   #inFlight = 0;
   /** The number of consecutive failed attempts. */
   #failures = 0;
@@ -147,9 +146,8 @@ export class DialBackoff {
   refusal: DialError | undefined;
   #located: Promise<string | undefined> | undefined;
 
-  constructor(address: string, random: Random = systemRandom) {
+  constructor(address: string) {
     this.#address = address;
-    this.#random = random;
   }
 
   /** Whether the last attempt failed. */
@@ -205,7 +203,7 @@ export class DialBackoff {
       // Concurrent failures count as one.
       this.#failures = failures + 1;
       const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_FIRST_MS * 2 ** failures);
-      this.#pauseEndsMs = performance.now() + pauseMs * (0.5 + this.#random.next() / 2);
+      this.#pauseEndsMs = performance.now() + pauseMs * (0.5 + systemRandom.next() / 2);
       return undefined;
     } finally {
       cancelTimer();

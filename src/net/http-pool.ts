@@ -68,12 +68,7 @@ export class HttpPool {
   }
 
   #peerOf(address: string): Peer {
-    let peer = this.#peers.get(address);
-    if (peer === undefined) {
-      peer = new Peer(address);
-      this.#peers.set(address, peer);
-    }
-    return peer;
+    return this.#peers.getOrInsertComputed(address, () => new Peer(address));
   }
 
   /** Takes the most recently used connection, so that surplus ones age and get closed. */

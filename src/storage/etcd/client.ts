@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { StorageError } from "../../api/storage.ts";
+import { tryParse } from "../../base/json-text.ts";
 import { hostnameOf } from "../../base/loopback.ts";
 import { connectTo } from "../../net/dial.ts";
 import { HttpConnection, requestTo } from "../../net/http-connection.ts";
@@ -248,9 +249,5 @@ function whyNoApi({ status, body }: { status: number; body: string }): string {
 }
 
 function parse(text: string): Envelope {
-  try {
-    return (JSON.parse(text) as Envelope | null) ?? {};
-  } catch {
-    return {};
-  }
+  return (tryParse(text) as Envelope | null | undefined) ?? {};
 }
