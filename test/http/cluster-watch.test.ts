@@ -1,31 +1,22 @@
 /** Watching a whole partitioned cluster through any of its workers. */
-import { afterAll, afterEach, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { isDeepStrictEqual as isDeepEqual } from "node:util";
 import { call } from "../support/call.ts";
-import { EventReader, type ServerEvent } from "../support/event-stream.ts";
+import { type ServerEvent, watches } from "../support/event-stream.ts";
 import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `k${index}`);
 
-const readers: EventReader[] = [];
+const watch = watches();
 
 const cluster = await startHttpWorkers({ workers: 4 });
-afterEach(() => {
-  for (const reader of readers.splice(0)) reader.close();
-});
 afterAll(() => cluster.stop());
 
 const urlOf = (index: number) => cluster.workers[index]!.url;
 const put = (key: string, value: unknown) =>
   call("PUT", `${urlOf(0)}/kv/${encodeURIComponent(key)}`, { value });
-
-function watch(url: string, query: string, headers = {}): EventReader {
-  const reader = new EventReader(`${url}/watch?${query}`, headers);
-  readers.push(reader);
-  return reader;
-}
 
 /** Returns the state that results from applying these events to `before`. */
 function heldAfter(events: readonly ServerEvent[], before = new Map<string, unknown>()) {

@@ -1,28 +1,19 @@
 /** Watches, blocking reads and read-your-writes, on any node of a real group. */
-import { afterAll, afterEach, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
-import { EventReader } from "../support/event-stream.ts";
+import { watches } from "../support/event-stream.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 
-const readers: EventReader[] = [];
+const watch = watches();
 
 const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
 const leader = group.leader.url;
 const follower = group.followers[0]!.url;
-afterEach(() => {
-  for (const reader of readers.splice(0)) reader.close();
-});
 afterAll(() => group.stop());
 
 const put = async (key: string, value: unknown) =>
   (await call("PUT", `${leader}/kv/${key}`, { value })).body.version as string;
 const remove = (key: string) => call("DELETE", `${leader}/kv/${key}`);
-
-function watch(url: string, query: string, headers = {}): EventReader {
-  const reader = new EventReader(`${url}/watch?${query}`, headers);
-  readers.push(reader);
-  return reader;
-}
 
 describe.each(["leader", "follower"])("a watcher on a %s", (where) => {
   const url = () => (where === "leader" ? leader : follower);

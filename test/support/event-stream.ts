@@ -1,4 +1,5 @@
 /** Reads server-sent events one at a time. */
+import { afterEach } from "bun:test";
 
 export interface ServerEvent {
   readonly event: string;
@@ -33,6 +34,19 @@ export class EventReader {
   close(): void {
     this.#abort.abort();
   }
+}
+
+/** Returns a function that starts watches, which are closed after each test. Call it once. */
+export function watches() {
+  const readers: EventReader[] = [];
+  afterEach(() => {
+    for (const reader of readers.splice(0)) reader.close();
+  });
+  return (url: string, query: string, headers = {}): EventReader => {
+    const reader = new EventReader(`${url}/watch?${query}`, headers);
+    readers.push(reader);
+    return reader;
+  };
 }
 
 async function* readEvents(
