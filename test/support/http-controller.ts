@@ -8,16 +8,11 @@ import { createControllerApp } from "../../src/http/controller/app.ts";
 import { call } from "./call.ts";
 import { firstEpochClock } from "./first-epoch-clock.ts";
 import { MAX_VALUE_BYTES, PENDING_BYTES } from "./http-group.ts";
-import { HttpServer } from "./http-server.ts";
+import { type HttpMember, HttpServer } from "./http-server.ts";
 import type { ScriptedWorker } from "./scripted-worker.ts";
 
-export interface HttpController {
-  readonly url: string;
+export interface HttpController extends HttpMember {
   readonly controller: Controller;
-  /** The lines that it logged at error level. */
-  readonly errors: string[];
-  readonly routes: readonly { readonly method: string; readonly path: string }[];
-  stop(): Promise<void>;
 }
 
 /** Short timeouts and a long check interval, so that the test controls when it decides. */
@@ -65,13 +60,11 @@ export function startHttpController(
   return { url, controller, errors, routes: app.routes, stop };
 }
 
-/** Sends each worker's heartbeat the given number of times, and passes on the responses. */
-export async function beat(url: string, workers: readonly ScriptedWorker[], times = 1) {
-  for (let time = 0; time < times; time++) {
-    for (const worker of workers) {
-      const answer = await call("POST", `${url}/heartbeat`, worker.heartbeat());
-      if (answer.status !== 200) throw new Error(`${worker.id}: ${answer.text}`);
-      worker.heard(answer.body);
-    }
+/** Sends each worker's heartbeat, and passes on the responses. */
+export async function beat(url: string, workers: readonly ScriptedWorker[]) {
+  for (const worker of workers) {
+    const answer = await call("POST", `${url}/heartbeat`, worker.heartbeat());
+    if (answer.status !== 200) throw new Error(`${worker.id}: ${answer.text}`);
+    worker.heard(answer.body);
   }
 }

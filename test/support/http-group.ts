@@ -11,7 +11,7 @@ import { createGroupService } from "../../src/routing/group/service.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { createWebSocketNetwork } from "../../src/transport/web-socket-network.ts";
 import { firstEpochClock } from "./first-epoch-clock.ts";
-import { HttpServer } from "./http-server.ts";
+import { type HttpMember, HttpServer } from "./http-server.ts";
 import { waitUntil } from "./wait-until.ts";
 
 export const MAX_VALUE_BYTES = 64 * 1024;
@@ -21,15 +21,9 @@ export const PENDING_BYTES = 1024 * 1024;
 
 const MEBIBYTE = 1024 * 1024;
 
-export interface HttpNode extends AsyncDisposable {
+export interface HttpNode extends HttpMember, AsyncDisposable {
   readonly id: string;
-  readonly url: string;
   readonly port: number;
-  /** The lines that it logged at error level. */
-  readonly errors: string[];
-  /** The app's routes. */
-  readonly routes: readonly { readonly method: string; readonly path: string }[];
-  stop(): Promise<void>;
 }
 
 export interface HttpGroup extends AsyncDisposable {
@@ -45,6 +39,11 @@ export interface HttpGroupOptions {
   readonly writeQuorum: number;
   readonly replicationTimeoutMs?: number;
   readonly maxMemoryBytes?: number;
+}
+
+interface HttpNodeOptions extends Omit<HttpGroupOptions, "followers"> {
+  readonly id: string;
+  readonly addresses: readonly string[] | undefined;
 }
 
 /** Starts a leader and its followers in memory, without delay; resolves when all are ready. */
@@ -64,13 +63,7 @@ export async function startHttpGroup(options: HttpGroupOptions): Promise<HttpGro
 /**
  * Starts one node on a free port, as a follower if it has no addresses. It may not be ready yet.
  */
-export function startHttpNode(options: {
-  readonly id: string;
-  readonly addresses: readonly string[] | undefined;
-  readonly writeQuorum: number;
-  readonly replicationTimeoutMs?: number;
-  readonly maxMemoryBytes?: number;
-}): HttpNode {
+export function startHttpNode(options: HttpNodeOptions): HttpNode {
   const { id, addresses, writeQuorum, replicationTimeoutMs = 20_000 } = options;
   let node: Node;
   const server = new HttpServer(replicationTimeoutMs, (link) => node.accept(link));

@@ -12,6 +12,17 @@ interface App {
   fetch(request: Request): Response | Promise<Response>;
 }
 
+/** A node, worker or controller with such a server. */
+export interface HttpMember {
+  readonly url: string;
+  /** The lines that it logged at error level. */
+  readonly errors: string[];
+  /** The app's routes. */
+  readonly routes: readonly { readonly method: string; readonly path: string }[];
+  /** Stops at once, like a killed process. */
+  stop(): Promise<void>;
+}
+
 /** A server on a free port. Its node is attached afterwards. */
 export class HttpServer {
   /** The lines that its node logged at error level. */

@@ -16,20 +16,14 @@ import { createWebSocketNetwork } from "../../src/transport/web-socket-network.t
 import { Worker, type WorkerSettings } from "../../src/worker/worker.ts";
 import { type HttpController, startHttpController } from "./http-controller.ts";
 import { MAX_VALUE_BYTES, PENDING_BYTES, waitUntilReady } from "./http-group.ts";
-import { HttpServer } from "./http-server.ts";
+import { type HttpMember, HttpServer } from "./http-server.ts";
 
 const MEBIBYTE = 1024 * 1024;
 
-export interface HttpWorker {
+export interface HttpWorker extends HttpMember {
   readonly id: string;
-  readonly url: string;
   readonly port: number;
   readonly worker: Worker;
-  /** The lines that it logged at error level. */
-  readonly errors: string[];
-  readonly routes: readonly { readonly method: string; readonly path: string }[];
-  /** Stops at once, like a killed process. */
-  stop(): Promise<void>;
   /** Stops gracefully, like a process that gets SIGTERM. */
   leave(): Promise<void>;
 }

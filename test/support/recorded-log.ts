@@ -11,7 +11,6 @@ export function recordedLog() {
   const logger: Logger = { debug() {}, info: at("info"), warn: at("warn"), error: at("error") };
   return {
     logger,
-    events: () => lines.map(({ event }) => event),
     /** The reason that each line of this level and event gave. */
     reasons: (level: keyof Logger, event: string) =>
       lines

@@ -15,7 +15,6 @@ export const SETTINGS = { partitions: 8, replicas: 3, writeQuorum: 2 };
 export class ScriptedWorker {
   readonly id: string;
   readonly address: string;
-  readonly settings: Heartbeat["settings"];
   instance = "first";
   clusterId: string | undefined;
   mapVersion = 0;
@@ -25,10 +24,9 @@ export class ScriptedWorker {
   /** The newest assignment that it has received for each partition. */
   readonly assignments = new Map<number, Assignment>();
 
-  constructor(id: string, options: { address?: string; settings?: Heartbeat["settings"] } = {}) {
+  constructor(id: string) {
     this.id = id;
-    this.address = options.address ?? `http://${id}:8000`;
-    this.settings = options.settings ?? SETTINGS;
+    this.address = `http://${id}:8000`;
   }
 
   /** Builds a complete heartbeat. */
@@ -40,7 +38,7 @@ export class ScriptedWorker {
       cluster: "kvnode",
       instance: this.instance,
       clusterId: this.clusterId,
-      settings: this.settings,
+      settings: SETTINGS,
       mapVersion: this.mapVersion,
       stopping: this.stopping,
       copies: [...this.assignments.values()].flatMap((assignment) => this.#reportOf(assignment)),
