@@ -23,6 +23,13 @@ async function write(workers: AppointedWorkers, at: string, key: string): Promis
   await workers.outcome(putAt(workers.leader(at).engine, key, `"${key}"`));
 }
 
+/** A bootstrapped group whose primary has acknowledged a write of `k`. */
+async function withKey(options: Options = {}): Promise<AppointedWorkers> {
+  const workers = await bootstrapped(options);
+  await write(workers, "a", "k");
+  return workers;
+}
+
 const earlier = (...generations: readonly number[]) =>
   generations.map((generation) => ({ generation, members: ABC }));
 
@@ -48,8 +55,7 @@ describe("a partition's group", () => {
   });
 
   test("changes its primary when the controller assigns a new one, and loses nothing", async () => {
-    const workers = await bootstrapped();
-    await write(workers, "a", "k");
+    const workers = await withKey();
     workers.stop("a");
     workers.assign({ generation: 2, primary: "c", members: ABC, earlier: earlier(1) });
     await workers.untilOpen("c", 1_000);
@@ -72,8 +78,7 @@ describe("a partition's group", () => {
   });
 
   test("has a leader as soon as one more member with data is back", async () => {
-    const workers = await bootstrapped({ createStorage: newStorages().create });
-    await write(workers, "a", "k");
+    const workers = await withKey({ createStorage: newStorages().create });
     workers.stop("a");
     workers.stop("b");
     workers.assign({ generation: 2, primary: "c", members: ABC, earlier: earlier(1) });
@@ -85,8 +90,7 @@ describe("a partition's group", () => {
   });
 
   test("is led again by a primary that restarted with its data, without other votes", async () => {
-    const workers = await bootstrapped({ createStorage: newStorages().create });
-    await write(workers, "a", "k");
+    const workers = await withKey({ createStorage: newStorages().create });
     workers.stop("a");
     workers.start("a");
     await workers.untilOpen("a");
@@ -180,8 +184,7 @@ describe("a planned handover", () => {
   });
 
   test("completes even if the old primary stops answering", async () => {
-    const workers = await bootstrapped();
-    await write(workers, "a", "k");
+    const workers = await withKey();
     workers.network.stall("http://a");
     workers.assign({ generation: 2, primary: "b", members: ABC, earlier: earlier(1) }, ["b", "c"]);
     await workers.untilOpen("b", 1_000);
@@ -189,8 +192,7 @@ describe("a planned handover", () => {
   });
 
   test("is not delayed by the late election of an earlier generation", async () => {
-    const workers = await bootstrapped();
-    await write(workers, "a", "k");
+    const workers = await withKey();
     workers.network.stall("http://a");
     workers.assign({ generation: 2, primary: "b", members: ABC, earlier: earlier(1) }, ["b"]);
     await workers.clock.advance(500);
@@ -205,8 +207,7 @@ describe("a replica that moves", () => {
   const ABD = copies("abd");
 
   test("starts as a learner, which catches up but does not count toward a quorum", async () => {
-    const workers = await bootstrapped();
-    await write(workers, "a", "k");
+    const workers = await withKey();
     workers.assign({ generation: 1, primary: "a", members: ABC, learners: copies("d") });
     await workers.untilHolds(() => workers.valueAt("d", "k") === '"k"');
     await workers.untilHolds(() => {
@@ -221,8 +222,7 @@ describe("a replica that moves", () => {
   });
 
   test("counts from the next generation, which needs votes from both member sets", async () => {
-    const workers = await bootstrapped();
-    await write(workers, "a", "k");
+    const workers = await withKey();
     workers.assign({ generation: 1, primary: "a", members: ABC, learners: copies("d") });
     await workers.untilHolds(() => workers.valueAt("d", "k") === '"k"');
     workers.assign({ generation: 2, primary: "a", members: ABD, earlier: earlier(1) });
@@ -248,8 +248,7 @@ describe("a replica that moves", () => {
   });
 
   test("is discarded and starts empty when its replica number changes", async () => {
-    const workers = await bootstrapped();
-    await write(workers, "a", "k");
+    const workers = await withKey();
     await workers.untilHolds(() => workers.valueAt("c", "k") === '"k"');
     const { incarnation } = workers.group("c").record;
     const renewed = [...copies("ab"), ...copies("c", 2)];
@@ -260,8 +259,7 @@ describe("a replica that moves", () => {
   });
 
   test("does not miss a delete while it is down and retained", async () => {
-    const workers = await bootstrapped();
-    await write(workers, "a", "k");
+    const workers = await withKey();
     await workers.untilHolds(() => workers.valueAt("c", "k") === '"k"');
     workers.network.stall("http://c");
     workers.assign({ generation: 1, primary: "a", members: ABC, learners: copies("d") }, [
@@ -287,8 +285,7 @@ describe("a replica that moves", () => {
 
 describe("linearizable reads", () => {
   test("are not answered by an isolated primary once there is a new one", async () => {
-    const workers = await bootstrapped();
-    await write(workers, "a", "k");
+    const workers = await withKey();
     workers.network.stall("http://a");
     workers.assign({ generation: 2, primary: "b", members: ABC, earlier: earlier(1) }, ["b", "c"]);
     await workers.untilOpen("b");
@@ -300,8 +297,7 @@ describe("linearizable reads", () => {
   });
 
   test("are confirmed by a write quorum, even if an election needs fewer votes", async () => {
-    const workers = await bootstrapped({ writeQuorum: 3 });
-    await write(workers, "a", "k");
+    const workers = await withKey({ writeQuorum: 3 });
     const read = workers.leader("a").engine.read("k");
     expect((await workers.outcome(read))?.value).toBe('"k"');
     workers.network.stall("http://c");

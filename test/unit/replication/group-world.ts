@@ -17,6 +17,7 @@
  * - `commits`: the commit watermark has no gaps below it. This catches using the highest commit.
  */
 
+import type { HeartbeatMessage } from "../../../src/api/messages.ts";
 import type { Acknowledgement, CatchUpPage } from "../../../src/api/replica-state.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { stableQuorum } from "../../../src/entries/quorum-entry.ts";
@@ -29,13 +30,7 @@ const EPOCH = 1;
 /** Two or three small entries. */
 const PAGE_BUDGET = 60;
 
-interface HeartbeatFields {
-  readonly epoch: number;
-  readonly sequence: number;
-  readonly commitWatermark: number;
-  readonly stableWatermark: number;
-  readonly round: number;
-}
+type HeartbeatFields = Omit<HeartbeatMessage, "type" | "group">;
 
 type Down =
   | { readonly type: "entries"; readonly entries: readonly Entry[] }
@@ -374,7 +369,7 @@ export class GroupWorld {
   }
 }
 
-function check(holds: boolean, what: string): void {
+export function check(holds: boolean, what: string): void {
   if (!holds) {
     throw new Error(what);
   }

@@ -4,6 +4,7 @@
  */
 
 import { blankRecord, type GroupRecord } from "../../../../src/api/group-record.ts";
+import type { HeartbeatMessage } from "../../../../src/api/messages.ts";
 import type {
   Acknowledgement,
   CatchUpPage,
@@ -31,13 +32,7 @@ export const PAGE_BUDGET = 60;
  */
 const TURN_MS = 30;
 
-export interface HeartbeatFields {
-  readonly epoch: number;
-  readonly sequence: number;
-  readonly commitWatermark: number;
-  readonly stableWatermark: number;
-  readonly round: number;
-}
+type HeartbeatFields = Omit<HeartbeatMessage, "type" | "group">;
 
 export type Down =
   | { readonly type: "entries"; readonly entries: readonly Entry[] }

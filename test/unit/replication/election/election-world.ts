@@ -33,6 +33,7 @@ import {
   VoteCount,
 } from "../../../../src/replication/election/vote-count.ts";
 import type { Holding } from "../../../../src/replication/holding.ts";
+import { check } from "../group-world.ts";
 import { History } from "./election-invariants.ts";
 import { type Down, type Link, Member, PAGE_BUDGET } from "./election-member.ts";
 
@@ -627,10 +628,4 @@ function snapshot({ epoch, replica, watermark, commitWatermark }: Holding): stri
     ({ key, value, epoch: of, sequence }) => `${key}=${value}@${of}.${sequence}`,
   );
   return JSON.stringify([epoch, watermark, commitWatermark, entries.sort()]);
-}
-
-function check(holds: boolean, what: string): void {
-  if (!holds) {
-    throw new Error(what);
-  }
 }
