@@ -2,19 +2,20 @@
  * Writes large frames to a socket piece by piece. No ping overtakes such a frame, so the pieces
  * that the peer takes are the only evidence that the link works.
  */
-import type { Writable } from "node:stream";
+import type { Socket } from "node:net";
+import { writeDirectly } from "../net/direct-socket.ts";
 
 export const PIECE_BYTES = 1024 * 1024;
 /** A frame up to this size delays a ping only briefly. */
 export const LARGE_FRAME_BYTES = 4 * PIECE_BYTES;
 
 export class PieceWriter {
-  readonly #socket: Writable;
+  readonly #socket: Socket;
   readonly #onPiece: () => void;
   /** The frames behind a large one; undefined unless one is being written. */
   #queue: Uint8Array[] | undefined;
 
-  constructor(socket: Writable, onPiece: () => void) {
+  constructor(socket: Socket, onPiece: () => void) {
     this.#socket = socket;
     this.#onPiece = onPiece;
   }
@@ -28,7 +29,7 @@ export class PieceWriter {
     if (this.#queue !== undefined) {
       this.#queue.push(frame);
     } else if (frame.length <= LARGE_FRAME_BYTES) {
-      this.#socket.write(frame);
+      writeDirectly(this.#socket, frame);
     } else {
       this.#queue = [];
       this.#writePiece(frame);

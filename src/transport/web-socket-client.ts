@@ -9,6 +9,7 @@ import { hash, randomBytes } from "node:crypto";
 import type { Socket as TcpSocket } from "node:net";
 import { PEER_PATH } from "../api/forward-port.ts";
 import { LOADING } from "../api/protocol.ts";
+import { readDirectly } from "../net/direct-socket.ts";
 import { headerIn, requestTo, writeRequest } from "../net/http-connection.ts";
 import { LARGE_FRAME_BYTES, PieceWriter } from "./piece-writer.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
@@ -57,7 +58,7 @@ export class WebSocketClient implements Socket {
     this.#socket = socket;
     this.#events = events;
     this.#writer = new PieceWriter(socket, () => events.transferring?.());
-    socket.on("data", (bytes: Buffer) => this.#take(bytes));
+    readDirectly(socket, (bytes) => this.#take(bytes));
     socket.on("end", () => socket.destroy());
     socket.on("close", () => {
       const wasAnswered = this.readyState !== WebSocket.CONNECTING;

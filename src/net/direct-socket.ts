@@ -1,0 +1,25 @@
+/**
+ * Bypasses the stream of a `node:net` socket for the usual small read or write, which would cost
+ * several callbacks and ticks. The stream still handles everything else: connecting, TLS setup,
+ * back pressure, errors and closing. Without the runtime's socket below it, it handles these too.
+ */
+import type { Socket } from "node:net";
+
+type Wrapped = Socket & { readonly _handle?: Partial<Pick<Bun.Socket, "write">> | null };
+
+/** Calls `take` with all bytes that arrive. The socket can't be paused afterwards. */
+export function readDirectly(socket: Socket, take: (bytes: Buffer) => void): void {
+  const push = socket.push.bind(socket);
+  socket.on("data", take);
+  socket.push = (bytes: Buffer | null) => {
+    if (bytes === null) return push(null);
+    take(bytes);
+    return true;
+  };
+}
+
+/** Like `socket.write`. The stream gets only what the OS does not take at once. */
+export function writeDirectly(socket: Wrapped, bytes: Uint8Array): void {
+  const sent = socket.writableLength === 0 ? (socket._handle?.write?.(bytes) ?? 0) : 0;
+  if (sent < bytes.length) socket.write(sent > 0 ? bytes.subarray(sent) : bytes);
+}
