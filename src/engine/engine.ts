@@ -146,9 +146,8 @@ class LeaderEngine implements Engine {
   }
 
   #submit(request: Request): void {
-    const queues = this.#queues;
     const batch = new Batch(this.#parts);
-    const isFirst = queues.empty || !request.keys().some((key) => queues.has(key));
+    const isFirst = this.#queues.empty || !request.keys().some(this.#isQueued);
     const overtakes =
       INJECTED_BUG === "blind-overtakes" && request.readsOnly({ passes: () => false });
     if ((isFirst || overtakes) && this.#isReady(request, batch) && batch.add(request)) {
@@ -161,6 +160,8 @@ class LeaderEngine implements Engine {
     if (refused !== undefined && request.isPlain()) throw refused;
     this.#enqueue(request, this.#leader.deadlineMs());
   }
+
+  readonly #isQueued = (key: string): boolean => this.#queues.has(key);
 
   #isReady(request: Request, batch: Batch): boolean {
     const { expensive } = request;

@@ -30,6 +30,10 @@ import { type View, wrongType } from "./view.ts";
 const NO_RESULTS: readonly DraftResult[] = [];
 const NO_KEYS: readonly string[] = [];
 
+function allPass(keys: readonly string[], test: KeyFilter): boolean {
+  return keys.every((key) => test.passes(key));
+}
+
 export class TransactionRequest implements Request {
   readonly timing: Timing | undefined;
   readonly #transaction: Transaction;
@@ -86,7 +90,7 @@ export class TransactionRequest implements Request {
 
   readsOnly(test: KeyFilter): boolean {
     const { conditions, operations, once } = this.#transaction;
-    if (once !== undefined && !recordKeysOf(once).every((key) => test.passes(key))) return false;
+    if (once !== undefined && !allPass(recordKeysOf(once), test)) return false;
     const readsSlot = this.isInDoubt && INJECTED_BUG !== "record-uncommitted";
     if (readsSlot && !test.passes(this.#slotKey)) return false;
     if (INJECTED_BUG === "decided-on-uncommitted") return true;
@@ -97,12 +101,9 @@ export class TransactionRequest implements Request {
     for (const operation of operations) {
       if (operation.do !== "call") {
         if (readsKey(operation) && !test.passes(operation.key)) return false;
-      } else if (!operation.keys.every((key) => test.passes(key))) return false;
+      } else if (!allPass(operation.keys, test)) return false;
     }
-    for (const key of this.#discovered) {
-      if (!test.passes(key)) return false;
-    }
-    return true;
+    return this.#discovered === NO_KEYS || allPass(this.#discovered, test);
   }
 
   /**

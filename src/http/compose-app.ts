@@ -58,8 +58,8 @@ export function composeApp(options: ComposeOptions): App {
   noRoute = createNoRoute(app.routes, elsewhere);
   // Wrap `fetch` directly, because Elysia would rebuild its own wrappers for every request.
   const audit = new Audit(options);
-  const routed = audit.around(app.fetch);
-  const calls = refuseConditionalWrites(options.around?.(routed) ?? routed);
+  const routed = refuseConditionalWrites(audit.around(app.fetch));
+  const calls = options.around?.(routed) ?? routed;
   let fetch = refuseCrossSiteWrites(overTls ? showHttps(calls) : calls);
   if (access !== undefined) {
     invariant(connections !== undefined, "the guard needs the connections to identify clients");

@@ -158,7 +158,8 @@ export function keysFirst(calls: KeyHandlers, logger: Logger, app: Fetch): Fetch
     }
     try {
       const answered = call(request);
-      if (answered instanceof Response) return answered;
+      // Writes answer their own errors, which saves a promise.
+      if (answered instanceof Response || call !== calls.GET) return answered;
       return answered.catch((error) => fail(error, request));
     } catch (error) {
       return fail(error, request);

@@ -33,7 +33,14 @@ import {
 } from "../request/preconditions.ts";
 import { databaseIn, strictQuery } from "../request/query.ts";
 import { ttlOf, ttlOfJson } from "../request/ttl.ts";
-import { keyField, quote, SMALL_RESPONSE_BYTES, writtenText } from "../response/answers.ts";
+import {
+  errorAnswer,
+  keyField,
+  quote,
+  SMALL_RESPONSE_BYTES,
+  toKvError,
+  writtenText,
+} from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
 import { resultText, versionText } from "../response/transaction-text.ts";
 import { rawRoute, route } from "../route.ts";
@@ -173,15 +180,20 @@ export function createKeyWrites(parts: HttpParts) {
 
   async function put(request: Request): Promise<Response> {
     const { url } = request;
-    const operation =
-      url.includes("?") && isRaw(url)
-        ? await rawPutOf(request, parts)
-        : putOf(keyOf(url), await readBody(request, limits));
-    const answer = await executeOne(request, parts, operation, databaseIn(url));
-    const version = versionText(answer.version);
-    return writtenText(
-      `{${keyField(operation.key)},"version":${version},${confirmed(answer, request)}}`,
-    );
+    const hasQuery = url.includes("?");
+    try {
+      const operation =
+        hasQuery && isRaw(url)
+          ? await rawPutOf(request, parts)
+          : putOf(keyOf(url), await readBody(request, limits));
+      const answer = await executeOne(request, parts, operation, hasQuery ? databaseIn(url) : 0);
+      const version = versionText(answer.version);
+      return writtenText(
+        `{${keyField(operation.key)},"version":${version},${confirmed(answer, request)}}`,
+      );
+    } catch (error) {
+      return errorAnswer(toKvError(error, parts.logger, request));
+    }
   }
 
   function putOf(key: string, body: string): Operation {
@@ -195,15 +207,20 @@ export function createKeyWrites(parts: HttpParts) {
   }
 
   async function remove(request: Request): Promise<Response> {
-    const key = keyOf(request.url);
-    const answer = await executeOne(request, parts, { do: "delete", key }, databaseIn(request.url));
-    const { existed, tombstone } = answer.results[0] ?? {};
-    // With a precondition or an idempotency key, a null version means that nothing was written.
-    const earlier = tombstone === undefined || hasPreconditions(request) ? null : tombstone;
-    const version = versionText(answer.version ?? earlier);
-    return writtenText(
-      `{${keyField(key)},"version":${version},"existed":${existed},${confirmed(answer, request)}}`,
-    );
+    const { url } = request;
+    try {
+      const key = keyOf(url);
+      const answer = await executeOne(request, parts, { do: "delete", key }, databaseIn(url));
+      const { existed, tombstone } = answer.results[0] ?? {};
+      // With a precondition or an idempotency key, a null version means that nothing was written.
+      const earlier = tombstone === undefined || hasPreconditions(request) ? null : tombstone;
+      const version = versionText(answer.version ?? earlier);
+      return writtenText(
+        `{${keyField(key)},"version":${version},"existed":${existed},${confirmed(answer, request)}}`,
+      );
+    } catch (error) {
+      return errorAnswer(toKvError(error, parts.logger, request));
+    }
   }
 
   return { put, remove };

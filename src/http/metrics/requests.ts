@@ -93,6 +93,7 @@ export function countRequests(
 
 function routeClass(url: string): string {
   const start = url.indexOf("/", url.indexOf("://") + 3) + 1;
+  if (url.startsWith("kv/", start)) return "/kv";
   let end = start;
   while (end < url.length) {
     const code = url.charCodeAt(end);
