@@ -43,9 +43,10 @@ export class SlowRequests {
 
   /** The timing to pass to the service. It must not be used after the response. */
   timingOf(request: Timed): Timing {
-    request[TIMING] ??= this.log.borrow();
-    request[TIMING].origin ??= new RequestOrigin(request);
-    return request[TIMING];
+    const timing = request[TIMING] ?? this.log.borrow();
+    timing.origin ??= new RequestOrigin(request);
+    request[TIMING] = timing;
+    return timing;
   }
 
   /** Called for every response. `route` is the request's route class. */

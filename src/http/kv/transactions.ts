@@ -172,7 +172,10 @@ function patchOf(key: string, fields: ReadonlyMap<string, string>): Operation {
   return { do: "renew", key, ttlMs: expiry.ttlMs };
 }
 
-/** `PUT` and `DELETE /kv/{key}`, each a transaction with one operation. This is the hot path. */
+/**
+ * `PUT` and `DELETE /kv/{key}`, each a transaction with one operation. This is the hot path. They
+ * never reject; see `keysFirst`.
+ */
 export function createKeyWrites(parts: HttpParts) {
   const { maxValueBytes } = parts;
   const limits = valueLimits(parts);
@@ -234,10 +237,10 @@ function keyOf(url: string): string {
 /** Returns the formatter of the fields that end every write's response. */
 function createConfirmed({ service }: HttpParts) {
   const ownNode = quote(service.nodeId);
-  return ({ acks, required, node, replayed }: TransactionAnswer, { headers }: Request) => {
+  return ({ acks, required, node, replayed }: TransactionAnswer, request: Request) => {
     const name = node === undefined ? ownNode : quote(node);
     // Every retry with an idempotency key must get the same response as the first request.
-    const mark = replayed && !headers.has(IDEMPOTENCY_KEY) ? ',"replayed":true' : "";
+    const mark = replayed && !request.headers.has(IDEMPOTENCY_KEY) ? ',"replayed":true' : "";
     return `"acks":${acks},"required":${required},"node":${name}${mark}`;
   };
 }

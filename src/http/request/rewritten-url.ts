@@ -10,7 +10,7 @@ import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import { errorAnswer } from "../response/answers.ts";
 import { invalidRequest } from "./body.ts";
 
-/** The decoded segments of the original path: `s0`, `s1` and so on. */
+/** The decoded segments of the original path: `s0`, `s1` and so on. `/kv/{key}` has no `s0`. */
 export type Segments = Readonly<Record<string, string>>;
 
 /** The maximum number of segments to compare. Deeper paths are not checked. */
@@ -25,7 +25,8 @@ const BACKSLASHES = /\\|%5c/gi;
 
 /** Builds server routes that send every path shape to one handler, and capture its segments. */
 export function routesBySegments<Handler>(handler: Handler): Record<string, Handler> {
-  const routes: Record<string, Handler> = { "/": handler };
+  // The router decodes each segment that it captures, so the hot path captures only its key.
+  const routes: Record<string, Handler> = { "/": handler, "/kv/:s1": handler };
   let patterns = [""];
   for (let index = 0; index < SEGMENTS_MAX; index++) {
     const full = patterns.map((pattern) => `${pattern}/:s${index}`);
@@ -58,8 +59,8 @@ export function refuseRewrittenUrl(
 }
 
 /** Fast path for `/kv/{key}`: two segments before and after, with no backslash or escape. */
-function isPlain(url: string, start: number, { s0, s1, s2 }: Segments): boolean {
-  if (s1 === undefined || s2 !== undefined || s1.includes("\\") || s0?.includes("\\")) return false;
+function isPlain(url: string, start: number, { s0, s1 }: Segments): boolean {
+  if (s0 !== undefined || s1 === undefined || s1.includes("\\")) return false;
   const second = url.indexOf("/", start + 1);
   return second !== -1 && isLast(url, second) && !url.includes("%");
 }
@@ -77,7 +78,7 @@ function isLast(path: string, slash: number): boolean {
 }
 
 function misreadRouted(path: string, segments: Segments): string | undefined {
-  const sent = Object.values(segments);
+  const sent = Object.values(segments.s1 === undefined ? segments : { s0: "kv", ...segments });
   const backslashes = sent.join("").split("\\").length - 1;
   if (backslashes > 0 && backslashes > (path.match(BACKSLASHES)?.length ?? 0)) return BACKSLASH;
   const shown = path.split("/").filter((segment) => segment !== "");
