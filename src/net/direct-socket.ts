@@ -4,8 +4,9 @@
  * back pressure, errors and closing. Without the runtime's socket below it, it handles these too.
  */
 import type { Socket } from "node:net";
+import type { Writable } from "node:stream";
 
-type Wrapped = Socket & { readonly _handle?: Partial<Pick<Bun.Socket, "write">> | null };
+type Wrapped = Writable & { readonly _handle?: Partial<Pick<Bun.Socket, "write">> | null };
 
 /** Calls `take` with all bytes that arrive. The socket can't be paused afterwards. */
 export function readDirectly(socket: Socket, take: (bytes: Buffer) => void): void {

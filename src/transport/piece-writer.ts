@@ -2,7 +2,7 @@
  * Writes large frames to a socket piece by piece. No ping overtakes such a frame, so the pieces
  * that the peer takes are the only evidence that the link works.
  */
-import type { Socket } from "node:net";
+import type { Writable } from "node:stream";
 import { writeDirectly } from "../net/direct-socket.ts";
 
 export const PIECE_BYTES = 1024 * 1024;
@@ -10,12 +10,12 @@ export const PIECE_BYTES = 1024 * 1024;
 export const LARGE_FRAME_BYTES = 4 * PIECE_BYTES;
 
 export class PieceWriter {
-  readonly #socket: Socket;
+  readonly #socket: Writable;
   readonly #onPiece: () => void;
   /** The frames behind a large one; undefined unless one is being written. */
   #queue: Uint8Array[] | undefined;
 
-  constructor(socket: Socket, onPiece: () => void) {
+  constructor(socket: Writable, onPiece: () => void) {
     this.#socket = socket;
     this.#onPiece = onPiece;
   }

@@ -218,9 +218,8 @@ export function createKeyWrites(parts: HttpParts) {
       // With a precondition or an idempotency key, a null version means that nothing was written.
       const earlier = tombstone === undefined || hasPreconditions(request) ? null : tombstone;
       const version = versionText(answer.version ?? earlier);
-      return writtenText(
-        `{${keyField(key)},"version":${version},"existed":${existed},${confirmed(answer, request)}}`,
-      );
+      const tail = `"existed":${existed},${confirmed(answer, request)}`;
+      return writtenText(`{${keyField(key)},"version":${version},${tail}}`);
     } catch (error) {
       return errorAnswer(toKvError(error, parts.logger, request));
     }
