@@ -1,4 +1,5 @@
-/** Reads the CPU time and memory of a process from /proc. Throws BenchError if it has exited. */
+/** Reads the CPU time and memory of a process on Linux. Throws BenchError if it has exited. */
+import { dlopen } from "bun:ffi";
 import { readFileSync } from "node:fs";
 import { BenchError } from "../runner/bench-error.ts";
 
@@ -8,8 +9,28 @@ const USER_FIELD = 11;
 const SYSTEM_FIELD = 12;
 const KIBIBYTE = 1024;
 
+/** /proc counts in steps of 10 ms, and the CPU clock of a process in nanoseconds. */
+const clocks = openClocks();
+export const HAS_CPU_CLOCKS = clocks !== undefined;
+
+function openClocks() {
+  try {
+    return dlopen("libc.so.6", {
+      clock_getcpuclockid: { args: ["i32", "ptr"], returns: "i32" },
+      clock_gettime: { args: ["i32", "ptr"], returns: "i32" },
+    }).symbols;
+  } catch {
+    return undefined;
+  }
+}
+
 /** User and system time of all threads. */
 export function cpuSeconds(processId: number): number {
+  const [clock, time] = [new Int32Array(1), new BigInt64Array(2)];
+  const hasClock = clocks?.clock_getcpuclockid(processId, clock) === 0;
+  if (hasClock && clocks.clock_gettime(clock[0] ?? 0, time) === 0) {
+    return Number(time[0]) + Number(time[1]) / 1e9;
+  }
   const text = read(processId, "stat");
   // The second field is the name in parentheses, which may contain spaces and parentheses.
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { CommandName } from "../load/protocols/redis-collections.ts";
 import { inPart } from "../runner/figures.ts";
 import { fillInSteps } from "../runner/memory.ts";
-import { common, flag, integer } from "../runner/options.ts";
+import { common, flag, integer, names } from "../runner/options.ts";
 import { defineSuite, ratioFigure } from "../runner/report.ts";
 import type { Case, Session } from "../runner/session.ts";
 import { count } from "../runner/words.ts";
@@ -23,6 +23,7 @@ const TYPES: Record<string, { fill: CommandName; commands: readonly CommandName[
   list: { fill: "LPUSH", commands: ["LINDEX", "LPUSH + RPOP"] },
   stream: { fill: "XADD", commands: ["XADD MAXLEN"] },
 };
+type Types = readonly [string, (typeof TYPES)[string]][];
 const SMALL = 100;
 const ALONE = { followers: 0, quorum: 0 };
 const POINT = { workload: "writes", connections: 10, valueBytes: 16 } as const;
@@ -45,6 +46,7 @@ export const collections = defineSuite({
       "failover",
       "disk-failover",
     ] as const),
+    types: names("--types <list>", "types for size and memory", Object.keys(TYPES)),
     members: integer("--members <count>", "size of a large collection", [1_000, 1e7], [1e6, 32e3]),
     jobs: integer("--jobs <count>", "jobs that pass through the queue", [1e3, 1e9], [1e7, 1e5]),
     keys: integer("--keys <count>", "strings or members for recovery", [1_000, 1e7], [5e5, 2e4]),
@@ -54,9 +56,10 @@ export const collections = defineSuite({
     disk: common.disk(),
     out: common.out("output directory", "bench/out/collections"),
   },
-  async measure(session, { only, members, jobs, keys, behind, rounds }) {
-    if (only.includes("size")) await compareSizes(session, members, rounds);
-    if (only.includes("memory")) await compareMemory(session, members);
+  async measure(session, { only, members, jobs, keys, behind, rounds, ...options }) {
+    const types = Object.entries(TYPES).filter(([type]) => options.types.includes(type));
+    if (only.includes("size")) await compareSizes(session, types, { members, rounds });
+    if (only.includes("memory")) await compareMemory(session, types, members);
     if (only.includes("queue")) await measureUsedQueue(session, jobs, rounds);
     if (only.includes("recovery")) await compareRecovery(session, keys);
     if (only.includes("failover")) await measureLaggingFailover(session, behind, false);
@@ -70,11 +73,15 @@ export const collections = defineSuite({
 });
 
 /** Pipelines keep the cost of the socket from hiding that of the command. */
-async function compareSizes(session: Session, members: number, rounds: number): Promise<void> {
+async function compareSizes(
+  session: Session,
+  types: Types,
+  { members, rounds }: { members: number; rounds: number },
+): Promise<void> {
   const start = (at: DeployOptions) => startKvnode({ ...at, ...ALONE, resp: true });
   await using deployment = await session.deploy("kvnode for sizes", start);
   const cases: Case[] = [];
-  for (const [type, { fill, commands }] of Object.entries(TYPES)) {
+  for (const [type, { fill, commands }] of types) {
     console.error(`size: filling a ${type}`);
     for (const keys of [SMALL, members]) {
       const system = `${count(keys)} members`;
@@ -90,18 +97,25 @@ async function compareSizes(session: Session, members: number, rounds: number): 
   await session.rounds("size", cases, { rounds, seconds: 0.25, warmUpSeconds: 2 * rounds });
 }
 
-async function compareMemory(session: Session, keys: number): Promise<void> {
+async function compareMemory(session: Session, types: Types, keys: number): Promise<void> {
   const settingsOf = () => ({ BUN_OPTIONS: `--preload=${COLLECT_GARBAGE}` });
   const systems = new Map<string, (at: DeployOptions) => Promise<Deployment>>();
   if (isInstalled("redis-server")) systems.set("Redis", (at) => startRedis({ ...at, ...ALONE }));
   systems.set("kvnode", (at) => startKvnode({ ...at, ...ALONE, resp: true, settingsOf }));
   const figure = inPart("memory per member");
-  for (const [type, { fill }] of Object.entries(TYPES)) {
+  for (const [type, { fill }] of types) {
+    const bytes: number[] = [];
     for (const [system, start] of systems) {
       await using deployment = await session.deploy(`${system} for memory`, start);
       const point = { ...FILL, pipeline: 50, prefix: type, keys, command: fill };
       const { leaderBytes } = await fillInSteps(session, { system, deployment, point });
       session.results.figures.push(figure(`${type}, ${system}`, leaderBytes, "bytes"));
+      bytes.push(leaderBytes);
     }
+    const [redis, ours] = bytes;
+    if (redis === undefined || ours === undefined) continue;
+    session.results.figures.push(
+      figure(`${type}, kvnode / Redis`, ours / redis, "×", { digits: 1 }),
+    );
   }
 }

@@ -3,15 +3,7 @@ import { existsSync } from "node:fs";
 import { mkdir, symlink } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
-
-const ROOT = resolve(import.meta.dir, "../..");
-const BUILD_INPUTS = [
-  "src",
-  "package.json",
-  "package-lock.json",
-  "scripts/build.ts",
-  "scripts/program.ts",
-];
+import { describeTree, isChanged, ROOT } from "../runner/working-tree.ts";
 
 export interface Build {
   /** The commit and its subject, or the path of the executable. */
@@ -59,7 +51,7 @@ function given(executable: string): Build {
 
 /** Defaults to the last release, and otherwise to the commit before the current changes. */
 async function revisionOf(named: string | undefined): Promise<string> {
-  const revision = named ?? (await lastRelease()) ?? ((await isChanged()) ? "HEAD" : "HEAD~1");
+  const revision = named ?? (await lastRelease()) ?? (isChanged() ? "HEAD" : "HEAD~1");
   const found = await git(["rev-parse", "--verify", "--quiet", `${revision}^{commit}`]);
   if (found.code !== 0) {
     throw new BenchError(`--against "${revision}": there is no such commit.`, EXIT_USAGE);
@@ -72,13 +64,9 @@ async function lastRelease(): Promise<string | undefined> {
   return code === 0 ? text : undefined;
 }
 
-async function isChanged(): Promise<boolean> {
-  return (await git(["status", "--porcelain", "--", ...BUILD_INPUTS])).text !== "";
-}
-
 async function buildTree(directory: string): Promise<Build> {
   const executable = join(directory, "current", "kvnode");
-  const name = `${await nameOf("HEAD")}${(await isChanged()) ? " (with changes)" : ""}`;
+  const name = describeTree();
   await build(ROOT, executable);
   return { name, executable };
 }

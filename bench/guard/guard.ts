@@ -13,7 +13,7 @@ import {
   parseOption,
 } from "../runner/options.ts";
 import { defineSuite } from "../runner/report.ts";
-import type { Case, Session } from "../runner/session.ts";
+import { type Case, type Session, WARM_OPERATIONS } from "../runner/session.ts";
 import { type KvnodeOptions, startKvnode } from "../systems/kvnode.ts";
 import { SYSTEMS } from "../systems/systems.ts";
 import { type Point, resolvePoint, WORKLOAD_NAMES } from "../workloads.ts";
@@ -54,14 +54,14 @@ const OPTIONS = {
     shown: DEFAULT_POINTS,
   }),
   resp: flag("--resp", "compare the builds over the Redis protocol instead of HTTP"),
-  pairs: integer("--pairs <count>", "pairs of loads per point, in total", [2, 1_000], [40, 20]),
-  rounds: common.rounds("how often both groups are started", 2, 1),
+  pairs: integer("--pairs <count>", "pairs of loads per point, in total", [2, 1_000], [80, 40]),
+  rounds: common.rounds("how often both groups are started and warmed up", 4, 2),
+  coldStarts: integer("--cold-starts <count>", "further starts for cold speed", [0, 100], [4, 0]),
   sliceMs: option("--slice <time>", "duration of a load", parseOption(parseTimeout(100, 600_000)), {
-    usual: 1_000,
-    quick: 400,
-    shown: "1s",
+    usual: 200,
+    shown: "200ms",
   }),
-  warmUpSeconds: integer("--warm-up <seconds>", "warm-up per workload", [0, 600], [10, 5]),
+  warmUp: integer("--warm-up <requests>", "warm-up per workload", [0, 1e8], [WARM_OPERATIONS]),
   /** True for the default directory; undefined for in-memory nodes. */
   disk: optional<string | true>(
     "--disk [directory]",
@@ -116,7 +116,7 @@ export const guard = defineSuite({
     if (!options.only.includes("security") || points.length === 0) return;
     const secured = { executable, security: createSecurity(directory) };
     const pair = { plain: { executable }, secured };
-    await comparePair(session, "security", pair, { ...options, points });
+    await comparePair(session, "security", pair, { ...options, points, coldStarts: 0 });
   },
   analyze,
 });
@@ -129,13 +129,14 @@ async function comparePair(
   session: Session,
   part: string,
   pair: Record<string, KvnodeOptions>,
-  { points, pairs, rounds, sliceMs, warmUpSeconds, disk }: GuardOptions,
+  { points, pairs, rounds, coldStarts, sliceMs, warmUp, disk }: GuardOptions,
 ): Promise<void> {
   const entries = Object.entries(pair);
   const [first] = Object.keys(pair);
   const failover = points.some((point) => resolvePoint(point).atFollower);
+  const workloads = new Set(points.map(({ workload }) => workload)).size;
   const pairsBefore = (start: number) => Math.floor((pairs * start) / rounds);
-  for (let start = 0; start < rounds; start++) {
+  for (let start = 0; start < rounds + coldStarts; start++) {
     await using stack = new AsyncDisposableStack();
     const cases: Case[] = [];
     for (const [system, own] of start % 2 === 0 ? entries : entries.toReversed()) {
@@ -145,11 +146,13 @@ async function comparePair(
       const baseline = system === first ? undefined : first;
       cases.push(...points.map((point) => ({ system, baseline, deployment, point })));
     }
+    await session.measureCold(cases, { part: `${part}, cold`, round: start + 1 });
+    if (start >= rounds) continue;
     await session.rounds(part, cases, {
       firstRound: pairsBefore(start) + 1,
       rounds: pairsBefore(start + 1) - pairsBefore(start),
       seconds: sliceMs / 1000,
-      warmUpSeconds: warmUpSeconds * new Set(points.map(({ workload }) => workload)).size,
+      warmUpOperations: (warmUp * workloads) / points.length,
     });
   }
 }

@@ -1,19 +1,21 @@
 /** Turns the guard's pairs into a verdict for each point and measure. */
 import { barChart } from "../plot/charts.ts";
-import { type Analysis, AXES, failuresOf } from "../runner/report.ts";
+import { type Analysis, AXES, failuresOf, RATIO_MEASURES } from "../runner/report.ts";
 import { type Measure, type Series, toRows } from "../runner/samples.ts";
+import { COLD_OPERATIONS } from "../runner/session.ts";
 import type { Table } from "../runner/tables.ts";
+import { count } from "../runner/words.ts";
 import { WORKLOADS, type WorkloadRow } from "../workloads.ts";
 import { EQUAL_WITHIN, judgeRatios, type RatioEstimate } from "./ratio.ts";
 
 /** `--fail-if-slower` fails if secured writes reach less than this share of plain throughput. */
 const SECURED_SHARE_MIN = 0.8;
-const MEASURES: readonly Measure[] = ["perSecond", "p99Ms", "leaderMicros", "followersMicros"];
 const HEAD = ["point", "measure", "baseline", "measured", "ratio", "95% interval", "verdict"];
 
 export function analyze(series: readonly Series[], options: { failIfSlower: boolean }): Analysis {
   const of = (part: string) => series.filter((each) => each.part === part);
-  const builds = compare(of("builds"), MEASURES);
+  const builds = compare(of("builds"), RATIO_MEASURES);
+  const cold = compare(of("builds, cold"), RATIO_MEASURES);
   const security = compare(of("security"), ["perSecond"]);
   const regressions = [
     ...builds.filter(({ verdict }) => verdict === "slower"),
@@ -29,7 +31,16 @@ export function analyze(series: readonly Series[], options: { failIfSlower: bool
   });
   return {
     tables: [
-      tableOf(`current / other (equal: within ±${100 * EQUAL_WITHIN}%)`, builds, describeVerdict),
+      tableOf(
+        `current / other, warm (equal: within ±${100 * EQUAL_WITHIN}%)`,
+        builds,
+        describeVerdict,
+      ),
+      tableOf(
+        `current / other, cold (the first ${count(COLD_OPERATIONS)} requests)`,
+        cold,
+        describeVerdict,
+      ),
       tableOf("secured / plain", security, ({ low, high }) => {
         if (low >= SECURED_SHARE_MIN) return `at least ${SECURED_SHARE_MIN}`;
         return high < SECURED_SHARE_MIN ? `below ${SECURED_SHARE_MIN}` : "undecided";
@@ -38,6 +49,7 @@ export function analyze(series: readonly Series[], options: { failIfSlower: bool
     csv: {
       pairs: toRows(of("builds").flatMap(({ samples }) => samples)),
       ratios: toRows(builds),
+      "cold-ratios": toRows(cold),
       "security-pairs": toRows(of("security").flatMap(({ samples }) => samples)),
       "security-ratios": toRows(security),
     },

@@ -7,7 +7,8 @@ import { inPart } from "../runner/figures.ts";
 import { MEMORY_KEYS_MIN, measureMemory } from "../runner/memory.ts";
 import { defineSuite } from "../runner/report.ts";
 import { toRows } from "../runner/samples.ts";
-import type { Case, Session } from "../runner/session.ts";
+import { type Case, type Session, WARM_OPERATIONS } from "../runner/session.ts";
+import { type Deployment, localTarget } from "../systems/deployment.ts";
 import type { KvnodeOptions } from "../systems/kvnode.ts";
 import { installLines, isInstalled, SYSTEMS, type SystemName } from "../systems/systems.ts";
 import { resolvePoint } from "../workloads.ts";
@@ -16,17 +17,17 @@ import { countRounds } from "./pipeline-rounds.ts";
 import {
   DELAY_MS,
   DELAYED,
+  HELD,
   OPTIONS,
   type PeersOptions,
   pointsOf,
+  roundsOf,
   runsPart,
   TWINS,
-  warmUpSecondsOf,
 } from "./plan.ts";
 import { profile } from "./profile.ts";
 
 const IN_MEMORY: readonly SystemName[] = ["kvnode-resp", "kvnode-memory", "redis"];
-const COLD_SECONDS = 2;
 
 export const peers = defineSuite({
   command: "bench:peers",
@@ -101,7 +102,7 @@ async function deploy(
 
 /** Starts and warms up each system once. Disks run apart, because they stay busy after a load. */
 async function measureWarm(session: Session, options: PeersOptions, onDisk: boolean) {
-  const { followers, seconds } = options;
+  const { followers } = options;
   const systems = new Map<SystemName, KvnodeOptions>();
   for (const name of options.systems) {
     if ((SYSTEMS[name].onDisk ?? false) === onDisk) systems.set(name, {});
@@ -126,13 +127,13 @@ async function measureWarm(session: Session, options: PeersOptions, onDisk: bool
     const simpler = ours(twin);
     if (simpler && ours(row)) cases.push({ ...simpler, system, label: row, baseline: undefined });
   }
-  const rounds = onDisk ? options.axisRounds : options.rounds;
-  const limits = { rounds, seconds, warmUpSeconds: warmUpSecondsOf(options) };
-  await session.rounds(onDisk ? "on disk" : "in memory", byPoint(cases), limits);
+  const part = onDisk ? "on disk" : "in memory";
+  if (options.warmUp !== 0) await session.measureCold(cases, { part: `${part}, cold`, round: 1 });
+  await session.rounds(part, byPoint(cases), roundsOf(options));
 }
 
 async function measureDelayed(session: Session, options: PeersOptions): Promise<void> {
-  const { followers, seconds, axisRounds: rounds } = options;
+  const { followers } = options;
   using proxy = new DelayingProxy(DELAY_MS);
   await using stack = new AsyncDisposableStack();
   const cases: Case[] = [];
@@ -143,9 +144,31 @@ async function measureDelayed(session: Session, options: PeersOptions): Promise<
     if (deployment === undefined) continue;
     const baseline = name === "redis" ? undefined : `redis, ${DELAYED}`;
     cases.push(...casesOf(name, options, { system, deployment, baseline }));
+    if (name !== "redis") continue;
+    const held = {
+      system: `redis, ${HELD}`,
+      baseline: system,
+      deployment: behind(proxy, deployment),
+    };
+    cases.push(...casesOf(name, options, held).filter(({ point }) => point.jobs || point.jobBatch));
   }
-  const limits = { rounds, seconds, warmUpSeconds: warmUpSecondsOf(options) };
-  await session.rounds(DELAYED, byPoint(cases), limits);
+  await session.rounds(DELAYED, byPoint(cases), roundsOf(options));
+}
+
+/**
+ * BullMQ sends no WAIT, so a delay between the nodes costs Redis nothing. Reaching Redis through
+ * the same proxy adds one round of replication to each reply, which is what kvnode waits for.
+ */
+function behind(proxy: DelayingProxy, deployment: Deployment): Deployment {
+  let port: number | undefined;
+  return {
+    ...deployment,
+    async connect(point) {
+      const direct = await deployment.connect(point);
+      port ??= proxy.open(direct.targets[0]?.port ?? 0);
+      return { ...direct, targets: [localTarget(port)] };
+    },
+  };
 }
 
 function casesOf(name: SystemName, options: PeersOptions, shared: Omit<Case, "point">): Case[] {
@@ -171,20 +194,19 @@ async function measureColdStarts(session: Session, name: SystemName, options: Pe
   if (nodeWarmUpSeconds > 0 && name !== "redis") {
     variants.set(`${name}, WARM_UP=${nodeWarmUpSeconds}s`, { WARM_UP: `${nodeWarmUpSeconds}s` });
   }
-  const all = options.connections;
-  for (const connections of all) {
+  for (const connections of options.connections) {
     const point = { workload: "writes", connections } as const;
     const reference = { system: baseline, deployment: warm, point };
     console.error(`cold starts: ${name}, ${connections} connections`);
-    await session.load(reference, { seconds: options.coldWarmUpSeconds / all.length });
+    await session.warmUp(reference, options.warmUp ?? WARM_OPERATIONS);
     for (let round = 1; round <= options.coldRounds; round++) {
-      const limits = { part: "cold", round, seconds: COLD_SECONDS };
+      const at = { part: "cold", round };
       for (const [system, settings] of variants) {
         const own = { followers, label: system, settingsOf: () => settings };
         await using deployment = await deploy(session, name, own);
-        if (deployment) await session.measure({ system, baseline, deployment, point }, limits);
+        if (deployment) await session.measureCold([{ system, baseline, deployment, point }], at);
       }
-      await session.measure(reference, limits);
+      await session.measureCold([reference], at);
     }
   }
 }

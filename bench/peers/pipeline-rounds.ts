@@ -11,6 +11,7 @@ import type { PeersOptions } from "./plan.ts";
 
 const PIPELINE = 200;
 const DELAY_MS = 20;
+const SECONDS = 0.5;
 const PIPELINES = [
   ["SET", "shared-writes"],
   ["transactions", "shared-transactions"],
@@ -18,7 +19,7 @@ const PIPELINES = [
   ["SET + PUBLISH", "shared-results"],
 ] as const;
 
-export async function countRounds(session: Session, { followers, keys, seconds }: PeersOptions) {
+export async function countRounds(session: Session, { followers, keys }: PeersOptions) {
   const system = "kvnode-resp, for rounds";
   using proxy = new DelayingProxy();
   const group = { followers, quorum: Math.ceil(followers / 2), proxy };
@@ -28,7 +29,7 @@ export async function countRounds(session: Session, { followers, keys, seconds }
     const each = { system, deployment, point: { workload, connections: 1, pipeline, keys } };
     const latencyAt = async (delayMs: number) => {
       proxy.delayMs = delayMs;
-      return (await session.load(each, { seconds })).writes.p50;
+      return (await session.load(each, { seconds: SECONDS })).writes.p50;
     };
     // The first load is a warm-up.
     await latencyAt(0);

@@ -14,7 +14,7 @@ import {
   parseOption,
   wholeNumber,
 } from "../runner/options.ts";
-import type { Case } from "../runner/session.ts";
+import { type Case, WARM_OPERATIONS } from "../runner/session.ts";
 import { plural } from "../runner/words.ts";
 import { SYSTEM_NAMES } from "../systems/systems.ts";
 import {
@@ -50,6 +50,9 @@ export const ROWS: Partial<Record<WorkloadName, string>> = {
   "push-pop": "LPUSH + RPOP on one key",
   zincrby: "ZINCRBY on one key",
   xadd: "XADD … MAXLEN on one key",
+  "xadd-approximate": "XADD … MAXLEN ~ on one key",
+  rpush: "RPUSH on 20 long lists",
+  "pipelined-rpush": "pipelines of 128 RPUSH",
   "consumer-group": "XADD + XREADGROUP + XACK",
   "hset-fields": "HSET of three fields",
   hincrby: "HINCRBY",
@@ -79,9 +82,12 @@ const WARM_PARTS = ["in-memory", "on-disk", "delayed", "rounds", "per-key"] as c
 /** The delay between the nodes in the part `delayed`, in each direction. */
 export const DELAY_MS = 1;
 export const DELAYED = `${DELAY_MS} ms apart`;
+export const HELD = "replies held";
 
 const CONNECTIONS = 50;
 const VALUE_BYTES = 16;
+/** Workloads share most of their code, but each has some of its own to compile. */
+const WARM_UP_MIN = 50_000;
 
 const parseSeconds = parseOption((text) => {
   if (Number(text) >= 0.1 && Number(text) <= 600) return Number(text);
@@ -109,21 +115,14 @@ export const OPTIONS = {
   connections: integers("--connections <list>", "connections", [1, 2_000], [`${CONNECTIONS}`]),
   quorums: optional("--quorums <list>", "also write with these quorums", numberList(1, 30)),
   values: optional("--values <list>", "also write values of these sizes", numberList(1, 1e6)),
-  rounds: common.rounds("rounds in memory", 6, 2),
-  axisRounds: integer("--axis-rounds <count>", "rounds on disk or delayed", [1, 100], [4, 2]),
-  seconds: option("--seconds <count>", "duration of each load", parseSeconds, { usual: 0.5 }),
-  warmUpSeconds: optional(
-    "--warm-up-seconds <count>",
-    "load on each kvnode group before the first round (default: 2 per workload, at least 12)",
-    wholeNumber(0, 600),
+  rounds: common.rounds("rounds per workload", 20, 5),
+  seconds: option("--seconds <count>", "duration of each load", parseSeconds, { usual: 0.2 }),
+  warmUp: optional(
+    "--warm-up <operations>",
+    `warm-up per workload (default: ${WARM_OPERATIONS} in total, and at least ${WARM_UP_MIN} each)`,
+    wholeNumber(0, 1e8),
   ),
   coldRounds: integer("--cold-rounds <count>", "new groups per cold result", [1, 100], [3, 1]),
-  coldWarmUpSeconds: integer(
-    "--cold-warm-up-seconds <count>",
-    "load on the warm group that new groups are compared with",
-    [1, 600],
-    [30, 6],
-  ),
   nodeWarmUpSeconds: integer(
     "--node-warm-up-seconds <count>",
     "also measure cold starts with this WARM_UP; 0 skips them",
@@ -143,8 +142,9 @@ export function runsPart({ only }: PeersOptions, part: (typeof WARM_PARTS)[numbe
   return only.some((each) => each === part || aliases.includes(each));
 }
 
-export function warmUpSecondsOf({ warmUpSeconds, loads }: PeersOptions): number {
-  return warmUpSeconds ?? Math.max(12, 2 * loads.length);
+export function roundsOf({ rounds, seconds, warmUp, loads }: PeersOptions) {
+  const warmUpOperations = warmUp ?? Math.max(WARM_UP_MIN, WARM_OPERATIONS / loads.length);
+  return { rounds, seconds, warmUpOperations };
 }
 
 /** A point with other than the usual settings says so in its label. */

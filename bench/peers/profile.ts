@@ -1,8 +1,8 @@
 /** `bench:peers --profile`: records a CPU profile of each warm node under one workload. */
 import { join, resolve } from "node:path";
-import type { Session } from "../runner/session.ts";
+import { type Session, WARM_OPERATIONS } from "../runner/session.ts";
 import { startKvnode } from "../systems/kvnode.ts";
-import { type PeersOptions, pointsOf, warmUpSecondsOf } from "./plan.ts";
+import { type PeersOptions, pointsOf } from "./plan.ts";
 
 const PRELOAD = join(import.meta.dir, "restart-profile.ts");
 const PROFILE_SECONDS = 8;
@@ -20,7 +20,7 @@ export async function profile(session: Session, options: PeersOptions): Promise<
   const group = { ...kind, followers, quorum: Math.ceil(followers / 2), settingsOf };
   await using deployment = await session.deploy(system, (at) => startKvnode({ ...at, ...group }));
   for (const each of pointsOf(options).slice(0, 1)) {
-    await session.load({ ...each, system, deployment }, { seconds: warmUpSecondsOf(options) });
+    await session.warmUp({ ...each, system, deployment }, options.warmUp ?? WARM_OPERATIONS);
     for (const processId of deployment.processIds()) process.kill(processId, "SIGUSR2");
     const limits = { part: "profile", round: 1, seconds: PROFILE_SECONDS };
     await session.measure({ ...each, system, deployment }, limits);

@@ -14,12 +14,12 @@ export function runRows({ runs }: Results): Rows {
   return [RUN_COLUMNS, ...runs.filter(({ series }) => series === "quorum").map(runCells)];
 }
 
-/** `series.csv`: one row per run with few clients or without delay. */
+/** `series.csv`: one row per run with one client or without delay. */
 export function seriesRows({ runs }: Results): Rows {
   return [
     ["series", "clients", ...RUN_COLUMNS],
     ...runs
-      .filter(({ series }) => series === "few-clients" || series === "no-delay")
+      .filter(({ series }) => series === "one-client" || series === "no-delay")
       .map((run) => [run.series, run.clients, ...runCells(run)]),
   ];
 }

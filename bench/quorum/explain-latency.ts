@@ -6,7 +6,7 @@ import { sum } from "simple-statistics";
 import { count, plural } from "../runner/words.ts";
 import { describeFailures, LIST, millisecondRange, milliseconds, nameQuorums } from "./format.ts";
 import { type Estimate, estimateChange, estimateMean, sideOf } from "./noise.ts";
-import { FEW_CLIENTS, LONG_DELAY_REPEATS_MAX } from "./plan.ts";
+import { LONG_DELAY_REPEATS_MAX } from "./plan.ts";
 import { measuredRows, type QuorumRow, quorumRows, type Results, type Setting } from "./results.ts";
 
 /** A mean within this fraction of theory counts as agreeing with it. */
@@ -33,7 +33,6 @@ export function explainLatency(results: Results, isLong = false): string {
     steps(rows, first, last),
     theory(setting, first, last),
     gap(rows, isLong),
-    queueing(rows, results),
   ].filter(Boolean);
   const isOpen = findings.some((sentence) => sentence.includes("inconclusive"));
   const remedy = isOpen && advice(rows, setting, isLong);
@@ -156,22 +155,53 @@ function gap(rows: readonly QuorumRow[], isLong: boolean): string {
   return sentences.filter(Boolean).join(" ");
 }
 
-/** Whether fewer clients shrink the gap, if there is a gap at every quorum. */
-function queueing(rows: readonly QuorumRow[], results: Results): string {
-  const { clients } = results.setting;
-  const few = measuredRows(results, "few-clients");
-  const sides = rows.map((row) => {
-    const other = few.find(({ quorum }) => quorum === row.quorum);
-    return other && sideOf(gapOf(row)) === "above" ? sideOf(changeOf(row, other)) : undefined;
-  });
-  if (clients <= FEW_CLIENTS || sides.includes(undefined) || sides.includes("above")) return "";
-  const gaps = millisecondRange(few.map((row) => gapOf(row).value));
-  const found = `With ${FEW_CLIENTS} clients instead of ${count(clients)} the gap is ${gaps}`;
-  const open = rows.filter((_, index) => sides[index] === "open");
-  return open.length === 0
-    ? `${found}, so part of it is queueing.`
-    : `${found}; at ${nameQuorums(open)} that is within the noise, so the part that queueing ` +
-        "plays is inconclusive.";
+/** The paragraph on why one client is closer to theory than many; empty without such runs. */
+export function explainQueueing(results: Results): string {
+  const alone = measuredRows(results, "one-client");
+  const pairs = measuredRows(results, "quorum").flatMap((many) =>
+    alone.filter(({ quorum }) => quorum === many.quorum).map((one) => ({ one, many })),
+  );
+  const [first, last] = [pairs[0], pairs.at(-1)];
+  if (first === undefined || last === undefined) return "";
+  const clients = plural(results.setting.clients, "client");
+  const gaps = pairs.map(({ one }) => gapOf(one).value);
+  const sentences = [
+    "A single client never waits behind another write.",
+    gaps.every((value) => value > 0)
+      ? `Its latency is ${millisecondRange(gaps)} above theory, which is the time that the ` +
+        "client, the leader and a follower need to process one write."
+      : `Its latency is within ${milliseconds(Math.max(...gaps.map(Math.abs)))} of theory.`,
+  ];
+  const rise = changeOf(first.one, last.one);
+  if (sideOf(rise) === "above") {
+    sentences.push(
+      `From quorum ${first.one.quorum} to ${last.one.quorum} it rose by ` +
+        `${milliseconds(rise.value)} ± ${milliseconds(rise.margin)}, and theory predicts ` +
+        `${milliseconds(last.one.theoryMs - first.one.theoryMs)}.`,
+    );
+  }
+  const slower = pairs.filter(({ one, many }) => sideOf(changeOf(one, many)) === "above");
+  const example = slower.at(-1);
+  if (example === undefined) {
+    sentences.push(
+      `With ${clients}, latency is not higher beyond the noise, so this run shows no queueing.`,
+    );
+    return sentences.join(" ");
+  }
+  const { one, many } = example;
+  const where =
+    slower.length < pairs.length ? ` at ${nameQuorums(slower.map((each) => each.one))}` : "";
+  const added = millisecondRange(slower.map((each) => changeOf(each.one, each.many).value));
+  const times = (ratio: number) => `${ratio.toFixed(1)} times`;
+  sentences.push(
+    `With ${clients}, a write${where} takes ${added} longer. That is queueing: it waits while ` +
+      "the processors handle other writes.",
+    "Each client has one write in flight, so latency = clients / throughput (Little's law).",
+    `At quorum ${one.quorum}, ${clients} got ` +
+      `${times(many.throughputPerSecond / one.throughputPerSecond)} the throughput of one, so ` +
+      `each write took ${times(many.meanMs / one.meanMs)} as long.`,
+  );
+  return sentences.join(" ");
 }
 
 function failures(results: Results): string {
@@ -189,7 +219,7 @@ function failures(results: Results): string {
 }
 
 function additionalFailures({ runs }: Results): string {
-  const others = runs.filter(({ series }) => series === "few-clients" || series === "no-delay");
+  const others = runs.filter(({ series }) => series === "one-client" || series === "no-delay");
   const kinds = describeFailures(others);
   return kinds && `Writes failed in the additional runs in series.csv (${kinds}).`;
 }

@@ -35,15 +35,13 @@ export interface ReadStep extends Run {
 
 export type Step = WriteStep | ReadStep;
 
-/** Clients in the `few-clients` series. */
-export const FEW_CLIENTS = 5;
-/** The JIT compiler needs tens of thousands of writes to optimize a node fully. */
-const WARM_UP = { writesMax: 100_000, clients: 20 };
+/** The JIT compiler needs this many writes to optimize a node fully. */
+const WARM_UP = { writesMax: 300_000, clients: 20 };
 /** The load at which kvnode is also compared with other systems. */
 const NO_DELAY = { clients: 20, quorum: 3, repeats: 3 };
 export const LONG_DELAY_REPEATS_MAX = 5;
 /** The share of the time limit by which each part ends. The rest is for writing the report. */
-const ENDS = { warmUp: 0.06, main: 0.58, longDelay: 0.84, reads: 0.93, noDelay: 0.97 };
+const ENDS = { warmUp: 0.1, main: 0.58, longDelay: 0.84, reads: 0.93, noDelay: 0.97 };
 /** A part that starts late still measures something. */
 const PART_SECONDS_MIN = 0.5;
 /** Runs are short enough that this many rounds fit, since fewer say little about the noise. */
@@ -72,17 +70,19 @@ export function* planSteps(
   }
 
   yield writeStep(
-    { ...setting, clients: WARM_UP.clients, writes: Math.min(writes * 10, WARM_UP.writesMax) },
+    { ...setting, clients: WARM_UP.clients, writes: Math.min(writes * 30, WARM_UP.writesMax) },
     { series: "warm-up", quorum: Math.max(...quorums), repeat: 1, seconds: secondsFor("warmUp") },
   );
 
   // A round has one and a half runs per quorum, and some time goes to the checks between them.
   const seconds = secondsFor("main") / ROUNDS_MIN / quorums.length / 1.75;
-  const few = { ...setting, clients: FEW_CLIENTS, writes: Math.ceil(writes / 2) };
+  const alone = { ...setting, clients: 1, writes: Math.ceil(writes / setting.clients) };
   yield* rounds("main", repeats, (repeat) =>
     quorums.flatMap((quorum) => [
       writeStep(setting, { series: "quorum", quorum, repeat, seconds }),
-      writeStep(few, { series: "few-clients", quorum, repeat, seconds: seconds / 2 }),
+      ...(setting.clients > 1
+        ? [writeStep(alone, { series: "one-client", quorum, repeat, seconds: seconds / 2 })]
+        : []),
     ]),
   );
 

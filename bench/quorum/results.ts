@@ -5,11 +5,11 @@ import { type LatencyStatistics, summarize } from "../load/statistics.ts";
 import { type DelayModel, meanLatencyMs } from "./theory.ts";
 
 /**
- * The experiment that a run belongs to. `quorum` is the main one, `few-clients` repeats it with
- * less queueing, `long-delay` repeats it with a delay that dwarfs the overhead, and `no-delay`
+ * The experiment that a run belongs to. `quorum` is the main one, `one-client` repeats it
+ * without queueing, `long-delay` repeats it with a delay that dwarfs the overhead, and `no-delay`
  * measures the nodes without the simulated delay.
  */
-export type Series = "quorum" | "few-clients" | "long-delay" | "no-delay";
+export type Series = "quorum" | "one-client" | "long-delay" | "no-delay";
 
 /** How far the followers were behind the leader right after the last write of a run. */
 export interface Lag {

@@ -1,8 +1,8 @@
 /** `summary.md`: the report as a page with plots. */
 import { factLines, markdownTable } from "../runner/tables.ts";
-import { describeDelay, plural } from "../runner/words.ts";
+import { count, describeDelay, plural } from "../runner/words.ts";
 import { explainConsistency } from "./explain-consistency.ts";
-import { explainLatency } from "./explain-latency.ts";
+import { explainLatency, explainQueueing } from "./explain-latency.ts";
 import { countRange, describeCluster, describeLoad } from "./format.ts";
 import { longDelayResults, quorumRows, type Results, type Series } from "./results.ts";
 import {
@@ -35,6 +35,7 @@ export function summaryMarkdown(results: Results, plots: readonly string[]): str
   const series = long === undefined ? [results] : [results, long];
   const delayOf = ({ setting }: Results) =>
     long === undefined ? "" : `**Delay ${describeDelay(setting)}.** `;
+  const queueing = explainQueueing(results);
   const differences = render(differenceTable(results));
   const stale = render(staleTable(results));
   const blocks = [
@@ -42,7 +43,9 @@ export function summaryMarkdown(results: Results, plots: readonly string[]): str
     results.consistency === undefined ? "**Ended early: these results are incomplete.**" : "",
     section("Mean write latency by write quorum", [
       image("latency", "Mean write latency by write quorum, measured and in theory"),
-      ...series.map((each) => delayOf(each) + explainLatency(each, each === long)),
+      delayOf(results) + explainLatency(results),
+      queueing && `**One client and ${count(results.setting.clients)}.** ${queueing}`,
+      long ? delayOf(long) + explainLatency(long, true) : "",
       latencies && NOISE_NOTE,
     ]),
     section("Consistency check: do the replicas match the leader?", [
@@ -66,7 +69,7 @@ export function summaryMarkdown(results: Results, plots: readonly string[]): str
       stale && STALE_NOTE,
     ]),
     section("Additional runs", [
-      ...additionalRuns(results, "few-clients", "With the same delay"),
+      ...additionalRuns(results, "one-client", "With the same delay"),
       ...(long
         ? additionalRuns(long, "quorum", `With a delay of ${describeDelay(long.setting)}`)
         : []),

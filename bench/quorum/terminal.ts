@@ -1,12 +1,12 @@
 /** The report for a terminal. It is kept short so that the main result stays on the screen. */
 import { textBars } from "../plot/text-bars.ts";
 import { terminalTable } from "../runner/tables.ts";
-import { describeDelay, wrap } from "../runner/words.ts";
+import { describeDelay, plural, wrap } from "../runner/words.ts";
 import { hasMismatch } from "./consistency.ts";
 import { explainConsistency } from "./explain-consistency.ts";
-import { explainLatency } from "./explain-latency.ts";
+import { explainLatency, explainQueueing } from "./explain-latency.ts";
 import { describeCluster, describeLoad, milliseconds } from "./format.ts";
-import { longDelayResults, quorumRows, type Results } from "./results.ts";
+import { longDelayResults, type QuorumRow, quorumRows, type Results } from "./results.ts";
 import {
   consistencyTable,
   differenceLines,
@@ -20,9 +20,11 @@ const COLUMNS = 80;
 /** The latency plot and the consistency check, each with its explanation, then the details. */
 export function terminalReport(results: Results): string {
   const long = longDelayResults(results);
+  const queueing = explainQueueing(results);
   const blocks = [
     ["Mean write latency by write quorum", ...latencyChart(results)],
     wrap(explainLatency(results), COLUMNS),
+    queueing ? wrap(queueing, COLUMNS) : [],
     ...(long
       ? [
           ["The same with a long delay", ...latencyChart(long)],
@@ -46,15 +48,25 @@ export function terminalReport(results: Results): string {
 function latencyChart(results: Results): string[] {
   const rows = quorumRows(results, "quorum");
   if (rows.length === 0) return [];
-  const bars = rows.flatMap(({ quorum, meanMs, theoryMs, success }) => [
-    {
-      label: `${`quorum ${quorum}`.padEnd(10)}measured`,
-      value: meanMs,
-      text: success > 0 ? milliseconds(meanMs) : "all writes failed",
-    },
-    { label: `${"".padEnd(10)}theory`, value: theoryMs, text: milliseconds(theoryMs), light: true },
-  ]);
   const { setting } = results;
+  const alone = quorumRows(results, "one-client");
+  const name = alone.length > 0 ? plural(setting.clients, "client") : "measured";
+  const barOf = (label: string, { meanMs, success }: QuorumRow) => {
+    return { label, value: meanMs, text: success > 0 ? milliseconds(meanMs) : "all writes failed" };
+  };
+  const indent = "".padEnd(10);
+  const bars = rows.flatMap((row) => [
+    barOf(`quorum ${row.quorum}`.padEnd(10) + name, row),
+    ...alone
+      .filter(({ quorum }) => quorum === row.quorum)
+      .map((one) => barOf(`${indent}1 client`, one)),
+    {
+      label: `${indent}theory`,
+      value: row.theoryMs,
+      text: milliseconds(row.theoryMs),
+      light: true,
+    },
+  ]);
   return [describeCluster(setting), describeLoad(setting, rows), "", ...textBars(bars)];
 }
 

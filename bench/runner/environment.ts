@@ -1,5 +1,6 @@
 /** Describes the machine and software of a run. `nodes` names the executable under test. */
 import { arch, cpus, loadavg, platform, release, totalmem } from "node:os";
+import { describeTree } from "./working-tree.ts";
 
 export function describeEnvironment(nodes: string): Map<string, string> {
   const processors = cpus();
@@ -11,6 +12,7 @@ export function describeEnvironment(nodes: string): Map<string, string> {
       `${model}, ${processors.length} cores for nodes and load generator, ${gigabytes} GiB`,
     ],
     ["System", `${platform()} ${release()} ${arch()}, Bun ${Bun.version}`],
+    ["Commit", describeTree()],
     ["Nodes", nodes],
     ["Load average at the start", `${(loadavg()[0] ?? 0).toFixed(2)} (1 minute)`],
     ["Date", new Date().toISOString()],

@@ -130,8 +130,16 @@ function tableOf([part, all]: [string, Series[]]): Table {
   };
 }
 
+export const RATIO_MEASURES: readonly Measure[] = [
+  "perSecond",
+  "p99Ms",
+  "leaderMicros",
+  "followersMicros",
+  "nodesMicros",
+];
+
 function ratioRecords({ part, point, system, baseline, ratios }: Series): object[] {
-  return (["perSecond", "p99Ms", "nodesMicros"] as const).flatMap((measure) => {
+  return RATIO_MEASURES.flatMap((measure) => {
     const all = ratios(measure);
     const [median, min, max] = spreadOf(all) ?? [];
     const record = { part, point, system, baseline, measure, median, min, max, rounds: all.length };

@@ -28,6 +28,8 @@ export interface Sample {
   readonly followersMicros: number;
   readonly nodesMicros: number;
   readonly driverMicros: number;
+  /** The same for the follower that used the most, such as the one that forwards the requests. */
+  readonly busiestFollowerMicros: number;
   /** Resident memory after the load: of the leader, and of the largest follower. */
   readonly leaderBytes: number;
   readonly followerBytes: number;

@@ -35,6 +35,8 @@ export interface Rounds {
   readonly seconds: number;
   /** Unmeasured load per deployment before the first round, shared among its cases. */
   readonly warmUpSeconds?: number;
+  /** The same by count, for each case. See `warmUp`. */
+  readonly warmUpOperations?: number;
   /** Default 1. */
   readonly firstRound?: number;
 }
@@ -50,8 +52,17 @@ export const DEFAULT_GROUP = { followers: 5, quorum: 3 } as const;
 const LEAD_IN_SECONDS_MAX = 0.25;
 /** Systems without a JIT compiler need little warm-up. */
 const SHORT_WARM_UP_SECONDS = 3;
+/** A node keeps compiling for about this many requests. */
+export const WARM_OPERATIONS = 300_000;
+/** Cold speed is that of a new system's first operations. */
+export const COLD_OPERATIONS = 40_000;
+/** Limits the warm-up of a slow workload, which would take minutes to reach its count. */
+const WARM_UP_PER_SECOND_MIN = 5_000;
+/** BullMQ connects anew for each load, so it runs in fewer rounds that are this much longer. */
+const JOB_ROUND_FACTOR = 5;
 /** Followers outside the quorum lag a little, and their work belongs to the same sample. */
 const FOLLOWER_LAG_MS = 50;
+const COLD_SECONDS_MAX = 60;
 const FILL_WRITES_IN_FLIGHT = 500;
 const TASK_SECONDS_MAX = 3_600;
 const TIMEOUT_MS = 20_000;
@@ -100,21 +111,26 @@ export class Session implements AsyncDisposable {
    * benchmark exits with code 1.
    */
   async rounds(part: string, cases: readonly Case[], options: Rounds): Promise<void> {
-    const { rounds, seconds, warmUpSeconds = 0, firstRound = 1 } = options;
-    const warmUps = (warmUpSeconds > 0 ? cases : []).map((each) => {
+    const { rounds, seconds, warmUpSeconds = 0, warmUpOperations = 0, firstRound = 1 } = options;
+    const warmUps = (warmUpSeconds + warmUpOperations > 0 ? cases : []).map((each) => {
       const { deployment } = each;
       const total = Math.min(warmUpSeconds, deployment.onBun ? Infinity : SHORT_WARM_UP_SECONDS);
       const share = total / cases.filter((other) => other.deployment === deployment).length;
-      const run = () => this.load(each, { seconds: share });
-      return { each, name: "warm-up", expectedMs: 1000 * share, run };
+      const run = () =>
+        share > 0 ? this.load(each, { seconds: share }) : this.warmUp(each, warmUpOperations);
+      const expectedMs = 1000 * share || (deployment.onBun ? warmUpOperations / 20 : 0);
+      return { each, name: "warm-up", expectedMs, run };
     });
-    const loads = planRounds(cases, rounds, this.#random).map(({ each, index }) => {
-      const round = firstRound + index;
+    const loads = planRounds(cases, rounds, this.#random).flatMap(({ each, index }) => {
+      const { jobs, jobBatch } = resolvePoint(each.point);
+      const factor = jobs || jobBatch ? JOB_ROUND_FACTOR : 1;
+      if (index % factor !== 0) return [];
+      const limits = { part, round: firstRound + index, seconds: factor * seconds };
       const run = async () => {
-        await this.load(each, { seconds: Math.min(LEAD_IN_SECONDS_MAX, seconds / 4) });
-        return await this.measure(each, { part, round, seconds });
+        await this.load(each, { seconds: Math.min(LEAD_IN_SECONDS_MAX, limits.seconds / 4) });
+        return await this.measure(each, limits);
       };
-      return { each, name: `round ${round}`, expectedMs: 1000 * seconds, run };
+      return { each, name: `round ${limits.round}`, expectedMs: 1000 * limits.seconds, run };
     });
     const progress = this.bench.follow([...warmUps, ...loads]);
     for (const each of cases) this.results.order.push(`${part}\n${labelOf(each)}\n${each.system}`);
@@ -122,17 +138,37 @@ export class Session implements AsyncDisposable {
       if (this.#failed.has(each.deployment)) continue;
       const label = `${part}, ${name}: ${each.system}, ${labelOf(each)}`;
       progress.start({ label, total: 1, expectedMs });
-      try {
+      await this.#attempt(each, label, async () => {
         const result = await run();
         const rate = "perSecond" in result ? result.perSecond : result.servedPerSecond;
         progress.finish(`${count(rate)}/s`);
-      } catch (error) {
-        if (!(error instanceof BenchError) || this.signal.aborted) throw error;
-        this.#failed.add(each.deployment);
-        this.results.errors.push(`${label} failed: ${error.message}`);
-      }
+      });
     }
     progress.stop();
+  }
+
+  /**
+   * Warms up by count, so that a slow build or a busy machine gets as far in compiling as a fast
+   * one. A system without a JIT compiler gets a tenth.
+   */
+  warmUp(each: Case, operations: number): Promise<LoadResult> {
+    const wanted = each.deployment.onBun ? operations : operations / 10;
+    const seconds = wanted / WARM_UP_PER_SECOND_MIN;
+    return this.load(each, { seconds, requests: requestsFor(each, wanted) });
+  }
+
+  /** Records the first case of each deployment for as many operations as count as cold. */
+  async measureCold(cases: readonly Case[], at: Pick<Sample, "part" | "round">): Promise<void> {
+    for (const [each] of Map.groupBy(cases, ({ deployment }) => deployment).values()) {
+      if (each === undefined) continue;
+      const label = `${at.part}, start ${at.round}: ${each.system}, ${labelOf(each)}`;
+      const limits = { seconds: COLD_SECONDS_MAX, requests: requestsFor(each, COLD_OPERATIONS) };
+      this.results.order.push(`${at.part}\n${labelOf(each)}\n${each.system}`);
+      await this.#attempt(each, label, async () => {
+        const { perSecond } = await this.measure(each, { ...at, ...limits });
+        console.error(`${label}: ${count(perSecond)}/s`);
+      });
+    }
   }
 
   /** Runs one load and records it as a sample. */
@@ -169,6 +205,7 @@ export class Session implements AsyncDisposable {
       followersMicros: sum(followers),
       nodesMicros: leader + sum(followers),
       driverMicros: micros(load.driverCpuSeconds),
+      busiestFollowerMicros: Math.max(0, ...followers),
       leaderBytes,
       followerBytes: Math.max(0, ...followerBytes),
     };
@@ -204,6 +241,16 @@ export class Session implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#drivers.values()].map((driver) => driver.stop()));
+  }
+
+  async #attempt({ deployment }: Case, label: string, run: () => Promise<void>): Promise<void> {
+    try {
+      await run();
+    } catch (error) {
+      if (!(error instanceof BenchError) || this.signal.aborted) throw error;
+      this.#failed.add(deployment);
+      this.results.errors.push(`${label} failed: ${error.message}`);
+    }
   }
 
   /** Writes the data that a load reads or consumes. */
@@ -266,6 +313,10 @@ export function planRounds<Each extends Pick<Case, "label" | "point">>(
     points = points.map((own) => (index % 2 === 0 ? shuffled(own, random) : own.toReversed()));
     return shuffled(points, random).flatMap((own) => own.map((each) => ({ each, index })));
   }).flat();
+}
+
+function requestsFor({ point }: Case, operations: number): number {
+  return Math.ceil(operations / (resolvePoint(point).pipeline ?? 1));
 }
 
 function labelOf({ label, point }: Pick<Case, "label" | "point">): string {

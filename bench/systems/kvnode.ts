@@ -3,12 +3,13 @@ import { Group, type GroupOptions } from "../cluster/group.ts";
 import { Lab } from "../cluster/lab.ts";
 import { Metrics } from "../cluster/metrics.ts";
 import { freePorts, nodeCommand } from "../cluster/node-process.ts";
+import { HAS_CPU_CLOCKS } from "../cluster/process-use.ts";
 import type { Security } from "../cluster/security.ts";
 import { toTarget } from "../load/load.ts";
 import type { Target } from "../load/load-spec.ts";
 import { PartitionedCluster } from "../partitioned/cluster.ts";
 import { isPlain } from "../workloads.ts";
-import { type Deployment, type DeployOptions, localTarget } from "./deployment.ts";
+import { type Deployment, type DeployOptions, localTarget, readUsage } from "./deployment.ts";
 
 export interface KvnodeOptions
   extends Pick<
@@ -87,7 +88,8 @@ export async function startKvnode(
       };
     },
     processIds: () => group.processIds,
-    usage: () => usageOf(group.active, security),
+    usage: async () =>
+      HAS_CPU_CLOCKS ? group.processIds.map(readUsage) : await usageOf(group.active, security),
     check: () => group.check(),
     [Symbol.asyncDispose]: () => group.stop(),
   };
@@ -120,7 +122,7 @@ export async function startPartitioned(
   };
 }
 
-/** Nodes report CPU time in microseconds; /proc counts in 10 ms steps, which is too coarse. */
+/** Works on any system, but the request itself costs each node a few milliseconds. */
 async function usageOf(addresses: readonly string[], security?: Security) {
   const all = await Promise.all(addresses.map((address) => Metrics.of(address, security)));
   return all.map((metrics) => ({

@@ -68,7 +68,7 @@ export async function startRedis(options: DeployOptions, onDisk = false): Promis
   };
 }
 
-/** INFO is more precise than /proc, and includes the child processes that send snapshots. */
+/** INFO includes the child processes that send snapshots. */
 async function usageOf(port: number, processId: number) {
   const info = await ask<string>(port, "INFO", "cpu");
   const times = info.match(/(?<=used_cpu_(?:sys|user)(?:_children)?:)[\d.]+/g) ?? [];

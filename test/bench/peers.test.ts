@@ -16,7 +16,7 @@ test.if(has("redis-server"))(
     const args = [
       ...["--systems", systems.join(","), "--loads", "pipelined-reads", "--out", out],
       "--only=in-memory,on-disk,delayed",
-      ..."--warm-up-seconds 0 --seconds 0.1 --rounds 1 --axis-rounds 1".split(" "),
+      ..."--warm-up 0 --seconds 0.1 --rounds 1".split(" "),
     ];
     await Bun.$`${process.execPath} bench/main.ts peers ${args}`.cwd(ROOT).quiet();
     const samples = readSamples(await Bun.file(join(out, "measurements.csv")).text());
@@ -26,5 +26,23 @@ test.if(has("redis-server"))(
     const summary = await Bun.file(join(out, "summary.md")).text();
     expect(summary).toMatch(/\| pipelines of 16 GET \| \d.* \| \d.* \| \d.* \|/);
     expect(await Bun.file(join(out, "ratios.png")).exists()).toBe(true);
+  },
+);
+
+test.if(has("redis-server"))(
+  "bench:peers holds Redis's replies to BullMQ for a round",
+  async () => {
+    const out = makeDirectory();
+    const args = "--systems redis --loads bullmq --only delayed --connections 1 --rounds 1".split(
+      " ",
+    );
+    await Bun.$`${process.execPath} bench/main.ts peers ${args} --warm-up 0 --out ${out}`
+      .cwd(ROOT)
+      .quiet();
+    const samples = readSamples(await Bun.file(join(out, "measurements.csv")).text());
+    const held = samples.find(({ system }) => system === "redis, replies held");
+    expect(held).toMatchObject({ baseline: "redis, 1 ms apart", failures: 0 });
+    // No job can complete sooner than the proxy's delay in both directions.
+    expect(held?.p50Ms).toBeGreaterThan(2);
   },
 );

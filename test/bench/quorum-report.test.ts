@@ -1,7 +1,7 @@
 /** The report of `npm run bench` must be true for any run, not only for the expected one. */
 
 import { expect, test } from "bun:test";
-import { explainLatency } from "../../bench/quorum/explain-latency.ts";
+import { explainLatency, explainQueueing } from "../../bench/quorum/explain-latency.ts";
 import { estimateChange, sideOf } from "../../bench/quorum/noise.ts";
 import type { Run } from "../../bench/quorum/results.ts";
 import { summaryMarkdown } from "../../bench/quorum/summary.ts";
@@ -25,6 +25,17 @@ test.each([
   ["inconclusive", [at(1, 0.6), at(5, 1.1)]],
 ])("only a change beyond the noise is reported: %s", (verdict, runs) => {
   expect(/rose|fell|inconclusive/.exec(explainLatency(results(runs)))?.[0]).toBe(verdict);
+});
+
+test("queueing is reported only if many clients are slower than one beyond the noise", () => {
+  const alone = repeated({ 1: 0.55, 5: 1.25 }, 0.002).map(
+    (each): Run => ({ ...each, series: "one-client", clients: 1 }),
+  );
+  const explain = (many: Run[]) => explainQueueing(results([...alone, ...many]));
+  expect(explain(repeated({ 1: 2, 5: 2.5 }, 0.002))).toMatch(
+    /0\.30–0\.40 ms above theory.* 1\.25–1\.45 ms longer\. That is queueing/,
+  );
+  expect(explain(repeated({ 1: 0.6, 5: 1.3 }, 0.3))).toContain("shows no queueing");
 });
 
 test.each([

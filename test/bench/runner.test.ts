@@ -116,6 +116,18 @@ describe("bench:peers", () => {
     ]);
   });
 
+  test("counts a rare expensive round in the CPU time of each role", () => {
+    const samples = [1, 2, 3].flatMap((round) => [
+      { ...ours(round, 1), leaderMicros: round === 3 ? 80 : 20 },
+      redis(round, 1),
+    ]);
+    expect(analyze(toSeries(samples)).tables?.[1]?.rows[0]?.slice(3)).toEqual([
+      "40.00 / 20.00 = 2.00",
+      "10.00 / 10.00 = 1.00",
+      "5.00 / 5.00 = 1.00",
+    ]);
+  });
+
   test("marks a ratio if the driver was near its limit or requests failed", () => {
     const samples = [
       ...at("session read", { "kvnode-resp": 45_000, redis: 90_000 }, { driverMicros: 10 }),

@@ -22,6 +22,7 @@ export function sampleOf(fields: Partial<Sample>): Sample {
     followersMicros: 10,
     nodesMicros: 30,
     driverMicros: 10,
+    busiestFollowerMicros: 5,
     ...fields,
   };
 }

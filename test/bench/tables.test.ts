@@ -19,7 +19,7 @@ describe("the tables", () => {
     const some = results([
       run({}),
       run({ repeat: 2, latencies: [3, 5] }),
-      run({ series: "few-clients", clients: 5 }),
+      run({ series: "one-client", clients: 1 }),
     ]);
     expect(csv(runRows(some))).toBe(
       "quorum,repeat,mean_ms,p50_ms,p95_ms,p99_ms,max_ms,throughput_per_s,success,failures," +
@@ -27,7 +27,7 @@ describe("the tables", () => {
         "1,1,2.5000,2.5000,3.8500,3.9700,4.0000,1000.0,4,0,1.0000,true\n" +
         "1,2,4.0000,4.0000,4.9000,4.9800,5.0000,1000.0,2,0,1.0000,true\n",
     );
-    expect(csv(seriesRows(some))).toContain("\nfew-clients,5,1,1,2.5000,");
+    expect(csv(seriesRows(some))).toContain("\none-client,1,1,1,2.5000,");
     expect(csv(latencyRows(some))).toBe(
       "quorum,repeat,latency_ms\n" +
         "1,1,1.0000\n1,1,2.0000\n1,1,3.0000\n1,1,4.0000\n1,2,3.0000\n1,2,5.0000\n",

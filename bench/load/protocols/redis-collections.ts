@@ -91,6 +91,9 @@ const WRITES = {
   XADD: (key, items) => items.map(({ value }) => ["XADD", key, "*", "field", value]),
   "XADD MAXLEN": (key, items, size) =>
     items.map(({ value }) => ["XADD", key, "MAXLEN", `${size}`, "*", "field", value]),
+  "XADD MAXLEN ~": (key, items, size) =>
+    items.map(({ value }) => ["XADD", key, "MAXLEN", "~", `${size}`, "*", "field", value]),
+  RPUSH: perKey((key, { value }) => [["RPUSH", key, value]]),
   ZINCRBY: (key, items) => items.map(({ member }) => ["ZINCRBY", key, "1", member]),
   "HSET small": perKey((key, { value, unique }) => [
     ["HSET", key, "name", value, "token", value, "seen", unique],

@@ -12,7 +12,7 @@ import { quorumFrame } from "./by-quorum.ts";
 const PANEL_WIDTH = 600;
 const WIDTH_MIN = 960;
 /** The distances of a panel's title and grid from the edges, in pixels. */
-const PLACE = { titleTop: 84, top: 150, left: 84, right: 76 };
+const PLACE = { titleTop: 84, top: 150, left: 84, right: 84 };
 
 /** Undefined if no write was acknowledged. */
 export function latencyPlot(results: Results): Plot | undefined {
@@ -51,12 +51,13 @@ function panelOf(results: Results, index: number, width: number) {
   });
   const failures = rows.reduce((sum, row) => sum + row.failures, 0);
   const failed = failures === 0 ? "" : `\nNot included: ${plural(failures, "failed write")}.`;
+  const alone = measuredRows(results, "one-client").length > 0 ? "; shorter runs with 1" : "";
   const left = index * width;
   return {
     base,
     title: {
       text: `Simulated delay: ${describeDelay(setting)}`,
-      subtext: describeLoad(setting, rows) + failed,
+      subtext: describeLoad(setting, rows) + alone + failed,
       left: left + 24,
       top: PLACE.titleTop,
       itemGap: 6,
@@ -69,13 +70,13 @@ function panelOf(results: Results, index: number, width: number) {
       top: PLACE.top,
       bottom: base.grid.bottom,
     },
-    series: seriesOf(rows).map((each) => ({ ...each, xAxisIndex: index, yAxisIndex: index })),
+    series: seriesOf(results).map((each) => ({ ...each, xAxisIndex: index, yAxisIndex: index })),
   };
 }
 
-function seriesOf(rows: readonly QuorumRow[]) {
-  const color = COLORS[0];
-  const measured = rows.map((row) => [row.quorum, row.meanMs]);
+function seriesOf(results: Results) {
+  const rows = measuredRows(results, "quorum");
+  const alone = measuredRows(results, "one-client");
   const theory = line({
     name: "theory",
     color: INK,
@@ -85,14 +86,19 @@ function seriesOf(rows: readonly QuorumRow[]) {
     // Without markers, a run with a single quorum would show no theory at all.
     marked: true,
   });
+  return [
+    ...measuredSeries(rows, plural(results.setting.clients, "client"), COLORS[0]),
+    ...(alone.length > 0 ? measuredSeries(alone, "1 client", COLORS[4]) : []),
+    // Theory can be 0, where the axis would strike through its label.
+    { ...theory, endLabel: { ...theory.endLabel, backgroundColor: "#ffffff" } },
+  ];
+}
+
+function measuredSeries(rows: readonly QuorumRow[], name: string, color: string) {
+  const points = rows.map((row) => [row.quorum, row.meanMs]);
   const intervals = rows
     .map(({ quorum, meansMs }) => ({ x: quorum, ...estimateMean(meansMs) }))
     .filter(({ margin }) => Number.isFinite(margin))
     .map(({ x, value, margin }) => ({ x, low: Math.max(0, value - margin), high: value + margin }));
-  return [
-    line({ name: "measured", color, points: measured, width: 3, marked: true }),
-    whiskers(intervals, { color }),
-    // Theory can be 0, where the axis would strike through its label.
-    { ...theory, endLabel: { ...theory.endLabel, backgroundColor: "#ffffff" } },
-  ];
+  return [line({ name, color, points, width: 3, marked: true }), whiskers(intervals, { color })];
 }
