@@ -50,7 +50,7 @@ export const WORKLOADS = {
   xadd: { prefix: "stream", command: "XADD MAXLEN" },
   "xadd-approximate": { prefix: "events", command: "XADD MAXLEN ~" },
   rpush: { prefix: "backlog", command: "RPUSH", keys: 20 },
-  "pipelined-rpush": { prefix: "bulk", command: "RPUSH", keys: 20, pipeline: 128 },
+  "pipelined-rpush": { prefix: "bulk", command: "RPUSH", keys: 20, pipeline: 128, connections: 10 },
   "consumer-group": { command: "consumer group" },
   "hset-fields": { prefix: "user", command: "HSET small" },
   hincrby: { prefix: "user", command: "HINCRBY" },

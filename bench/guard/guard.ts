@@ -62,6 +62,7 @@ const OPTIONS = {
     shown: "200ms",
   }),
   warmUp: integer("--warm-up <requests>", "warm-up per workload", [0, 1e8], [WARM_OPERATIONS]),
+  together: flag("--together", "load both groups at the same time, which suits a busy machine"),
   /** True for the default directory; undefined for in-memory nodes. */
   disk: optional<string | true>(
     "--disk [directory]",
@@ -72,7 +73,7 @@ const OPTIONS = {
     "--fail-if-slower",
     "exit with code 1 if any result is slower, or if security costs more than 20%",
   ),
-  quick: flag("--quick", "use fewer and shorter pairs (about four minutes)"),
+  quick: flag("--quick", "use fewer starts and pairs (about five minutes)"),
   out: common.out("output directory", "bench/out/guard"),
 };
 
@@ -84,8 +85,8 @@ export const guard = defineSuite({
   command: "bench:guard",
   about:
     "Compares the working tree with another build. Runs a group of six nodes for each build and " +
-    "loads them alternately. Then compares writes with and without TLS, tokens and a peer " +
-    "secret. Takes about twelve minutes.",
+    "loads them alternately, cold and warm. Then compares writes with and without TLS, tokens " +
+    "and a peer secret. Takes about ten minutes.",
   options: OPTIONS,
   check({ only, points, resp, ...builds }) {
     const reject = (message: string) => {
@@ -116,7 +117,12 @@ export const guard = defineSuite({
     if (!options.only.includes("security") || points.length === 0) return;
     const secured = { executable, security: createSecurity(directory) };
     const pair = { plain: { executable }, secured };
-    await comparePair(session, "security", pair, { ...options, points, coldStarts: 0 });
+    // The limit for security is 20%, which needs less precision.
+    const half = {
+      rounds: Math.ceil(options.rounds / 2),
+      pairs: Math.max(2, Math.ceil(options.pairs / 2)),
+    };
+    await comparePair(session, "security", pair, { ...options, ...half, points, coldStarts: 0 });
   },
   analyze,
 });
@@ -129,7 +135,7 @@ async function comparePair(
   session: Session,
   part: string,
   pair: Record<string, KvnodeOptions>,
-  { points, pairs, rounds, coldStarts, sliceMs, warmUp, disk }: GuardOptions,
+  { points, pairs, rounds, coldStarts, sliceMs, warmUp, together, disk }: GuardOptions,
 ): Promise<void> {
   const entries = Object.entries(pair);
   const [first] = Object.keys(pair);
@@ -144,7 +150,9 @@ async function comparePair(
       const deployment = await session.deploy(system, (at) => startKvnode({ ...at, ...settings }));
       stack.use(deployment);
       const baseline = system === first ? undefined : first;
-      cases.push(...points.map((point) => ({ system, baseline, deployment, point })));
+      // The builds swap drivers at each start, in case one driver is faster than the other.
+      const driver = together ? `${part} ${cases.length}` : undefined;
+      cases.push(...points.map((point) => ({ system, baseline, deployment, point, driver })));
     }
     await session.measureCold(cases, { part: `${part}, cold`, round: start + 1 });
     if (start >= rounds) continue;

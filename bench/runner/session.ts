@@ -24,6 +24,8 @@ export interface Case {
   readonly point: Point & { readonly route?: Route };
   /** Names the point in tables and plots; default: its workload and connections. */
   readonly label?: string;
+  /** Names a driver process of its own. Such cases of one point are loaded at the same time. */
+  readonly driver?: string | undefined;
   /** Runs before each measured load. Its result is disposed of afterward. */
   readonly setUp?: () => Promise<AsyncDisposable | Disposable | undefined>;
   /** Runs under load. The load then lasts as long as this task, not for a fixed time. */
@@ -41,6 +43,13 @@ export interface Rounds {
   readonly firstRound?: number;
 }
 
+interface Step {
+  readonly each: Case;
+  readonly name: string;
+  readonly expectedMs: number;
+  readonly run: () => Promise<Sample | LoadResult>;
+}
+
 interface Limits extends LoadWatch {
   readonly seconds: number;
   readonly requests?: number;
@@ -56,8 +65,9 @@ const SHORT_WARM_UP_SECONDS = 3;
 export const WARM_OPERATIONS = 300_000;
 /** Cold speed is that of a new system's first operations. */
 export const COLD_OPERATIONS = 40_000;
-/** Limits the warm-up of a slow workload, which would take minutes to reach its count. */
-const WARM_UP_PER_SECOND_MIN = 5_000;
+/** A warm-up that is slower than this ends before its count, instead of taking many minutes. */
+const WARM_UP_PER_SECOND_MIN = 2_000;
+const LARGE_VALUE_BYTES = 16_384;
 /** BullMQ connects anew for each load, so it runs in fewer rounds that are this much longer. */
 const JOB_ROUND_FACTOR = 5;
 /** Followers outside the quorum lag a little, and their work belongs to the same sample. */
@@ -132,42 +142,45 @@ export class Session implements AsyncDisposable {
       };
       return { each, name: `round ${limits.round}`, expectedMs: 1000 * limits.seconds, run };
     });
-    const progress = this.bench.follow([...warmUps, ...loads]);
+    const turns = toTurns([...warmUps, ...loads]);
+    const progress = this.bench.follow(turns.flatMap((turn) => turn.slice(0, 1)));
     for (const each of cases) this.results.order.push(`${part}\n${labelOf(each)}\n${each.system}`);
-    for (const { each, name, expectedMs, run } of [...warmUps, ...loads]) {
-      if (this.#failed.has(each.deployment)) continue;
-      const label = `${part}, ${name}: ${each.system}, ${labelOf(each)}`;
+    for (const turn of turns) {
+      const steps = turn.filter(({ each }) => !this.#failed.has(each.deployment));
+      if (steps[0] === undefined) continue;
+      const { each: first, name, expectedMs } = steps[0];
+      const systems = steps.map(({ each }) => each.system).join(" and ");
+      const label = `${part}, ${name}: ${systems}, ${labelOf(first)}`;
       progress.start({ label, total: 1, expectedMs });
-      await this.#attempt(each, label, async () => {
-        const result = await run();
-        const rate = "perSecond" in result ? result.perSecond : result.servedPerSecond;
-        progress.finish(`${count(rate)}/s`);
-      });
+      progress.finish(await this.#attempt(label, steps));
     }
     progress.stop();
   }
 
   /**
    * Warms up by count, so that a slow build or a busy machine gets as far in compiling as a fast
-   * one. A system without a JIT compiler gets a tenth.
+   * one. A system without a JIT compiler gets a tenth, and so do jobs and large values.
    */
   warmUp(each: Case, operations: number): Promise<LoadResult> {
-    const wanted = each.deployment.onBun ? operations : operations / 10;
-    const seconds = wanted / WARM_UP_PER_SECOND_MIN;
-    return this.load(each, { seconds, requests: requestsFor(each, wanted) });
+    const { jobs, valueBytes } = resolvePoint(each.point);
+    const isShort = !each.deployment.onBun || jobs || valueBytes >= LARGE_VALUE_BYTES;
+    const requests = requestsFor(each, isShort ? operations / 10 : operations);
+    return this.load(each, { seconds: operations / WARM_UP_PER_SECOND_MIN, requests });
   }
 
   /** Records the first case of each deployment for as many operations as count as cold. */
   async measureCold(cases: readonly Case[], at: Pick<Sample, "part" | "round">): Promise<void> {
-    for (const [each] of Map.groupBy(cases, ({ deployment }) => deployment).values()) {
-      if (each === undefined) continue;
-      const label = `${at.part}, start ${at.round}: ${each.system}, ${labelOf(each)}`;
-      const limits = { seconds: COLD_SECONDS_MAX, requests: requestsFor(each, COLD_OPERATIONS) };
-      this.results.order.push(`${at.part}\n${labelOf(each)}\n${each.system}`);
-      await this.#attempt(each, label, async () => {
-        const { perSecond } = await this.measure(each, { ...at, ...limits });
-        console.error(`${label}: ${count(perSecond)}/s`);
+    const steps = [...Map.groupBy(cases, ({ deployment }) => deployment).values()]
+      .flatMap((own) => own.slice(0, 1))
+      .map((each) => {
+        const limits = { seconds: COLD_SECONDS_MAX, requests: requestsFor(each, COLD_OPERATIONS) };
+        this.results.order.push(`${at.part}\n${labelOf(each)}\n${each.system}`);
+        const run = () => this.measure(each, { ...at, ...limits });
+        return { each, name: "cold", expectedMs: 0, run };
       });
+    for (const turn of toTurns(steps)) {
+      const label = `${at.part}, start ${at.round}: ${turn.map(({ each }) => each.system).join(" and ")}`;
+      console.error(`${label}: ${await this.#attempt(label, turn)}`);
     }
   }
 
@@ -221,7 +234,7 @@ export class Session implements AsyncDisposable {
   }
 
   /** Writes every key of a point, unless that was done before. */
-  async fill({ system, deployment, point }: Case): Promise<void> {
+  async fill({ system, deployment, point, driver }: Case): Promise<void> {
     const { prefix = "key", keys, valueBytes, pipeline = 1, firstKey } = resolvePoint(point);
     const filled = this.#filled.get(deployment) ?? new Set();
     const id = `${prefix} ${firstKey} ${keys} ${valueBytes}`;
@@ -229,7 +242,7 @@ export class Session implements AsyncDisposable {
     const inFlight = Math.min(FILL_WRITES_IN_FLIGHT, IN_FLIGHT_BYTES_MAX / valueBytes);
     const connections = Math.ceil(inFlight / pipeline);
     const fill = { ...point, connections, fill: true, atFollower: false };
-    const each: Case = { system, deployment, point: { ...fill, route: "direct" } };
+    const each: Case = { system, deployment, driver, point: { ...fill, route: "direct" } };
     const load = await this.#drive(each, { seconds: TASK_SECONDS_MAX });
     if (load.served < keys) {
       throw new BenchError(
@@ -243,14 +256,20 @@ export class Session implements AsyncDisposable {
     await Promise.all([...this.#drivers.values()].map((driver) => driver.stop()));
   }
 
-  async #attempt({ deployment }: Case, label: string, run: () => Promise<void>): Promise<void> {
-    try {
-      await run();
-    } catch (error) {
-      if (!(error instanceof BenchError) || this.signal.aborted) throw error;
-      this.#failed.add(deployment);
-      this.results.errors.push(`${label} failed: ${error.message}`);
-    }
+  /** Runs steps at the same time, and describes their rates. */
+  async #attempt(label: string, steps: readonly Step[]): Promise<string> {
+    const rates = steps.map(async ({ each, run }) => {
+      try {
+        const result = await run();
+        return `${count("perSecond" in result ? result.perSecond : result.servedPerSecond)}/s`;
+      } catch (error) {
+        if (!(error instanceof BenchError) || this.signal.aborted) throw error;
+        this.#failed.add(each.deployment);
+        this.results.errors.push(`${label} failed: ${error.message}`);
+        return "failed";
+      }
+    });
+    return (await Promise.all(rates)).join(" and ");
   }
 
   /** Writes the data that a load reads or consumes. */
@@ -263,13 +282,15 @@ export class Session implements AsyncDisposable {
     await Bun.sleep(FOLLOWER_LAG_MS);
   }
 
-  async #drive({ system, deployment, point }: Case, limits: Limits): Promise<LoadResult> {
+  async #drive(each: Case, limits: Limits): Promise<LoadResult> {
+    const { system, deployment, point } = each;
     const { seconds, requests } = limits;
     const resolved = resolvePoint(point);
     const { primaries, ...connection } = await deployment.connect(resolved);
     const routing = primaries && { routing: { route: point.route ?? "any", primaries } };
-    const driver = this.#drivers.get(connection.protocol.name) ?? new LoadProcess();
-    this.#drivers.set(connection.protocol.name, driver);
+    const name = each.driver ?? connection.protocol.name;
+    const driver = this.#drivers.get(name) ?? new LoadProcess();
+    this.#drivers.set(name, driver);
     const spec = { ...connection, clients: point.connections, seconds, requests };
     const load = await driver.run(
       { ...spec, timeoutMs: TIMEOUT_MS, workload: { ...resolved, ...routing } },
@@ -313,6 +334,13 @@ export function planRounds<Each extends Pick<Case, "label" | "point">>(
     points = points.map((own) => (index % 2 === 0 ? shuffled(own, random) : own.toReversed()));
     return shuffled(points, random).flatMap((own) => own.map((each) => ({ each, index })));
   }).flat();
+}
+
+/** Groups the steps that run at the same time. */
+function toTurns(steps: readonly Step[]): Step[][] {
+  const turnOf = ({ each, name }: Step, index: number) =>
+    each.driver === undefined ? index : `${name}\n${labelOf(each)}`;
+  return [...Map.groupBy(steps, turnOf).values()];
 }
 
 function requestsFor({ point }: Case, operations: number): number {
