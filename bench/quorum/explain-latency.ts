@@ -166,10 +166,10 @@ export function explainQueueing(results: Results): string {
   const clients = plural(results.setting.clients, "client");
   const gaps = pairs.map(({ one }) => gapOf(one).value);
   const sentences = [
-    "A single client never waits behind another write.",
+    "One client sends one write at a time, so its writes do not wait for each other.",
     gaps.every((value) => value > 0)
-      ? `Its latency is ${millisecondRange(gaps)} above theory, which is the time that the ` +
-        "client, the leader and a follower need to process one write."
+      ? `Its latency is ${millisecondRange(gaps)} above theory, which is the time for the ` +
+        "processing and I/O of one write."
       : `Its latency is within ${milliseconds(Math.max(...gaps.map(Math.abs)))} of theory.`,
   ];
   const rise = changeOf(first.one, last.one);

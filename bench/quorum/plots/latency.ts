@@ -51,7 +51,10 @@ function panelOf(results: Results, index: number, width: number) {
   });
   const failures = rows.reduce((sum, row) => sum + row.failures, 0);
   const failed = failures === 0 ? "" : `\nNot included: ${plural(failures, "failed write")}.`;
-  const alone = measuredRows(results, "one-client").length > 0 ? "; shorter runs with 1" : "";
+  const alone =
+    measuredRows(results, "one-client").length > 0
+      ? "\nThe runs with 1 client have fewer writes."
+      : "";
   const left = index * width;
   return {
     base,
