@@ -63,13 +63,15 @@ interface LogRatios {
 /**
  * The builds are equal if the 95% interval lies within ±3%. They differ if 1 lies outside an
  * interval that is widened for the number of comparisons (Bonferroni correction); otherwise, about
- * half of all runs with twelve comparisons would report a false difference.
+ * half of all runs with twelve comparisons would report a false difference. The ratio must also be
+ * beyond 3%, because two starts of one build can differ by that much in all their pairs.
  */
 function judge({ middle, spread, pairs }: LogRatios, options: JudgeOptions): Verdict {
   const half = halfWidth(spread, pairs, CONFIDENCE);
-  if (Math.abs(middle) + half <= Math.log(1 + EQUAL_WITHIN)) return "equal";
+  const margin = Math.log(1 + EQUAL_WITHIN);
+  if (Math.abs(middle) + half <= margin) return "equal";
   const strict = halfWidth(spread, pairs, 1 - (1 - CONFIDENCE) / options.together);
-  return Math.abs(middle) > strict ? sideOf(middle, options) : "undecided";
+  return Math.abs(middle) > Math.max(strict, margin) ? sideOf(middle, options) : "undecided";
 }
 
 function sideOf(middle: number, { moreIsFaster }: JudgeOptions): "faster" | "slower" {

@@ -93,6 +93,11 @@ describe("the verdict on paired ratios", () => {
     expect(judgeRatios(more, throughput).verdict).not.toBe("undecided");
   });
 
+  test("a steady difference below 3% is not reported as one", () => {
+    const ratios = Array.from({ length: 20 }, (_, pair) => (pair % 2 === 0 ? 1.01 : 1.04));
+    expect(judgeRatios(ratios, throughput).verdict).toBe("undecided");
+  });
+
   test("one pair gives no verdict", () => {
     expect(judgeRatios([0.5], throughput)).toMatchObject({ verdict: "undecided", morePairs: 1 });
   });
