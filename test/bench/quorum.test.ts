@@ -78,7 +78,7 @@ describe("the quorum benchmark", () => {
     expect(latencies.length).toBe(1 + 2 * 200);
     const series = await rowsOf(bench.out, "series.csv");
     const kinds = series.slice(1).map(([name]) => name ?? "");
-    expect(kinds.sort()).toEqual(["one-client", "one-client", "no-delay"]);
+    expect(kinds.sort()).toEqual(["no-delay", "one-client", "one-client"]);
     const stale = await rowsOf(bench.out, "stale.csv");
     const ofFive = stale.filter(([quorum]) => quorum === "5");
     expect(ofFive.length).toBeGreaterThan(0);
