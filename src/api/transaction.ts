@@ -99,6 +99,8 @@ export interface Transaction {
   readonly holdersOf?: number | undefined;
   /** Set by the node that forwards it, from feature level 2 on, so that it can be sent again. */
   readonly attempt?: SlotAttempt | undefined;
+  /** It has the writes of several clients, and fails if its results are too large to record. */
+  readonly shared?: boolean | undefined;
   /** It causes no keyspace events. This field is not forwarded. */
   readonly silent?: true;
 }

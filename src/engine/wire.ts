@@ -74,7 +74,7 @@ const ONCE = optional(
 const OPTIONAL_COUNT = optional(COUNT);
 
 /** Bits of the byte that is just the flag `unversioned` below feature level 2. */
-const IS = { unversioned: 1, attempt: 2, partition: 4 } as const;
+const IS = { unversioned: 1, attempt: 2, partition: 4, shared: 8 } as const;
 const DOUBT = optional(NUMBER);
 
 export const TRANSACTION: Codec<Transaction> = {
@@ -85,6 +85,7 @@ export const TRANSACTION: Codec<Transaction> = {
     ONCE.write(to, transaction.once);
     to.byte(
       (unversioned ? IS.unversioned : 0) |
+        (transaction.shared ? IS.shared : 0) |
         (attempt ? IS.attempt : 0) |
         (partition === undefined ? 0 : IS.partition),
     );
@@ -102,12 +103,13 @@ export const TRANSACTION: Codec<Transaction> = {
     const operations = OPERATIONS.read(from);
     const once = ONCE.read(from);
     const is = from.byte();
-    if (is >= 2 * IS.partition) throw new FrameError("a flag is unknown");
+    if (is >= 2 * IS.shared) throw new FrameError("a flag is unknown");
     return {
       conditions,
       operations,
       once,
       unversioned: (is & IS.unversioned) !== 0,
+      shared: (is & IS.shared) !== 0 || undefined,
       valuesOnly: from.flag() || undefined,
       bytesMax: OPTIONAL_COUNT.read(from),
       holdersOf: OPTIONAL_COUNT.read(from),
@@ -145,8 +147,8 @@ const HAS = {
 } as const;
 
 /** Writes all but the key. Slot records hold the same bytes, so this is a stored format. */
-export function writeResult(to: ByteWriter, result: Result): void {
-  const { value, type, version, ttlMs, existed, tombstone, failed, written, messages } = result;
+export function writeResult(to: ByteWriter, result: Result, version = result.version): void {
+  const { value, type, ttlMs, existed, tombstone, failed, written, messages } = result;
   to.byte(
     (value === undefined ? 0 : HAS.value) |
       (version === null ? 0 : HAS.version) |

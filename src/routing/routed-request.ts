@@ -107,6 +107,28 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender 
     }
   }
 
+  /** Starts a write without an attempt, so that it can be shared, unless an outage affects it. */
+  hold(timing: Timing | undefined): Promise<Answer> | undefined {
+    this.#timing = timing;
+    if (this.#mayBeAbandoned(undefined, this.#sentAtMs)) return undefined;
+    timing?.start("leader", this.#sentAtMs);
+    this.#outcome = Promise.withResolvers();
+    return this.#outcome.promise;
+  }
+
+  /** Ends the wait of a held write, and lets the caller settle it. */
+  release(): PromiseWithResolvers<Answer> {
+    this.#timing?.stop(this.#router.parts.clock.nowMs());
+    return this.#outcome as PromiseWithResolvers<Answer>;
+  }
+
+  /** Sends a held write, after this many shared attempts that certainly have no effect. */
+  sendAlone(retries: number): void {
+    this.release();
+    this.#retries = retries;
+    this.#attempt(this.#router.parts.clock.nowMs());
+  }
+
   /** Retries after this error of the first attempt if that is safe, or else rejects with it. */
   recover(error: unknown): Promise<Answer> {
     this.#outcome = Promise.withResolvers();

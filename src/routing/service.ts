@@ -35,6 +35,7 @@ import { behind, manyPartitions, PAUSED } from "./refusals.ts";
 import { backupFormatOf, databaseStatsOf, entriesOf, sumOver } from "./replicas.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
 import type { Router } from "./router.ts";
+import { SharedWrites } from "./shared-writes.ts";
 import type { Topology } from "./topology.ts";
 
 /** The requests for a range of keys, which may span partitions. */
@@ -69,6 +70,7 @@ const REPEATS: Required<LeaderCall<Transaction, TransactionAnswer>>["repeats"] =
     bytesMax: it.bytesMax,
     holdersOf: it.holdersOf,
     partition: it.partition,
+    shared: it.shared,
     attempt,
   }),
   sizeOf: ({ results }) => sizeOfResults(results),
@@ -82,6 +84,7 @@ export class Service {
   readonly #topology: Topology;
   readonly #router: Router | undefined;
   readonly #waits: RoutedWaits | undefined;
+  readonly #shared: SharedWrites | undefined;
   readonly #partitionKeys: PartitionKeys;
 
   /** Without a router, it never forwards or waits: it refuses requests for another leader. */
@@ -92,6 +95,7 @@ export class Service {
     this.#topology = topology;
     this.#router = router;
     this.#waits = router && new RoutedWaits(router);
+    this.#shared = router && new SharedWrites(router, this.#execute);
     this.#partitionKeys = new PartitionKeys(topology);
   }
 
@@ -101,7 +105,9 @@ export class Service {
 
   execute(transaction: Transaction, timing?: Timing): Promise<TransactionAnswer> {
     if (timing !== undefined) timing.transaction = transaction;
-    return this.#atLeader(this.#partitionOfAll(transaction), this.#execute, transaction, timing);
+    const partition = this.#partitionOfAll(transaction);
+    const shared = this.#shared?.add(partition, transaction, timing);
+    return shared ?? this.#atLeader(partition, this.#execute, transaction, timing);
   }
 
   readonly #execute: LeaderCall<Transaction, TransactionAnswer> = {

@@ -27,7 +27,8 @@ export class Slots {
   constructor(router: SlotRouter, partition: number, of: "waits" | "writes") {
     this.#router = router;
     this.#partition = partition;
-    this.#prefix = router.parts.node.hello.instance + (of === "waits" ? "/" : ":");
+    // Every record has this name, so it leaves out the marks that follow the random ID.
+    this.#prefix = router.parts.node.hello.instance.split("~")[0] + (of === "waits" ? "/" : ":");
   }
 
   take(): SlotUse {

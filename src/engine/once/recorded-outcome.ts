@@ -1,8 +1,9 @@
 /** Encodes the results or the error of a forwarded transaction, as the reply in a slot's record. */
 import type { Operation } from "../../api/operations.ts";
 import { RECORDED_BYTES_MAX, RecordedRefusal, sizeOfResults } from "../../api/slot.ts";
+import type { Transaction } from "../../api/transaction.ts";
 import { ByteReader, ByteWriter } from "../../base/codec.ts";
-import { errorIn, KvError } from "../../base/errors.ts";
+import { errorIn, KvError, refusal } from "../../base/errors.ts";
 import { type DraftResult, OWN_VERSION } from "../results.ts";
 import { readResult, writeResult } from "../wire.ts";
 
@@ -12,22 +13,29 @@ interface Evaluated {
   readonly wrote: boolean;
 }
 
+/** The bits of the byte before each result. The second is used from feature level 3 on. */
+const HAS = { otherKey: 1, ownVersion: 2 } as const;
+
 const writer = new ByteWriter();
 
 /** Returns a byte string, which is empty if the results are too large. */
 export function encodeResults(
   { results, wrote }: Evaluated,
-  operations: readonly Operation[],
+  { operations, shared }: Transaction,
+  featureLevel: number,
 ): string {
-  if (sizeOfResults(results) > RECORDED_BYTES_MAX) return "";
+  const isLarge = sizeOfResults(results) > RECORDED_BYTES_MAX;
+  if (isLarge && shared) throw refusal("too_large", "The replies are too large together.");
+  if (isLarge) return "";
   writer.flag(true);
   writer.flag(wrote);
   for (let at = 0; at < results.length; at++) {
     const result = results[at] as DraftResult;
     const hasOtherKey = result.key !== operations[at]?.key;
-    writer.flag(hasOtherKey);
+    const isOwn = result.version === OWN_VERSION && featureLevel >= 3;
+    writer.byte((hasOtherKey ? HAS.otherKey : 0) | (isOwn ? HAS.ownVersion : 0));
     if (hasOtherKey) writer.key(result.key);
-    writeResult(writer, result);
+    writeResult(writer, result, isOwn ? null : result.version);
   }
   return writer.takeByteString();
 }
@@ -47,7 +55,9 @@ export function decodeOutcome(reply: string, operations: readonly Operation[]): 
   if (!from.flag()) throw new RecordedRefusal(errorIn(JSON.parse(from.text())) as KvError);
   const wrote = from.flag();
   const results = operations.map(({ key }) => {
-    const result = readResult(from, from.flag() ? from.key() : key);
+    const has = from.byte();
+    const result = readResult(from, has & HAS.otherKey ? from.key() : key);
+    if (has & HAS.ownVersion) result.version = OWN_VERSION;
     for (const field of ["version", "tombstone", "written"] as const) {
       if (result[field]?.epoch === 0 && result[field].sequence === 0) result[field] = OWN_VERSION;
     }
