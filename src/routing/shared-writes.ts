@@ -3,7 +3,7 @@ import type { Sender } from "../api/forward-port.ts";
 import type { Operation } from "../api/operations.ts";
 import type { Timing } from "../api/timing.ts";
 import { kindOf, type Transaction, type TransactionAnswer } from "../api/transaction.ts";
-import { KvError } from "../base/errors.ts";
+import { KvError, refusal } from "../base/errors.ts";
 import { mayWrite } from "../engine/operations/table.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
 import type { Router } from "./router.ts";
@@ -92,6 +92,7 @@ export class SharedWrites {
     };
     const bytesMax = Math.min(...members.map((it) => it.transaction.bytesMax as number));
     const all = { conditions: [], operations, unversioned: true, shared: true, bytesMax };
+    this.#router.sentOn += members.length - 1;
     try {
       const sending = new RoutedRequest(this.#router, partition, call, all).start();
       isFirst = false;
@@ -128,8 +129,9 @@ function isSmall({ conditions, operations, unversioned, once, bytesMax }: Transa
   return bytes <= SMALL.bytes;
 }
 
-/** Gets the slot's record, or else fails on a precondition whose refusal quotes no value. */
+/** Gets the outcome of a lost attempt, or else fails on a precondition without quoting a value. */
 function probeOf(shared: Transaction): Transaction {
+  if (shared.attempt?.doubtMs === undefined) throw refusal("condition_failed", "Send each alone.");
   const operations = shared.operations.map(({ key }) => ({ do: "watch", key }) as const);
   const key = operations[0]?.key ?? "";
   return { ...shared, operations, conditions: [{ key, version: "", unchangedSince: 0 }] };

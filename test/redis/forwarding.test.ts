@@ -109,13 +109,26 @@ test("calls in flight when the leader is killed are applied by the next one", as
   const [leader, follower] = await nodes.group({ FAILOVER_TIMEOUT: "1s" });
   using stack = new DisposableStack();
   const wires = times(10, () => stack.use(dial(follower)));
-  await Promise.all(wires.map((wire) => wire.ask("INCR doubtful")));
+  const sendTogether = async (line: string) => {
+    follower.kill("SIGSTOP");
+    await Promise.all(wires.map((wire) => wire.send(encode(line))));
+    follower.kill("SIGCONT");
+  };
+  const replies = () => Promise.all(wires.map((wire) => wire.reply()));
+  const sequence = async () => (await nodes.ask(leader, "GET /status")).body.watermark as number;
+  const sharesBatch = async () => {
+    const before = await sequence();
+    await sendTogether("INCR warm").then(replies);
+    return (await sequence()) === before + 1;
+  };
+  await waitUntil(sharesBatch, { what: "the writes of one turn to share a batch" });
   leader.kill("SIGSTOP");
-  await Promise.all(wires.map((wire) => wire.send(encode("INCR doubtful"))));
+  await sendTogether("INCR doubtful");
   using other = dial(follower);
-  // After two more turns of the follower, it has sent the calls.
+  // After two more turns of the follower, it has sent the call. Then one of its clients leaves.
   await other.oneByOne(["PING", "PING"]);
+  wires.pop()?.socket.end();
   leader.kill("SIGKILL");
-  const replies = await Promise.all(wires.map((wire) => wire.reply()));
-  expect(replies.sort()).toEqual(times(10, (index) => `:${11 + index}\r\n`));
+  expect((await replies()).sort()).toEqual(times(9, (index) => `:${1 + index}\r\n`));
+  expect(await other.ask("INCR doubtful")).toBe(":10\r\n");
 });

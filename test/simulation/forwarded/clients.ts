@@ -41,6 +41,8 @@ export class ForwardedClients {
   readonly #ledgers: readonly [Ledger, Ledger];
   #working = true;
   #inFlight = 0;
+  /** Set while it sends requests that start in one turn, so that they may be shared. */
+  #turn: (PromiseWithResolvers<void> & { left: number }) | undefined;
 
   /** `keyOf` puts the keys of each ledger into one partition. */
   constructor(world: ForwardingWorld, keyOf = (name: string, _ledger: number) => name) {
@@ -118,15 +120,17 @@ export class ForwardedClients {
       if (!this.#working) return;
       const { slot } = pick(random, machines);
       let open = between(random, 1, 3);
+      this.#turn = open === 3 ? { left: open, ...Promise.withResolvers<void>() } : undefined;
       for (let left = open; left > 0; left--) {
         const request = pick(random, this.#ledgers).create(
           pick(random, KINDS),
-          chance(random, 0.6),
+          chance(random, 0.6) || open === 3,
         );
         const idempotencyKey = `${request.name}-${request.transaction.operations.at(-1)?.key}`;
-        const once = left === 2 ? { idempotencyKey, fingerprint: "" } : undefined;
+        const once = left === 2 && open === 2 ? { idempotencyKey, fingerprint: "" } : undefined;
         this.#send(slot, request, once, () => --open === 0 && this.#later());
       }
+      this.#turn = undefined;
     });
   }
 
@@ -135,7 +139,7 @@ export class ForwardedClients {
     const { trace } = this.#world;
     const what = `${name} for ${transaction.operations.at(-1)?.key} at machine ${slot}`;
     trace.note([slot], () => `${what} is sent`);
-    this.#call(slot, { ...transaction, once }, (end) => {
+    this.#call(slot, { ...transaction, once, bytesMax: 2 ** 20 }, (end) => {
       Object.assign(request, outcomeOf(end));
       trace.note([slot], () => `${what} ends with ${JSON.stringify(end)}`);
       done?.();
@@ -148,10 +152,15 @@ export class ForwardedClients {
     ended: (end: CallEnd<TransactionAnswer>) => void,
   ): void {
     this.#inFlight += 1;
+    const turn = this.#turn;
+    const execute = () => this.#world.forwardingAt(slot).execute(transaction);
     callNode(this.#world, {
       slot,
-      latency: this.#random.next(),
-      perform: () => this.#world.forwardingAt(slot).execute(transaction),
+      latency: this.#random.next() * (turn ? 0 : 1),
+      perform() {
+        if (turn && --turn.left === 0) turn.resolve();
+        return turn ? turn.promise.then(execute) : execute();
+      },
       ended: (end) => {
         this.#inFlight -= 1;
         ended(end);
