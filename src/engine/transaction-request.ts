@@ -160,10 +160,7 @@ export class TransactionRequest implements Request {
     const skipsSlot = once !== undefined && leader.featureLevel >= 3;
     // After a lost attempt, even a request that wrote nothing needs a record, which stops that one.
     if (attempt !== undefined && (this.isInDoubt || (this.#wrote && !skipsSlot))) {
-      this.#record(
-        encodeResults(this.#toRecord(view), this.#transaction, leader.featureLevel),
-        view,
-      );
+      this.#record(encodeResults(this.#toRecord(view), this.#transaction, view.featureLevel), view);
     }
   }
 

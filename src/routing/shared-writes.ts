@@ -15,11 +15,7 @@ const SMALL = { operations: 8, bytes: 2 * 1024 };
 const QUICK = { withinMs: 50, forMs: 250, kindsMax: 256 };
 
 type Execute = LeaderCall<Transaction, TransactionAnswer>;
-
-interface Member {
-  readonly transaction: Transaction;
-  readonly request: RoutedRequest<Transaction, TransactionAnswer>;
-}
+type Member = { transaction: Transaction; request: RoutedRequest<Transaction, TransactionAnswer> };
 
 /** It has one kind, so that the leader charges its time to the right script or command. */
 type Share = { partition: number; kind: string; members: Member[]; operations: Operation[] };

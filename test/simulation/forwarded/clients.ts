@@ -120,14 +120,14 @@ export class ForwardedClients {
       if (!this.#working) return;
       const { slot } = pick(random, machines);
       let open = between(random, 1, 3);
-      this.#turn = open === 3 ? { left: open, ...Promise.withResolvers<void>() } : undefined;
+      const isTurn = open === 3 && parameters.forwarded.clients === 3;
+      if (isTurn) this.#turn = { left: open, ...Promise.withResolvers<void>() };
       for (let left = open; left > 0; left--) {
-        const request = pick(random, this.#ledgers).create(
-          pick(random, KINDS),
-          chance(random, 0.6) || open === 3,
-        );
+        const ledger = pick(random, this.#ledgers);
+        const kind = isTurn && left > 1 ? "append" : pick(random, KINDS);
+        const request = ledger.create(kind, isTurn || chance(random, 0.6));
         const idempotencyKey = `${request.name}-${request.transaction.operations.at(-1)?.key}`;
-        const once = left === 2 && open === 2 ? { idempotencyKey, fingerprint: "" } : undefined;
+        const once = left === 2 && !isTurn ? { idempotencyKey, fingerprint: "" } : undefined;
         this.#send(slot, request, once, () => --open === 0 && this.#later());
       }
       this.#turn = undefined;
