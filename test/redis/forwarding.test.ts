@@ -106,7 +106,7 @@ describe("in a group with automatic failover", () => {
 });
 
 test("calls in flight when the leader is killed are applied by the next one", async () => {
-  const [leader, follower] = await nodes.group({ FAILOVER_TIMEOUT: "1s" });
+  const [leader, follower] = await nodes.group({ FAILOVER_TIMEOUT: "2s" });
   using stack = new DisposableStack();
   const wires = times(10, () => stack.use(dial(follower)));
   const sendTogether = async (line: string) => {
@@ -128,6 +128,7 @@ test("calls in flight when the leader is killed are applied by the next one", as
   // After two more turns of the follower, it has sent the call. Then one of its clients leaves.
   await other.oneByOne(["PING", "PING"]);
   wires.pop()?.socket.end();
+  await Bun.sleep(1_200); // Only an outage of a second drops its write.
   leader.kill("SIGKILL");
   expect((await replies()).sort()).toEqual(times(9, (index) => `:${1 + index}\r\n`));
   expect(await other.ask("INCR doubtful")).toBe(":10\r\n");
