@@ -93,10 +93,9 @@ export class SharedWrites {
       const sending = new RoutedRequest(this.#router, partition, call, all).start();
       isFirst = false;
       const { version, results, acks, required, span, node } = await sending;
-      let at = 0;
+      const rest = [...results];
       for (const { transaction, request } of members) {
-        const own = results.slice(at, at + transaction.operations.length);
-        at += own.length;
+        const own = rest.splice(0, transaction.operations.length);
         request.release().resolve({ version, results: own, acks, required, span, node });
       }
     } catch (error) {

@@ -124,12 +124,10 @@ test("calls in flight when the leader is killed are applied by the next one", as
   await waitUntil(sharesBatch, { what: "the writes of one turn to share a batch" });
   leader.kill("SIGSTOP");
   await sendTogether("INCR doubtful");
-  using other = dial(follower);
-  // After two more turns of the follower, it has sent the call. Then one of its clients leaves.
-  await other.oneByOne(["PING", "PING"]);
-  wires.pop()?.socket.end();
-  await Bun.sleep(1_200); // Only an outage of a second drops its write.
+  // One client leaves after the call has, and an outage of a second drops its write.
+  await Bun.sleep(200).then(() => wires.pop()?.socket.end());
+  await Bun.sleep(1_000);
   leader.kill("SIGKILL");
   expect((await replies()).sort()).toEqual(times(9, (index) => `:${1 + index}\r\n`));
-  expect(await other.ask("INCR doubtful")).toBe(":10\r\n");
+  expect(await wires[0]?.ask("INCR doubtful")).toBe(":10\r\n");
 });

@@ -22,7 +22,7 @@ function write(more: Partial<Transaction> = {}, slot = "node:0", serial = 1) {
 test("the next leader repeats the answer, although the precondition no longer holds", async () => {
   const conditions = [{ key: "k", exists: false }];
   const { first, retry } = write({ conditions, operations: [PUT], unversioned: false });
-  const old = new ManualLeader();
+  const old = Object.assign(new ManualLeader(), { featureLevel: 2 });
   const answer = await old.finish(first(old));
   const next = new ManualLeader(old.replica);
   expect(answer.replayed).toBeUndefined();
@@ -88,7 +88,9 @@ test("a write whose reply is too large to record is still applied only once", as
   const leader = new ManualLeader();
   const value = `"${"v".repeat(RECORDED_BYTES_MAX)}"`;
   await leader.finish(leader.redis({ do: "put", key: "large", value }));
-  const { first, retry } = write({ operations: [APPEND, { do: "get", key: "large" }] });
+  const operations: Operation[] = [APPEND, { do: "get", key: "large" }];
+  await expect(write({ operations, shared: true }).first(leader)).rejects.toThrow("too large");
+  const { first, retry } = write({ operations });
   await leader.finish(first(leader));
   expect(() => retry(leader)).toThrow("The request ran once");
   expect(leader.replica.get("k")?.value).toBe("x");
