@@ -74,6 +74,7 @@ const TRANSACTION_EXAMPLE: Transaction = {
   bytesMax: 1_000,
   holdersOf: 3,
   partition: 0,
+  shared: true,
 };
 
 const ANSWER_EXAMPLE: TransactionAnswer = {
