@@ -3,6 +3,7 @@ import type { Sender } from "../api/forward-port.ts";
 import type { Operation } from "../api/operations.ts";
 import type { Timing } from "../api/timing.ts";
 import { kindOf, type Transaction, type TransactionAnswer } from "../api/transaction.ts";
+import { minOf } from "../base/arrays.ts";
 import { KvError, refusal } from "../base/errors.ts";
 import { mayWrite } from "../engine/operations/table.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
@@ -16,7 +17,6 @@ const QUICK = { withinMs: 50, forMs: 250, kindsMax: 256 };
 
 type Execute = LeaderCall<Transaction, TransactionAnswer>;
 type Member = { transaction: Transaction; request: RoutedRequest<Transaction, TransactionAnswer> };
-
 /** It has one kind, so that the leader charges its time to the right script or command. */
 type Share = { partition: number; kind: string; members: Member[]; operations: Operation[] };
 
@@ -86,7 +86,7 @@ export class SharedWrites {
       here: (leader, it, timing, recovery) => here(leader, next(it), timing, recovery),
       there: (port, to, it, sender) => there(port, to, next(it), isFirst ? clients : sender),
     };
-    const bytesMax = Math.min(...members.map((it) => it.transaction.bytesMax as number));
+    const bytesMax = minOf(members.map((it) => it.transaction.bytesMax as number));
     const all = { conditions: [], operations, unversioned: true, shared: true, bytesMax };
     this.#router.sentOn += members.length - 1;
     try {
