@@ -179,7 +179,8 @@ export class Session implements AsyncDisposable {
         return { each, name: "cold", expectedMs: 0, run };
       });
     for (const turn of toTurns(steps)) {
-      const label = `${at.part}, start ${at.round}: ${turn.map(({ each }) => each.system).join(" and ")}`;
+      const names = turn.map(({ each }) => each.system).join(" and ");
+      const label = `${at.part}, start ${at.round}: ${names}`;
       console.error(`${label}: ${await this.#attempt(label, turn)}`);
     }
   }

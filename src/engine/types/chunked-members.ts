@@ -199,7 +199,7 @@ export class ChunkedMembers {
     return values ? this.#entries.at(part.index, true) : { name: part.name, value: "" };
   }
 
-  /** Returns 0 if this member has the value, and else how many members a search from `end` passes. */
+  /** Returns 0 if this member has the value, and otherwise how many a search can pass. */
   passed(rank: number, value: string, from: End): number {
     const { part, start, end } = this.#locate(rank);
     if (part.chunk === undefined) return Number(!this.#entries.order.hasValueAt(part.index, value));

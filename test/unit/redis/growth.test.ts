@@ -89,6 +89,8 @@ function fill(numbers: readonly number[]): Line[] {
       all("ZREM thinned", "#"),
     ],
     ...numbers.map((number) => `XADD stream * field ${number}`),
+    // A change replicates the last chunk. A long entry ends it, so it is empty at both sizes.
+    `XADD stream * field ${"x".repeat(300)}`,
   ];
 }
 
