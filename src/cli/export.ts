@@ -5,26 +5,33 @@ import { UsageError } from "../base/exit-code.ts";
 import { addKeyOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { count, printJson, printNote } from "./output.ts";
 import { staleOption } from "./transfer/download.ts";
-import { type FileFormat, formatOfName, formatOption, writeEntries } from "./transfer/formats.ts";
-import type { StoredEntry } from "./transfer/operations.ts";
+import {
+  encoded,
+  type FileFormat,
+  formatOfName,
+  formatOption,
+  writeEntries,
+} from "./transfer/formats.ts";
 import { type ReadOptions, readStore } from "./transfer/read-store.ts";
+import { redisCommands } from "./transfer/redis-commands.ts";
 import { isStandardOutput, saveAs } from "./transfer/save-as.ts";
 
 interface ExportOptions extends ClientOptions, ReadOptions {
-  readonly format?: FileFormat;
+  readonly format?: FileFormat | "resp";
 }
 
 export function addExport(program: Command): void {
   const command = program
     .command("export")
-    .summary("export keys and values as CSV, TSV, JSON or JSON Lines")
+    .summary("export keys and values as CSV, TSV, JSON, JSON Lines or Redis commands")
     .description(
       "Writes all keys of a database at one point in time, sorted by key, to a file that kvnode " +
         "import can read. Collections need JSON or JSON Lines. In CSV and TSV, strings that a " +
-        "spreadsheet would treat as formulas are prefixed with an apostrophe.",
+        "spreadsheet would treat as formulas are prefixed with an apostrophe. The format resp is " +
+        "for redis-cli --pipe, and replaces the same keys in Redis 7 or later.",
     )
     .argument("[file]", "the file, or - for standard output", "-")
-    .addOption(formatOption())
+    .addOption(formatOption("resp"))
     .option("--prefix <text>", "only keys with this prefix", "")
     .addOption(staleOption())
     .action(exportAll);
@@ -32,6 +39,7 @@ export function addExport(program: Command): void {
     "kvnode export users.csv --prefix user/",
     "kvnode export all.jsonl.gz",
     "kvnode export --format json | jq length",
+    "kvnode export --format resp --db 2 | redis-cli -h new-redis -n 2 --pipe",
   ]);
 }
 
@@ -42,26 +50,21 @@ async function exportAll(file: string, options: ExportOptions): Promise<void> {
       `The format of ${file} is unknown: use .csv, .tsv, .json or .jsonl, or add --format.`,
     );
   }
+  if (form === "resp" && isStandardOutput(file) && process.stdout.isTTY) {
+    throw new UsageError("RESP is not for a terminal: add | redis-cli --pipe, or name a file.");
+  }
   const client = clientOf(options);
-  let entries: readonly StoredEntry[] = [];
+  let entries = 0;
   // Runs once the target is open, so that a bad path fails before the store is read.
   async function* content(format: FileFormat): AsyncGenerator<Uint8Array> {
-    entries = await readStore(client, options, format);
-    yield* encoded(writeEntries(format, entries));
+    const stored = await readStore(client, options, format);
+    entries = stored.length;
+    yield* encoded(writeEntries(format, stored), "utf8");
   }
-  await saveAs(file, content(form));
-  if (options.json && !isStandardOutput(file)) printJson({ file, entries: entries.length });
-  else printNote(`Exported ${count(entries.length, "entry", "entries")}.`);
-}
-
-function* encoded(texts: Iterable<string>): Generator<Uint8Array> {
-  const encoder = new TextEncoder();
-  let waiting = "";
-  for (const text of texts) {
-    waiting += text;
-    if (waiting.length < 64 * 1024) continue;
-    yield encoder.encode(waiting);
-    waiting = "";
-  }
-  yield encoder.encode(waiting);
+  await saveAs(
+    file,
+    form === "resp" ? redisCommands(client, options, () => entries++) : content(form),
+  );
+  if (options.json && !isStandardOutput(file)) printJson({ file, entries });
+  else printNote(`Exported ${count(entries, "entry", "entries")}.`);
 }

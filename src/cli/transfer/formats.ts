@@ -25,10 +25,11 @@ export function formatOfName(name: string): FileFormat | undefined {
   return BY_EXTENSION[/\.([a-z]+)$/.exec(plain)?.[1] ?? ""];
 }
 
-export function formatOption(): Option {
-  return new Option("--format <format>", "the file format (default: from the extension)").choices(
-    FILE_FORMATS,
-  );
+export function formatOption(...others: string[]): Option {
+  return new Option("--format <format>", "the file format (default: from the extension)").choices([
+    ...FILE_FORMATS,
+    ...others,
+  ]);
 }
 
 /** OWASP's list, plus the full-width characters that some spreadsheets treat the same way. */
@@ -122,4 +123,16 @@ function cellsOf({ value, raw }: StoredEntry): readonly [string, string] {
   if (typeof text !== "string") return [value, "json"];
   if (raw) return [guardText(text), "base64"];
   return JSON.stringify(text) === value ? [guardText(text), "text"] : [value, "json"];
+}
+
+/** Joins short texts, so that they take few writes. */
+export function* encoded(texts: Iterable<string>, encoding: BufferEncoding): Generator<Uint8Array> {
+  let waiting = "";
+  for (const text of texts) {
+    waiting += text;
+    if (waiting.length < 64 * 1024) continue;
+    yield Buffer.from(waiting, encoding);
+    waiting = "";
+  }
+  yield Buffer.from(waiting, encoding);
 }

@@ -2,8 +2,9 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Redis } from "ioredis";
+import { SortedBackup } from "../../../src/cli/transfer/sorted-backup.ts";
 import { freePort } from "../../support/free-port.ts";
-import { type GroupNode, runKvnode } from "../../support/kvnode-process.ts";
+import { type GroupNode, KVNODE_COMMAND, runKvnode } from "../../support/kvnode-process.ts";
 import { has } from "../../support/needs.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { portOf, redisNodes } from "../nodes.ts";
@@ -130,6 +131,15 @@ async function expectCopy(copy: Redis, original: Redis, nowMs?: number): Promise
   expect(await copy.xadd("empty", "199-*", "a", "1")).toBe("199-8");
 }
 
+/** The stored values of a key's members, in the order of an export as RESP. */
+function sortedValues(backup: string, key: string): string[] {
+  using sorted = new SortedBackup();
+  for (const line of backup.split("\n")) sorted.add(line, key);
+  const [entry] = sorted.entries();
+  const members = [...sorted.members(entry!.collection!.id)];
+  return members.map(({ value }) => Buffer.from(value, "latin1").toString());
+}
+
 beforeAll(async () => {
   const [pair, cluster, alone] = await Promise.all([
     nodes.pair(PATIENT),
@@ -238,6 +248,7 @@ test.each(["linearizable", "local"])("a %s backup follows changes of chunks", as
     await redis.multi().xdel("stream", "1-99", "1-199").xtrim("stream", "MAXLEN", 130).exec();
   }
   expect(backup).toContain('"replaces"');
+  expect(sortedValues(backup, "list")).toEqual(await redis.lrange("list", 0, -1));
   const copy = await emptied(target);
   await run(target, ["restore", "-"], backup);
   expect(await copy.lrange("list", 0, -1)).toEqual(await redis.lrange("list", 0, -1));
@@ -272,6 +283,8 @@ test.each(["linearizable", "local"])(
       }
     }
     expect(backup.includes('"removed"')).toBe(true);
+    // The entries, each of them pending, a group and two consumers.
+    expect(sortedValues(backup, "jobs")).toHaveLength(2 * MANY.length + 3);
     const copy = await emptied(target);
     await run(target, ["restore", "-"], backup);
     expect(await streamOf(copy, "jobs")).toEqual(await streamOf(redis, "jobs"));
@@ -358,6 +371,7 @@ test("a token with a prefix exports and imports only its own collections", async
   expect(JSON.parse(stdout)).toEqual(entries);
   const foreign = await as(["import", "-"], JSON.stringify([{ ...entries[0], key: "other" }]));
   expect(foreign.stderr).toContain("app/");
+  expect((await as(["export", "--format", "resp"])).stderr).toContain("use a token without one");
 });
 
 test("a member that is too large stops an import before anything is written", async () => {
@@ -392,7 +406,7 @@ test("a chunk with an idempotency key is appended once, and a bad one is refused
   }
 });
 
-test.if(has("redis-server"))("an import copies all types from Redis", async () => {
+test.if(has("redis-server"))("all types are copied from Redis, and back", async () => {
   const port = freePort();
   const flags = ["--port", String(port), "--bind", "127.0.0.1", "--save", ""];
   await using _server = Bun.spawn(["redis-server", ...flags], {
@@ -413,7 +427,34 @@ test.if(has("redis-server"))("an import copies all types from Redis", async () =
   expect(code).toBe(1);
   const nowMs = Date.now();
   expect(await streamOf(copy, "jobs", nowMs)).toEqual(await streamOf(original, "jobs", nowMs));
-  await original.del("large", "named", "jobs");
-  await copy.del("jobs");
+  await original.del("large", "named");
+
+  const back = connect(port);
+  await back.multi().select(1).rpush("list", "old").set("stream", "old", "EX", 9_000).exec();
+  const leave = async (database: number, ...flags: string[]) => {
+    const script = `"$@" | redis-cli -h 127.0.0.1 -p ${port} -n ${database} --pipe`;
+    const command = ["bash", "-o", "pipefail", "-c", script, "-", ...KVNODE_COMMAND];
+    const words = ["export", "--format", "resp", "--node", worker.url, ...flags];
+    expect(await runKvnode(words, { command })).toMatchObject({ code: 0 });
+  };
+  for (const redis of [original, copy]) {
+    // Both groups have pending entries that are gone.
+    await redis.xgroup("CREATE", "jobs", "others", "0");
+    await redis.xreadgroup("GROUP", "others", "c1", "COUNT", 9, "STREAMS", "jobs", ">");
+    await redis.xtrim("jobs", "MAXLEN", 2_095);
+  }
+  await leave(1);
+  expect(await streamOf(back, "jobs", nowMs)).toEqual(await streamOf(original, "jobs", nowMs));
+  for (const redis of [original, copy, back]) await redis.del("jobs");
+  await expectCopy(back, original, nowMs);
   await expectCopy(copy, original, nowMs);
+
+  const key = Buffer.from("s\xff\0", "latin1");
+  await copy.select(3);
+  await copy.pipeline().set("other", "").set(key, LONG, "EX", 7_000).pfadd("seen", SOME).exec();
+  await leave(2, "--db", "3", "--prefix", "s");
+  await back.select(2);
+  expect([await back.dbsize(), await back.get(key)]).toEqual([2, LONG]);
+  expect(await back.ttl(key)).toBeWithin(3_600, 7_001);
+  expect(await back.pfcount("seen")).toBe(await copy.pfcount("seen"));
 });
