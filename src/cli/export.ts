@@ -5,16 +5,10 @@ import { UsageError } from "../base/exit-code.ts";
 import { addKeyOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { count, printJson, printNote } from "./output.ts";
 import { staleOption } from "./transfer/download.ts";
-import {
-  encoded,
-  type FileFormat,
-  formatOfName,
-  formatOption,
-  writeEntries,
-} from "./transfer/formats.ts";
+import { type FileFormat, formatOfName, formatOption, writeEntries } from "./transfer/formats.ts";
 import { type ReadOptions, readStore } from "./transfer/read-store.ts";
 import { redisCommands } from "./transfer/redis-commands.ts";
-import { isStandardOutput, saveAs } from "./transfer/save-as.ts";
+import { encoded, isStandardOutput, saveAs } from "./transfer/save-as.ts";
 
 interface ExportOptions extends ClientOptions, ReadOptions {
   readonly format?: FileFormat | "resp";
@@ -61,10 +55,8 @@ async function exportAll(file: string, options: ExportOptions): Promise<void> {
     entries = stored.length;
     yield* encoded(writeEntries(format, stored), "utf8");
   }
-  await saveAs(
-    file,
-    form === "resp" ? redisCommands(client, options, () => entries++) : content(form),
-  );
+  const bytes = form === "resp" ? redisCommands(client, options, () => entries++) : content(form);
+  await saveAs(file, bytes);
   if (options.json && !isStandardOutput(file)) printJson({ file, entries });
   else printNote(`Exported ${count(entries, "entry", "entries")}.`);
 }

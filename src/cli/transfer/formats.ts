@@ -124,15 +124,3 @@ function cellsOf({ value, raw }: StoredEntry): readonly [string, string] {
   if (raw) return [guardText(text), "base64"];
   return JSON.stringify(text) === value ? [guardText(text), "text"] : [value, "json"];
 }
-
-/** Joins short texts, so that they take few writes. */
-export function* encoded(texts: Iterable<string>, encoding: BufferEncoding): Generator<Uint8Array> {
-  let waiting = "";
-  for (const text of texts) {
-    waiting += text;
-    if (waiting.length < 64 * 1024) continue;
-    yield Buffer.from(waiting, encoding);
-    waiting = "";
-  }
-  yield Buffer.from(waiting, encoding);
-}

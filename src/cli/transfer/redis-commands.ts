@@ -4,8 +4,7 @@ import { bytesOfKey } from "../../base/binary-keys.ts";
 import { CommandError } from "../../base/exit-code.ts";
 import { parseRecord } from "../../entries/collections/group-records.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
-import { isRecord } from "../../entries/collections/member-json.ts";
-import { fromSortable } from "../../entries/collections/sortable.ts";
+import { isRecord, memberToJson } from "../../entries/collections/member-json.ts";
 import { formatId, idOfName, splitFields } from "../../entries/collections/stream-entry.ts";
 import type { HistoryJson } from "../../entries/collections/stream-history.ts";
 import { bytesOf, fromJson } from "../../entries/value.ts";
@@ -14,9 +13,9 @@ import { ForbiddenError } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { BackupCheck, ttlAt } from "./backup-format.ts";
 import { downloadBackup } from "./download.ts";
-import { encoded } from "./formats.ts";
 import { CHUNK_MAX } from "./operations.ts";
 import type { ReadOptions } from "./read-store.ts";
+import { encoded } from "./save-as.ts";
 import { SortedBackup } from "./sorted-backup.ts";
 
 type Members = Iterable<CollectionMember>;
@@ -24,7 +23,7 @@ type Members = Iterable<CollectionMember>;
 const ADDERS = {
   hash: ["HSET", ({ name, value }) => [name, value]],
   set: ["SADD", ({ name }) => [name]],
-  zset: ["ZADD", ({ name, value }) => [`${fromSortable(value)}`.replace("Infinity", "inf"), name]],
+  zset: ["ZADD", (member) => [`${memberToJson("zset", member).score}`, member.name]],
   list: ["RPUSH", ({ value }) => [value]],
 } satisfies Record<string, [string, (member: CollectionMember) => string[]]>;
 

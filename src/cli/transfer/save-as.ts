@@ -140,3 +140,15 @@ function writeStdout(bytes: Uint8Array): Promise<void> {
     });
   });
 }
+
+/** Joins short texts, so that they take few writes. */
+export function* encoded(texts: Iterable<string>, encoding: BufferEncoding): Generator<Uint8Array> {
+  let waiting = "";
+  for (const text of texts) {
+    waiting += text;
+    if (waiting.length < 64 * 1024) continue;
+    yield Buffer.from(waiting, encoding);
+    waiting = "";
+  }
+  yield Buffer.from(waiting, encoding);
+}

@@ -66,16 +66,9 @@ export class SortedBackup {
     }
     const { name, value } = member;
     const [parent, rank] = isRecord(type, member) ? [parentOf(member), rankOf(member)] : [];
-    this.#db
-      .query("REPLACE INTO members VALUES (?, ?, ?, ?, ?, ?)")
-      .run(
-        id,
-        part ?? shortName(name),
-        parent ? shortName(parent) : null,
-        rank ?? null,
-        name,
-        value,
-      );
+    const [slot, parentSlot] = [part ?? shortName(name), parent ? shortName(parent) : null];
+    const insert = this.#db.query("REPLACE INTO members VALUES (?, ?, ?, ?, ?, ?)");
+    insert.run(id, slot, parentSlot, rank ?? null, name, value);
   }
 }
 

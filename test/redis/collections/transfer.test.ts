@@ -451,7 +451,7 @@ test.if(has("redis-server"))("all types are copied from Redis, and back", async 
 
   const key = Buffer.from("s\xff\0", "latin1");
   await copy.select(3);
-  await copy.pipeline().set("other", "").set(key, LONG, "EX", 7_000).pfadd("seen", SOME).exec();
+  await copy.pipeline().set("other", "").set(key, LONG, "EX", 7_000).pfadd("seen", 1, 2).exec();
   await leave(2, "--db", "3", "--prefix", "s");
   await back.select(2);
   expect([await back.dbsize(), await back.get(key)]).toEqual([2, LONG]);
