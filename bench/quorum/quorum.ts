@@ -12,7 +12,7 @@ import { describeEnvironment } from "../runner/environment.ts";
 import {
   type Chosen,
   common,
-  flag,
+  ignored,
   integer,
   integers,
   optional,
@@ -86,7 +86,7 @@ const OPTIONS = {
     parseOption(parseAddressList(FOLLOWERS_MAX)),
   ),
   seed: common.seed("random seed for the order of the runs"),
-  showTargets: flag("--show-targets", "has no effect; accepted for existing scripts"),
+  showTargets: ignored("--show-targets"),
 };
 
 type QuorumOptions = Chosen<typeof OPTIONS>;

@@ -55,6 +55,11 @@ export function flag(flags: string, text: string): Choice<boolean> {
   return { flag: new Option(flags, text), usual, quick: usual };
 }
 
+/** A flag that has no effect, and is accepted only so that existing scripts keep working. */
+export function ignored(flags: string): Choice<boolean> {
+  return { flag: new Option(flags).hideHelp(), usual: false, quick: false };
+}
+
 type Range = readonly [least: number, most: number];
 type Defaults<Value> = readonly [usual: Value, quick?: Value];
 
