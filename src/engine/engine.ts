@@ -84,7 +84,7 @@ class LeaderEngine implements Engine {
 
   block(wait: Wait): Waiting {
     const { featureLevel, levelPending } = this.#leader;
-    if (featureLevel < 1) throw levelPending ?? needsUpgrade("Blocking commands");
+    if (featureLevel < 1) throw levelPending ?? needsUpgrade("Blocking commands", "0.3");
     return this.#parts.waiters.start(wait);
   }
 

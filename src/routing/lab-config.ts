@@ -19,7 +19,7 @@ export function checkRevertible(
   if (node.builds.isLevelPending(node.clock)) throw LEVEL_PENDING;
   throw refusal(
     "upgrade_first",
-    "A change can be temporary only after all nodes have run this release at the same time; " +
+    "A change can be temporary only after all nodes have run 0.3 or later at the same time; " +
       "start the ones that are down, and upgrade the rest.",
   );
 }

@@ -9,11 +9,13 @@ import { isCollection, toJson } from "../../entries/value.ts";
 
 /** Throws `upgrade_first` unless 0.2 can store all of these writes. */
 export function checkOldFeatures(writes: readonly Write[]): void {
-  if (writes.some(({ key }) => databaseOf(key) !== 0)) throw needsUpgrade("Databases other than 0");
-  if (writes.some(({ type }) => isCollection(type))) throw needsUpgrade("Collections");
+  if (writes.some(({ key }) => databaseOf(key) !== 0)) {
+    throw needsUpgrade("Databases other than 0", "0.3");
+  }
+  if (writes.some(({ type }) => isCollection(type))) throw needsUpgrade("Collections", "0.3");
   // Their frames carry bytes as JSON, which can be several times as large.
   if (writes.reduce((sum, write) => sum + jsonBytesOf(write), 0) > TOUCHED_BYTES_MAX) {
-    throw needsUpgrade("Writes of this size");
+    throw needsUpgrade("Writes of this size", "0.3");
   }
 }
 
@@ -34,10 +36,10 @@ export function isUpgradeFirst(error: unknown): boolean {
   return error instanceof KvError && error.code === "upgrade_first";
 }
 
-/** `feature` is a plural. */
-export function needsUpgrade(feature: string): KvError {
+/** `feature` is a plural, and `release` is the one that added it. */
+export function needsUpgrade(feature: string, release = "0.4"): KvError {
   return refusal(
     "upgrade_first",
-    `${feature} need this release on every node; upgrade or start the remaining nodes.`,
+    `${feature} need ${release} or later on every node; upgrade or start the remaining nodes.`,
   );
 }

@@ -86,7 +86,7 @@ export class Channels {
     if (this.#options.peers.featureLevel < 1) {
       throw refusal(
         "upgrade_first",
-        "Pub/sub works only after all nodes have run this release at the same time; start the " +
+        "Pub/sub works only after all nodes have run 0.3 or later at the same time; start the " +
           "ones that are down, and upgrade the rest.",
       );
     }

@@ -9,7 +9,7 @@ export function nameOf({ name, address }: GroupMember): string {
 export function notUpgraded(): KvError {
   return refusal(
     "upgrade_first",
-    "Members can change only after all of them have run this release at the same time; start " +
+    "Members can change only after all of them have run 0.3 or later at the same time; start " +
       "the ones that are down, and upgrade the rest.",
   );
 }

@@ -158,7 +158,7 @@ export class OutgoingCalls {
     this.#options.greeted(peer);
     if (this.#link.protocol === OLD_PROTOCOL) {
       this.#endAfter(0, this.#options.fallBack);
-      this.#blocked.endAll({ kind: "error", error: needsUpgrade("Blocking commands") });
+      this.#blocked.endAll({ kind: "error", error: needsUpgrade("Blocking commands", "0.3") });
       this.retire();
     } else {
       this.#node = peer.node;

@@ -231,7 +231,7 @@ test("waiters are refused when the leadership ends, and before the upgrade", asy
   leader.engine.end(() => refusal("recovering", "Handing over."));
   expect(await reply).toBe("refused");
   leader.featureLevel = 0;
-  expect(() => leader.block("BLPOP jobs 0")).toThrow("need this release on every node");
+  expect(() => leader.block("BLPOP jobs 0")).toThrow("need 0.3 or later on every node");
 });
 
 test("a list with a binary key needs feature level 2", async () => {
