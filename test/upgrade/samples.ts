@@ -120,13 +120,18 @@ const STRINGS: Sample = {
 
 const MEMBERS = times(300, (index) => `m${index}`);
 const SCRIPT = "return(redis.call('hget',KEYS[1],'a'))";
-const EXTENDS = `local call, queue, log = redis.call, KEYS[1], KEYS[2]
-  local ids = {}
-  for at = 1, 130 do call('rpush', queue, at) ids[at] = call('xadd', log, '*', 'name', at) end
-  local all = call('lrange', queue, 0, 299)
-  all[301], all[302] = call('lindex', queue, -280), call('xrevrange', log, '+', '-')[280][2][2]
-  call('rpop', queue, 130) call('xdel', log, unpack(ids))
-  return all`.replaceAll(" ", "\t");
+/** They have one key each, because a cluster from 0.1 ignores hash tags. */
+const EXTENDS = {
+  queue: `for at = 1, 130 do redis.call('rpush', KEYS[1], at) end
+    local found = redis.call('lrange', KEYS[1], -430, 299)
+    redis.call('rpop', KEYS[1], 130)
+    return found`.replaceAll(" ", "\t"),
+  log: `local ids = {}
+    for at = 1, 130 do ids[at] = redis.call('xadd', KEYS[1], '*', 'name', at) end
+    local found = redis.call('xrevrange', KEYS[1], '+', '-')[280][2]
+    redis.call('xdel', KEYS[1], unpack(ids))
+    return found`.replaceAll(" ", "\t"),
+};
 const list = (...words: string[]) => `*${words.length}\r\n${words.map(bulk).join("")}`;
 
 const COLLECTIONS: Sample = {
@@ -168,8 +173,9 @@ const COLLECTIONS: Sample = {
       [`ZRANGE ${key("scores")} 0 -1 WITHSCORES`]: list("a", "-1", "b", "2.5"),
       [`XRANGE ${key("stream")} - +`]: `*1\r\n*2\r\n${bulk("5-1")}${list("field", "value")}`,
       [`LRANGE ${key("reused")} 0 -1`]: list("kept"),
-      // At feature level 3, this puts chunks behind the single members, and removes them again.
-      [`EVAL ${EXTENDS} 2 ${key("queue")} ${key("log")}`]: list(...MEMBERS, "m150", "m150"),
+      // At feature level 3, these put chunks behind the single members, and remove them again.
+      [`EVAL ${EXTENDS.queue} 1 ${key("queue")}`]: list(...MEMBERS),
+      [`EVAL ${EXTENDS.log} 1 ${key("log")}`]: list("name", "m150"),
       "SELECT 2": OK,
       [`GET ${key("list")}`]: bulk("elsewhere"),
       [`HGETALL ${key("hash")}`]: list("c", "3"),
@@ -199,9 +205,9 @@ const CONSUMER_GROUPS: Sample = {
       `XACK ${key("jobs")} workers 1-0`,
       `XDEL ${key("jobs")} 1-0`,
       // At feature level 3, each of these would store the string in chunks.
-      `SETBIT ${key("draft")} 800000 1`,
-      `APPEND ${key("draft")} end`,
-      `RENAME ${key("draft")} ${key("bitmap")}`,
+      `SETBIT ${key("bitmap")} 800000 1`,
+      `APPEND ${key("bitmap")} end`,
+      `EXPIRE ${key("bitmap")} 7200`,
       `PFADD ${key("visitors")} a b c`,
       `SET ${key("\xff")} binary`,
       "CONFIG SET notify-keyspace-events Ee",
