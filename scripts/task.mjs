@@ -121,7 +121,8 @@ async function main() {
   const [, benchmark] = name.match(/^bench:(.+)/) ?? [];
   const task = TASKS[name] ?? (benchmark ? () => runBenchmark(benchmark, args) : undefined);
   if (task === undefined) {
-    throw new Error(`unknown task "${name}"; use one of: ${Object.keys(TASKS).join(", ")}`);
+    const listed = Object.keys(TASKS).filter((each) => each !== "renew:scalar");
+    throw new Error(`unknown task "${name}"; use one of: ${listed.join(", ")}`);
   }
   installMissing();
   chooseSeed();

@@ -8,6 +8,7 @@ import { Command, CommanderError } from "commander";
 import packageJson from "../../package.json" with { type: "json" };
 import { KvError } from "../base/errors.ts";
 import { CommandEnd, CommandError, EXIT, EXIT_HELP, UsageError } from "../base/exit-code.ts";
+import { adviceForArguments } from "../config/redis-habits.ts";
 import { quoteGiven, SettingError, withoutPasswords } from "../config/setting.ts";
 import { addRolesToHelp } from "./access/roles.ts";
 import { addAdd } from "./add.ts";
@@ -54,6 +55,14 @@ First steps:
   kvnode status                 show all nodes
   kvnode cluster --partitioned  start a controller and four workers, with a console
   kvnode serve --help           list every node setting
+
+In place of Redis, at redis://127.0.0.1:6379:
+  kvnode --host 127.0.0.1 --redis-port 6379
+      one node; add --data-dir ./data to keep the data
+  kvnode cluster --auto-failover --followers 2 --redis-port 6379
+      three nodes with failover and Sentinel mode
+  docker compose -f deploy/compose/single.yml up -d --build
+      one container for CI, from a clone of the repository
 `;
 
 export function createProgram(parts: ProgramParts): Command {
@@ -128,7 +137,10 @@ function explain(error: unknown, program: Command, args: readonly string[]): num
     const command = program.commands.find((each) => each.name() === args[0]);
     const help = command === undefined ? "--help" : `${command.name()} --help`;
     const advice = adviceFor(error, args) || ` (see kvnode ${help})`;
-    printNote(`kvnode: ${sentence}${advice}`);
+    const startsNodes = /^(serve|cluster)$/.test(command?.name() ?? "serve");
+    const isUnknown = /unknownOption|excessArguments/.test(error.code);
+    const forRedis = startsNodes && isUnknown ? adviceForArguments(args) : undefined;
+    printNote(`kvnode: ${forRedis ?? sentence + advice}`);
     return EXIT.usage;
   }
   if (error instanceof SettingError || error instanceof CommandError) {
@@ -153,7 +165,8 @@ function refuseUnknownCommand(program: Command, word: string | undefined): void 
   const names = program.commands.map((command) => command.name());
   if (names.includes(word)) return;
   throw new UsageError(
-    `There is no command ${JSON.stringify(word)}; the commands are ${names.join(", ")}.`,
+    adviceForArguments([word]) ??
+      `There is no command ${JSON.stringify(word)}; the commands are ${names.join(", ")}.`,
   );
 }
 

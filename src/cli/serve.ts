@@ -38,6 +38,7 @@ export function addServe(program: Command, serve: Serve): void {
     });
   for (const name of settingNames()) addSetting(command, name);
   const examples = exampleHelp([
+    "kvnode serve --host 127.0.0.1 --redis-port 6379 --data-dir ./data",
     "kvnode serve --role follower --port 5001",
     "kvnode serve --followers 127.0.0.1:5001,127.0.0.1:5002 --write-quorum 2",
     "ROLE=leader FOLLOWERS=follower1:5000 WRITE_QUORUM=1 DATA_DIR=data/leader kvnode",

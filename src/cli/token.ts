@@ -2,6 +2,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { CommandError, UsageError } from "../base/exit-code.ts";
+import { SECRET_LENGTH_LEAST } from "../config/security.ts";
 import {
   createToken,
   formatTokenLine,
@@ -16,6 +17,7 @@ import {
 import { firstGiven, pathOf } from "./access/credentials.ts";
 import { addExamples } from "./client-options.ts";
 import { explainFileError, replaceFile, targetOf } from "./files.ts";
+import { readInput, textOf } from "./input.ts";
 import { printJson, printLine, printNote, printTable, showKey } from "./output.ts";
 
 interface FileOptions {
@@ -25,6 +27,7 @@ interface FileOptions {
 interface CreateOptions extends FileOptions {
   readonly role: TokenRole;
   readonly prefix?: string;
+  readonly passwordStdin?: boolean;
 }
 
 export function addToken(program: Command): void {
@@ -46,6 +49,7 @@ export function addToken(program: Command): void {
       "restrict it to keys with this prefix (default: all keys)",
       parsePrefix,
     )
+    .option("--password-stdin", "use an existing password, read from standard input, as the token")
     .action(create);
   token
     .command("list")
@@ -61,6 +65,7 @@ export function addToken(program: Command): void {
     each.option("--file <file>", "the tokens file (env: TOKENS_FILE)");
   addExamples(token, [
     "kvnode token create shop --role write --prefix shop/ --file tokens",
+    "kvnode token create default --role admin --password-stdin --file tokens < password",
     "kvnode token list --file tokens",
     "kvnode token revoke shop --file tokens",
   ]);
@@ -69,19 +74,38 @@ export function addToken(program: Command): void {
 async function create(name: string, options: CreateOptions): Promise<void> {
   const { role, prefix = "" } = options;
   const path = fileOf(options);
-  const token = createToken();
+  const token = options.passwordStdin ? await readPassword() : createToken();
+  const hash = hashOfToken(token);
   await editTokens(path, (text, tokens) => {
     if (tokens.some((each) => each.name === name)) {
       throw new CommandError(
         `A token named ${name} already exists: revoke it, or choose another name.`,
       );
     }
+    const twin = tokens.find((each) => each.hash === hash);
+    if (twin !== undefined) {
+      throw new CommandError(
+        `The token ${twin.name} has this password: revoke it, or use another.`,
+      );
+    }
     const end = text.includes("\r\n") ? "\r\n" : "\n";
-    const line = formatTokenLine({ name, role, prefix, hash: hashOfToken(token) });
+    const line = formatTokenLine({ name, role, prefix, hash });
     return `${text}${text.endsWith("\n") ? "" : end}${line}${end}`;
   });
-  printLine(token);
-  printNote(`The token ${name} will not be shown again; ${path} stores only its hash.`);
+  if (!options.passwordStdin) printLine(token);
+  const state = options.passwordStdin ? "is your password" : "will not be shown again";
+  printNote(`The token ${name} ${state}; ${path} stores only its hash.`);
+  if (token.length < SECRET_LENGTH_LEAST) {
+    printNote("This password is short enough to be guessed: move clients to a generated token.");
+  }
+}
+
+/** Only ASCII has the same bytes in every client and in both protocols. */
+async function readPassword(): Promise<string> {
+  // A terminal would show the password as it is typed.
+  const password = process.stdin.isTTY ? "" : textOf(await readInput("-"), "The password");
+  if (/^[ -~]+$/.test(password)) return password;
+  throw new UsageError("Pipe the password to standard input, as one line of printable ASCII.");
 }
 
 function list(options: FileOptions & { readonly json?: boolean }): void {

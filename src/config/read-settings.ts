@@ -5,6 +5,7 @@
 import { defaultAddress, whyMisleading } from "./address.ts";
 import { cleanValue, suspiciousCharacterHint, trimAll } from "./clean-value.ts";
 import { misspelledVariables } from "./misspelled.ts";
+import { httpOnRedisPort, redisVariables } from "./redis-habits.ts";
 import { resolveSettings } from "./resolve.ts";
 import { type Setting, showValue } from "./row.ts";
 import { type Environment, NotAllowed, quoteGiven, SettingError } from "./setting.ts";
@@ -34,7 +35,7 @@ export interface ReadSettings {
   readonly given: ReadonlySet<SettingName>;
   /**
    * One warning for each setting that does not apply to this role, and for each variable that looks
-   * like a misspelled setting.
+   * like a misspelled setting or is meant for Redis.
    */
   readonly ignored: readonly string[];
   /** A warning if other nodes can't reach this one at its ADDRESS. */
@@ -55,11 +56,17 @@ export function readSettings(sources: SettingSources): ReadSettings {
   const ignored = [...given]
     .filter(([name]) => !concerns(name, role))
     .map(([name, each]) => `${showGiven(name, each)} has no effect on a ${role}: remove it.`);
+  const names = new Set(given.keys());
+  const { port } = resolved.settings;
+  const habits = [
+    ...redisVariables(sources.env, names),
+    ...httpOnRedisPort(port, parsed.REDIS_PORT),
+  ];
   return {
     settings: resolved.settings,
     described: describeSettings(resolved, parsed),
-    given: new Set(given.keys()),
-    ignored: [...ignored, ...misspelledVariables(sources.env)],
+    given: names,
+    ignored: [...ignored, ...misspelledVariables(sources.env), ...habits],
     misleading: whyMisleading(resolved.settings, configuredPeers(resolved.settings)),
   };
 }

@@ -6,7 +6,7 @@ import type { CommonSettings, SecuritySettings } from "./settings.ts";
 import type { Parsed } from "./table.ts";
 
 /** An attacker who has captured one handshake can brute-force a shorter secret offline. */
-const SECRET_LENGTH_LEAST = 16;
+export const SECRET_LENGTH_LEAST = 16;
 
 const PATHS = ["TLS_CERT", "TLS_KEY", "TLS_CA", "TLS_CLIENT_CA"] as const;
 

@@ -8,15 +8,16 @@ import { UsageError } from "../base/exit-code.ts";
 import { addExamples, parseCount } from "../cli/client-options.ts";
 import { readCluster } from "../cli/nodes/discovery.ts";
 import { NodeClient } from "../cli/nodes/node-client.ts";
-import { ignoreClosedOutput } from "../cli/output.ts";
+import { ignoreClosedOutput, printNote } from "../cli/output.ts";
 import { FOLLOWERS_MAX } from "../config/address.ts";
+import { httpOnRedisPort } from "../config/redis-habits.ts";
 import { PARTITIONS_MAX, REPLICAS_MAX, variablesOf } from "../config/table.ts";
 import { secureCluster } from "./cluster/cluster-security.ts";
 import { FailoverWatch } from "./cluster/failover-watch.ts";
 import { openGateway } from "./cluster/gateway.ts";
 import { groupLeaderFinder, untilLed } from "./cluster/group-leader.ts";
 import { planWithController, welcomeWithController } from "./cluster/legacy/controller-failover.ts";
-import { FAILOVER_GROUP, planAutoFailover, planGroup, planPartitioned } from "./cluster/plan.ts";
+import { DEFAULT_FOLLOWERS, planAutoFailover, planGroup, planPartitioned } from "./cluster/plan.ts";
 import { refuseTakenPorts } from "./cluster/ports.ts";
 import { READY_TIMEOUT_MS, RunningCluster } from "./cluster/running-cluster.ts";
 import { noteOtherKind, type StoredMembers, withStoredSize } from "./cluster/stored-data.ts";
@@ -44,7 +45,6 @@ export interface ClusterParts {
   readonly labPage: LabPage;
 }
 
-const DEFAULT_FOLLOWERS = 5;
 const DEFAULT_WORKERS = 4;
 /** More workers than this on one machine demonstrate nothing new. */
 const LOCAL_WORKERS_MAX = 30;
@@ -61,7 +61,7 @@ export function addCluster(program: Command, parts: ClusterParts): void {
         "If you stop one node, it stays stopped and the others keep running. With --data-dir, " +
         "the nodes store their data on disk, and the same command restarts them with " +
         "it.\n\n--partitioned starts a controller and spreads the keys over several workers. " +
-        "--auto-failover starts a group of six nodes that elects a new leader when the leader " +
+        "--auto-failover starts a group that elects a new leader when the leader " +
         "fails, and prints how long writes were unavailable. Its first port forwards to the " +
         "current leader, and any node accepts any request. If --data-dir holds data from a " +
         "cluster with a controller, that kind of cluster is started instead.\n\nTLS_*, " +
@@ -71,8 +71,8 @@ export function addCluster(program: Command, parts: ClusterParts): void {
     .addOption(
       new Option(
         "--auto-failover",
-        "start a leader and five followers with automatic failover",
-      ).conflicts(["partitioned", "followers", "workers", "replicas", "partitions"]),
+        "start a leader and followers with automatic failover",
+      ).conflicts(["partitioned", "workers", "replicas", "partitions"]),
     );
   addSizes(command);
   addSettings(command);
@@ -86,7 +86,7 @@ export function addCluster(program: Command, parts: ClusterParts): void {
     "kvnode cluster",
     "kvnode cluster --write-quorum 5 --max-delay 20ms",
     "kvnode cluster --data-dir ./data",
-    "kvnode cluster --redis-port 6379",
+    "kvnode cluster --auto-failover --followers 2 --redis-port 6379",
     "kvnode cluster --followers 2 --port 6000 --verbose",
     "kvnode cluster --partitioned --workers 5 --replicas 2",
     "kvnode cluster --auto-failover --heartbeat-interval 250ms --heartbeat-timeout 1s",
@@ -125,7 +125,7 @@ function addSettings(command: Command): void {
     .option(
       "--write-quorum <count>",
       "followers that must confirm a write (default: 3); with --partitioned or " +
-        "--auto-failover, replicas including the leader (default: 2 and 4 respectively)",
+        "--auto-failover, replicas including the leader (default: 2 and a majority)",
     )
     .option(
       "--min-delay <duration>",
@@ -174,6 +174,9 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
   const plan = planOf(flags, parts, temporary);
   const hasGateway = plan.kind === "auto-failover";
   refuseTakenPorts(hasGateway ? [plan, ...plan.nodes] : plan.nodes, plan.host);
+  // A node warns about its own port, but the gateway is not a node.
+  const [warning] = httpOnRedisPort(plan.port, plan.settings.redisPort);
+  if (hasGateway && warning) printNote(`kvnode cluster: ${warning}`);
   const security = secureCluster((plan.controller ?? plan.settings).security);
   if (!flags.autoFailover) noteOtherKind(plan);
   const { verbose = false } = flags;
@@ -196,13 +199,12 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
 
 function planOf(given: ClusterFlags, { storedMembers }: ClusterParts, temporary: string) {
   const { host, port, followers = DEFAULT_FOLLOWERS, workers = DEFAULT_WORKERS } = given;
-  const flags = { ...variablesOf(given) };
+  const flags = variablesOf(given);
   const options = { host, port: port ?? CONTROLLER_PORT, flags, environment: process.env };
   if (given.partitioned) return planPartitioned(options, workers, temporary);
   if (given.autoFailover) {
-    // Only the flag can change this quorum, not the environment.
-    options.flags.WRITE_QUORUM ??= String(FAILOVER_GROUP.writeQuorum);
-    return planWithController(options) ?? planAutoFailover(options);
+    const legacy = planWithController(options);
+    return legacy ?? withStoredSize(planAutoFailover(options, followers), storedMembers);
   }
   const plan = planGroup({ ...options, port: port ?? LEADER_PORT }, followers);
   return withStoredSize(plan, storedMembers);

@@ -121,6 +121,19 @@ export async function speaksTls(url: string): Promise<boolean> {
   }
 }
 
+/** Whether the port of this URL answers a PING as Redis does, if only to ask for a password. */
+export async function speaksRedis(url: string, tls?: ConnectionOptions): Promise<boolean> {
+  const signal = AbortSignal.timeout(PROBE_MS);
+  const socket = await connectTo(url, signal, tls).catch(() => undefined);
+  if (socket === undefined) return false;
+  return new Promise<boolean>((resolve) => {
+    socket.once("data", (reply) => resolve(/^(\+PONG|-[A-Z]+ )/.test(String(reply))));
+    socket.once("close", () => resolve(false));
+    signal.addEventListener("abort", () => resolve(false));
+    socket.write("*1\r\n$4\r\nPING\r\n");
+  }).finally(() => socket.destroy());
+}
+
 /** Explains why a node closed a new connection silently. Returns a DialError if TLS may be why. */
 export async function whyClosed(address: string, socket?: Socket): Promise<Error> {
   const { host } = new URL(address);

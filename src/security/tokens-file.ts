@@ -1,6 +1,7 @@
 /**
  * The format of the tokens file: one line per token, with name, role, key prefix and hash. Tokens
- * have 256 random bits, so plain SHA-256 is enough and no slow password hash is needed.
+ * have 256 random bits, so plain SHA-256 is enough. An imported password gets the same hash, as in
+ * the ACL file of Redis.
  */
 import { hash, randomBytes } from "node:crypto";
 

@@ -7,6 +7,7 @@ import type { KvService } from "../api/service.ts";
 import type { ReadStalls } from "../api/status.ts";
 import { checkMemory } from "../base/progress.ts";
 import { stopSignals } from "../base/stop-signals.ts";
+import { redisUrlOf } from "../config/address.ts";
 import type { ReadSettings } from "../config/read-settings.ts";
 import type { CommonSettings } from "../config/settings.ts";
 import { Connections } from "../http/connections.ts";
@@ -113,7 +114,8 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
       reports?.tick();
       checkMemory();
     });
-    logger.info("node.started", { version, url: server.newest.url.href, ...described });
+    const urls = { url: server.newest.url.href, redis: redisUrlOf(configured) };
+    logger.info("node.started", { version, ...urls, ...described });
     security.warn();
     logger.info("node.stopping", { signal: await stopSignal });
     await application.end();

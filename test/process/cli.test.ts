@@ -32,7 +32,7 @@ describe("the command line", () => {
   });
 
   test.each([
-    ["", ["cluster", "First steps", "Exit codes"]],
+    ["", ["cluster", "First steps", "--redis-port 6379", "Exit codes"]],
     ["serve", ["--write-quorum", "WRITE_QUORUM", "Examples"]],
     ["cluster", ["--followers", "--verbose", "Examples", "Exit codes"]],
     ["get", ["--level", "Examples", "Exit codes"]],
@@ -71,6 +71,13 @@ describe("the command line", () => {
     [["serve", "--write-quorum", "2.5"], '--write-quorum "2.5" is not allowed'],
     [["--write-quorum", "-1"], '--write-quorum "-1" is not allowed'],
     [["serve", "--role", "worker"], "CONTROLLER is missing"],
+    [["--requirepass=hunter2"], "kvnode: --requirepass is an option of Redis: set TOKENS_FILE"],
+    [["cluster", "--save", ""], "--data-dir"],
+    [["serve", "--bind", "::1"], "use --host"],
+    [["/etc/redis.conf"], "There is no configuration file"],
+    [["redis-server", "--appendonly", "yes"], "remove that word, and pass --redis-port 6379"],
+    [["get", "a", "--dir"], "unknown option '--dir'"],
+    [["cluster", "--auto-failover", "--followers", "1"], "use --followers 2 or more"],
     [["cluster", "--followers", "31"], "Expected a whole number from 0 to 30"],
     [["cluster", "--write-quorum", "6"], "is not allowed"],
     [["cluster", "--min-delay", "0.0001"], "write 0.1ms"],

@@ -1,12 +1,14 @@
-/** `kvnode cluster --redis-port`. */
+/** The commands that start one node or a cluster in place of Redis. */
 import { expect, test } from "bun:test";
 import { planAutoFailover, planGroup, planPartitioned } from "../../src/lab/cluster/plan.ts";
 import { refuseTakenPorts } from "../../src/lab/cluster/ports.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
-import { startKvnode } from "../support/kvnode-process.ts";
+import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { Wire } from "./wire.ts";
 
 const host = "127.0.0.1";
+const directory = temporaryDirectories();
 
 function plannedPorts(flags: Record<string, string>) {
   const options = { host, port: 5000, flags, environment: { REDIS_PORT: "7000" } };
@@ -45,4 +47,38 @@ test("the table shows the ports, and the fault page does not use them", async ()
   } finally {
     await cluster.stop();
   }
+});
+
+test("three nodes print their sentinels, and their data restarts as three nodes", async () => {
+  const [port, , , , , first = 0] = freePorts(12);
+  const line = `cluster --auto-failover --port ${port} --redis-port ${first} --data-dir data`;
+  const cwd = directory();
+  for (const [index, size] of [" --followers 2", ""].entries()) {
+    const cluster = startKvnode((line + size).split(" "), { cwd });
+    await using _ = { [Symbol.asyncDispose]: async () => void (await cluster.stop()) };
+    await cluster.untilPrinted("Ctrl-C");
+    expect(cluster.stdout()).toContain("1 follower confirms a write");
+    expect(cluster.stdout()).toContain(
+      `sentinels ${[0, 1, 2].map((n) => `${host}:${first + n}`)}\n`,
+    );
+    using wire = new Wire(first);
+    expect(await wire.ask("INCR visits")).toBe(`:${index + 1}\r\n`);
+  }
+});
+
+test("one node prints its URL, keeps a password, and is not mistaken for HTTP", async () => {
+  const [port, redisPort = 0] = freePorts(2);
+  const launch = { cwd: directory(), env: { TOKENS_FILE: "tokens", HOST: host } };
+  const keep = (name: string, stdin: string) =>
+    runKvnode(["token", "create", name, "--role=admin", "--password-stdin"], { ...launch, stdin });
+  expect(await keep("default", "hunter2\n")).toMatchObject({ code: 0, stdout: "" });
+  expect((await keep("twin", "hunter2")).stderr).toContain("default has this password");
+  expect((await keep("empty", "\n")).code).toBe(2);
+  const node = startKvnode([`--port=${port}`, `--redis-port=${redisPort}`], launch);
+  await using _ = { [Symbol.asyncDispose]: async () => void (await node.stop()) };
+  await node.untilPrinted(`"redis://${host}:${redisPort}"`);
+  using wire = new Wire(redisPort);
+  expect(await wire.ask("AUTH hunter2")).toBe("+OK\r\n");
+  const put = await runKvnode(["put", "a", "b", `--node=${redisPort}`]);
+  expect(put).toMatchObject({ code: 3, stderr: expect.stringContaining("is a Redis port") });
 });

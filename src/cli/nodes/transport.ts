@@ -1,7 +1,8 @@
 /** Sends this process's HTTP requests with its token and TLS settings. */
 
+import type { ConnectionOptions } from "node:tls";
 import type { FetchOptions } from "../../client/exchange.ts";
-import { speaksTls } from "../../net/dial.ts";
+import { speaksRedis, speaksTls } from "../../net/dial.ts";
 import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "../../net/tls-failure.ts";
 import { NeverSentError, UntrustedError } from "./errors.ts";
 
@@ -69,7 +70,14 @@ export class ClientTransport implements Transport {
       const once = { redirect: "manual", keepalive: false } as const;
       return await fetch(url, { ...options, ...once, ...(isHttps(url) && { tls }) });
     } catch (error) {
-      throw (await explainTls(error, new URL(url).origin)) ?? error;
+      const { origin, host } = new URL(url);
+      const isGarbled = (error as { code?: unknown } | null)?.code === "Malformed_HTTP_Response";
+      const secure = isHttps(url) ? (tls as ConnectionOptions) : undefined;
+      if ((isGarbled || isReset(error)) && (await speaksRedis(origin, secure))) {
+        const advice = "pass the node's HTTP port (PORT, 5000 by default) to --node";
+        throw new NeverSentError(`${host} is a Redis port: ${advice}.`, "a Redis port");
+      }
+      throw (await explainTls(error, origin)) ?? error;
     }
   }
 }

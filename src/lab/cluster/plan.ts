@@ -41,8 +41,7 @@ export interface ClusterPlan extends ClusterOptions {
   readonly directory: string | undefined;
 }
 
-/** For `--auto-failover`: a leader and five followers, three of which must confirm a write. */
-export const FAILOVER_GROUP = { replicas: 6, writeQuorum: 4 } as const;
+export const DEFAULT_FOLLOWERS = 5;
 /** A subdirectory that separates that group's data from that of a cluster with a controller. */
 export const GROUP_DIRECTORY = "group";
 
@@ -71,16 +70,22 @@ export function planGroup(options: ClusterOptions, followers: number): ClusterPl
 }
 
 /** For compatibility, the flags mean the same as in a cluster with a controller. */
-export function planAutoFailover(options: ClusterOptions): ClusterPlan {
+export function planAutoFailover(
+  options: ClusterOptions,
+  followers = DEFAULT_FOLLOWERS,
+): ClusterPlan {
+  if (followers < 2) {
+    throw new UsageError("A failover needs a majority to survive: use --followers 2 or more.");
+  }
   const { host, port } = options;
-  const { replicas } = FAILOVER_GROUP;
+  const replicas = followers + 1;
   const ports = portsAfter(port, replicas, `A gateway on port ${port} and ${replicas} nodes`);
   const shared = sharedEnvironment(options);
   const directory = directoryOf(shared);
   const foreign = settingNames().filter((name) => !concerns(name, "leader"));
   const common = withDelays({
     ...without(shared, foreign),
-    ...failoverSettings(shared, options.flags),
+    ...failoverSettings(shared, options.flags, replicas),
     // The same default as for workers, since a client may write to one node and read from another.
     READ_LEVEL: shared.READ_LEVEL ?? "linearizable",
     ...(directory && { DATA_DIR: join(directory, GROUP_DIRECTORY) }),
@@ -175,17 +180,18 @@ export function withDelays(shared: Record<string, string>): Record<string, strin
 }
 
 /** Translates a controller's settings into those of a group without one. */
-function failoverSettings(shared: Environment, flags: Environment): Record<string, string> {
+function failoverSettings(shared: Environment, flags: Environment, replicas: number) {
   // The default interval is short enough that it never conflicts with a short timeout.
-  const { HEARTBEAT_INTERVAL = "100ms", HEARTBEAT_TIMEOUT, CHECK_INTERVAL, WRITE_QUORUM } = shared;
-  const { writeQuorum = FAILOVER_GROUP.writeQuorum, heartbeatTimeoutMs } = readPlanned(
+  const { HEARTBEAT_INTERVAL = "100ms", HEARTBEAT_TIMEOUT, CHECK_INTERVAL } = shared;
+  const { writeQuorum = Math.floor(replicas / 2) + 1, heartbeatTimeoutMs } = readPlanned(
     {
       ROLE: "controller",
-      REPLICAS: String(FAILOVER_GROUP.replicas),
+      REPLICAS: String(replicas),
       HEARTBEAT_INTERVAL,
       HEARTBEAT_TIMEOUT,
       CHECK_INTERVAL,
-      WRITE_QUORUM,
+      // Only the flag can change this quorum, not the environment.
+      WRITE_QUORUM: flags.WRITE_QUORUM,
     },
     ["controller"],
   );

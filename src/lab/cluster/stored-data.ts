@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { count, printNote } from "../../cli/output.ts";
-import { type ClusterPlan, planGroup } from "./plan.ts";
+import { type ClusterPlan, planAutoFailover, planGroup } from "./plan.ts";
 
 /** Returns the member URLs stored in a node's directory, or undefined if it has no group yet. */
 export type StoredMembers = (directory: string) => readonly string[] | undefined;
@@ -21,7 +21,7 @@ export function withStoredSize(plan: ClusterPlan, storedMembers: StoredMembers):
         `the data in ${plan.directory} belongs to a group of that size. For a different size, ` +
         "use another --data-dir.",
     );
-    return planGroup(plan, members.length - 1);
+    return (plan.kind === "group" ? planGroup : planAutoFailover)(plan, members.length - 1);
   }
   return plan;
 }

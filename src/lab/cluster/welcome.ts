@@ -4,6 +4,7 @@ import { formatDuration } from "../../base/duration.ts";
 import { shellWord } from "../../base/words.ts";
 import { colors, count, printLine, printTable } from "../../cli/output.ts";
 import { commandForUser } from "../../cli/process.ts";
+import { redisUrlOf } from "../../config/address.ts";
 import type { CommonSettings } from "../../config/settings.ts";
 import type { ChildNode } from "./child-node.ts";
 import type { StartedGroup } from "./group-leader.ts";
@@ -30,6 +31,7 @@ export function printWelcome({ plan, nodes }: RunningCluster, welcome: Welcome, 
   printNodes(nodes, roleOf);
   const names = removed.map(({ plan }) => plan.id);
   if (names.length > 0) printLine(`Removed from the group: ${names.join(", ")}`);
+  printRedis(plan);
   printLine(
     [`\nTry from another terminal${clientNeeds(plan.settings)}:`, ...examples].join("\n  "),
   );
@@ -91,7 +93,8 @@ export function welcomeToAutoFailover(
   return {
     summary:
       `one leader and ${count(followers, "follower")} with automatic failover and no controller; ` +
-      `${writeQuorum} followers confirm a write, ${delayOf(plan.settings)}`,
+      `${count(writeQuorum, "follower")} ${writeQuorum === 1 ? "confirms" : "confirm"} a write, ` +
+      delayOf(plan.settings),
     roleOf(id) {
       if (id === leader) return colors.green("leader");
       return removed.some((node) => node.plan.id === id) ? "removed" : "follower";
@@ -133,6 +136,17 @@ function curlFor({ security: { tls, tokensFile } }: CommonSettings): string {
     tokensFile && '-H "Authorization: Bearer $KVNODE_TOKEN"',
   ];
   return ["curl", ...words.filter(Boolean)].join(" ");
+}
+
+function printRedis({ kind, nodes, settings }: ClusterPlan): void {
+  const { address, redisPort, sentinelName } = settings;
+  if (redisPort === undefined) return;
+  printLine(`\nRedis clients: ${redisUrlOf(settings)}`);
+  // Without automatic failover, Sentinel mode would promise too much.
+  if (kind === "group") return;
+  const { hostname } = new URL(address);
+  const sentinels = nodes.flatMap(({ redisPort: port }) => (port ? `${hostname}:${port}` : []));
+  printLine(`Sentinel mode: master name ${sentinelName}, sentinels ${sentinels.join(",")}`);
 }
 
 function printNodes(nodes: readonly ChildNode[], roleOf?: Welcome["roleOf"]): void {

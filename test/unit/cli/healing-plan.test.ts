@@ -33,6 +33,7 @@ describe("the plan of a group with automatic failover", () => {
     expect(failover({ HEARTBEAT_TIMEOUT: "4s" }, { FAILOVER_TIMEOUT: "9s" })).toBe(4_000);
     expect(failover({}, { FAILOVER_TIMEOUT: "9s" })).toBe(9_000);
     expect(failover({ HEARTBEAT_INTERVAL: "50ms", HEARTBEAT_TIMEOUT: "200ms" })).toBe(1_000);
+    expect(plan({}, { WRITE_QUORUM: "6" }).settings.writeQuorum).toBe(3);
     // This quorum counts replicas, including the leader's.
     expect(plan({ WRITE_QUORUM: "6" }).settings.writeQuorum).toBe(5);
   });

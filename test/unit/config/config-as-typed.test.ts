@@ -170,6 +170,20 @@ describe("a variable that is not a setting", () => {
     ]);
   });
 
+  test.each([
+    ["REDIS_PASSWORD", "hunter2", "REDIS_PASSWORD does not protect this node: set TOKENS_FILE"],
+    ["REDIS_ARGS", "--requirepass hunter2", "REDIS_ARGS does not protect this node"],
+    ["REDIS_EXTRA_FLAGS", "--save 60 1 --appendonly yes", "has no effect: set DATA_DIR"],
+    ["REDIS_ARGS", "--hz 20", "kvnode serve --help"],
+    ["VALKEY_PORT_NUMBER", "6380", "set REDIS_PORT"],
+    ["REDISEARCH_ARGS", "TIMEOUT 1", "no modules"],
+    ["ALLOW_EMPTY_PASSWORD", "yes", "needs no password"],
+    ["PORT", "6379", "use --redis-port 6379"],
+  ])("%s=%s, meant for Redis, gets one warning", (variable, text, advice) => {
+    expect(ignored({ [variable]: text })).toEqual([expect.stringContaining(advice)]);
+    expect(ignored({ [variable]: text }).join()).not.toContain("hunter2");
+  });
+
   test("is ignored if it means something else, or if the correct one is also set", () => {
     const shell = {
       HOME: "/",
@@ -181,6 +195,7 @@ describe("a variable that is not a setting", () => {
     };
     expect(ignored({ ...shell, KVNODE_PORT: "tcp://10.0.0.1:5000" })).toEqual([]);
     expect(ignored({ port: "1", PORT: "2" })).toEqual([]);
+    expect(ignored({ REDIS_PORT_NUMBER: "1", REDIS_PORT: "1", REDIS_PASSWORD: "" })).toEqual([]);
   });
 });
 

@@ -10,7 +10,6 @@ import { directoryOf, sharedEnvironment } from "../node-plan.ts";
 import {
   type ClusterOptions,
   type ClusterPlan,
-  FAILOVER_GROUP,
   GROUP_DIRECTORY,
   planPartitioned,
   withDelays,
@@ -30,9 +29,13 @@ export function planWithController(options: ClusterOptions): ClusterPlan | undef
   const has = (name: string) => directory !== undefined && existsSync(join(directory, name));
   if (has(GROUP_DIRECTORY) || !has("controller")) return undefined;
   const { MIN_DELAY, MAX_DELAY } = withDelays(shared);
-  const { replicas } = FAILOVER_GROUP;
+  const replicas = 6;
   const fixed = { MIN_DELAY, MAX_DELAY, REPLICAS: String(replicas), PARTITIONS: "1" };
-  return planPartitioned({ ...options, flags: { ...options.flags, ...fixed } }, replicas, "");
+  return planPartitioned(
+    { ...options, flags: { WRITE_QUORUM: "4", ...options.flags, ...fixed } },
+    replicas,
+    "",
+  );
 }
 
 /** Starts reporting failovers. */
