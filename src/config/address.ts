@@ -2,7 +2,6 @@
 import { isLoopback } from "../base/loopback.ts";
 import { withoutQuotes } from "./clean-value.ts";
 import { NotAllowed, parseName, quoteGiven } from "./setting.ts";
-import type { CommonSettings, GroupNodeSettings } from "./settings.ts";
 
 /** The most followers a leader may have. With more, a single leader could not respond quickly. */
 export const FOLLOWERS_MAX = 30;
@@ -185,13 +184,4 @@ function whyNoHost(text: string): string {
   if (text === "*") return "; use 0.0.0.0 for all interfaces";
   if (text.includes("%")) return "; zone IDs are not supported, so use :: instead";
   return /:\d+\/?$|:\/\//.test(text) ? "; set the port separately, in PORT" : "";
-}
-
-/** The URL for a node's Redis clients, if it has a Redis port. */
-export function redisUrlOf(
-  node: CommonSettings & Partial<Pick<GroupNodeSettings, "redisPort" | "redisAddress">>,
-): string | undefined {
-  if (node.redisPort === undefined) return undefined;
-  const place = node.redisAddress ?? `${new URL(node.address).hostname}:${node.redisPort}`;
-  return `${node.security.tls.TLS_CERT === undefined ? "redis" : "rediss"}://${place}`;
 }

@@ -9,7 +9,7 @@ import { httpOnRedisPort, redisVariables } from "./redis-habits.ts";
 import { resolveSettings } from "./resolve.ts";
 import { type Setting, showValue } from "./row.ts";
 import { type Environment, NotAllowed, quoteGiven, SettingError } from "./setting.ts";
-import type { CommonSettings, Resolved, Settings } from "./settings.ts";
+import type { CommonSettings, GroupNodeSettings, Resolved, Settings } from "./settings.ts";
 import {
   concerns,
   flagOf,
@@ -126,6 +126,15 @@ export function withListeningPort<S extends CommonSettings>(settings: S, port: n
   const byDefault = settings.address === defaultAddress(settings.host, settings.port);
   const address = byDefault ? defaultAddress(settings.host, port) : settings.address;
   return { ...settings, port, address };
+}
+
+/** The URL for a node's Redis clients, if it has a Redis port. */
+export function redisUrlOf(
+  node: CommonSettings & Partial<Pick<GroupNodeSettings, "redisPort" | "redisAddress">>,
+): string | undefined {
+  if (node.redisPort === undefined) return undefined;
+  const place = node.redisAddress ?? `${new URL(node.address).hostname}:${node.redisPort}`;
+  return `${node.security.tls.TLS_CERT === undefined ? "redis" : "rediss"}://${place}`;
 }
 
 interface Given {

@@ -33,6 +33,7 @@ const HABITS: readonly Habit[] = [
     advice: "use --host 127.0.0.1 for this machine only, or --host 0.0.0.0 for all interfaces",
   },
   { names: /^PORT_NUMBER$/, setting: "REDIS_PORT", advice: "set REDIS_PORT" },
+  { names: /^--(daemonize|logfile)$/, advice: "run nohup kvnode > kvnode.log &, or use systemd" },
   { names: /^--maxmemory$/, advice: "set MAX_MEMORY, which limits the whole process" },
   {
     names: /^--maxmemory-policy$/,
@@ -63,7 +64,7 @@ export function adviceForArguments(args: readonly string[]): string | undefined 
     const habit = flag.startsWith("--") ? habitOf(flag) : undefined;
     if (habit !== undefined) return `${flag} is an option of Redis: ${habit.advice}.`;
     if (/^(redis|valkey)(-stack)?-server$/.test(arg)) {
-      return `kvnode replaces ${arg}: remove that word, and pass --redis-port 6379.`;
+      return `This program replaces ${arg}: remove that word, and pass --redis-port 6379.`;
     }
     if (/^[^-].*\.conf$/.test(arg)) {
       return `There is no configuration file: ${SETTINGS_HELP}, such as --redis-port 6379.`;

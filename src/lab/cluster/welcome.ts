@@ -4,7 +4,7 @@ import { formatDuration } from "../../base/duration.ts";
 import { shellWord } from "../../base/words.ts";
 import { colors, count, printLine, printTable } from "../../cli/output.ts";
 import { commandForUser } from "../../cli/process.ts";
-import { redisUrlOf } from "../../config/address.ts";
+import { redisUrlOf } from "../../config/read-settings.ts";
 import type { CommonSettings } from "../../config/settings.ts";
 import type { ChildNode } from "./child-node.ts";
 import type { StartedGroup } from "./group-leader.ts";
