@@ -49,10 +49,10 @@ export function optional<Value>(
   return { flag: new Option(flags, text).argParser(parse), usual: undefined, quick: undefined };
 }
 
-/** An option without a value. A `--no-…` flag defaults to true. Without `text`, it is hidden. */
-export function flag(flags: string, text?: string): Choice<boolean> {
+/** An option without a value. A `--no-…` flag defaults to true. */
+export function flag(flags: string, text: string): Choice<boolean> {
   const usual = flags.startsWith("--no-");
-  return { flag: new Option(flags, text).hideHelp(text === undefined), usual, quick: usual };
+  return { flag: new Option(flags, text), usual, quick: usual };
 }
 
 /** A flag that has no effect, and is accepted only so that existing scripts keep working. */
