@@ -246,7 +246,7 @@ module.exports = {
       to: [
         inside("console"),
         "^src/base/(arrays|databases|json-text|words|collection-types|duration|order-statistic)\\.ts$",
-        "^src/base/binary-keys\\.ts$",
+        "^src/base/(binary-keys|cardinality)\\.ts$",
         "^src/api/quorum-risk\\.ts$",
         "^node_modules/preact/",
       ],

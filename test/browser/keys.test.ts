@@ -283,6 +283,18 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     expect((await valueBox(page).textContent())?.length).toBeLessThan(50_000);
   });
 
+  test("shows the count of a HyperLogLog, and the set bits of a bitmap", async () => {
+    await send("PFADD p:sparse a b c", `PFADD p:dense e${[...Array(5_000).keys()].join(" e")}`);
+    await send("SETBIT p:text 7 1", "SETBIT p:text 100 1", "BITFIELD p:bytes SET u9 0 511");
+    const page = await open({ prefix: "p:" });
+    const counts = { "p:sparse": "about 3", "p:dense": "about 4,968" };
+    const bits = { "p:text": "2 (at 7, 100)", "p:bytes": "9 (at 0, 1, 2, 3, 4, 5, 6, 7, …)" };
+    for (const [name, fact] of Object.entries({ ...counts, ...bits })) {
+      await page.getByRole("treeitem", { name }).click();
+      await untilTexts(page.locator(".keys-facts dd").nth(2), [fact]);
+    }
+  });
+
   test("keeps what the user types when the key changes, and shows the conflict", async () => {
     await put("c", "first");
     const page = await open({ prefix: "c", key: "c" });

@@ -7,6 +7,7 @@ import { usePoll } from "../net/use-poll.ts";
 import { Button, Form } from "../parts/controls.tsx";
 import { Version } from "../parts/version.tsx";
 import { useDenial, useSession } from "../shell/contexts.ts";
+import { binaryFacts } from "./binary-facts.ts";
 import type { Entry } from "./entry.ts";
 import { keyQuery } from "./paths.ts";
 import { usePlace } from "./place.ts";
@@ -29,6 +30,7 @@ export function Facts(props: FactsProps) {
   const facts = Object.entries({
     Type: typeNameOf(value),
     Size: value.type === "collection" ? countMembers(value.kind, value.size) : size(bytes),
+    ...useMemo(() => binaryFacts(value), [value]),
     Version: <Version of={version} />,
     Partition: usePartitionOf(props.name),
     TTL: <Ttl {...props} />,

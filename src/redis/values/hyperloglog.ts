@@ -7,6 +7,8 @@
  * | 0, dense | six bits each, lowest bit first |
  * | 1, sparse | runs of n + 1: `00nnnnnn` or `01nnnnnn nnnnnnnn` of zeros, `1vvvvvnn` of v + 1 |
  */
+
+import { estimateOf, INDEX_BITS, RANK_BITS, REGISTERS } from "../../base/cardinality.ts";
 import { HASH_SEED as PROCESS_SEED } from "../../base/hash.ts";
 import { madeProgress } from "../../base/progress.ts";
 import type { TextBytes } from "../../base/utf8.ts";
@@ -15,9 +17,6 @@ import type { Bytes } from "../../entries/value.ts";
 import { ReplyError } from "../resp/reply.ts";
 import { byteAt } from "./bitmap.ts";
 
-const INDEX_BITS = 14;
-const RANK_BITS = 64 - INDEX_BITS;
-const REGISTERS = 2 ** INDEX_BITS;
 const HEADER = { encodingAt: 4, staleAt: 15, bytes: 16 };
 /** The highest bit of the cached count. */
 const STALE = 0x80;
@@ -136,15 +135,8 @@ export class Registers {
     return ENCODED.toString("latin1");
   }
 
-  /**
-   * Algorithm 6 of Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches"
-   * (arXiv:1702.01284), which Redis also uses.
-   */
   estimate(): bigint {
-    const share = (rank: number) => (this.#counts[rank] as number) / REGISTERS;
-    let sum = tau(1 - share(RANK_BITS + 1));
-    for (let rank = RANK_BITS; rank > 0; rank--) sum = (sum + share(rank)) / 2;
-    const count = ((Math.LOG2E / 2) * REGISTERS) / (sum + sigma(share(0)));
+    const count = estimateOf(this.#counts);
     if (count >= 2 ** 63) throw new ReplyError(CORRUPTED);
     return BigInt(Math.round(count));
   }
@@ -176,22 +168,4 @@ export function countOf(values: Iterable<Bytes | undefined>, work: Work): bigint
 
 function asBuffer(bytes: Bytes): Buffer {
   return bytes instanceof Uint8Array ? bytes : Buffer.from(bytes.slice(0, bytes.length), "latin1");
-}
-
-/** Later terms of the two series are below the precision of a double. */
-const TERMS = 32;
-
-/** x + Σ x^(2^k) · 2^(k−1), which corrects for empty registers. */
-function sigma(x: number): number {
-  let sum = x;
-  for (let k = 1, power = x * x; k <= TERMS; k++, power *= power) sum += power * 2 ** (k - 1);
-  return sum;
-}
-
-/** (1 − x − Σ (1 − x^(2^−k))² · 2^−k) / 3, which corrects for saturated registers. */
-function tau(x: number): number {
-  if (x === 1) return 0;
-  let sum = 1 - x;
-  for (let k = 1; k <= TERMS; k++) sum -= (1 - x ** (2 ** -k)) ** 2 / 2 ** k;
-  return sum / 3;
 }
