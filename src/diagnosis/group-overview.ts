@@ -133,7 +133,8 @@ function withLeader(status: StatusAnswer, all: readonly Member[]): Finding {
     const names = missing.map((one) => uniqueName(one, all));
     const who = `${nodeAsSubject(...names)} ${names.length === 1 ? "is" : "are"}`;
     const title = `${who} ${down.length > 0 ? "not connected" : "catching up"}.`;
-    return { tone: "warn", title, sentence };
+    const aside = `"leader" is only a name; ${nodeInSentence(status.node)} leads now. `;
+    return { tone: "warn", title, sentence: (names.includes("leader") ? aside : "") + sentence };
   }
   const setup = { nodes: members.length, writeQuorum, automaticFailover };
   if (quorumRisk(setup)) return { tone: "warn", title: "No safe failover.", sentence };

@@ -97,7 +97,7 @@ describe("the headline of a group", () => {
     [`ok: Healthy. ${WAITS}`, leading(READY, READY), {}, {}],
     [`warn: c is not connected. ${WAITS}`, leading(READY, { connected: false }), {}, undefined],
     [
-      `warn: Node "leader" is not connected. ${WAITS}`,
+      `warn: Node "leader" is not connected. "leader" is only a name; a leads now. ${WAITS}`,
       leading(READY, { connected: false }),
       {},
       { node: "leader" },
