@@ -186,6 +186,11 @@ export interface Delays {
   readonly maxDelayMs: number;
 }
 
+const REDIS = object({
+  address: orNull(text("db1:6379", "Where Sentinel clients are sent. Null without REDIS_PORT.")),
+  settings: textsByName({ SENTINEL_NAME: "mymaster" }, "Those that all nodes should share."),
+});
+
 /** What the HTTP layer adds to the status of a member or a worker. */
 export const SERVER_STATUS = {
   address: orNull(text(LEADER_URL, "The address at which other nodes reach this node.")),
@@ -195,6 +200,7 @@ export const SERVER_STATUS = {
   reason: orNull(text(null, "Why the node is not ready.")),
   stalls: optional(STALLS),
   traffic: optional(TRAFFIC),
+  redis: optional(REDIS),
 };
 
 export type StatusAnswer<Status extends Delays = NodeStatus> = Omit<Status, keyof Delays> &

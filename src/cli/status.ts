@@ -3,6 +3,11 @@
 import type { Command } from "commander";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { findGroup, findPartitioned, workerReports } from "./nodes/discovery.ts";
+import { asFailure, ignoreFailure, NeverSentError } from "./nodes/errors.ts";
+import { NodeClient } from "./nodes/node-client.ts";
+import { transport } from "./nodes/transport.ts";
+import { printNote } from "./output.ts";
+import { silentAddresses } from "./status/redis-addresses.ts";
 import { showCluster } from "./status/show-cluster.ts";
 import { showGroup } from "./status/show-group.ts";
 
@@ -22,7 +27,7 @@ export function addStatus(program: Command): void {
         "without a leader. It warns of what needs attention and prints the commands that " +
         "restore writes. In a partitioned " +
         "cluster, it shows the workers and the state of the partitions; --node may be the " +
-        "controller or any worker.",
+        "controller or any worker. If the default node is down, it tries the next five ports.",
     )
     .option("--partitions", "list all partitions, not only the unhealthy ones")
     .action(status);
@@ -35,10 +40,30 @@ export function addStatus(program: Command): void {
   addClientOptions(command, examples, STATUS_TIMEOUT_MS);
 }
 
-async function status(options: StatusOptions): Promise<void> {
-  const client = clientOf(options, { acceptsController: true });
+async function status(options: StatusOptions, command: Command): Promise<void> {
+  const given = clientOf(options, { acceptsController: true });
+  // A token must not go to a port that the user has not named.
+  const mayGuess = command.getOptionValueSource("node") === "default" && !transport().hasToken;
+  const client = mayGuess ? await orNextPorts(given) : given;
   const cluster = await findPartitioned(client);
-  if (cluster === undefined) return showGroup(await findGroup(client), options);
+  if (cluster === undefined) {
+    const group = await findGroup(client);
+    const nodes = group.members.flatMap(({ status }) => status ?? []);
+    return showGroup(group, options, await silentAddresses(nodes, client));
+  }
   const { partitions: all = false, json = false } = options;
-  showCluster(cluster, await workerReports(cluster), { all, json });
+  const reports = await workerReports(cluster);
+  const silent = await silentAddresses([...reports.statuses.values()], client);
+  showCluster(cluster, reports, { all, json, silent });
+}
+
+/** If the node is not running, looks for the five followers that `kvnode cluster` starts. */
+export async function orNextPorts(first: NodeClient): Promise<NodeClient> {
+  const failure = await first.request({ path: "/health" }).catch(asFailure);
+  if (!(failure instanceof NeverSentError)) return first;
+  const urls = [1, 2, 3, 4, 5].map((step) => first.url.replace(/\d+$/, (at) => `${+at + step}`));
+  const url = await new NodeClient(urls, first.timeoutMs).connect().catch(ignoreFailure);
+  if (url === undefined) throw failure;
+  printNote(`${first.url} is not running. Using --node ${url} instead.`);
+  return first.at(url);
 }

@@ -1,8 +1,9 @@
-/** Warnings about memory, tombstones, disks and stalls. */
+/** Warnings about memory, tombstones, disks, stalls, and settings that differ. */
 import type { MemoryStatus } from "../api/memory.ts";
 import type { Note } from "../api/overview.ts";
 import type { StatusAnswer } from "../api/status.ts";
 import { maxOf } from "../base/arrays.ts";
+import { list, nodeInSentence } from "../base/words.ts";
 import { note, reportsOf } from "./note.ts";
 
 /** The fields that group members and workers have in common. Earlier releases lack most. */
@@ -19,7 +20,7 @@ export const RESOURCE_FIELDS = [
 
 export type NodeResources = Pick<
   StatusAnswer,
-  "node" | "durable" | (typeof RESOURCE_FIELDS)[number]
+  "node" | "durable" | "redis" | (typeof RESOURCE_FIELDS)[number]
 >;
 
 // The alert rules in deploy/monitoring use the same thresholds.
@@ -37,7 +38,21 @@ export function resourceWarnings(nodes: readonly NodeResources[]): Note[] {
       note("warning: The nodes differ in MAX_MEMORY, so the smallest fills first. Use one value."),
     );
   }
-  return warnings;
+  return [...warnings, ...differingSettings(nodes)];
+}
+
+function differingSettings(nodes: readonly NodeResources[]): Note[] {
+  if (!nodes.some(({ redis }) => redis?.address)) return [];
+  const all = nodes.flatMap(({ node, redis }) =>
+    Object.entries(redis?.settings ?? {}).map(([name, value]) => ({ node, name, value })),
+  );
+  return [...Map.groupBy(all, ({ name }) => name)].flatMap(([name, reports]) => {
+    const sides = [...Map.groupBy(reports, ({ value }) => value)].map(
+      ([value, same]) => `${value} at ${list(same.map(({ node }) => nodeInSentence(node)))}`,
+    );
+    const message = `warning: The nodes differ in ${name}: ${sides.join("; ")}. Use one value.`;
+    return sides.length > 1 ? note(message) : [];
+  });
 }
 
 function warningsOf(resources: NodeResources): string[] {

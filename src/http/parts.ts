@@ -4,7 +4,7 @@ import type { ControllerService } from "../api/controller-service.ts";
 import { databaseService, databaseWrites } from "../api/database-service.ts";
 import { FORWARDED_HEADER } from "../api/forward-port.ts";
 import type { KeyService, KvService, Writes } from "../api/service.ts";
-import type { ReadStalls } from "../api/status.ts";
+import type { ReadStalls, StatusAnswer } from "../api/status.ts";
 import { KvError, withOutcome } from "../base/errors.ts";
 import type { Logger } from "../logging/log.ts";
 import type { RecentEvents } from "../logging/recent-events.ts";
@@ -41,6 +41,7 @@ export interface AppOptions<Service, Measures> {
   readonly connections?: Connections;
   /** Undefined if there is no server. */
   readonly stalls?: ReadStalls;
+  readonly redis?: StatusAnswer["redis"];
   /** Undefined if access control is off. */
   readonly access?: Access | undefined;
   /** Whether the server uses TLS. */

@@ -1,6 +1,9 @@
 /** What Redis commands need on every node. A leader runs them even without a Redis port. */
 
 import type { KvService } from "../api/service.ts";
+import { formatDuration } from "../base/duration.ts";
+import { hostAndPort } from "../base/loopback.ts";
+import { size } from "../base/words.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
 import { EVENT_FLAGS_KEY } from "../engine/key-events.ts";
 import type { Logger } from "../logging/log.ts";
@@ -77,4 +80,19 @@ export function watchGroup(node: Node, server: ReturnType<typeof createCommands>
     discovery.check();
   });
   return { close };
+}
+
+export function redisSetup(settings: CommandParts["settings"]) {
+  const own = endpointOf(settings);
+  return {
+    address: own ? hostAndPort(own.host, Number(own.port)) : null,
+    settings: {
+      ...(own && { SENTINEL_NAME: settings.sentinelName }),
+      // A leader without a Redis port also applies these, to the commands of other nodes.
+      NOTIFY_KEYSPACE_EVENTS: settings.notifyKeyspaceEvents || "none",
+      SCRIPT_TIMEOUT: formatDuration(settings.scriptTimeoutMs),
+      SCRIPT_MEMORY: size(settings.scriptMemoryBytes),
+      EVICTION: settings.eviction,
+    },
+  };
 }

@@ -37,7 +37,7 @@ import {
   createWebSocketNetwork,
   type LinkMeter,
 } from "../transport/web-socket-network.ts";
-import { createCommands, watchGroup } from "./commands.ts";
+import { createCommands, redisSetup, watchGroup } from "./commands.ts";
 import { injectFaults } from "./faults.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { loadStorage } from "./load-storage.ts";
@@ -110,7 +110,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const { node, here, anyKey, end } = served;
       const peers = new Mesh({ ...served, network, clock: systemClock, logger });
       closeLast(peers);
-      const shared = { ...settings, logger, stalls, slowLog, version };
+      const shared = { ...settings, logger, stalls, slowLog, version, redis: redisSetup(settings) };
       const about = { settings, logger, stalls, version, durable: directory !== undefined };
       const { server, interpreter } = createCommands({ ...about, node, service: anyKey, peers });
       const { budgets } = server;

@@ -1,6 +1,7 @@
 /** Memory, tombstones and stalls of real nodes, in `/metrics`, INFO and `kvnode status`. */
 import { beforeAll, describe, expect, test } from "bun:test";
 import { dial, redisNodes } from "../redis/nodes.ts";
+import { freePort } from "../support/free-port.ts";
 import { logged } from "../support/guarded-nodes.ts";
 import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -26,6 +27,14 @@ async function infoOf(node: GroupNode) {
 function status({ url }: GroupNode, ...flags: string[]) {
   return runKvnode(["status", "--node", url, ...flags]);
 }
+
+test("status names Redis settings that differ, and an address that does not answer", async () => {
+  const odd = { SENTINEL_NAME: "shop", REDIS_ADDRESS: `127.0.0.1:${freePort()}` };
+  const [a] = await nodes.group((at) => (at === 1 ? odd : {}));
+  const { stderr } = await status(a);
+  expect(stderr).toContain("SENTINEL_NAME: mymaster at node1 and node3; shop at node2.");
+  expect(stderr).toContain(`are sent to ${odd.REDIS_ADDRESS} (node2), where no Redis port`);
+});
 
 describe("a group", () => {
   let leader: GroupNode;

@@ -1,4 +1,5 @@
 /** The output of `kvnode status` for a partitioned cluster. */
+import type { Note } from "../../api/overview.ts";
 import type { ControllerStatus, MemberView, PartitionView, WorkerView } from "../../api/status.ts";
 import { adviceOf, warningsOf } from "../../diagnosis/cluster-notes.ts";
 import { incompleteUpgrade } from "../../diagnosis/group-advice.ts";
@@ -25,9 +26,9 @@ const ACTIVITIES = [
 export function showCluster(
   { controller, status }: PartitionedCluster,
   reports: WorkerReports,
-  { all, json }: { readonly all: boolean; readonly json: boolean },
+  { all, json, silent = [] }: Readonly<{ all: boolean; json: boolean; silent?: Note[] }>,
 ): void {
-  const warnings = warningsOf(status, reports);
+  const warnings = [...silent, ...warningsOf(status, reports)];
   const advice = adviceOf(status, reports);
   if (json) {
     const { cluster, partitions, moving, refused, upgraded = null } = status;

@@ -1,4 +1,5 @@
 /** The output of `kvnode status` for a group. */
+import type { Note } from "../../api/overview.ts";
 import { votingFollowers } from "../../api/quorum-risk.ts";
 import type { FollowerStatus, StatusAnswer } from "../../api/status.ts";
 import { duration } from "../../base/words.ts";
@@ -11,8 +12,8 @@ import { printNotes, printResources, resourcesJson } from "./common.ts";
 
 const HEADINGS = ["NODE", "ADDRESS", "ROLE", "EPOCH", "KEYS", "WATERMARK", "LAG", "STATE"];
 
-export function showGroup(group: Group, options: ClientOptions): void {
-  const notes = notesOf(group, options);
+export function showGroup(group: Group, options: ClientOptions, silent: Note[] = []): void {
+  const notes = [...silent, ...notesOf(group, options)];
   const shown = [...group.members, ...(group.removed ? [group.removed] : [])];
   if (options.json) {
     const leader = group.leader?.address ?? group.reportedLeader;

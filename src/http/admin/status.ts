@@ -45,10 +45,11 @@ export function status(parts: HttpParts, extra: StatusExtra) {
   });
 }
 
-export function ownStatus({ service, address, stalls, metrics }: HttpParts): StatusAnswer {
+export function ownStatus({ service, address, stalls, metrics, redis }: HttpParts): StatusAnswer {
   return {
     ...statusFields(service.status(), address),
     ...(stalls && { stalls: stalls() }),
+    ...(redis && { redis }),
     traffic: metrics.traffic(),
     ...readinessFields(service.readiness()),
   };
@@ -74,7 +75,7 @@ export function readinessFields(readiness: Readiness) {
 
 /** The cost grows with the number of replicas, not with the number of keys. */
 export function workerStatus(parts: HttpParts, partitioned: PartitionedService) {
-  const { address, service, stalls, metrics } = parts;
+  const { address, service, stalls, metrics, redis } = parts;
   return route("GET /status", WORKER_DOC, () => {
     const { node, role, keys, minDelayMs, maxDelayMs, ...rest } = partitioned.status();
     return jsonOf({
@@ -84,6 +85,7 @@ export function workerStatus(parts: HttpParts, partitioned: PartitionedService) 
       keys,
       ...rest,
       stalls: stalls?.(),
+      redis,
       traffic: metrics.traffic(),
       ...readinessFields(service.readiness()),
       minDelay: formatDuration(minDelayMs),
