@@ -15,7 +15,7 @@ import { PARTITIONS_MAX, REPLICAS_MAX, variablesOf } from "../config/table.ts";
 import { secureCluster } from "./cluster/cluster-security.ts";
 import { FailoverWatch } from "./cluster/failover-watch.ts";
 import { openGateway } from "./cluster/gateway.ts";
-import { groupLeaderFinder, untilLed } from "./cluster/group-leader.ts";
+import { announceLeaders, groupLeaderFinder, untilLed } from "./cluster/group-leader.ts";
 import { planWithController, welcomeWithController } from "./cluster/legacy/controller-failover.ts";
 import { DEFAULT_FOLLOWERS, planAutoFailover, planGroup, planPartitioned } from "./cluster/plan.ts";
 import { refuseTakenPorts } from "./cluster/ports.ts";
@@ -189,6 +189,7 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
     await running.run(async () => {
       const welcome = await (isLegacy ? welcomeWithController(running) : welcomeTo(running, watch));
       if (welcome !== undefined) printWelcome(running, welcome, lab?.url);
+      if (plan.kind === "group") await announceLeaders(running);
     });
   } finally {
     await lab?.stop();

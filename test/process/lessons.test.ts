@@ -127,6 +127,8 @@ describe("a lesson", () => {
 
   test("on failover loses an acknowledged write, but keeps it with a quorum of 1", async () => {
     const reported = await play("lost-write");
+    await cluster.untilPrinted("It loses an acknowledged write on purpose");
+    await cluster.untilPrinted('Node "leader" is now the leader (process ');
     expect(reported).toMatch(/Write "order 1" with a quorum of 0: 200/);
     expect(reported).toMatch(/bad follower1: Read the key from the new leader: "no order"/);
     expect(reported).toMatch(

@@ -1,5 +1,7 @@
 /** A leader fails, is replaced and rejoins, as an operator sees it from the command line. */
 import { describe, expect, test } from "bun:test";
+import { NodeClient } from "../../src/cli/nodes/node-client.ts";
+import { orNextPorts } from "../../src/cli/status.ts";
 import { call } from "../support/call.ts";
 import {
   type Group,
@@ -196,4 +198,15 @@ describe("kvnode cluster --data-dir", () => {
     expect((await call("PUT", `${url}/kv/again`, { value: 1 })).status).toBe(200);
     expect((await after.stop()).code).toBe(0);
   });
+});
+
+test("after a kill, status finds a follower, and the cluster prints the new leader", async () => {
+  const cluster = await startLocalCluster([]);
+  process.kill(cluster.pidOf("leader"), "SIGKILL");
+  await cluster.untilPrinted("To start it again");
+  const found = await orNextPorts(new NodeClient(cluster.url, 2_000));
+  expect((await found.status()).node).toStartWith("follower");
+  await runKvnode(["promote", "--node", cluster.worker(2)]);
+  await cluster.untilPrinted(`follower2 is now the leader (process ${cluster.pidOf("follower2")},`);
+  await cluster.stop("SIGINT");
 });

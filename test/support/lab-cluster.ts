@@ -8,6 +8,7 @@ export interface LabCluster {
   readonly url: string;
   /** The process ID that the node was first started with. */
   pidOf(node: string): number;
+  untilPrinted(text: string): Promise<unknown>;
   /** Sends a request, and fails if it is refused. */
   post(path: string, wish?: object): Promise<Record<string, unknown>>;
   /** Each node's state, and its value for the key. */
@@ -42,6 +43,7 @@ async function startLab(flags: readonly string[]): Promise<LabCluster> {
   return {
     url,
     pidOf: cluster.pidOf,
+    untilPrinted: cluster.untilPrinted,
     async post(path, wish = {}) {
       const answer = await fetch(url + path, { method: "POST", body: JSON.stringify(wish) });
       const text = await answer.text();

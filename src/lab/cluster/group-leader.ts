@@ -1,8 +1,11 @@
 /** Finds the leader of a local group by querying its nodes. */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { StatusAnswer } from "../../api/status.ts";
 import { isSamePlace } from "../../base/loopback.ts";
+import { nodeAsSubject } from "../../base/words.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";
 import { NodeClient } from "../../cli/nodes/node-client.ts";
+import { colors, printLine } from "../../cli/output.ts";
 import { leaderAmong } from "../../diagnosis/group.ts";
 import type { ChildNode } from "./child-node.ts";
 import type { LeaderFinder } from "./failover-watch.ts";
@@ -11,6 +14,7 @@ import type { RunningCluster } from "./running-cluster.ts";
 /** A node that takes longer may be frozen or down. */
 const ASK_TIMEOUT_MS = 750;
 const LED_POLL_MS = 50;
+const ANNOUNCE_POLL_MS = 1_000;
 
 /** A node's process and its status. The status is undefined if the node does not respond. */
 export interface SeenProcess {
@@ -39,6 +43,19 @@ export function groupLeaderFinder(running: RunningCluster): LeaderFinder {
       why: silent ? `${known} is not responding` : "leadership was handed over",
     };
   };
+}
+
+/** Prints each new leader. Unlike FailoverWatch, it writes no key, which would disturb lessons. */
+export async function announceLeaders(running: RunningCluster): Promise<void> {
+  let known = { node: running.nodes[0], epoch: 0 };
+  for (; !running.stopping; await sleep(ANNOUNCE_POLL_MS, undefined, { ref: false })) {
+    const { node, status } = leaderAmong(await lookAtGroup(running.nodes)) ?? {};
+    // A deposed leader that is cut off still claims the role.
+    if (node === undefined || status === undefined || status.epoch < known.epoch) continue;
+    const [name, at] = [nodeAsSubject(node.plan.id), `process ${node.pid}, ${node.plan.address}`];
+    if (node !== known.node) printLine(`${colors.green(name)} is now the leader (${at}).`);
+    known = { node, epoch: status.epoch };
+  }
 }
 
 async function statusOf({ running, plan }: ChildNode): Promise<StatusAnswer | undefined> {

@@ -70,7 +70,9 @@ export class RunningCluster {
   startAgain({ plan, running }: ChildNode, rules: readonly LinkRule[]): ChildNode {
     invariant(!running && !this.#stopping, "only a node that has exited is restarted");
     this.#kept.delete(plan);
-    return this.#start(plan, rules);
+    const child = this.#start(plan, rules);
+    printNote(`${colors.yellow(plan.id)} starts again as process ${child.pid}.`);
+    return child;
   }
 
   /**

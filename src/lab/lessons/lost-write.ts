@@ -16,6 +16,7 @@ export const lostWrite: Lesson = {
   question: "What does the new leader return for the key?",
   choices: ["The value that was written", "The old value, because the write is lost", "An error"],
   correctChoice: 1,
+  notice: "It loses an acknowledged write on purpose, so expect warnings about that.",
   async play(stage) {
     const { leader, followers, slowest: last } = stage;
     const [first = leader] = followers;

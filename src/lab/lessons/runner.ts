@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LessonRun, LessonStep } from "../../api/lessons.ts";
 import { UnreachableError } from "../../cli/nodes/errors.ts";
+import { printNote } from "../../cli/output.ts";
 import type { LocalLab } from "../faults/local-lab.ts";
 import { type ClusterBefore, recordCluster, restoreCluster } from "./cluster-before.ts";
 import type { Lesson } from "./lesson.ts";
@@ -52,6 +53,7 @@ export class LessonRunner {
       problem: null,
     });
     this.#stop = new AbortController();
+    printNote(`The lesson "${lesson.title}" starts. ${lesson.notice ?? ""}`.trim());
     this.#ended = this.#perform(lesson);
   }
 
@@ -80,6 +82,7 @@ export class LessonRunner {
     }
     this.#change({ state: "tidying" });
     if (before !== undefined) await this.#tidy(before);
+    printNote(`The lesson has ended. ${this.run?.problem ?? "The cluster is restored."}`);
     this.#change({ state });
   }
 
