@@ -13,6 +13,14 @@ describe("the OpenAPI document", () => {
     await expectDescribed(url, group.leader.routes);
   });
 
+  test("starts with writing and reading a key, and ends with the routes for nodes", async () => {
+    const { body } = await call("GET", `${url}/swagger/json`);
+    const all = Object.values<Record<string, Operation>>(body.paths).flatMap(Object.values);
+    expect([all[0].summary, all[1].summary]).toEqual(["Write a value", "Read a value"]);
+    const forNodes = all.filter((one) => one["x-kvnode-role"] === "node");
+    expect(new Set(forNodes.flatMap(({ tags }) => tags))).toEqual(new Set([body.tags.at(-1).name]));
+  });
+
   test("references only schemas that it defines", async () => {
     const { text, body } = await call("GET", `${url}/swagger/json`);
     const named = [...text.matchAll(/#\/components\/schemas\/(\w+)/g)].map((match) => match[1]);

@@ -59,5 +59,5 @@ const KEYS_ELSEWHERE = {
 const TAGS = [
   { name: "cluster", description: "Inspect and change the placement of partitions." },
   { name: "operation", description: "Health and metrics." },
-  { name: "workers", description: "Heartbeats from workers, and requests proxied to them." },
+  { name: "workers", description: "Requests that are proxied to workers." },
 ];

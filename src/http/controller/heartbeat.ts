@@ -97,7 +97,7 @@ function addressOf(given: string): string {
 }
 
 const HEARTBEAT_DOC: RouteDoc = {
-  tag: "workers",
+  tag: "internal",
   summary: "Send a worker's heartbeat",
   description:
     "A worker registers with its first heartbeat. The response contains the assignments " +
@@ -122,7 +122,7 @@ const HEARTBEAT_DOC: RouteDoc = {
 };
 
 const PRESENCE_DOC: RouteDoc = {
-  tag: "workers",
+  tag: "internal",
   summary: "Tell a standby controller that a worker is up",
   description:
     "A worker with several controllers sends its heartbeats to one, and this request to the " +

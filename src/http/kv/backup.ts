@@ -324,7 +324,7 @@ export function hold(parts: HttpParts, partitioned: PartitionedService) {
 }
 
 const HOLD_DOC: RouteDoc = {
-  tag: "cluster",
+  tag: "internal",
   summary: "Pause writes briefly",
   description:
     "Internal: workers use this to take a consistent backup. New writes wait, and the " +

@@ -139,7 +139,7 @@ export const DELETE_PREFIX_DOC: RouteDoc = {
 };
 
 export const DELETE_BATCH_DOC: RouteDoc = {
-  tag: "cluster",
+  tag: "internal",
   summary: "Delete one batch of a prefix",
   description: "Internal: the node that serves `DELETE /kv` sends this to each leader.",
   body: { schema: DELETE_STEP },
@@ -148,7 +148,7 @@ export const DELETE_BATCH_DOC: RouteDoc = {
 };
 
 export const USAGE_PAGE_DOC: RouteDoc = {
-  tag: "cluster",
+  tag: "internal",
   summary: "Count a run of keys",
   description: "Internal: the worker that serves `GET /usage` sends this to each primary.",
   body: { schema: USAGE_STEP },

@@ -57,7 +57,7 @@ function invalidTransaction() {
 }
 
 const DOC: RouteDoc = {
-  tag: "cluster",
+  tag: "internal",
   summary: "Run a Redis command forwarded by another node",
   description: "Internal: only for nodes, and the format may change. Clients use `POST /batch`.",
   body: {

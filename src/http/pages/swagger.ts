@@ -17,7 +17,7 @@ import { type PagePart, part, SCRIPT_TYPE } from "./ui.ts";
 /** The path is named after the viewer of 0.1 to 0.3. It stays, because proxies may list it. */
 const SCRIPT_ROUTE = "/swagger/scalar.js";
 
-const PAGE = `<!doctype html>
+const pageOf = (hasTokens: boolean) => `<!doctype html>
 <html lang="en">
   <head>
     <meta charset="utf-8">
@@ -27,10 +27,10 @@ const PAGE = `<!doctype html>
     <script type="module" src="${SCRIPT_ROUTE}"></script>
   </head>
   <body style="margin: 0; height: 100vh">
-    <rapi-doc spec-url="/swagger/json" render-style="focused" color-scheme="system"
+    <rapi-doc spec-url="/swagger/json" render-style="read" color-scheme="system"
       show-header="false" allow-server-selection="false" allow-spec-file-download="true"
-      sort-endpoints-by="none" show-method-in-nav-bar="as-colored-text" use-path-in-nav-bar="true">
-    </rapi-doc>
+      sort-endpoints-by="none" show-method-in-nav-bar="as-colored-text" use-path-in-nav-bar="true"
+      allow-authentication="${hasTokens}"></rapi-doc>
   </body>
 </html>
 `;
@@ -66,8 +66,9 @@ export interface DocsOptions {
 }
 
 /** Serves the page, its script, and `/swagger/json`, which describes the given routes. */
-export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
-  const { version, description, tags } = options;
+export function docs(routes: readonly DescribedRoute[], options: DocsOptions, hasTokens: boolean) {
+  const [{ version, description }, page] = [options, pageOf(hasTokens)];
+  const tags = [...options.tags, { name: "internal", description: "Only nodes call these." }];
   const used = new Set(routes.flatMap(({ hooks }) => hooks.detail?.tags ?? []));
   return new Elysia({ name: "docs" })
     .onBeforeHandle(({ set, path }) => {
@@ -76,7 +77,13 @@ export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
       set.headers["cache-control"] = REVALIDATE;
       // The plugin's own page would load its viewer from another host.
       if (path !== "/swagger") return undefined;
-      return new Response(PAGE, { headers: { "content-type": "text/html; charset=utf-8" } });
+      return new Response(page, { headers: { "content-type": "text/html; charset=utf-8" } });
+    })
+    .onAfterHandle(({ path, response }) => {
+      if (path !== "/swagger/json") return undefined;
+      // The viewer keeps the order of the paths, and the plugin puts this one last.
+      const document = response as { paths: Record<string, unknown> };
+      return { ...document, paths: { "/kv/{key}": undefined, ...document.paths } };
     })
     .get(SCRIPT_ROUTE, ({ request }) => part(request, VIEWER), { detail: { hide: true } })
     .use(

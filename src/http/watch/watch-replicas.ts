@@ -83,7 +83,7 @@ function eventText(event: ReplicaEvent, isBackup: boolean): string {
 }
 
 const DOC: RouteDoc = {
-  tag: "cluster",
+  tag: "internal",
   summary: "Watch the replicas of one worker",
   description:
     "Internal: workers use this so that `GET /watch` on any of them covers the whole " +
