@@ -115,17 +115,13 @@ export function createApp(options: NodeAppOptions) {
     elsewhere: partitioned === undefined ? [] : [MEMBERS_ELSEWHERE],
     docs: {
       version: options.version,
-      description: INTRODUCTION,
+      description: "A replicated key-value store, and a lab for learning replication.",
       tags: TAGS,
       templates: { "/members/*": "/members/{node}", "/via/*": "/via/{node}/{path}" },
     },
   });
   return { ...app, fetch: addStaleWarning(service, app.fetch) };
 }
-
-const INTRODUCTION =
-  "[Write a key](#put-/kv/-key-) and [read it](#get-/kv/-key-) with *Try* below, or with any " +
-  'HTTP client:\n\n```\nPUT /kv/greeting    {"value":"hello"}\nGET /kv/greeting\n```';
 
 const TAGS = [
   { name: "keys", description: "Write, read, delete, list and watch keys." },

@@ -54,7 +54,7 @@ export function composeApp(options: ComposeOptions): App {
       detail: detailOf(route),
     });
   }
-  app.use(docs(app.routes, options.docs, access !== undefined));
+  app.use(docs(app.routes, options.docs));
   noRoute = createNoRoute(app.routes, elsewhere);
   // Wrap `fetch` directly, because Elysia would rebuild its own wrappers for every request.
   const audit = new Audit(options);

@@ -114,7 +114,7 @@ describe.skipIf(!hasBrowser)("the console with TLS and tokens", () => {
   test("/swagger opens with the most restricted token", async () => {
     const page = await open(leader, "app");
     await page.goto(`${leader.url}/swagger`);
-    await says(page, "/kv/{key}");
+    await says(page, "The first request writes a key");
   });
 
   test("/swagger sends the example of a write unchanged", async () => {

@@ -165,6 +165,8 @@ export const PUT_DOC: RouteDoc = {
   tag: "keys",
   summary: "Write a value",
   description:
+    '```\nPUT /kv/greeting {"value":"hello"}\nGET /kv/greeting\n```\n\n' +
+    "The first request writes a key, and the second reads it.\n\n" +
     "Responds once the write quorum has acknowledged the write. 400, 403, 413, 503 and 507 " +
     "mean that nothing was applied; 504 means that the write may have been applied. Send it " +
     "to the leader. In a partitioned cluster, any worker accepts it and forwards it to the " +

@@ -17,7 +17,7 @@ import { type PagePart, part, SCRIPT_TYPE } from "./ui.ts";
 /** The path is named after the viewer of 0.1 to 0.3. It stays, because proxies may list it. */
 const SCRIPT_ROUTE = "/swagger/scalar.js";
 
-const pageOf = (hasTokens: boolean) => `<!doctype html>
+const PAGE = `<!doctype html>
 <html lang="en">
   <head>
     <meta charset="utf-8">
@@ -27,10 +27,10 @@ const pageOf = (hasTokens: boolean) => `<!doctype html>
     <script type="module" src="${SCRIPT_ROUTE}"></script>
   </head>
   <body style="margin: 0; height: 100vh">
-    <rapi-doc spec-url="/swagger/json" render-style="read" color-scheme="system"
+    <rapi-doc spec-url="/swagger/json" render-style="focused" color-scheme="system"
       show-header="false" allow-server-selection="false" allow-spec-file-download="true"
       sort-endpoints-by="none" show-method-in-nav-bar="as-colored-text" use-path-in-nav-bar="true"
-      allow-authentication="${hasTokens}"></rapi-doc>
+      goto-path="put-/kv/-key-"></rapi-doc>
   </body>
 </html>
 `;
@@ -66,8 +66,8 @@ export interface DocsOptions {
 }
 
 /** Serves the page, its script, and `/swagger/json`, which describes the given routes. */
-export function docs(routes: readonly DescribedRoute[], options: DocsOptions, hasTokens: boolean) {
-  const [{ version, description }, page] = [options, pageOf(hasTokens)];
+export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
+  const { version, description } = options;
   const tags = [...options.tags, { name: "internal", description: "Only nodes call these." }];
   const used = new Set(routes.flatMap(({ hooks }) => hooks.detail?.tags ?? []));
   return new Elysia({ name: "docs" })
@@ -77,7 +77,7 @@ export function docs(routes: readonly DescribedRoute[], options: DocsOptions, ha
       set.headers["cache-control"] = REVALIDATE;
       // The plugin's own page would load its viewer from another host.
       if (path !== "/swagger") return undefined;
-      return new Response(page, { headers: { "content-type": "text/html; charset=utf-8" } });
+      return new Response(PAGE, { headers: { "content-type": "text/html; charset=utf-8" } });
     })
     .onAfterHandle(({ path, response }) => {
       if (path !== "/swagger/json") return undefined;
