@@ -1,5 +1,6 @@
 /** An export as the commands that recreate each key in Redis 7. Arguments are byte strings. */
 import { SQLiteError } from "bun:sqlite";
+import { pushAll } from "../../base/arrays.ts";
 import { bytesOfKey } from "../../base/binary-keys.ts";
 import { CommandError } from "../../base/exit-code.ts";
 import { parseRecord } from "../../entries/collections/group-records.ts";
@@ -77,7 +78,7 @@ function* addCommands(key: string, members: Members, type: keyof typeof ADDERS) 
       yield [command, key, ...waiting];
       [waiting, bytes] = [[], 0];
     }
-    waiting.push(...argumentsOf(member));
+    pushAll(waiting, argumentsOf(member));
     bytes += member.name.length + member.value.length;
   }
   if (waiting.length > 0) yield [command, key, ...waiting];
