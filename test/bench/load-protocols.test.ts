@@ -105,12 +105,9 @@ describe("Redis", () => {
   });
 
   test("throws on invalid or unexpected replies", () => {
-    expect(() => started(protocol, GET)().feed(Buffer.from("HTTP/1.1 400\r\n"))).toThrow(
-      "not valid RESP",
-    );
-    expect(() => started(protocol, GET)().feed(Buffer.from("+OK\r\n+OK\r\n"))).toThrow(
-      "without a request",
-    );
+    const feeding = (reply: string) => () => started(protocol, GET)().feed(Buffer.from(reply));
+    expect(feeding("HTTP/1.1 400\r\n")).toThrow("not valid RESP");
+    expect(feeding("+OK\r\n+OK\r\n")).toThrow("without a request");
   });
 
   test("does not mistake the results of pipelined INCRs for the reply to WAIT", () => {

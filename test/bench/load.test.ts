@@ -1,6 +1,6 @@
 /** Checks the load driver against servers with known behavior and response times. */
 import { afterEach, describe, expect, test } from "bun:test";
-import type { Socket, TCPSocketListener } from "bun";
+import type { Socket } from "bun";
 import { NO_FAILURES } from "../../bench/load/protocol.ts";
 import { toRequest } from "../../bench/load/request.ts";
 import { runClosedLoop } from "../../bench/load/routed-loop.ts";
@@ -13,23 +13,15 @@ afterEach(() => {
   for (const server of running.splice(0)) server.stop(true);
 });
 
-function serve(answer: (path: string) => Response | Promise<Response>): number {
-  const server = Bun.serve({
-    hostname,
-    port: 0,
-    fetch: (request) => answer(new URL(request.url).pathname),
-  });
+function serve(answer: (path: string, request: Request) => Response | Promise<Response>): number {
+  const fetch = (request: Request) => answer(new URL(request.url).pathname, request);
+  const server = Bun.serve({ hostname, port: 0, fetch });
   running.push(server);
   return server.port ?? 0;
 }
 
 function listen(data: (socket: Socket<undefined>, chunk: Buffer) => void): number {
-  const listener: TCPSocketListener<undefined> = Bun.listen<undefined>({
-    hostname,
-    port: 0,
-    data: undefined,
-    socket: { data },
-  });
+  const listener = Bun.listen<undefined>({ hostname, port: 0, socket: { data } });
   running.push(listener);
   return listener.port;
 }
@@ -111,14 +103,9 @@ describe("the closed loop", () => {
   });
 
   test("sends requests that span several writes", async () => {
-    const server = Bun.serve({
-      hostname,
-      port: 0,
-      fetch: async (request) => new Response(String((await request.text()).length)),
-    });
-    running.push(server);
+    const port = serve(async (_, request) => new Response(String((await request.text()).length)));
     const json = JSON.stringify("x".repeat(9_000_000));
-    const record = await load(server.port ?? 0, {
+    const record = await load(port, {
       clients: 2,
       requests: 4,
       request: () => toRequest({ method: "PUT", path: "/", host: hostname, json }),
@@ -222,18 +209,14 @@ describe("a load on a node that is not the leader", () => {
   });
 
   test("ends if two nodes name each other as the leader", async () => {
-    const ports: number[] = [];
     let started = 0;
-    for (const index of [0, 1]) {
-      ports.push(
-        serve(() => {
-          started += 1;
-          return refused(urlOf(ports[1 - index] ?? 0));
-        }),
-      );
-    }
-    const [port = 0] = ports;
-    const record = await load(port, { clients: 1, requests: 1 });
+    const ports: number[] = [1, 0].map((other) =>
+      serve(() => {
+        started += 1;
+        return refused(urlOf(ports[other]!));
+      }),
+    );
+    const record = await load(ports[0]!, { clients: 1, requests: 1 });
     expect(countStatus(record, 403)).toBe(1);
     expect(started).toBe(6);
   });

@@ -68,19 +68,13 @@ describe("the slope of memory", () => {
 
   test("is the growth per ten million writes, as a percentage of the second half's mean", () => {
     // 0.5 bytes per write add 5 MB to 100 MB; the mean of the second half is 103.75 MB.
-    const percent = slopeOf(
-      sampled((writes) => 1e8 + writes / 2),
-      0,
-    );
-    expect(percent).toBeCloseTo((100 * 5) / 103.75, 6);
+    const growing = sampled((writes) => 1e8 + writes / 2);
+    expect(slopeOf(growing, 0)).toBeCloseTo((100 * 5) / 103.75, 6);
   });
 
   test("ignores growth in the first half", () => {
-    const percent = slopeOf(
-      sampled((writes) => Math.min(writes, 5e6)),
-      0,
-    );
-    expect(percent).toBeCloseTo(0, 6);
+    const leveling = sampled((writes) => Math.min(writes, 5e6));
+    expect(slopeOf(leveling, 0)).toBeCloseTo(0, 6);
   });
 
   test("is unknown after too few writes", () => {

@@ -3,7 +3,6 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { KvError } from "../../src/base/errors.ts";
 import { checkValue, onlyFields, parseFields, valueOfBody } from "../../src/http/request/body.ts";
-import { kvErrorOf } from "../support/kv-error.ts";
 import { cases } from "../support/tier.ts";
 
 const PLAIN = ['""', '"a"', '"a b~!"', '":}"', '"{1e999}"', '"12345678901234567890"'];
@@ -18,7 +17,7 @@ const NOT_PLAIN = ['"a"b"', '"a\\"', '"a\n"', '"a","value":"b"', '"\\x"', '"'];
 
 test.each(NOT_PLAIN)(
   "a body that only resembles a plain string is fully validated: %j",
-  async (value) => {
+  (value) => {
     const body = `{"value":${value}}`;
     let parsed: { value: string } | undefined;
     try {
@@ -27,25 +26,21 @@ test.each(NOT_PLAIN)(
       // Invalid JSON, which must be rejected below.
     }
     if (parsed === undefined) {
-      expect(await kvErrorOf(() => valueOfBody(body, 100))).toMatchObject({
-        code: "invalid_request",
-      });
+      expect(outcomeOf(() => valueOfBody(body, 100))).toStartWith("invalid_request ");
     } else {
       expect(JSON.parse(valueOfBody(body, 100))).toBe(parsed.value);
     }
   },
 );
 
-test("the size limit also applies to plain strings", async () => {
+test("the size limit also applies to plain strings", () => {
   expect(valueOfBody('{"value":"12"}', 2)).toBe('"12"');
-  expect(await kvErrorOf(() => valueOfBody('{"value":"123"}', 2))).toMatchObject({
-    code: "too_large",
-  });
+  expect(outcomeOf(() => valueOfBody('{"value":"123"}', 2))).toStartWith("too_large ");
 });
 
 test.each(["\u00a0", "\f", "\v", "\ufeff", "\u2028", "\u3000"])(
   "a body with whitespace that JSON does not allow is rejected: %j",
-  async (space) => {
+  (space) => {
     for (const body of [
       `${space}{"value":1}`,
       `{${space}"value":1}`,
@@ -54,9 +49,7 @@ test.each(["\u00a0", "\f", "\v", "\ufeff", "\u2028", "\u3000"])(
       `{"value":1${space}}`,
       `{"value":1}${space}`,
     ]) {
-      expect(await kvErrorOf(() => valueOfBody(body, 100))).toMatchObject({
-        code: "invalid_request",
-      });
+      expect(outcomeOf(() => valueOfBody(body, 100))).toStartWith("invalid_request ");
     }
   },
 );

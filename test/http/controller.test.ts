@@ -1,9 +1,9 @@
 /** The controller's HTTP API, with a real server, a real store and scripted workers. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
-import { StorageError } from "../../src/api/storage.ts";
 import { MemoryControllerStore } from "../../src/simulation/memory-controller-store.ts";
 import { openControllerStore } from "../../src/storage/sqlite-controller.ts";
 import { call } from "../support/call.ts";
+import { FailingStore } from "../support/failing-store.ts";
 import { beat, type HttpController, startHttpController } from "../support/http-controller.ts";
 import { ScriptedWorker, SETTINGS } from "../support/scripted-worker.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
@@ -359,20 +359,11 @@ describe("a drain", () => {
 
 describe("while the disk rejects writes", () => {
   test("health reports it, ready fails, and heartbeats are rejected", async () => {
-    const store = new MemoryControllerStore();
-    let broken = false;
-    const brittle = {
-      load: () => store.load(),
-      commit: (changes: Parameters<typeof store.commit>[0]) => {
-        if (broken) throw new StorageError("The disk is full; make room on it.");
-        store.commit(changes);
-      },
-      close() {},
-    };
-    const controller = startHttpController(brittle, { heartbeatTimeoutMs: 100 });
+    const store = new FailingStore();
+    const controller = startHttpController(store, { heartbeatTimeoutMs: 100 });
     const { url } = controller;
     await beat(url, [new ScriptedWorker("w1")]);
-    broken = true;
+    store.broken = true;
     const refused = await call("POST", `${url}/heartbeat`, new ScriptedWorker("w2").heartbeat());
     expect([refused.status, refused.body.error]).toEqual([503, "storage_failed"]);
     expect(refused.body.message).toContain("The disk is full; make room on it.");
@@ -381,7 +372,7 @@ describe("while the disk rejects writes", () => {
     const ready = await call("GET", `${url}/ready`);
     expect([ready.status, ready.body.error]).toEqual([503, "storage_failed"]);
     expect((await call("GET", `${url}/metrics`)).text).toContain("kvnode_storage_healthy 0");
-    broken = false;
+    store.broken = false;
     await untilReady(url);
     await beat(url, [new ScriptedWorker("w2")]);
     await controller.stop();

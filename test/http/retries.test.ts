@@ -1,15 +1,10 @@
 /** Idempotent retries and `POST /settle`, over HTTP on a group of real nodes. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 
-let group: HttpGroup;
-let url: string;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
-  url = group.leader.url;
-});
+const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
+const { url } = group.leader;
 afterAll(() => group.stop());
 
 const once = (idempotencyKey: string) => ({ "idempotency-key": idempotencyKey });

@@ -177,15 +177,8 @@ describe("the command line", () => {
   });
 
   test("reports a write as indeterminate if the connection breaks midway", async () => {
-    const server = Bun.listen({
-      hostname: "127.0.0.1",
-      port: freePort(),
-      socket: {
-        data(socket) {
-          socket.end();
-        },
-      },
-    });
+    const socket = { data: (client: Bun.Socket) => void client.end() };
+    const server = Bun.listen({ hostname: "127.0.0.1", port: freePort(), socket });
     const node = `127.0.0.1:${server.port}`;
     const write = await runKvnode(["put", "a", "1", "--node", node]);
     const read = await runKvnode(["get", "a", "--node", node]);
@@ -480,8 +473,7 @@ describe("kvnode cluster", () => {
 
   test("names the process that is using its port", async () => {
     const port = String(freePort());
-    const node = startNode({ NODE_ID: "one", PORT: port, HOST: "127.0.0.1", WRITE_QUORUM: "0" });
-    await waitUntilReady(node);
+    const node = await startAlone({ PORT: port });
     const { code, stderr } = await runKvnode(["cluster", "--port", port, "--followers", "0"]);
     await node.stop();
     expect(code).toBe(2);

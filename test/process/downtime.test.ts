@@ -33,7 +33,7 @@ async function writeAndSwitchOff(all: readonly GroupNode[], { url }: GroupNode) 
   await put("long", HOUR_MS);
   await Promise.all(SESSIONS.map((key) => put(key, SESSION_MS)));
   const writtenMs = performance.now();
-  await stop(all);
+  await stopAll(all, "SIGKILL");
   await waitUntil(() => performance.now() > writtenMs + SESSION_MS, { what: "the TTL to pass" });
 }
 
@@ -55,16 +55,12 @@ async function expectSessionsGone(node: GroupNode): Promise<void> {
   expect(Number(long.slice(1))).toBeWithin(HOUR_MS - 120_000, HOUR_MS - SESSION_MS / 2);
 }
 
-async function stop(all: readonly GroupNode[]): Promise<void> {
-  await stopAll(all, "SIGKILL");
-}
-
 test("sessions that expire while a single node is down do not come back", async () => {
   const node = await nodes.alone(onDisk());
   await writeAndSwitchOff([node], node);
   const restarted = nodes.start(node.env);
   await expectSessionsGone(restarted);
-  await stop([restarted]);
+  await stopAll([restarted], "SIGKILL");
 });
 
 test.if(FULL_SUITE)("sessions that expire while the group is off come back nowhere", async () => {
@@ -79,7 +75,7 @@ test.if(FULL_SUITE)("sessions that expire while the group is off come back nowhe
 
   const restarted = [alone, nodes.start(group[0].env), nodes.start(group[2].env)];
   await Promise.all(restarted.map(expectSessionsGone));
-  await stop(restarted);
+  await stopAll(restarted, "SIGKILL");
 });
 
 test.if(FULL_SUITE)("sessions expire while a partitioned cluster is off", async () => {
@@ -89,7 +85,7 @@ test.if(FULL_SUITE)("sessions expire while a partitioned cluster is off", async 
   await writeAndSwitchOff(all, workers[0]);
   const restarted = all.map(({ env }) => nodes.start(env));
   await Promise.all(restarted.slice(1).map(expectSessionsGone));
-  await stop(restarted);
+  await stopAll(restarted, "SIGKILL");
 });
 
 /** The settings with which a process sees a wall clock that is a year ahead. */
@@ -113,5 +109,5 @@ test.if(FULL_SUITE && has("faketime"))("a leader's wrong clock expires nothing",
   expect((await call("GET", `${leader.url}/backup?level=local`)).text).toContain('"long"');
   const restarted = [leader, ...group.slice(1).map(({ env }) => nodes.start(env))];
   await Promise.all(restarted.map(expectSessionsGone));
-  await stop(restarted);
+  await stopAll(restarted, "SIGKILL");
 });

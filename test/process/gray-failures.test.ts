@@ -46,22 +46,12 @@ async function startThree(...own: [Env, Env, Env]): Promise<Three> {
 
 /** Starts a controller and three workers, each of which has a replica of every partition. */
 async function startCluster(partitions: number, envOf: (id: string) => Env) {
-  const timers = { HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOUT: "2s" };
-  const shared = { ...timers, PARTITIONS: String(partitions) };
-  const controller = start({
-    ...shared,
-    ROLE: "controller",
-    NODE_ID: "controller",
-    CHECK_INTERVAL: "100ms",
-    PORT: String(freePort()),
-    DATA_DIR: newDirectory(),
-  });
+  const shared = fleet.startController({ PARTITIONS: String(partitions) });
   const workers = ["w1", "w2", "w3"].map((id) => {
-    const place = { ROLE: "worker", NODE_ID: id, PORT: String(freePort()) };
-    return start({ ...shared, ...place, CONTROLLER: controller.url, ...envOf(id) });
+    return start({ ...shared, NODE_ID: id, PORT: String(freePort()), ...envOf(id) });
   });
   const status = async () =>
-    (await call("GET", `${controller.url}/status`)).body as ControllerStatus;
+    (await call("GET", `${shared.CONTROLLER}/status`)).body as ControllerStatus;
   await waitUntil(
     async () =>
       (await status()).partitions.filter(({ state }) => state === "ok").length === partitions,
@@ -169,12 +159,8 @@ describe("a slow disk", () => {
     const [slow, ...others] = await startThree(slowDisk(), {}, {});
     slowDown(slow);
     const handedOver = untilOneLeads(others);
-    expect(
-      await writeUntil(
-        others[0],
-        handedOver.then(() => failsReadiness(slow)),
-      ),
-    ).toEqual([200]);
+    const reported = handedOver.then(() => failsReadiness(slow));
+    expect(await writeUntil(others[0], reported)).toEqual([200]);
     expect(slow.stdout()).toMatch(/storage\.slow.*leader\.slow.*leader\.handed_over/s);
     const { followers, disk } = await statusOf(await handedOver);
     expect(disk?.slow).toBe(false);
@@ -191,12 +177,8 @@ describe("a slow disk", () => {
         ({ primary, state }) => primary !== slow.id && state === "ok",
       );
     const moved = waitUntil(hasMoved, { what: "the primaries to move" });
-    expect(
-      await writeUntil(
-        fast,
-        moved.then(() => failsReadiness(slow)),
-      ),
-    ).toEqual([200]);
+    const reported = moved.then(() => failsReadiness(slow));
+    expect(await writeUntil(fast, reported)).toEqual([200]);
     const types = (await status()).events.map(({ type }) => type);
     expect(types).toContain("worker_slow");
     expect(types).not.toContain("takeover");

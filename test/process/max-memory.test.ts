@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { connect } from "../../src/client/connect.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { bulk, OK, times } from "../redis/wire.ts";
-import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
+import { type GroupNode, runKvnode, stopAll } from "../support/kvnode-process.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -29,10 +29,6 @@ async function fill(node: GroupNode): Promise<number> {
 
 async function statusOf(node: GroupNode) {
   return (await nodes.ask(node, "GET /status?data=false")).body;
-}
-
-async function kill(node: GroupNode): Promise<void> {
-  await node.stop("SIGKILL");
 }
 
 async function expectRoomAfterDeletes(node: GroupNode): Promise<void> {
@@ -132,7 +128,7 @@ describe.each(["in memory", "on disk"])("%s", (mode) => {
     };
     const restart = async (node: GroupNode) => {
       expectWithinLimit(node);
-      await kill(node);
+      await node.stop("SIGKILL");
       const again = nodes.start(node.env);
       await nodes.ready(again);
       return again;
@@ -144,7 +140,7 @@ describe.each(["in memory", "on disk"])("%s", (mode) => {
     expect((await nodes.ask(second, "PUT /kv/a", { body: { value: 1 } })).status).toBe(507);
     await expectRoomAfterDeletes(second);
     for (const node of all) expectWithinLimit(node);
-    await Promise.all(all.map(kill));
+    await stopAll(all, "SIGKILL");
   });
 
   test.if(FULL_SUITE)("a full cluster keeps its keys, and takes writes after deletes", async () => {
@@ -154,6 +150,6 @@ describe.each(["in memory", "on disk"])("%s", (mode) => {
     using wire = dial(workers[1]);
     expect(await wire.ask(["EXISTS", ...times(count, (at) => `k${at}`)])).toBe(`:${count}\r\n`);
     await expectRoomAfterDeletes(workers[1]);
-    await Promise.all([controller, ...workers].map(kill));
+    await stopAll([controller, ...workers], "SIGKILL");
   });
 });

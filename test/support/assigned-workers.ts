@@ -74,11 +74,13 @@ export class AppointedWorkers extends VirtualWorld {
     }
   }
 
-  stop(worker: string): void {
-    const running = this.#running.get(worker);
-    this.#running.delete(worker);
-    running?.stopListening();
-    running?.node.stop();
+  stop(...workers: readonly string[]): void {
+    for (const worker of workers) {
+      const running = this.#running.get(worker);
+      this.#running.delete(worker);
+      running?.stopListening();
+      running?.node.stop();
+    }
   }
 
   /** Makes a new assignment and sends it to these workers, or to all. */

@@ -92,6 +92,11 @@ export class Member {
     node.stop();
   }
 
+  restart(change: Partial<NodeSettings> = {}): void {
+    this.stop();
+    this.start(change);
+  }
+
   #now() {
     if (this.#running === undefined) {
       throw new Error(`${this.settings.nodeId} is not running`);
@@ -165,6 +170,11 @@ export class MemoryCluster extends VirtualWorld {
       throw new Error(`there is no follower ${index}`);
     }
     return member;
+  }
+
+  /** Stops the followers with these indexes. */
+  stopFollowers(...indexes: number[]): void {
+    for (const index of indexes) this.follower(index).stop();
   }
 
   /** Silently holds all traffic to and from these followers until `resume`. */

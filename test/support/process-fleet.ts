@@ -46,19 +46,20 @@ export function processFleet() {
   }
 
   /** Returns the settings of its workers. */
-  function startController(): Env {
+  function startController(env: Env = {}): Env {
+    const shared = { ...CLUSTER, ...env };
     const { url } = start({
-      ...CLUSTER,
+      ...shared,
       ROLE: "controller",
       NODE_ID: "controller",
       CHECK_INTERVAL: "100ms",
       PORT: String(freePort()),
       DATA_DIR: newDirectory(),
     });
-    return { ...CLUSTER, ROLE: "worker", CONTROLLER: url };
+    return { ...shared, ROLE: "worker", CONTROLLER: url };
   }
 
-  return { start, startThree, newDirectory };
+  return { start, startThree, startController, newDirectory };
 }
 
 function groupOf(ports: readonly number[]): Env {

@@ -11,6 +11,8 @@ export function recordedLog() {
   const logger: Logger = { debug() {}, info: at("info"), warn: at("warn"), error: at("error") };
   return {
     logger,
+    /** The name of every event so far. */
+    events: () => lines.map(({ event }) => event),
     /** The reason that each line of this level and event gave. */
     reasons: (level: keyof Logger, event: string) =>
       lines

@@ -4,10 +4,9 @@ import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { Assignment } from "../../../src/api/assignment.ts";
-import type { ControllerStore, RecordChange } from "../../../src/api/controller-store.ts";
+import type { ControllerStore } from "../../../src/api/controller-store.ts";
 import { type Heartbeat, type HeartbeatAnswer, WORKER_BUILD } from "../../../src/api/heartbeat.ts";
 import { FEATURE_LEVEL_MAX, PROTOCOL } from "../../../src/api/protocol.ts";
-import { StorageError } from "../../../src/api/storage.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import { Controller, type ControllerOptions } from "../../../src/controller/controller.ts";
 import { ControllerView } from "../../../src/controller/service.ts";
@@ -18,6 +17,7 @@ import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 import { versionOf } from "../../../src/storage/schema.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
+import { FailingStore } from "../../support/failing-store.ts";
 import { CONTROLLER_OPTIONS } from "../../support/http-controller.ts";
 import { ScriptedWorker, SETTINGS } from "../../support/scripted-worker.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
@@ -26,29 +26,6 @@ const newDirectory = temporaryDirectories(FAST_ROOT);
 
 const HEARTBEAT_MS = 1_000;
 const OPTIONS = { ...CONTROLLER_OPTIONS, heartbeatTimeoutMs: 6_000, checkIntervalMs: 2_000 };
-
-/** A store that rejects all commits while it is broken. */
-class FailingStore implements ControllerStore {
-  readonly inner: ControllerStore;
-  broken = false;
-
-  constructor(inner: ControllerStore = new MemoryControllerStore()) {
-    this.inner = inner;
-  }
-
-  load() {
-    return this.inner.load();
-  }
-
-  commit(changes: readonly RecordChange[]): void {
-    if (this.broken) throw new StorageError("the disk is full; make room on it.");
-    this.inner.commit(changes);
-  }
-
-  close(): void {
-    this.inner.close();
-  }
-}
 
 /** A controller and its workers on a virtual clock. */
 class World {
@@ -140,15 +117,14 @@ describe("a restart", () => {
     expect(Math.max(...world.generations())).toBeGreaterThan(1);
     const before = world.assignments();
     const { identity, mapVersion } = world.controller.state ?? {};
-    const slots = world.workers.map(({ id }) => world.controller.state?.byId.get(id)?.record.slot);
+    const slotOf = ({ id }: ScriptedWorker) => world.controller.state?.byId.get(id)?.record.slot;
+    const slots = world.workers.map(slotOf);
     const events = world.controller.events;
     world.restart();
     expect(world.assignments()).toEqual(before);
     expect(world.controller.state?.identity).toEqual(identity as never);
     expect(world.controller.state?.mapVersion).toBe(mapVersion as never);
-    expect(
-      world.workers.map(({ id }) => world.controller.state?.byId.get(id)?.record.slot),
-    ).toEqual(slots);
+    expect(world.workers.map(slotOf)).toEqual(slots);
     expect(world.controller.events).toEqual(events);
     store.close();
   });
@@ -214,7 +190,7 @@ describe("while the disk rejects writes", () => {
     await world.live(12);
     expect(heard()).toEqual(receivedBefore);
     expect(world.generations()).toEqual(before);
-    expect(world.controller.failure?.message).toContain("the disk is full");
+    expect(world.controller.failure?.message).toContain("The disk is full");
     const answer = await world.sendHeartbeat(world.workers[1] as ScriptedWorker);
     expect(answer).toBeInstanceOf(KvError);
     expect(answer).toMatchObject({ code: "storage_failed", status: 503 });
@@ -236,17 +212,14 @@ describe("while the disk rejects writes", () => {
     expect(world.controller.failure).toBeDefined();
     store.broken = false;
     await world.live(2);
-    expect(["w1", "w2", "w3", "w4", "w5"].map((id) => world.liveness(id))).toEqual(
-      Array.from({ length: 5 }, () => "up"),
-    );
+    expect(world.workers.map(({ id }) => world.liveness(id))).toEqual(Array(5).fill("up"));
   });
 
   test("no cluster is created, and the next heartbeat tries again", async () => {
     const store = new FailingStore();
     const world = new World({ store });
     store.broken = true;
-    world.add("w1");
-    const [worker] = world.workers as [ScriptedWorker];
+    const worker = new ScriptedWorker("w1");
     expect(await world.sendHeartbeat(worker)).toMatchObject({ code: "storage_failed" });
     expect(world.controller.state).toBeUndefined();
     store.broken = false;
@@ -272,12 +245,10 @@ describe("while the disk rejects writes", () => {
 describe("a cluster's configuration", () => {
   test("comes from the controller's settings, or else from the first worker", async () => {
     const world = new World({ replicas: 2 });
-    world.add("w1");
     const settings = { partitions: 16, replicas: 5, writeQuorum: 1 };
-    const first = await world.sendHeartbeat(world.workers[0] as ScriptedWorker, { settings });
+    const first = await world.sendHeartbeat(new ScriptedWorker("w1"), { settings });
     expect(first).toMatchObject({ cluster: { partitions: 16, replicas: 2, writeQuorum: 1 } });
-    world.add("w2");
-    const second = await world.sendHeartbeat(world.workers[1] as ScriptedWorker);
+    const second = await world.sendHeartbeat(new ScriptedWorker("w2"));
     expect(second).toMatchObject({ cluster: { partitions: 16, replicas: 2, writeQuorum: 1 } });
   });
 
@@ -297,22 +268,19 @@ describe("a cluster's configuration", () => {
       const directory = newDirectory();
       const store = openControllerStore({ directory, nodeId: "controller" });
       const world = new World({ ...settings, store });
-      world.add("new", "old");
-      const [newer, older] = world.workers as [ScriptedWorker, ScriptedWorker];
+      const [newer, older] = [new ScriptedWorker("new"), new ScriptedWorker("old")];
       const answer = await world.sendHeartbeat(newer, { build: WORKER_BUILD });
       expect(answer).toMatchObject({ cluster: { hashTags: true } });
       expect(await world.sendHeartbeat(older)).toMatchObject({ code: "upgrade_first" });
       expect(await world.sendHeartbeat(older, { instance: "" })).toMatchObject({ wantsAll: false });
       store.close();
-      const file = new Database(join(directory, "kvnode.db"));
+      using file = new Database(join(directory, "kvnode.db"));
       expect(versionOf(file)).toBe(2);
-      file.close();
     });
 
     test("without tag support, disables tags and lets newer workers join", async () => {
       const world = new World(settings);
-      world.add("old", "new");
-      const [older, newer] = world.workers as [ScriptedWorker, ScriptedWorker];
+      const [older, newer] = [new ScriptedWorker("old"), new ScriptedWorker("new")];
       for (const answer of [
         await world.sendHeartbeat(older),
         await world.sendHeartbeat(newer, { build: 2 }),
@@ -326,9 +294,8 @@ describe("a cluster's configuration", () => {
 
   test("cannot have a quorum above the number of replicas", async () => {
     const world = new World({ replicas: 2 });
-    world.add("w1");
     const settings = { partitions: 16, replicas: 3, writeQuorum: 3 };
-    const answer = await world.sendHeartbeat(world.workers[0] as ScriptedWorker, { settings });
+    const answer = await world.sendHeartbeat(new ScriptedWorker("w1"), { settings });
     expect(answer).toMatchObject({ code: "invalid_request" });
     expect((answer as KvError).message).toContain("WRITE_QUORUM=3 is above REPLICAS=2");
     expect(world.controller.state).toBeUndefined();
@@ -421,10 +388,7 @@ describe("a heartbeat is refused, and changes nothing,", () => {
 
   test("with a cluster's data, before any cluster exists", async () => {
     const world = new World({});
-    world.add("w1");
-    const answer = await world.sendHeartbeat(world.workers[0] as ScriptedWorker, {
-      clusterId: "abc",
-    });
+    const answer = await world.sendHeartbeat(new ScriptedWorker("w1"), { clusterId: "abc" });
     expect(answer).toMatchObject({ code: "not_member" });
     expect(world.controller.state).toBeUndefined();
   });
@@ -511,9 +475,8 @@ describe("the feature level", () => {
     });
     expect(await world.sendHeartbeat(w2, { instance: "" })).toMatchObject({ upgraded: true });
     store.close();
-    const file = new Database(join(directory, "kvnode.db"));
+    using file = new Database(join(directory, "kvnode.db"));
     expect(versionOf(file)).toBe(5);
-    file.close();
   });
 
   test("waits for workers that are stopping, or unheard since a restart", async () => {
@@ -547,8 +510,7 @@ describe("the feature level", () => {
 
   test("is not set in a new cluster before its workers are known", async () => {
     const world = new World({});
-    world.add("w1");
-    const answer = await world.sendHeartbeat(world.workers[0] as ScriptedWorker, NEW);
+    const answer = await world.sendHeartbeat(new ScriptedWorker("w1"), NEW);
     expect(answer).toMatchObject({ mapVersion: 0 });
     expect(answer).not.toHaveProperty("upgraded");
   });

@@ -97,14 +97,17 @@ let pool: LinkPool;
 let other: OtherNode;
 let complaints: unknown[];
 
+function poolOn(network: StallableNetwork, clock: VirtualClock): LinkPool {
+  const logger: Logger = { ...silentLogger, error: (...line) => complaints.push(line) };
+  const greeting = { hello: HELLO, builds: new Builds(), silenceMs: 3_000 };
+  return new LinkPool({ ...greeting, network, clock, random: createSeededRandom(1), logger });
+}
+
 beforeEach(() => {
   clock = new VirtualClock();
   network = new StallableNetwork(createMemoryNetwork(clock), clock);
   complaints = [];
-  const logger: Logger = { ...silentLogger, error: (...ack) => complaints.push(ack) };
-  const random = createSeededRandom(1);
-  const greeting = { hello: HELLO, builds: new Builds(), silenceMs: 3_000 };
-  pool = new LinkPool({ ...greeting, network, clock, random, logger });
+  pool = poolOn(network, clock);
   clock.every(HEARTBEAT_EVERY_MS, () => pool.tick());
   other = new OtherNode(network, "w2");
 });
@@ -115,6 +118,13 @@ function groupOf(group: number, ...addresses: string[]): TestGroup {
   const members = [HELLO.address, ...peers].map((address, slot) => ({ address, slot }));
   const made = new TestGroup(pool, group, members);
   made.links.start();
+  return made;
+}
+
+/** Like `groupOf`, and gives the links time to open. */
+async function dialed(group: number, ...addresses: string[]): Promise<TestGroup> {
+  const made = groupOf(group, ...addresses);
+  await clock.advance(100);
   return made;
 }
 
@@ -138,8 +148,7 @@ describe("groups with the same peer", () => {
   });
 
   test("receive only their own messages", async () => {
-    const [one, two] = [groupOf(1), groupOf(2)];
-    await clock.advance(100);
+    const [one, two] = [groupOf(1), await dialed(2)];
     other.send(fenced(2));
     other.send(fenced(3));
     await clock.advance(1);
@@ -148,8 +157,7 @@ describe("groups with the same peer", () => {
   });
 
   test("find an existing link connected, without a notification", async () => {
-    groupOf(1);
-    await clock.advance(100);
+    await dialed(1);
     const late = groupOf(2);
     expect(late.connected).toEqual([true]);
     late.links.peers[0]?.send(fetch(2));
@@ -159,8 +167,7 @@ describe("groups with the same peer", () => {
   });
 
   test("keep the link when one of them releases it, and the other end is notified", async () => {
-    const [one, two] = [groupOf(1), groupOf(2)];
-    await clock.advance(100);
+    const [one, two] = [groupOf(1), await dialed(2)];
     one.links.stop();
     await clock.advance(10_000);
     expect(other.received).toEqual([{ type: "leave", group: 1 }]);
@@ -175,8 +182,7 @@ describe("groups with the same peer", () => {
 
   test("close the link shortly after the last one releases it", async () => {
     groupOf(1).links.stop();
-    const two = groupOf(2);
-    await clock.advance(100);
+    const two = await dialed(2);
     two.links.stop();
     await clock.advance(500);
     expect(other.closed).toBe(0);
@@ -189,14 +195,10 @@ describe("groups with the same peer", () => {
   });
 
   test("are all notified when the link goes down and when it is up again", async () => {
-    const [one, two] = [groupOf(1), groupOf(2)];
-    await clock.advance(100);
+    const [one, two] = [groupOf(1), await dialed(2)];
     network.cut(other.address);
     await clock.advance(100);
-    expect([one.events, two.events]).toEqual([
-      ["up 0", "down 0", "up 0"],
-      ["up 0", "down 0", "up 0"],
-    ]);
+    for (const { events } of [one, two]) expect(events).toEqual(["up 0", "down 0", "up 0"]);
   });
 });
 
@@ -211,8 +213,7 @@ describe("an unresponsive node", () => {
   });
 
   test("is up again when it resumes", async () => {
-    const one = groupOf(1);
-    await clock.advance(100);
+    const one = await dialed(1);
     network.stall(other.address);
     await clock.advance(20_000);
     network.resume(other.address);
@@ -228,8 +229,7 @@ describe("an unresponsive node", () => {
   });
 
   test("is dialed again when data was lost in transit", async () => {
-    const one = groupOf(1);
-    await clock.advance(100);
+    const one = await dialed(1);
     other.lostBytes = 1;
     await clock.advance(1_100);
     other.lostBytes = 0;
@@ -245,16 +245,10 @@ describe("a node that receives small messages but not large ones", () => {
     const one = groupOf(1);
     await clock.advance(20_000);
     expect(other.links.length).toBeGreaterThan(1);
-    expect({ connected: one.connected, events: one.events }).toEqual({
-      connected: [false],
-      events: [],
-    });
+    expect(one).toMatchObject({ connected: [false], events: [] });
     network.resume(other.address);
     await clock.advance(6_000);
-    expect({ connected: one.connected, events: one.events }).toEqual({
-      connected: [true],
-      events: ["up 0"],
-    });
+    expect(one).toMatchObject({ connected: [true], events: ["up 0"] });
   });
 
   test("is considered down within 5 s, even if no group sends large messages", async () => {
@@ -278,8 +272,7 @@ describe("a node that receives small messages but not large ones", () => {
 
 describe("a node that answers pings but not one group's messages", () => {
   test("is greeted again by that group only", async () => {
-    const [one, two] = [groupOf(1), groupOf(2)];
-    await clock.advance(100);
+    const [one, two] = [groupOf(1), await dialed(2)];
     one.links.peers[0]?.send(fetch(1));
     const cancel = clock.every(HEARTBEAT_EVERY_MS, () => {
       one.links.checkSilence();
@@ -295,8 +288,7 @@ describe("a node that answers pings but not one group's messages", () => {
   });
 
   test("is replaced by the node that its address now points to", async () => {
-    const [one, two] = [groupOf(1), groupOf(2)];
-    await clock.advance(100);
+    const [one, two] = [groupOf(1), await dialed(2)];
     const newcomer = new OtherNode(network, "w2", "another instance");
     one.links.peers[0]?.send(fetch(1));
     clock.every(HEARTBEAT_EVERY_MS, () => one.links.checkSilence());
@@ -308,8 +300,7 @@ describe("a node that answers pings but not one group's messages", () => {
   });
 
   test("is given time for messages that are still in flight", async () => {
-    const one = groupOf(1);
-    await clock.advance(100);
+    const one = await dialed(1);
     network.stall(other.address);
     one.links.peers[0]?.send(fetch(1));
     clock.every(HEARTBEAT_EVERY_MS, () => one.links.checkSilence());
@@ -322,8 +313,7 @@ describe("a node that answers pings but not one group's messages", () => {
 
 describe("bytes in flight", () => {
   test("are counted across all groups, and pings confirm their arrival", async () => {
-    const [one, two] = [groupOf(1), groupOf(2)];
-    await clock.advance(100);
+    const [one, two] = [groupOf(1), await dialed(2)];
     one.links.peers[0]?.send(fetch(1));
     expect(two.links.peers[0]?.outstandingBytes).toBeGreaterThan(20);
     await clock.advance(1_000);
@@ -334,8 +324,7 @@ describe("bytes in flight", () => {
 
 describe("a rejected peer", () => {
   test("is dialed again after a long delay if only one group uses it", async () => {
-    const one = groupOf(1);
-    await clock.advance(100);
+    const one = await dialed(1);
     one.links.peers[0]?.reject("of no use");
     expect(one.connected).toEqual([false]);
     await clock.advance(900);
@@ -346,8 +335,7 @@ describe("a rejected peer", () => {
   });
 
   test("stays up for a second group, and returns to the first after a long delay", async () => {
-    const [one, two] = [groupOf(1), groupOf(2)];
-    await clock.advance(100);
+    const [one, two] = [groupOf(1), await dialed(2)];
     one.links.peers[0]?.reject("of no use");
     expect(one.connected).toEqual([false]);
     one.links.peers[0]?.send(fetch(1));
@@ -363,8 +351,7 @@ describe("a rejected peer", () => {
   });
 
   test("does not return sooner if the link is replaced in the meantime", async () => {
-    const [one, two] = [groupOf(1), groupOf(2)];
-    await clock.advance(100);
+    const [one, two] = [groupOf(1), await dialed(2)];
     one.links.peers[0]?.reject("of no use");
     network.cut(other.address);
     await clock.advance(800);
@@ -375,8 +362,7 @@ describe("a rejected peer", () => {
   });
 
   test("is logged once for each reason, until it is accepted", async () => {
-    const [one] = [groupOf(1), groupOf(2)];
-    await clock.advance(100);
+    const [one] = [groupOf(1), await dialed(2)];
     const peer = one.links.peers[0];
     for (let round = 0; round < 3; round++) {
       peer?.reject("of no use");
@@ -390,8 +376,7 @@ describe("a rejected peer", () => {
 
   test("can be a node that the group already has at another address", async () => {
     const twin = new OtherNode(network, "alias", "w2");
-    const one = groupOf(1, other.address, twin.address);
-    await clock.advance(100);
+    const one = await dialed(1, other.address, twin.address);
     expect(one.connected.filter(Boolean)).toHaveLength(1);
     const late = groupOf(2, other.address, twin.address);
     expect(late.connected.filter(Boolean).length).toBeLessThan(2);
@@ -401,8 +386,7 @@ describe("a rejected peer", () => {
 
   test("can be this node itself", async () => {
     const self = new OtherNode(network, "myself", HELLO.instance);
-    const one = groupOf(1, self.address);
-    await clock.advance(100);
+    const one = await dialed(1, self.address);
     expect(one.connected).toEqual([false]);
     expect(one.events).toEqual(["down 0"]);
   });
@@ -433,8 +417,7 @@ describe("a group's peers", () => {
   });
 
   test("can be appended, and are used from then on", async () => {
-    const one = groupOf(1);
-    await clock.advance(100);
+    const one = await dialed(1);
     const third = new OtherNode(network, "w3");
     const index = one.links.add({ slot: 9, address: third.address });
     expect({ index, slot: one.links.slotOf(index) }).toEqual({ index: 1, slot: 9 });
@@ -445,8 +428,7 @@ describe("a group's peers", () => {
 
   test("keep their indexes when one is removed, which then causes no more events", async () => {
     const third = new OtherNode(network, "w3");
-    const one = groupOf(1, other.address, third.address);
-    await clock.advance(100);
+    const one = await dialed(1, other.address, third.address);
     one.links.remove(0);
     one.links.peers[0]?.send(fetch(1));
     one.links.peers[1]?.send(fetch(1));
@@ -461,8 +443,7 @@ describe("a group's peers", () => {
   });
 
   test("can be removed and added again with another index", async () => {
-    const one = groupOf(1);
-    await clock.advance(100);
+    const one = await dialed(1);
     one.links.remove(0);
     const index = one.links.add({ slot: 1, address: other.address });
     expect({ index, at: one.links.indexOf(1) }).toEqual({ index: 1, at: 1 });
@@ -475,8 +456,7 @@ describe("a group's peers", () => {
 
 describe("a node that stops", () => {
   test("closes every link at once and stops dialing", async () => {
-    const one = groupOf(1, other.address, "http://nobody");
-    await clock.advance(100);
+    const one = await dialed(1, other.address, "http://nobody");
     pool.stop();
     one.links.stop();
     await clock.advance(10_000);
@@ -492,22 +472,10 @@ describe("a real node", () => {
     const cluster = new MemoryCluster({ followers: 1, writeQuorum: 0 });
     const follower = cluster.follower(0);
     follower.start();
-    const random = createSeededRandom(1);
-    const { clock: time, network: way } = cluster;
-    const greeting = { hello: HELLO, builds: new Builds(), silenceMs: 3_000 };
-    const dialler = new LinkPool({
-      ...greeting,
-      network: way,
-      clock: time,
-      random,
-      logger: silentLogger,
-    });
-    const members = [HELLO.address, follower.settings.address];
-    const idle = new TestGroup(
-      dialler,
-      5,
-      members.map((address, slot) => ({ address, slot })),
-    );
+    const { clock: time } = cluster;
+    const dialler = poolOn(cluster.network, time);
+    const members = [HELLO, follower.settings].map(({ address }, slot) => ({ address, slot }));
+    const idle = new TestGroup(dialler, 5, members);
     const stopPinging = time.every(HEARTBEAT_EVERY_MS, () => dialler.tick());
     idle.links.start();
     await time.advance(60_000);

@@ -49,8 +49,7 @@ describe("a partition's group", () => {
 
   test("counts the primary's replica, which is enough at a write quorum of 1", async () => {
     const workers = await bootstrapped({ writeQuorum: 1 });
-    workers.stop("b");
-    workers.stop("c");
+    workers.stop("b", "c");
     await write(workers, "a", "k");
   });
 
@@ -66,8 +65,7 @@ describe("a partition's group", () => {
 
   test("is not led by an assigned primary that gets too few votes", async () => {
     const workers = await bootstrapped();
-    workers.stop("a");
-    workers.stop("b");
+    workers.stop("a", "b");
     workers.assign({ generation: 2, primary: "c", members: ABC, earlier: earlier(1) });
     await workers.clock.advance(30_000);
     expect(workers.group("c").role).toBe("candidate");
@@ -79,8 +77,7 @@ describe("a partition's group", () => {
 
   test("has a leader as soon as one more member with data is back", async () => {
     const workers = await withKey({ createStorage: newStorages().create });
-    workers.stop("a");
-    workers.stop("b");
+    workers.stop("a", "b");
     workers.assign({ generation: 2, primary: "c", members: ABC, earlier: earlier(1) });
     await workers.clock.advance(30_000);
     expect(workers.group("c").role).toBe("candidate");
@@ -144,8 +141,7 @@ describe("a partition with data, on workers with disks", () => {
     await workers.untilOpen("a");
     workers.assign({ generation: 1, primary: "a", members: ABC, begun: true });
     await write(workers, "a", "k");
-    workers.stop("a");
-    workers.stop("b");
+    workers.stop("a", "b");
     storages.lose("a");
     workers.start(..."ac");
     await workers.clock.advance(30_000);
@@ -205,17 +201,17 @@ describe("a planned handover", () => {
 
 describe("a replica that moves", () => {
   const ABD = copies("abd");
+  const LEARNING = { generation: 1, primary: "a", members: ABC, learners: copies("d") };
 
   test("starts as a learner, which catches up but does not count toward a quorum", async () => {
     const workers = await withKey();
-    workers.assign({ generation: 1, primary: "a", members: ABC, learners: copies("d") });
+    workers.assign(LEARNING);
     await workers.untilHolds(() => workers.valueAt("d", "k") === '"k"');
     await workers.untilHolds(() => {
       const { leads } = workers.group("a").report();
       return leads?.followers.find(({ worker }) => worker === "d")?.synced === true;
     });
-    workers.stop("b");
-    workers.stop("c");
+    workers.stop("b", "c");
     await workers.untilHolds(() => workers.group("a").leader?.refusal !== undefined);
     const error = await kvErrorOf(() => putAt(workers.leader("a").engine, "l", "1"));
     expect(error).toMatchObject({ code: "not_enough_replicas" });
@@ -223,7 +219,7 @@ describe("a replica that moves", () => {
 
   test("counts from the next generation, which needs votes from both member sets", async () => {
     const workers = await withKey();
-    workers.assign({ generation: 1, primary: "a", members: ABC, learners: copies("d") });
+    workers.assign(LEARNING);
     await workers.untilHolds(() => workers.valueAt("d", "k") === '"k"');
     workers.assign({ generation: 2, primary: "a", members: ABD, earlier: earlier(1) });
     await workers.untilHolds(() => Math.floor(workers.group("a").leader?.epoch ?? 0) === 2);
@@ -262,15 +258,10 @@ describe("a replica that moves", () => {
     const workers = await withKey();
     await workers.untilHolds(() => workers.valueAt("c", "k") === '"k"');
     workers.network.stall("http://c");
-    workers.assign({ generation: 1, primary: "a", members: ABC, learners: copies("d") }, [
-      "a",
-      "d",
-    ]);
+    workers.assign(LEARNING, ["a", "d"]);
     await workers.untilHolds(() => workers.valueAt("d", "k") === '"k"');
-    const gone = { retained: copies("c") };
-    workers.assign({ generation: 2, primary: "a", members: ABD, earlier: earlier(1), ...gone }, [
-      ..."abd",
-    ]);
+    const moved = { generation: 2, primary: "a", members: ABD, earlier: earlier(1) };
+    workers.assign({ ...moved, retained: copies("c") }, [..."abd"]);
     await workers.untilHolds(() => Math.floor(workers.group("a").leader?.epoch ?? 0) === 2);
     await workers.untilOpen("a");
     await workers.outcome(deleteAt(workers.leader("a").engine, "k"));

@@ -1,9 +1,15 @@
 /** How an empty leader finds out whether to bootstrap a new group. */
 import { describe, expect, test } from "bun:test";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { MemoryCluster, startWithKey } from "../../support/memory-cluster.ts";
 
 describe("a new group", () => {
+  function startWithOnly(followers: number): MemoryCluster {
+    const group = new MemoryCluster({ followers: 5, writeQuorum: 3 });
+    for (const member of [...group.followers.slice(0, followers), group.leader]) member.start();
+    return group;
+  }
+
   test("starts at once when every follower answers", async () => {
     const group = new MemoryCluster({ followers: 5, writeQuorum: 3 });
     await group.start();
@@ -11,11 +17,7 @@ describe("a new group", () => {
   });
 
   test("starts after a second with only the required followers", async () => {
-    const group = new MemoryCluster({ followers: 5, writeQuorum: 3 });
-    for (const index of [0, 1, 2]) {
-      group.follower(index).start();
-    }
-    group.leader.start();
+    const group = startWithOnly(3);
     await group.clock.advance(990);
     expect((await kvErrorOf(() => group.write("key", "1"))).outcome).toBe("refused");
     await group.clock.advance(50);
@@ -23,10 +25,7 @@ describe("a new group", () => {
   });
 
   test("waits indefinitely for a quorum of followers", async () => {
-    const group = new MemoryCluster({ followers: 5, writeQuorum: 3 });
-    group.follower(0).start();
-    group.follower(1).start();
-    group.leader.start();
+    const group = startWithOnly(2);
     await group.clock.advance(60_000);
     const error = await kvErrorOf(() => group.write("key", "1"));
     expect(error).toMatchObject({ code: "not_enough_replicas", outcome: "refused" });
@@ -54,10 +53,7 @@ describe("a new group", () => {
 
 describe("an empty leader whose followers have data", () => {
   async function withData(): Promise<MemoryCluster> {
-    const group = new MemoryCluster({ followers: 5, writeQuorum: 3 });
-    await group.start();
-    await group.outcome(group.write("key", "1"));
-    await group.untilEqual();
+    const group = await startWithKey({ followers: 5, writeQuorum: 3 });
     group.leader.stop();
     return group;
   }
@@ -76,9 +72,7 @@ describe("an empty leader whose followers have data", () => {
 
   test("waits while too few of them answer, and reports which are missing", async () => {
     const group = await withData();
-    for (const index of [0, 1, 2]) {
-      group.follower(index).stop();
-    }
+    group.stopFollowers(0, 1, 2);
     group.leader.start();
     for (let second = 0; second < 60; second++) {
       await group.clock.advance(1_000);
@@ -93,10 +87,7 @@ describe("an empty leader whose followers have data", () => {
 
   test("uses the remaining data once all have answered, and reports possible loss", async () => {
     const group = await withData();
-    for (const index of [0, 1, 2]) {
-      group.follower(index).stop();
-      group.follower(index).start();
-    }
+    for (const index of [0, 1, 2]) group.follower(index).restart();
     group.leader.start();
     await group.untilHolds(() => group.synced === 5, 10_000);
     expect(group.leader.service.readLocal("key")?.value).toBe("1");
@@ -107,10 +98,7 @@ describe("an empty leader whose followers have data", () => {
     const group = await withData();
     const before = group.follower(0).service.readLocal("key");
     await group.clock.advance(1_000);
-    for (const follower of group.followers) {
-      follower.stop();
-      follower.start();
-    }
+    for (const follower of group.followers) follower.restart();
     group.leader.start();
     await group.untilHolds(() => group.synced === 5, 5_000);
     const { entry } = await group.outcome(group.write("key", "2"));

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import type { ConfigureOptions, LabConfig } from "../../../src/api/service.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { recordedLog } from "../../support/recorded-log.ts";
 import { Changing } from "./changing-cluster.ts";
 
 const SLOW = { minDelayMs: 5, maxDelayMs: 9 };
@@ -86,17 +87,14 @@ describe("a temporary change", () => {
     const group = await Changing.start(3, { failoverMs: undefined });
     await configure(group, { writeQuorum: 2 }, { revertAfterMs: 3_600_000 });
     await group.clock.advance(1_000);
-    group.leader.stop();
-    group.leader.start();
+    group.leader.restart();
     await group.untilLed();
     await group.clock.advance(1_000);
     expect(configOf(group).writeQuorum).toBe(1);
   });
 
   test("is reverted as soon as enough followers can confirm that, and logged", async () => {
-    const events: string[] = [];
-    const note = (event: string) => void events.push(event);
-    const logger = { debug: () => {}, info: note, warn: note, error: note };
+    const { logger, events } = recordedLog();
     const group = new Changing({ followers: 2, writeQuorum: 1, logger });
     await group.start();
     await group.untilHolds(() => group.leader.node.featureLevel >= 1);
@@ -107,7 +105,7 @@ describe("a temporary change", () => {
     expect(configOf(group)).toMatchObject({ writeQuorum: 2, revert: { afterMs: 0 } });
     group.resume(0);
     await group.untilHolds(() => configOf(group).writeQuorum === 1);
-    expect(events.filter((event) => /^config|audit/.test(event))).toEqual([
+    expect(events().filter((event) => /^config|audit/.test(event))).toEqual([
       "config.revert_delayed",
       "config.reverted",
       "audit",

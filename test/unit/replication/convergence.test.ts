@@ -148,8 +148,7 @@ describe("a tombstone", () => {
       await group.outcome(group.write(key, JSON.stringify("x".repeat(200_000))));
     }
     await group.clock.advance(2_500);
-    group.follower(0).stop();
-    group.follower(0).start();
+    group.follower(0).restart();
     await group.untilHolds(
       () => group.leader.service.status().followers[0]?.connected === true && group.synced === 0,
     );
@@ -204,14 +203,11 @@ async function runRandomFaults(seed: number): Promise<MemoryCluster> {
     } else if (happens === 15) {
       group.cut(index);
     } else if (happens === 16) {
-      group.follower(index).stop();
-      group.follower(index).start();
+      group.follower(index).restart();
     }
     await group.clock.advance(below(3) === 0 ? below(200) : random.next());
   }
-  for (const index of [0, 1, 2]) {
-    group.resume(index);
-  }
+  group.resume(0, 1, 2);
   await group.outcome(Promise.all(outcomes));
   return group;
 }

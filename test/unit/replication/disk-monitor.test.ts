@@ -1,14 +1,12 @@
 /** When a disk counts as slow, and when it no longer does. */
 import { describe, expect, test } from "bun:test";
-import { silentLogger } from "../../../src/logging/log.ts";
 import { DiskMonitor, slowDiskAdvice } from "../../../src/replication/disk-monitor.ts";
+import { recordedLog } from "../../support/recorded-log.ts";
 
 const WINDOW_MS = 2_000;
 
 function monitored() {
-  const events: string[] = [];
-  const log = (event: string) => void events.push(event);
-  const logger = { ...silentLogger, info: log, warn: log };
+  const { logger, events } = recordedLog();
   const monitor = new DiskMonitor({ windowMs: WINDOW_MS, advice: "", logger });
   let nowMs = 0;
   /** Commits without a pause for this long. */
@@ -47,7 +45,7 @@ describe("a disk", () => {
     expect(monitor.status).toEqual({ commitMs: 2, slow: true });
     commit(2, WINDOW_MS);
     expect(monitor.status.slow).toBe(false);
-    expect(events).toEqual(["storage.slow", "storage.fast"]);
+    expect(events()).toEqual(["storage.slow", "storage.fast"]);
   });
 
   test("is not slow because of one very long commit, or of regular checkpoints", () => {
@@ -58,7 +56,7 @@ describe("a disk", () => {
       commit(2, 500);
       commit(1_000);
     }
-    expect(events).toEqual([]);
+    expect(events()).toEqual([]);
   });
 
   test("is slow if its rare commits all are, and stays so while it is idle", () => {
@@ -76,7 +74,7 @@ describe("a disk", () => {
       commit(110, 4 * WINDOW_MS);
       commit(90, 4 * WINDOW_MS);
     }
-    expect(events).toEqual(["storage.slow"]);
+    expect(events()).toEqual(["storage.slow"]);
   });
 });
 

@@ -123,8 +123,7 @@ describe("the leader of a group that has never changed", () => {
     const group = await Changing.start(3, {}, { createStorage: storages.create });
     const moved = { address: "http://moved" };
     await group.outcome(group.write("a", "1"));
-    group.leader.stop();
-    group.leader.start(moved);
+    group.leader.restart(moved);
     await group.untilLed();
     expect(group.leading).toBe(group.leader);
     await group.clock.advance(1_000);

@@ -133,8 +133,7 @@ describe("the checks detect", () => {
   ];
 
   test.each(faults)("%s", (_, check, sabotage) => {
-    const found = explore(2_000, sabotage, 7);
-    const error = found.errorInstance;
+    const error = explore(2_000, sabotage, 7).errorInstance;
     expect(error).toBeInstanceOf(Error);
     expect((error as Error).message).toMatch(check);
   });

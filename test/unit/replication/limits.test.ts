@@ -4,16 +4,21 @@
  */
 import { expect, test } from "bun:test";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
+import { type Member, MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
 
 const PENDING_BYTES = 10_000;
 const VALUE = JSON.stringify("x".repeat(1_000));
 
+/** Starts a group whose writes need every follower, and whose leader has these limits. */
+async function startLimited(followers: number, limits: Partial<Member["settings"]>) {
+  const group = new MemoryCluster({ followers, writeQuorum: followers });
+  Object.assign(group.leader.settings, limits);
+  await group.start();
+  return group;
+}
+
 test("a write beyond PENDING_BYTES is refused at once and changes nothing", async () => {
-  const group = new MemoryCluster({ followers: 2, writeQuorum: 2 });
-  for (const member of group.followers) member.start();
-  group.leader.start({ pendingBytes: PENDING_BYTES });
-  await group.untilHolds(() => group.synced === 2);
+  const group = await startLimited(2, { pendingBytes: PENDING_BYTES });
   group.stall(1);
   const waiting: Promise<unknown>[] = [];
   const { service } = group.leader;
@@ -32,10 +37,7 @@ test("a write beyond PENDING_BYTES is refused at once and changes nothing", asyn
 });
 
 test("a write is refused as overloaded while too much is in flight to the followers", async () => {
-  const group = new MemoryCluster({ followers: 2, writeQuorum: 2 });
-  for (const member of group.followers) member.start();
-  group.leader.start({ linkQueueBytes: PENDING_BYTES });
-  await group.untilHolds(() => group.synced === 2);
+  const group = await startLimited(2, { linkQueueBytes: PENDING_BYTES });
   group.stall(0, 1);
   const waiting: Promise<unknown>[] = [];
   for (let count = 0; count < 12; count++) waiting.push(group.write(`key${count}`, VALUE));
@@ -56,10 +58,7 @@ test.each([
   ["LINK_QUEUE_BYTES", { linkQueueBytes: PENDING_BYTES }],
   ["LINK_QUEUE_BYTES", { linkQueueBytes: PENDING_BYTES, minDelayMs: 7, maxDelayMs: 7 }],
 ])("one write above %s does not make the next ones fail, but two do: %j", async (name, limit) => {
-  const group = new MemoryCluster({ followers: 1, writeQuorum: 1 });
-  group.follower(0).start();
-  group.leader.start(limit);
-  await group.untilHolds(() => group.synced === 1);
+  const group = await startLimited(1, limit);
   // The second round shows that the exemption ends with its write.
   for (const bytes of [200_000, 50_000]) {
     const large = JSON.stringify("x".repeat(bytes));
@@ -92,8 +91,7 @@ async function withOneBehind(writeQuorum: number): Promise<MemoryCluster> {
 
 test("a lagging follower is not reported as missing", async () => {
   const group = await withOneBehind(2);
-  group.follower(1).stop();
-  group.follower(2).stop();
+  group.stopFollowers(1, 2);
   await group.untilHolds(() => group.synced === 1);
   const error = await kvErrorOf(() => group.write("key", "1"));
   expect(error).toMatchObject({ code: "not_enough_replicas", details: { connected: 1 } });

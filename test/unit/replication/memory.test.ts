@@ -72,8 +72,7 @@ describe("a group", () => {
       followers: [{ full: true }, { full: true }],
     });
     expect(cluster.leader.service.readiness().ready).toBe(true);
-    cluster.follower(0).stop();
-    cluster.follower(0).start();
+    cluster.follower(0).restart();
     await cluster.untilEqual();
     await remove(at, 10);
     expect(await write(at, [200, 205])).toEqual([]);
@@ -122,13 +121,11 @@ describe("a group", () => {
     const { cluster, at } = await groupOf([roomFor(900), roomFor(900), roomFor(900)]);
     await write(at, [0, 200]);
     const small = cluster.follower(0);
-    small.stop();
-    small.start(roomFor(100));
+    small.restart(roomFor(100));
     await cluster.clock.runUntil(() => false, 10_000);
     expect(small.node.group.pauseReason).toBeDefined();
     expect(small.node.memory.full).toBe(false);
-    small.stop();
-    small.start();
+    small.restart();
     await cluster.untilEqual();
   });
 
@@ -224,8 +221,7 @@ describe("a partitioned cluster", () => {
     // Its share would be 750 keys. Each of its six replicas gets a page or two.
     expect(small.worker.node.memory.dataBytes).toBeLessThan(300 * 10_000);
     expect(small.service.readiness()).toMatchObject({ reason: expect.stringContaining("MAX_MEM") });
-    small.stop();
-    small.start(large);
+    small.restart(large);
     await cluster.untilReady();
     const listed = await cluster.outcome(
       small.service.list({ prefix: "", after: null, limit: 1_000 }),

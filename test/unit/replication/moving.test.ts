@@ -18,16 +18,11 @@ async function started() {
   return { group, missing: () => reasons("warn", "leader.missing") };
 }
 
-function stopAll(members: readonly Member[]): void {
-  for (const member of members) member.stop();
-}
-
 describe("a follower that no leader reaches", () => {
   test("reports where its group expects it, in the log, in its status and on reads", async () => {
     const { group, missing } = await started();
     const moved = group.follower(0);
-    moved.stop();
-    moved.start({ address: "http://elsewhere" });
+    moved.restart({ address: "http://elsewhere" });
     await group.clock.advance(5_000);
     expect(missing()).toHaveLength(1);
     expect(missing()[0]).toContain("expects it at http://follower1");
@@ -70,15 +65,13 @@ describe("a node's advice after members have moved", () => {
   test("brings a moved follower back", async () => {
     const { group, missing } = await started();
     const moved = group.follower(0);
-    moved.stop();
-    moved.start({ address: "http://elsewhere" });
+    moved.restart({ address: "http://elsewhere" });
     await group.clock.advance(5_000);
     await group.outcome(group.write("key", "2"));
     const members = advised(missing()[0]);
     for (const member of [group.leader, ...group.followers]) {
       const address = member === moved ? "http://elsewhere" : member.settings.address;
-      member.stop();
-      member.start({ address, members });
+      member.restart({ address, members });
     }
     await group.untilHolds(() => moved.running && moved.service.readLocal("key")?.value === "2");
     expect(moved.service.readiness()).toEqual({ ready: true });
@@ -90,7 +83,7 @@ describe("a node's advice after members have moved", () => {
     const elsewhere = (one: Member) => `${one.settings.address}-moved`;
     const followers = group.followers.map(elsewhere);
     const startAll = (members?: readonly string[]) => {
-      stopAll(all);
+      for (const member of all) member.stop();
       for (const one of all) one.start({ address: elsewhere(one), followers, members });
     };
     startAll();
@@ -114,7 +107,7 @@ describe("a group whose nodes all restart at new addresses", () => {
     const members = [group.leader, ...group.followers];
     const now = members.map(({ settings }) => `${settings.address}-moved`);
     for (const reported of [{ members: now }, {}]) {
-      stopAll(members);
+      for (const member of members) member.stop();
       for (const member of members) {
         member.start({ address: `${member.settings.address}-moved`, ...reported });
       }
@@ -129,8 +122,7 @@ describe("a group whose nodes all restart at new addresses", () => {
     const { group } = await started();
     const before = group.leader.service.status().members;
     for (const members of [["http://leader"], ["http://other", "http://leader", "http://x"]]) {
-      group.leader.stop();
-      group.leader.start({ members });
+      group.leader.restart({ members });
       await group.untilHolds(() => group.leader.service.readiness().ready);
       expect(group.leader.service.status().members).toEqual(before);
     }

@@ -157,8 +157,7 @@ describe("a follower", () => {
     await clock.advance(1);
     expect(older.sent.at(-1)).toMatchObject({ type: "fenced", epoch: 1, promised: 2 });
     expect(node.group.replica.keys).toBe(0);
-    const last: PeerMessage = { ...firstPage(2) };
-    newerEvents.message(last);
+    newerEvents.message(firstPage(2));
     newerEvents.message(entries(2, 1));
     await clock.advance(1);
     expect(node.group.replica.keys).toBe(1);
@@ -202,15 +201,8 @@ describe("a follower", () => {
 describe("a leader", () => {
   test("acknowledges a write only after storing it, even at quorum 0", async () => {
     const storages = new Map<string, RecordingStorage>();
-    const group = new MemoryCluster({
-      followers: 2,
-      writeQuorum: 0,
-      createStorage: (nodeId) => {
-        const storage = new RecordingStorage();
-        storages.set(nodeId, storage);
-        return storage;
-      },
-    });
+    const createStorage = (nodeId: string) => storages.getOrInsert(nodeId, new RecordingStorage());
+    const group = new MemoryCluster({ followers: 2, writeQuorum: 0, createStorage });
     await group.start();
     const kept = (nodeId: string) => storages.get(nodeId)?.transactions;
     const answers = [1, 2, 3].map((value) =>

@@ -185,8 +185,7 @@ describe("a foreign follower", () => {
     const group = await cluster({ followers: 3, writeQuorum: 1 });
     await writeMany(group, 5);
     group.leader.stop();
-    group.follower(0).stop();
-    group.follower(1).stop();
+    group.stopFollowers(0, 1);
     group.follower(0).start();
     group.follower(1).start();
     // The third node is cut off while the new group forms, and is reached later.
@@ -201,8 +200,7 @@ describe("a foreign follower", () => {
     expect(group.follower(2).service.status().keys).toBe(5);
     await group.outcome(group.leader.service.configure({ writeQuorum: 3 }));
     expect((await kvErrorOf(() => group.write("key", "1"))).code).toBe("not_enough_replicas");
-    group.follower(2).stop();
-    group.follower(2).start();
+    group.follower(2).restart();
     await group.untilEqual();
     await group.outcome(group.write("key", "1"));
   });

@@ -6,7 +6,7 @@ import { describe, expect, test } from "bun:test";
 import type { NodeSettings } from "../../../src/replication/options.ts";
 import { keptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { type MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
+import { startMemoryCluster } from "../../support/memory-cluster.ts";
 import { recordedLog } from "../../support/recorded-log.ts";
 import { deleteAt } from "../../support/writes.ts";
 
@@ -21,10 +21,6 @@ async function withDisks(followers: number, writeQuorum: number) {
   return { group, storages, differ: () => reasons("warn", "settings.differ") };
 }
 
-function stopAll(group: MemoryCluster): void {
-  for (const member of group.members) member.stop();
-}
-
 describe("a group whose nodes have disks", () => {
   test("keeps all data after all nodes stop at once, and continues in a new epoch", async () => {
     const { group } = await withDisks(5, 3);
@@ -32,7 +28,7 @@ describe("a group whose nodes have disks", () => {
       await group.outcome(group.write(`key${index}`, String(index)));
     }
     await group.outcome(deleteAt(group.leader.service, "key0"));
-    stopAll(group);
+    for (const member of group.members) member.stop();
     for (const member of group.members) member.start();
     await group.untilHolds(() => group.leader.service.readiness().ready);
     await group.untilEqual();
@@ -52,7 +48,7 @@ describe("a group whose nodes have disks", () => {
     const { group } = await withDisks(5, 3);
     await group.outcome(group.write("key", "1"));
     await group.untilEqual();
-    stopAll(group);
+    for (const member of group.members) member.stop();
     group.leader.start();
     group.follower(0).start();
     await group.clock.advance(20_000);
@@ -72,8 +68,7 @@ describe("a group whose nodes have disks", () => {
     for (let epoch = 1; epoch < 4; epoch++) {
       await group.untilHolds(() => group.leader.service.readiness().ready);
       const { entry } = await group.outcome(group.write("key", String(epoch)));
-      group.leader.stop();
-      group.leader.start();
+      group.leader.restart();
       await group.untilHolds(() => group.leader.service.readiness().ready);
       expect(group.leader.service.status().epoch).toBeGreaterThan(entry.epoch);
       expect(group.leader.service.readLocal("key")?.value).toBe(String(epoch));
@@ -98,8 +93,7 @@ describe("a node whose settings differ from its group's", () => {
   async function startedWith(change: Partial<NodeSettings>) {
     const { group, differ } = await withDisks(2, 1);
     await group.outcome(group.write("key", "1"));
-    group.leader.stop();
-    group.leader.start(change);
+    group.leader.restart(change);
     await group.untilHolds(() => group.leader.service.readiness().ready);
     await group.clock.advance(5_000);
     return { group, differ };
@@ -129,8 +123,7 @@ describe("a node whose settings differ from its group's", () => {
     const { group, differ } = await startedWith({});
     await group.outcome(group.leader.service.configure({ writeQuorum: 2 }));
     await group.untilEqual();
-    group.leader.stop();
-    group.leader.start({ writeQuorum: 2 });
+    group.leader.restart({ writeQuorum: 2 });
     await group.clock.advance(5_000);
     expect(differ()).toEqual([]);
   });
@@ -138,8 +131,7 @@ describe("a node whose settings differ from its group's", () => {
   test("without a disk, warns as soon as it has recovered the state from the others", async () => {
     const { logger, reasons } = recordedLog();
     const group = await startMemoryCluster({ followers: 2, writeQuorum: 1, logger });
-    group.leader.stop();
-    group.leader.start({ writeQuorum: 2 });
+    group.leader.restart({ writeQuorum: 2 });
     await group.untilHolds(() => group.leader.service.readiness().ready);
     await group.clock.advance(1_000);
     expect(group.leader.service.config().writeQuorum).toBe(1);

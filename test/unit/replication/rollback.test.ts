@@ -34,6 +34,14 @@ async function startThree(
   const put = (at: Member, key: string, value = "1") =>
     group.outcome(putAt(at.service, key, value));
   const settle = () => group.clock.advance(SPREAD_MS);
+  /** Copies the disk now. The returned function stops the node and restores the copy. */
+  function copy(member: Member) {
+    const copied = diskOf(member.settings.nodeId).copy();
+    return () => {
+      if (member.running) member.stop();
+      disks.set(member.settings.nodeId, copied);
+    };
+  }
   await put(a, "old");
   await settle();
   return {
@@ -45,13 +53,13 @@ async function startThree(
     put,
     settle,
     disk: ({ settings: { nodeId } }: Member) => diskOf(nodeId),
-    /** Copies the disk now. The returned function stops the node and restores the copy. */
-    copy(member: Member) {
-      const copy = diskOf(member.settings.nodeId).copy();
-      return () => {
-        if (member.running) member.stop();
-        disks.set(member.settings.nodeId, copy);
-      };
+    copy,
+    /** Stops the node with a disk that lacks the group's last write, `new`. */
+    async rollBack(member: Member) {
+      const restore = copy(member);
+      await put(a, "new");
+      await settle();
+      restore();
     },
     async untilEqual() {
       const running = [a, b, c].filter((member) => member.running);
@@ -88,16 +96,12 @@ describe("a rolled-back node", () => {
   });
 
   test("is detected by a restarted follower, and then neither serves nor counts", async () => {
-    const { group, a, b, c, copy, disk, promote, put, settle, untilEqual } = await startThree();
-    const restore = copy(b);
-    await put(a, "new");
-    await settle();
-    restore();
+    const { group, a, b, c, disk, promote, rollBack, untilEqual } = await startThree();
+    await rollBack(b);
     for (const member of [a, c]) member.stop();
     for (const member of [b, c]) member.start();
     expect(await kvErrorOf(() => promote(c))).toMatchObject({ code: "unsafe" });
-    b.stop();
-    b.start();
+    b.restart();
     expect(await kvErrorOf(async () => valueAt(b, "old"))).toMatchObject({ code: "recovering" });
     expect(b.service.readiness()).toMatchObject({ reason: expect.stringContaining("older than") });
     await group.clock.advance(10_000);
@@ -131,11 +135,8 @@ describe("a rolled-back node", () => {
   });
 
   test("that has elected itself alone steps down before its followers lose anything", async () => {
-    const { group, a, b, c, copy, put, settle, untilEqual } = await startThree({ writeQuorum: 2 });
-    const restore = copy(a);
-    await put(a, "new");
-    await settle();
-    restore();
+    const { group, a, b, c, rollBack, settle, untilEqual } = await startThree({ writeQuorum: 2 });
+    await rollBack(a);
     for (const member of [b, c]) member.stop();
     a.start();
     await group.untilHolds(() => a.node.group.leader !== undefined);
@@ -146,11 +147,8 @@ describe("a rolled-back node", () => {
   });
 
   test("can be forced to lead with its data if nothing else is left", async () => {
-    const { group, a, b, c, copy, promote, put, settle } = await startThree();
-    const restore = copy(b);
-    await put(a, "new");
-    await settle();
-    restore();
+    const { group, a, b, c, promote, rollBack } = await startThree();
+    await rollBack(b);
     b.start();
     await group.untilHolds(() => b.node.group.rolledBack);
     for (const member of [a, c]) member.stop();
@@ -190,8 +188,7 @@ describe("a rolled-back node", () => {
     c.stop();
     for (let count = 0; count < 7; count++) await put(a, "new", String(count));
     expect(disk(b).recordOf(0)?.watermark).toBeLessThan(a.service.status().watermark);
-    b.stop();
-    b.start();
+    b.restart();
     await untilEqual();
     expect(errors).toEqual([]);
   });

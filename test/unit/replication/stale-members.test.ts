@@ -23,9 +23,7 @@ async function startGroup(settings: Partial<NodeSettings>) {
   storages = new KeptStorages(newDirectory());
   const createStorage = storages.create;
   const cluster = new MemoryCluster({ followers: 2, writeQuorum: 1, createStorage, logger });
-  for (const member of [cluster.leader, ...cluster.followers]) {
-    Object.assign(member.settings, settings);
-  }
+  for (const member of cluster.members) Object.assign(member.settings, settings);
   await cluster.start();
   const forKeys = (change: (key: string) => Promise<unknown>) => {
     return async (prefix: string, count: number) => {
@@ -94,8 +92,7 @@ describe("tombstones for an absent member", () => {
     for (let at = 0; at < 10; at++) {
       await cluster.outcome(deleteAt(cluster.leader.service, `k${at}`));
       await cluster.clock.advance(150 * at);
-      away.stop();
-      away.start();
+      away.restart();
       await cluster.untilEqual();
     }
     away.stop();
@@ -136,8 +133,7 @@ describe("a member that returns", () => {
     await cluster.untilEqual();
     expect(events).toContain("follower.stale");
     expect(peak()).toBeLessThan(4_600_000);
-    away.stop();
-    away.start();
+    away.restart();
     expect(new Set(cluster.digests()).size).toBe(1);
   });
 
@@ -145,8 +141,7 @@ describe("a member that returns", () => {
     const { cluster, away } = await replaceAllKeys({ tombstoneMaxBytes: 0 });
     await cluster.untilHolds(() => away.node.group.follower.core.stagedBytes > 1_000_000);
     cluster.leader.stop();
-    away.stop();
-    away.start();
+    away.restart();
     expect(away.service.readLocal("old0")?.value).toBe(VALUE);
     const successor = cluster.follower(0);
     await cluster.outcome(successor.service.promote({ force: false }));

@@ -48,9 +48,7 @@ describe("a stopped leader", () => {
     const group = await cluster();
     group.stall(1);
     await group.outcome(kvErrorOf(() => group.write("key", "1")));
-    for (const member of [group.leader, ...group.followers]) {
-      member.stop();
-    }
+    for (const member of group.members) member.stop();
     await group.clock.runUntilIdle(0);
   });
 
@@ -60,9 +58,7 @@ describe("a stopped leader", () => {
     const write = kvErrorOf(() => group.write("key", "1"));
     const read = kvErrorOf(() => group.leader.service.readLinearizable("key"));
     await group.clock.advance(10);
-    for (const member of [group.leader, ...group.followers]) {
-      member.stop();
-    }
+    for (const member of group.members) member.stop();
     expect((await write).outcome).toBe("indeterminate");
     expect((await read).code).toBe("stopping");
     await group.clock.runUntilIdle(0);

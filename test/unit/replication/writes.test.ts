@@ -5,10 +5,15 @@ import { list } from "../../../src/base/words.ts";
 import type { Node } from "../../../src/replication/node.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { type MemoryClusterOptions, startMemoryCluster } from "../../support/memory-cluster.ts";
+import { type VirtualWorld } from "../../support/virtual-world.ts";
 import { deleteAt } from "../../support/writes.ts";
 
 const cluster = (options: Partial<MemoryClusterOptions> = {}) =>
   startMemoryCluster({ followers: 5, writeQuorum: 3, ...options });
+
+async function expectPending({ clock }: VirtualWorld, answer: Promise<unknown>): Promise<void> {
+  expect(await Promise.race([answer, clock.advance(500).then(() => "pending")])).toBe("pending");
+}
 
 describe("an acknowledged write", () => {
   test.each([1, 2, 3, 4, 5])("commits with acknowledgment %i of 5, not later", async (quorum) => {
@@ -27,12 +32,8 @@ describe("an acknowledged write", () => {
   test("waits while one acknowledgment is missing", async () => {
     const group = await cluster({ writeQuorum: 3 });
     group.stall(2, 3, 4);
-    let settled = false;
-    const write = group.write("key", "1").finally(() => {
-      settled = true;
-    });
-    await group.clock.advance(500);
-    expect(settled).toBe(false);
+    const write = group.write("key", "1");
+    await expectPending(group, write);
     group.resume(3);
     expect(await group.outcome(write)).toMatchObject({ acks: 3, required: 3 });
   });
@@ -153,9 +154,7 @@ describe("a refused write", () => {
   test("changes nothing when too few followers are connected and synced", async () => {
     const group = await cluster();
     await group.outcome(group.write("key", "1"));
-    for (const stopped of [2, 3, 4]) {
-      group.follower(stopped).stop();
-    }
+    group.stopFollowers(2, 3, 4);
     await group.clock.advance(10);
     const before = [group.leader.service.status().watermark, ...group.digests()];
     const error = await kvErrorOf(() => group.write("key", "2"));
@@ -182,12 +181,8 @@ describe("a removal", () => {
     await group.outcome(group.write("key", "1"));
     group.stall(4);
     const first = deleteAt(group.leader.service, "key");
-    let answered = false;
-    const second = deleteAt(group.leader.service, "key").finally(() => {
-      answered = true;
-    });
-    await group.clock.advance(500);
-    expect(answered).toBe(false);
+    const second = deleteAt(group.leader.service, "key");
+    await expectPending(group, second);
     group.resume(4);
     expect(await group.outcome(first)).toMatchObject({ existed: true });
     expect(await group.outcome(second)).toMatchObject({ existed: false, entry: { sequence: 2 } });
@@ -201,12 +196,8 @@ describe("a linearizable read", () => {
     group.stall(4);
     const write = group.write("key", "2");
     expect(group.leader.service.readLocal("key")?.value).toBe("2");
-    let answered = false;
-    const read = group.leader.service.readLinearizable("key").finally(() => {
-      answered = true;
-    });
-    await group.clock.advance(500);
-    expect(answered).toBe(false);
+    const read = group.leader.service.readLinearizable("key");
+    await expectPending(group, read);
     group.resume(4);
     expect(await group.outcome(read)).toMatchObject({ value: "2", sequence: 2 });
     await group.outcome(write);
@@ -214,9 +205,7 @@ describe("a linearizable read", () => {
 
   test("fails when too few followers are connected", async () => {
     const group = await cluster();
-    for (const stopped of [0, 1, 2, 3]) {
-      group.follower(stopped).stop();
-    }
+    group.stopFollowers(0, 1, 2, 3);
     await group.clock.advance(10);
     const error = await kvErrorOf(() => group.leader.service.readLinearizable("key"));
     expect(error).toMatchObject({ code: "not_enough_replicas" });

@@ -1,5 +1,3 @@
-/** Compaction returns disk space, and changes nothing that a storage holds. */
-import { Database } from "bun:sqlite";
 import { afterAll, expect, test } from "bun:test";
 import { chmodSync, existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,6 +18,7 @@ import {
   EAGER,
   keptIn,
   open,
+  query,
   remove,
 } from "./node-files.ts";
 import { arbitraryChanges, changeOf, keptBy, StorageModel } from "./storage-model.ts";
@@ -46,11 +45,6 @@ function fillAndDelete(storage: DiskStorage): void {
   storage.commit([{ ...changeOf([]), forgotten: DELETED }]);
 }
 
-function query(directory: string, sql: string): unknown {
-  using database = new Database(databaseIn(directory));
-  return database.query(sql).values()[0]?.[0];
-}
-
 /** Runs a pass until the new file exists and has some rows. */
 function startRewrite(storage: DiskStorage, directory: string) {
   const pass = storage.compacting(bytesOf(SURVIVORS));
@@ -72,7 +66,7 @@ test.each([2, 3, 4])("a file of version %d shrinks, and keeps its version and mo
   expect(compact(storage, bytesOf(SURVIVORS))).toBeUndefined();
   storage.close();
   expect(keptIn(directory)[0]?.entries).toEqual(sorted(SURVIVORS));
-  expect(query(directory, "PRAGMA user_version")).toBe(version);
+  expect(query(directory, "PRAGMA user_version")).toEqual([version]);
   expect(statSync(databaseIn(directory)).mode & 0o777).toBe(0o600);
 });
 
@@ -105,7 +99,7 @@ test("the rows of an earlier release are converted without being written again",
   storage.commit([levelChange(1), changeOf(SURVIVORS.slice(300, 500))]);
   compact(storage);
   storage.close();
-  expect(query(directory, "SELECT count(*) FROM sealed_entries")).toBe(0);
+  expect(query(directory, "SELECT count(*) FROM sealed_entries")).toEqual([0]);
   expect(keptIn(directory)[0]?.entries).toEqual(sorted(SURVIVORS));
 });
 
@@ -117,7 +111,7 @@ test("the state that a snapshot replaced leaves the disk without another commit"
   compact(storage, bytesOf(ENTRIES));
   expect(storedBytes(directory)).toBeLessThan(1.3 * bytesOf(ENTRIES));
   storage.close();
-  expect(query(directory, "SELECT count(*) FROM sides")).toBe(1);
+  expect(query(directory, "SELECT count(*) FROM sides")).toEqual([1]);
 });
 
 test("any commits between the steps are kept, also after a crash", () => {

@@ -1,5 +1,3 @@
-/** The controller's storage: the suite for all stores, and the files that it refuses to open. */
-import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { truncateSync } from "node:fs";
 import type { RecordChange, StoredRecord } from "../../../src/api/controller-store.ts";
@@ -8,7 +6,7 @@ import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { byName, testControllerStore } from "./controller-contract.ts";
-import { copyTo, databaseIn } from "./node-files.ts";
+import { copyTo, databaseIn, query } from "./node-files.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 
@@ -79,11 +77,8 @@ const RECOVERY_ADVICE = "restore the latest copy of its directory";
 const REFUSED: readonly (readonly [string, (directory: string) => void, string])[] = [
   [
     "a manually edited record",
-    (directory) => {
-      const database = new Database(databaseIn(directory));
-      database.run("UPDATE records SET value = replace(value, '5000', '5001') WHERE id = 'w2'");
-      database.close();
-    },
+    (directory) =>
+      query(directory, "UPDATE records SET value = replace(value, '5000', '5001') WHERE id = 'w2'"),
     `is damaged (the worker w2 failed verification); ${RECOVERY_ADVICE}`,
   ],
   ["a truncated file", (directory) => truncateSync(databaseIn(directory), 4_096), `is damaged (`],

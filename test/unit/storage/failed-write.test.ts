@@ -2,7 +2,7 @@
  * A write can fail and still reach the disk, for example if only its confirmation fails. Later
  * commits must be kept, and the failed write must not replace them.
  */
-import { afterEach, expect, spyOn, test } from "bun:test";
+import { afterEach, expect, mock, spyOn, test } from "bun:test";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { StorageError } from "../../../src/api/storage.ts";
@@ -16,11 +16,7 @@ import { keptIn, openModeled } from "./node-files.ts";
 import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
-const spies: { mockRestore(): void }[] = [];
-
-afterEach(() => {
-  for (const spy of spies.splice(0)) spy.mockRestore();
-});
+afterEach(() => mock.restore());
 
 const failure = () => Object.assign(new Error("EIO"), { code: "EIO", syscall: "fdatasync" });
 
@@ -31,17 +27,11 @@ function failAfterwards<Name extends string>(
 ): void {
   const done = owner.prototype[name];
   const spy = spyOn(owner.prototype as Record<string, (...given: never[]) => void>, name);
-  spies.push(spy);
   spy.mockImplementationOnce(function (this: unknown, ...given) {
     done.apply(this, given);
     throw failure();
   });
 }
-
-const FAILING = {
-  append: () => failAfterwards(DirectFile, "write"),
-  transaction: () => failAfterwards(Tables, "transaction"),
-} as const;
 
 /** The state that a restart would find after a crash at this moment. */
 function keptAfterCrash(directory: string) {
@@ -64,7 +54,7 @@ test("a failed append hides nothing, whether or not the next one fits in its spa
     const { directory, storage, model, commit } = opened();
     // Fill most of a span, so that it is not checkpointed as soon as the next one starts.
     commit(changeOf(entriesOf("b", 26), 26));
-    FAILING.append();
+    failAfterwards(DirectFile, "write");
     const lost = [changeOf(entriesOf("lost", 2), 28)];
     expect(() => storage.commit(lost)).toThrow(StorageError);
     for (const prefix of ["c", "d", "e"]) {
@@ -77,7 +67,7 @@ test("a failed append hides nothing, whether or not the next one fits in its spa
 
 test("a failed transaction hides nothing that is committed after it", () => {
   const { directory, storage, model, commit } = opened();
-  FAILING.transaction();
+  failAfterwards(Tables, "transaction");
   expect(() => storage.commit([{ group: 1, adopt: true }])).toThrow(StorageError);
   commit(changeOf(entriesOf("c", 2), 6));
   expect(keptAfterCrash(directory)).toEqual(model.kept());
@@ -107,11 +97,9 @@ test("a failed transaction does not reappear underneath later commits", () => {
     const wal = join(directory, "kvnode.db-wal");
     const known = readFileSync(wal);
     const failed = walAfter(directory, (sides) => sides.adopt(0));
-    spies.push(
-      spyOn(Tables.prototype, "transaction").mockImplementationOnce(() => {
-        throw failure();
-      }),
-    );
+    spyOn(Tables.prototype, "transaction").mockImplementationOnce(() => {
+      throw failure();
+    });
     expect(() => storage.commit([{ group: 0, adopt: true }])).toThrow(StorageError);
     commit(changeOf(entriesOf("c", 2), 6));
     // Its pages stay in the WAL until the next table transaction overwrites them.
@@ -126,11 +114,9 @@ test("a failed transaction does not reappear underneath later commits", () => {
 test("the log begins on the new connection if a sync failed before its first record", () => {
   const directory = newDirectory();
   const storage = openSqliteStorage({ directory, nodeId: "node" });
-  spies.push(
-    spyOn(Tables.prototype, "putRecord").mockImplementationOnce(() => {
-      throw failure();
-    }),
-  );
+  spyOn(Tables.prototype, "putRecord").mockImplementationOnce(() => {
+    throw failure();
+  });
   const first = [changeOf(entriesOf("k", 1), 1)];
   expect(() => storage.commit(first)).toThrow("failing");
   storage.commit(first);

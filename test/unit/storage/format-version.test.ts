@@ -11,19 +11,15 @@ import { QUORUM_KEY, quorumToValue, stableQuorum } from "../../../src/entries/qu
 import { versionOf } from "../../../src/storage/schema.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
-import { copyTo, keptIn, open, remove } from "./node-files.ts";
-import { changeOf, entriesOf, StorageModel } from "./storage-model.ts";
+import { copyTo, keptIn, open, openModeled, remove } from "./node-files.ts";
+import { changeOf, entriesOf } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 
 /** The file's format version as any SQLite reads it, including its WAL. */
 function versionIn(directory: string): number {
-  const database = new Database(join(directory, "kvnode.db"));
-  try {
-    return versionOf(database);
-  } finally {
-    database.close();
-  }
+  using database = new Database(join(directory, "kvnode.db"));
+  return versionOf(database);
 }
 
 const entry = (key: string, value: string | undefined, sequence: number, epoch = 1.5): Entry => {
@@ -67,8 +63,7 @@ describe("a file becomes version 3 in the same transaction", () => {
     for (const [how, changeFor] of ways) {
       test(`as ${what}, ${how}`, () => {
         const directory = newDirectory();
-        const storage = open(directory);
-        const model = new StorageModel();
+        const { storage, model, commit } = openModeled(directory);
         const before = [changeOf(entriesOf("k", 5), 5)];
         const newEntry = [changeFor(entries)];
         const after = [changeOf(entriesOf("l", 5), 9)];
@@ -77,8 +72,7 @@ describe("a file becomes version 3 in the same transaction", () => {
           [newEntry, 3],
           [after, 3],
         ] as const) {
-          storage.commit(changes);
-          model.commit(changes);
+          commit(...changes);
           // This is the state that kill -9 leaves.
           const killed = copyTo(newDirectory(), directory);
           expect(versionIn(copyTo(newDirectory(), killed))).toBe(version);

@@ -1,5 +1,3 @@
-/** The upgrade marker raises a node's file to version 4, whose log and table hold bodies. */
-import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { statSync } from "node:fs";
 import { type GroupChange, levelChange } from "../../../src/api/storage.ts";
@@ -9,20 +7,10 @@ import type { Entry } from "../../../src/entries/entry.ts";
 import { PackedEntry } from "../../../src/entries/packed-entry.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
-import { compact, copyTo, databaseIn, keptIn, open, walIn } from "./node-files.ts";
+import { compact, copyTo, keptIn, open, query, walIn } from "./node-files.ts";
 import { changeOf, entriesOf, StorageModel } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
-
-/** Runs a statement on the file as any SQLite reads it, including its WAL. */
-function query(directory: string, sql: string): unknown[] {
-  const database = new Database(databaseIn(directory));
-  try {
-    return database.query(sql).values()?.flat() ?? [];
-  } finally {
-    database.close();
-  }
-}
 
 const killed = (directory: string) => copyTo(newDirectory(), directory);
 const at = (sequence: number) => ({ epoch: 2, sequence });

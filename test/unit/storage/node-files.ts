@@ -1,4 +1,5 @@
 /** Helpers for copying and reading the files in a node's directory. */
+import { Database } from "bun:sqlite";
 import { copyFileSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type CompactionResult, type GroupChange, StorageError } from "../../../src/api/storage.ts";
@@ -61,6 +62,12 @@ export function copyTo(copy: string, directory: string): string {
     if (existsSync(original)) copyFileSync(original, path);
   }
   return copy;
+}
+
+/** Runs a statement on the file as any SQLite reads it, including its WAL. */
+export function query(directory: string, sql: string): unknown[] {
+  using database = new Database(databaseIn(directory));
+  return database.query(sql).values()?.flat() ?? [];
 }
 
 export function keptIn(directory: string): Kept {

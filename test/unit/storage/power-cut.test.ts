@@ -11,6 +11,7 @@ import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
 import { has } from "../../support/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { byTier, FULL_SUITE } from "../../support/tier.ts";
+import { byName } from "./controller-contract.ts";
 import { CrashRun, type StoreKind } from "./emulated-disk/crash-run.ts";
 import { interceptSystemCalls, type SystemCalls } from "./emulated-disk/system-calls.ts";
 import { compactEndlessly, EAGER } from "./node-files.ts";
@@ -79,10 +80,7 @@ const nodeStorage = (
 const controllerStore = (checkpointPages: number): StoreKind<readonly RecordChange[]> => ({
   open(directory) {
     const store = openControllerStore({ directory, nodeId: "controller", checkpointPages });
-    const found = () => {
-      const records = [...store.load()].map(({ kind, id, value }) => [`${kind} ${id}`, value]);
-      return Object.fromEntries(records);
-    };
+    const found = () => byName(store.load());
     return { commit: (changes) => store.commit(changes), found, close: () => store.close() };
   },
   keptAfter(steps) {

@@ -18,7 +18,7 @@ import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { canMount, mountReadOnly } from "../../support/small-disk.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { databaseIn, keptIn, open, refusalOf, walIn } from "./node-files.ts";
+import { databaseIn, keptIn, open, query, refusalOf, walIn } from "./node-files.ts";
 import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories();
@@ -34,12 +34,6 @@ function usedDirectory(): string {
 
 /** Why a node refuses to start in this directory. */
 const refusalIn = (directory: string) => refusalOf(() => keptIn(directory));
-
-function inSqlite(path: string, ...statements: string[]): void {
-  const database = new Database(path);
-  for (const statement of statements) database.run(statement);
-  database.close();
-}
 
 const COPY_BACK =
   "move the directory away: the node then starts empty and gets its data from the rest";
@@ -73,32 +67,30 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
   ],
   [
     "a manually edited value",
-    (directory) =>
-      inSqlite(databaseIn(directory), "UPDATE entries SET value = '1' WHERE key = 'key7'"),
+    (directory) => query(directory, "UPDATE entries SET value = '1' WHERE key = 'key7'"),
     'kvnode.db is damaged (the entry for the key "key7" failed verification)',
   ],
   [
     "a manually edited record",
-    (directory) =>
-      inSqlite(databaseIn(directory), "UPDATE groups SET record = replace(record, '500', '501')"),
+    (directory) => query(directory, "UPDATE groups SET record = replace(record, '500', '501')"),
     "kvnode.db is damaged (the record of group 0 failed verification)",
   ],
   [
     "a missing table",
-    (directory) => inSqlite(databaseIn(directory), "DROP TABLE groups"),
+    (directory) => query(directory, "DROP TABLE groups"),
     "kvnode.db is damaged (no such table: groups)",
   ],
   [
     "another program's SQLite file",
     (directory) => {
       rmSync(databaseIn(directory));
-      inSqlite(databaseIn(directory), "CREATE TABLE kv (key TEXT PRIMARY KEY, value TEXT)");
+      query(directory, "CREATE TABLE kv (key TEXT PRIMARY KEY, value TEXT)");
     },
     "kvnode.db is the database of another program, or its header is damaged; move it away",
   ],
   [
     "a file from a newer kvnode",
-    (directory) => inSqlite(databaseIn(directory), "PRAGMA user_version = 99"),
+    (directory) => query(directory, "PRAGMA user_version = 99"),
     "was written by a newer kvnode (its format is version 99, " +
       "and this kvnode supports up to 6); use",
   ],
@@ -149,7 +141,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
     "a manually edited start of the log",
     (directory) => {
       leaveLog(directory);
-      inSqlite(databaseIn(directory), "UPDATE log SET salt = salt + 1");
+      query(directory, "UPDATE log SET salt = salt + 1");
     },
     "kvnode.db is damaged (the row in the log table failed verification)",
   ],
@@ -171,7 +163,7 @@ function leaveLog(directory: string): void {
   storage.close();
   for (const file of files) copyFileSync(join(copy, file), join(directory, file));
   // This checkpoints the WAL, as a refused start does.
-  inSqlite(databaseIn(directory), "UPDATE log SET id = 0");
+  query(directory, "UPDATE log SET id = 0");
 }
 
 function overwrite(path: string, at: number, bytes: Uint8Array): void {
@@ -294,13 +286,12 @@ describe("a file in an older format", () => {
 
   test("is migrated and keeps its contents", () => {
     const directory = usedDirectory();
-    const database = new Database(databaseIn(directory));
+    using database = new Database(databaseIn(directory));
     migrate(database, withSteps(step));
     expect(readPragma(database, "user_version")).toBe(String(NODE_SCHEMA.migrations.length + 1));
     expect(database.query("SELECT count(colour) FROM groups").values()).toEqual([[0]]);
     expect(database.query("SELECT count(*) FROM sealed_entries").values()).toEqual([[500]]);
     migrate(database, withSteps(step));
-    database.close();
   });
 
   test("from before the commit log is opened with all its contents", () => {
@@ -318,10 +309,9 @@ describe("a file in an older format", () => {
   });
 
   test("is unchanged if a migration step fails", () => {
-    const database = new Database(databaseIn(usedDirectory()));
+    using database = new Database(databaseIn(usedDirectory()));
     expect(() => migrate(database, withSteps(step, "CREATE TABLE groups (x)"))).toThrow();
     expect(readPragma(database, "user_version")).toBe("2");
     expect(() => database.query("SELECT colour FROM groups")).toThrow("no such column");
-    database.close();
   });
 });

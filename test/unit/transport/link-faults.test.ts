@@ -16,14 +16,13 @@ function recordingSocket() {
     close: () => done.push("close"),
     terminate: () => done.push("terminate"),
   };
-  return { done, socket };
+  const faults = new LinkFaults();
+  return { faults, done, around: faults.around(socket, ADDRESS) };
 }
 
 describe("link faults", () => {
   test("hold back what is sent over a cut link, and release it in order", () => {
-    const faults = new LinkFaults();
-    const { done, socket } = recordingSocket();
-    const around = faults.around(socket, ADDRESS);
+    const { faults, done, around } = recordingSocket();
     around.send(frame(1));
     faults.set([CUT]);
     around.send(frame(2));
@@ -35,9 +34,7 @@ describe("link faults", () => {
   });
 
   test("keep the order when a slow link becomes fast", async () => {
-    const faults = new LinkFaults();
-    const { done, socket } = recordingSocket();
-    const around = faults.around(socket, ADDRESS);
+    const { faults, done, around } = recordingSocket();
     faults.set([{ port: 5001, cut: false, delayMs: 60_000, back: WHOLE }]);
     around.send(frame(1));
     expect(done).toEqual([]);
@@ -47,9 +44,7 @@ describe("link faults", () => {
   });
 
   test("also hold back a close, and discard data that has no receiver", () => {
-    const faults = new LinkFaults();
-    const { done, socket } = recordingSocket();
-    const around = faults.around(socket, ADDRESS);
+    const { faults, done, around } = recordingSocket();
     faults.set([CUT]);
     around.send(frame(1));
     around.terminate();
@@ -59,9 +54,7 @@ describe("link faults", () => {
   });
 
   test("close a connection that has too much queued", () => {
-    const faults = new LinkFaults();
-    const { done, socket } = recordingSocket();
-    const around = faults.around(socket, ADDRESS);
+    const { faults, done, around } = recordingSocket();
     faults.set([CUT]);
     const large = new Uint8Array(FRAME_BYTES_MAX);
     around.send(large);

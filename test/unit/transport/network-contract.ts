@@ -52,6 +52,15 @@ export class RecordingEnd implements LinkEvents {
   }
 }
 
+/** Accepts every link, and appends its end to `ends`. */
+export function recordInto(ends: RecordingEnd[]): AcceptLink {
+  return (link) => {
+    const end = Object.assign(new RecordingEnd(), { link });
+    ends.push(end);
+    return end;
+  };
+}
+
 const HELLO: PeerMessage = { type: "refuse", reason: "hello" };
 const wait = (what: string, probe: () => boolean) => waitUntil(probe, { what, intervalMs: 1 });
 
@@ -76,12 +85,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
 
   async function openPlace() {
     const visitors: RecordingEnd[] = [];
-    const place = await open((link) => {
-      const visitor = new RecordingEnd();
-      visitor.link = link;
-      visitors.push(visitor);
-      return visitor;
-    });
+    const place = await open(recordInto(visitors));
     places.push(place);
     return { place, visitors };
   }

@@ -20,7 +20,7 @@ import { freePort } from "../../support/free-port.ts";
 import { createMovingName } from "../../support/moving-name.ts";
 import { unpackedMessage } from "../../support/unpacked-message.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { describeNetwork, RecordingEnd } from "./network-contract.ts";
+import { describeNetwork, RecordingEnd, recordInto } from "./network-contract.ts";
 
 function serve(accept: AcceptLink, meter?: LinkMeter) {
   const peers = createPeerSockets(accept, meter);
@@ -31,6 +31,13 @@ function serve(accept: AcceptLink, meter?: LinkMeter) {
     fetch: (request, server) =>
       peers.upgrade(request, server) ? undefined : new Response("no link", { status: 400 }),
   });
+}
+
+async function dialUntilClosed(port: number | undefined): Promise<RecordingEnd> {
+  const near = new RecordingEnd();
+  createWebSocketNetwork().connect(`http://127.0.0.1:${port}`, near);
+  await waitUntil(() => near.closes.length > 0, { what: "the link to be closed" });
+  return near;
 }
 
 describeNetwork("WebSockets", async (accept) => {
@@ -86,11 +93,7 @@ test("the bytes sent by one end equal those received by the other, also for bund
 
 test("large messages arrive intact at both ends, also when the sockets are full", async () => {
   const accepted: RecordingEnd[] = [];
-  const server = serve((link) => {
-    const end = Object.assign(new RecordingEnd(), { link });
-    accepted.push(end);
-    return end;
-  });
+  const server = serve(recordInto(accepted));
   const network = createWebSocketNetwork();
   const dialed = [new RecordingEnd(), new RecordingEnd()];
   for (const end of dialed) network.connect(`http://127.0.0.1:${server.port}`, end);
@@ -194,12 +197,7 @@ describe.skipIf(process.platform !== "linux")("a link", () => {
 
 describe("a peer that sends garbage", () => {
   const visitors: RecordingEnd[] = [];
-  const server = serve((link) => {
-    const visitor = new RecordingEnd();
-    visitor.link = link;
-    visitors.push(visitor);
-    return visitor;
-  });
+  const server = serve(recordInto(visitors));
   afterAll(() => server.stop(true));
 
   /** Sends the data from a raw client, and returns the close event. */
@@ -239,9 +237,7 @@ describe("a link to something other than a node", () => {
   });
 
   test("is closed and never opened when an HTTP server answers", async () => {
-    const near = new RecordingEnd();
-    createWebSocketNetwork().connect(`http://127.0.0.1:${other.port}`, near);
-    await waitUntil(() => near.closes.length > 0, { what: "the link to be closed" });
+    const near = await dialUntilClosed(other.port);
     expect(near).toMatchObject({ opens: 0, eventAfterClose: false });
     expect(near.closes.length).toBe(1);
   });
@@ -296,9 +292,7 @@ describe("a server that answers the handshake with garbage", () => {
     const server = await rawServer((socket, head) => {
       socket.end(Buffer.from(answer(head), "latin1"));
     });
-    const near = new RecordingEnd();
-    createWebSocketNetwork().connect(`http://127.0.0.1:${server.port}`, near);
-    await waitUntil(() => near.closes.length > 0, { what: "the link to be closed" });
+    const near = await dialUntilClosed(server.port);
     expect(near).toMatchObject({ messages: [], eventAfterClose: false });
     expect(near.closes.length).toBe(1);
     server.stop();
@@ -310,9 +304,7 @@ describe("a server that answers the handshake with garbage", () => {
       heads.push(head);
       socket.end(openingAnswer(head));
     });
-    const near = new RecordingEnd();
-    createWebSocketNetwork().connect(`http://127.0.0.1:${server.port}`, near);
-    await waitUntil(() => near.closes.length > 0, { what: "the link to be closed" });
+    await dialUntilClosed(server.port);
     expect(heads.length).toBe(1);
     expect(heads[0]?.toLowerCase()).not.toContain("sec-websocket-extensions");
     server.stop();
@@ -322,12 +314,7 @@ describe("a server that answers the handshake with garbage", () => {
 describe("a peer that never reads", () => {
   test("is disconnected before any message is silently dropped", async () => {
     const visitors: RecordingEnd[] = [];
-    const server = serve((link) => {
-      const visitor = new RecordingEnd();
-      visitor.link = link;
-      visitors.push(visitor);
-      return visitor;
-    });
+    const server = serve(recordInto(visitors));
     const deaf = connect(Number(server.port), "127.0.0.1", () => deaf.write(openingRequest()));
     deaf.on("error", () => {});
     deaf.pause();

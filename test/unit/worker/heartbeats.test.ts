@@ -3,9 +3,9 @@ import { describe, expect, test } from "bun:test";
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { Heartbeat, HeartbeatAnswer, ReplicaReport } from "../../../src/api/heartbeat.ts";
 import { KvError } from "../../../src/base/errors.ts";
-import { silentLogger } from "../../../src/logging/log.ts";
 import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 import { Heartbeats } from "../../../src/worker/heartbeats.ts";
+import { recordedLog } from "../../support/recorded-log.ts";
 
 const ANSWER: HeartbeatAnswer = {
   cluster: { id: "c", name: "test", partitions: 4, replicas: 3, writeQuorum: 2 },
@@ -44,13 +44,12 @@ function startHeartbeats(
 ) {
   const clock = new VirtualClock();
   const sent: { atMs: number; copies: number[]; complete: boolean }[] = [];
-  const log: string[] = [];
+  const { logger, events } = recordedLog();
   const copies = new Map<number, ReplicaReport>();
-  const note = (event: string) => void log.push(event);
   const heartbeats = new Heartbeats({
     intervalMs: 1_000,
     clock,
-    logger: { ...silentLogger, info: note, warn: note, error: note },
+    logger,
     describeWorker: () => ({
       id: "w1",
       address: "http://w1",
@@ -72,23 +71,20 @@ function startHeartbeats(
       },
     },
   });
-  return { clock, sent, log, copies, heartbeats };
+  heartbeats.start();
+  return { clock, sent, events, copies, heartbeats };
 }
 
 describe("a worker's heartbeats", () => {
   test("are sent at every interval, the first one at once", async () => {
-    const { clock, sent, heartbeats } = startHeartbeats(async () => ANSWER);
-    heartbeats.start();
+    const { clock, sent } = startHeartbeats(async () => ANSWER);
     await clock.advance(3_500);
     expect(sent.map(({ atMs }) => atMs)).toEqual([0, 1_000, 2_000, 3_000]);
   });
 
   test("are sent more often for one interval after a change is received", async () => {
     const change = { ...ANSWER, mapVersion: 2, assignments: [ASSIGNMENT] };
-    const { clock, sent, heartbeats } = startHeartbeats(async (_, count) =>
-      count === 2 ? change : ANSWER,
-    );
-    heartbeats.start();
+    const { clock, sent } = startHeartbeats(async (_, count) => (count === 2 ? change : ANSWER));
     await clock.advance(4_000);
     const changedAtMs = 1_000;
     const sendNow = [200, 400, 600, 800, 1_000].map((ms) => changedAtMs + ms);
@@ -96,9 +92,8 @@ describe("a worker's heartbeats", () => {
   });
 
   test("are full at first, then incremental, and full again after a replica is gone", async () => {
-    const { clock, sent, copies, heartbeats } = startHeartbeats(async () => ANSWER);
+    const { clock, sent, copies } = startHeartbeats(async () => ANSWER);
     copies.set(0, report(0)).set(1, report(1));
-    heartbeats.start();
     await clock.advance(500);
     await clock.advance(1_000);
     copies.set(1, report(1, 2));
@@ -114,8 +109,7 @@ describe("a worker's heartbeats", () => {
   });
 
   test("report a lag only when its magnitude changes", async () => {
-    const { clock, sent, copies, heartbeats } = startHeartbeats(async () => ANSWER);
-    heartbeats.start();
+    const { clock, sent, copies } = startHeartbeats(async () => ANSWER);
     for (const lag of [100, 110, 90, 1_000, 0, 0]) {
       copies.set(0, leading(lag));
       await clock.advance(1_000);
@@ -125,7 +119,6 @@ describe("a worker's heartbeats", () => {
 
   test("are sent at once when something changes, at most every 50 ms", async () => {
     const { clock, sent, heartbeats } = startHeartbeats(async () => ANSWER);
-    heartbeats.start();
     await clock.advance(400);
     heartbeats.sendNow();
     await clock.advance(10);
@@ -142,7 +135,6 @@ describe("a worker's heartbeats", () => {
     const { clock, sent, heartbeats } = startHeartbeats(
       () => new Promise((resolve) => waiting.push(resolve)),
     );
-    heartbeats.start();
     await clock.advance(300);
     heartbeats.sendNow();
     await clock.advance(300);
@@ -153,14 +145,13 @@ describe("a worker's heartbeats", () => {
   });
 
   test("report everything again after a lost answer, or when the controller asks", async () => {
-    const { clock, sent, copies, heartbeats } = startHeartbeats(async (_heartbeat, count) => {
+    const { clock, sent, copies } = startHeartbeats(async (_heartbeat, count) => {
       if (count === 2) {
         throw new Error("no answer");
       }
       return { ...ANSWER, wantsAll: count === 4 };
     });
     copies.set(0, report(0));
-    heartbeats.start();
     await clock.advance(3_500);
     expect(sent.map(({ atMs, complete }) => [atMs, complete])).toEqual([
       [0, true],
@@ -173,7 +164,7 @@ describe("a worker's heartbeats", () => {
 
   test("log once each that the controller is unreachable, refuses them, and is back", async () => {
     let how: "answers" | "lost" | "refuses" = "answers";
-    const { clock, log, heartbeats } = startHeartbeats(async () => {
+    const { clock, events, heartbeats } = startHeartbeats(async () => {
       if (how === "lost") {
         throw new Error("no answer");
       }
@@ -182,13 +173,12 @@ describe("a worker's heartbeats", () => {
       }
       return ANSWER;
     });
-    heartbeats.start();
     for (const next of ["lost", "refuses", "answers"] as const) {
       await clock.advance(3_000);
       how = next;
     }
     await clock.advance(3_000);
-    expect(log).toEqual([
+    expect(events()).toEqual([
       "controller.heard",
       "controller.lost",
       "controller.refuses",
@@ -198,18 +188,16 @@ describe("a worker's heartbeats", () => {
   });
 
   test("log the first response as an acceptance, also after failed attempts", async () => {
-    const { clock, log, heartbeats } = startHeartbeats(async (_, count) => {
+    const { clock, events } = startHeartbeats(async (_, count) => {
       if (count === 1) throw new Error("no answer");
       return ANSWER;
     });
-    heartbeats.start();
     await clock.advance(3_000);
-    expect(log).toEqual(["controller.lost", "controller.heard"]);
+    expect(events()).toEqual(["controller.lost", "controller.heard"]);
   });
 
   test("stop when the worker stops", async () => {
     const { clock, sent, heartbeats } = startHeartbeats(async () => ANSWER);
-    heartbeats.start();
     await clock.advance(1_500);
     heartbeats.stop();
     heartbeats.sendNow();

@@ -211,49 +211,34 @@ describe("workers without disks", () => {
     return { group, primary, last: group.workers.findLast((place) => place !== primary)! };
   }
 
+  /** Returns the value afterward, and the losses that workers and controller report. */
   async function restartAllBut(group: MemoryPartitioned, spared: readonly WorkerPlace[]) {
     const restarted = group.workers.filter((place) => !spared.includes(place));
     for (const place of restarted) place.stop();
     for (const place of restarted) place.start();
     await group.untilReady();
-  }
-
-  async function lossesReportedBy(group: MemoryPartitioned): Promise<string[]> {
+    const read = await group.outcome(group.workers[0]!.service.readLinearizable("key"));
+    const warnings = group.workers.flatMap(({ service }) => service.status().possibleLoss).length;
     await group.clock.advance(2_000);
     const types = group.controller.events.map(({ type }) => type);
-    return types.filter((type) => type === "began_anew" || type === "possible_loss");
-  }
-
-  async function valueAt(group: MemoryPartitioned) {
-    const read = group.workers[0]!.service.readLinearizable("key");
-    return (await group.outcome(read))?.value;
+    const events = types.filter((type) => type === "began_anew" || type === "possible_loss");
+    return { value: read?.value, warnings, events };
   }
 
   test("continue from one replica after more losses than guaranteed, and report it", async () => {
     const { group, last } = await written();
-    await restartAllBut(group, [last]);
-    expect(await valueAt(group)).toBe("1");
-    const reported = group.workers.flatMap(({ service }) => service.status().possibleLoss);
-    expect(reported).toHaveLength(1);
-    expect(await lossesReportedBy(group)).toEqual(["possible_loss"]);
+    const found = await restartAllBut(group, [last]);
+    expect(found).toEqual({ value: "1", warnings: 1, events: ["possible_loss"] });
   });
 
   test("report no loss if the primary kept running", async () => {
     const { group, primary } = await written();
-    await restartAllBut(group, [primary]);
-    expect(await valueAt(group)).toBe("1");
-    const reported = group.workers.flatMap(({ service }) => service.status().possibleLoss);
-    expect(reported).toEqual([]);
-    expect(await lossesReportedBy(group)).toEqual([]);
+    expect(await restartAllBut(group, [primary])).toEqual({ value: "1", warnings: 0, events: [] });
   });
 
   test("start empty after all stop at once, which only the controller reports", async () => {
-    const { group } = await written();
-    await restartAllBut(group, []);
-    expect(await valueAt(group)).toBeUndefined();
-    const reported = group.workers.flatMap(({ service }) => service.status().possibleLoss);
-    expect(reported).toEqual([]);
-    expect(await lossesReportedBy(group)).toEqual(["began_anew"]);
+    const found = await restartAllBut((await written()).group, []);
+    expect(found).toEqual({ value: undefined, warnings: 0, events: ["began_anew"] });
   });
 
   test("that start empty can take over right after their snapshot", async () => {

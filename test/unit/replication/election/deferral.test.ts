@@ -65,8 +65,7 @@ describe("a candidate that lags", () => {
 test("a leader that restarts empty lets a member with data take over", async () => {
   const group = await startMemoryCluster({ followers: 2, writeQuorum: 1, failoverMs: NEVER_MS });
   await group.outcome(group.write("key", "value"));
-  group.leader.stop();
-  group.leader.start();
+  group.leader.restart();
   const { winner, tookMs } = await election(group);
   expect(winner).toStartWith("follower");
   expect(tookMs).toBeLessThan(500);

@@ -32,8 +32,7 @@ describe("followers whose leader is gone", () => {
   test("cannot be promoted if they are empty, even by force", async () => {
     const group = await cluster(3, 2);
     group.leader.stop();
-    group.follower(0).stop();
-    group.follower(0).start();
+    group.follower(0).restart();
     for (const force of [false, true]) {
       const error = await kvErrorOf(() => group.follower(0).service.promote({ force }));
       expect(error).toMatchObject({ code: "unsafe", outcome: "refused" });
@@ -45,7 +44,7 @@ describe("followers whose leader is gone", () => {
   test("are promoted with N − W members with data, but not with fewer (N=6, W=3)", async () => {
     const group = await cluster(5, 3);
     group.leader.stop();
-    for (const index of [2, 3, 4]) group.follower(index).stop();
+    group.stopFollowers(2, 3, 4);
     const promote = () => group.follower(0).service.promote({ force: false });
     const error = await group.outcome(kvErrorOf(promote));
     expect(error).toMatchObject({ code: "unsafe", outcome: "refused" });
@@ -59,7 +58,7 @@ describe("followers whose leader is gone", () => {
 
     const others = await cluster(5, 3);
     others.leader.stop();
-    for (const index of [3, 4]) others.follower(index).stop();
+    others.stopFollowers(3, 4);
     await others.outcome(others.follower(0).service.promote({ force: false }));
     expect(others.follower(0).service.readLocal("key")?.value).toBe("1");
     expect(others.follower(0).service.status().possibleLoss).toEqual([]);
@@ -78,7 +77,7 @@ describe("--force-unclean", () => {
     const logger = { ...silentLogger, warn, error: warn };
     const group = await startMemoryCluster({ followers: 5, writeQuorum: 3, logger });
     group.leader.stop();
-    for (const index of [2, 3, 4]) group.follower(index).stop();
+    group.stopFollowers(2, 3, 4);
     const [first] = group.followers as [MemoryCluster["leader"]];
     const refused = kvErrorOf(() => first.service.promote({ force: false }));
     expect(await refusalOf(first)).toStartWith("This node is being elected leader");
@@ -156,8 +155,7 @@ describe("possible data loss is reported", () => {
     const group = await cluster(5, 2);
     group.stall(4);
     for (const index of [0, 1, 2, 3]) {
-      group.follower(index).stop();
-      group.follower(index).start();
+      group.follower(index).restart();
     }
     const blank = () => group.followers.filter(({ service }) => service.status().blank).length;
     expect(blank()).toBe(4);
@@ -173,8 +171,7 @@ describe("possible data loss is reported", () => {
     const group = await cluster(5, 3);
     group.leader.stop();
     for (const index of [0, 1]) {
-      group.follower(index).stop();
-      group.follower(index).start();
+      group.follower(index).restart();
     }
     await group.outcome(group.follower(2).service.promote({ force: false }));
     // Fewer than W + 1 nodes have data, so the empty nodes are admitted once every node has

@@ -113,16 +113,11 @@ describe("an election merges", () => {
   });
 
   test("the voters' incarnation records, keeping the newest for each slot", () => {
-    const incarnationRecord = (epoch: number, incarnation: string) => ({
-      slot: 4,
-      incarnation,
-      epoch,
-      sequence: 1,
+    const recorded = (epoch: number, incarnation: string) => ({
+      incarnationRecords: [{ slot: 4, incarnation, epoch, sequence: 1 }],
     });
-    const newer = { incarnationRecords: [incarnationRecord(5, "newer")] };
-    const election = voteCountOf({
-      answers: { 0: newer, 2: { incarnationRecords: [incarnationRecord(3, "older")] } },
-    });
+    const newer = recorded(5, "newer");
+    const election = voteCountOf({ answers: { 0: newer, 2: recorded(3, "older") } });
     castVote(election, 0, newer);
     expect(election.decide()).toMatchObject({ incarnationRecords: newer.incarnationRecords });
   });

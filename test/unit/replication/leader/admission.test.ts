@@ -2,13 +2,8 @@ import { describe, expect, test } from "bun:test";
 import { Admissions } from "../../../../src/replication/leader/admission.ts";
 
 /** Slot 0 leads six members with a quorum of 3: C = 4. */
-function admissions(options: { bootstrapped?: boolean } = {}): Admissions {
-  return new Admissions({
-    slot: 0,
-    members: [0, 1, 2, 3, 4, 5],
-    epoch: 5,
-    bootstrapped: options.bootstrapped ?? false,
-  });
+function admissions({ bootstrapped = false } = {}): Admissions {
+  return new Admissions({ slot: 0, members: [0, 1, 2, 3, 4, 5], epoch: 5, bootstrapped });
 }
 
 const WRITES = 3;
@@ -16,22 +11,23 @@ const WRITES = 3;
 function incarnationRecord(
   leader: Admissions,
   subject: { slot: number; incarnation: string },
-  by: { noted?: number[]; blank?: number[] },
+  { noted = [], blank = [] }: { noted?: number[]; blank?: number[] },
 ): void {
-  for (const other of by.noted ?? []) {
-    leader.onReply({ ...subject, by: other, blank: false });
-  }
-  for (const other of by.blank ?? []) {
-    leader.onReply({ ...subject, by: other, blank: true });
-  }
+  for (const by of noted) leader.onReply({ ...subject, by, blank: false });
+  for (const by of blank) leader.onReply({ ...subject, by, blank: true });
 }
 
 describe("admission of an empty node", () => {
   const subject = { slot: 2, incarnation: "new" };
 
-  test("succeeds once C nodes, including the leader, record its incarnation (N=6, W=3)", () => {
+  function admitting(): Admissions {
     const leader = admissions();
-    leader.begin(2, "new");
+    leader.begin(subject.slot, subject.incarnation);
+    return leader;
+  }
+
+  test("succeeds once C nodes, including the leader, record its incarnation (N=6, W=3)", () => {
+    const leader = admitting();
     incarnationRecord(leader, subject, { noted: [3, 4] });
     expect(leader.take(WRITES)).toEqual([]);
     incarnationRecord(leader, subject, { noted: [5] });
@@ -41,8 +37,7 @@ describe("admission of an empty node", () => {
   });
 
   test("also succeeds once every node has answered, empty or not", () => {
-    const leader = admissions();
-    leader.begin(2, "new");
+    const leader = admitting();
     for (const slot of [4, 5]) leader.begin(slot, `new ${slot}`);
     for (const slot of [4, 5]) {
       incarnationRecord(leader, { slot, incarnation: `new ${slot}` }, { noted: [1, 3] });
@@ -54,8 +49,7 @@ describe("admission of an empty node", () => {
   });
 
   test("does not rely on an answer that is older than another node's loss", () => {
-    const leader = admissions();
-    leader.begin(2, "new");
+    const leader = admitting();
     incarnationRecord(leader, subject, { noted: [1, 3] });
     for (const slot of [4, 5]) leader.begin(slot, `new ${slot}`);
     incarnationRecord(leader, subject, { blank: [4, 5] });
@@ -63,8 +57,7 @@ describe("admission of an empty node", () => {
   });
 
   test("counts a node that answers twice only once", () => {
-    const leader = admissions();
-    leader.begin(2, "new");
+    const leader = admitting();
     incarnationRecord(leader, subject, { noted: [3, 3, 3], blank: [3, 4, 4] });
     incarnationRecord(leader, subject, { noted: [4] });
     incarnationRecord(leader, subject, { blank: [4, 5] });
@@ -72,15 +65,13 @@ describe("admission of an empty node", () => {
   });
 
   test("does not count the node itself", () => {
-    const leader = admissions();
-    leader.begin(2, "new");
+    const leader = admitting();
     incarnationRecord(leader, subject, { noted: [2, 3, 4] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
   test("uses the quorum in effect when the records are counted", () => {
-    const leader = admissions();
-    leader.begin(2, "new");
+    const leader = admitting();
     incarnationRecord(leader, subject, { noted: [3, 4, 5] });
     expect(leader.take(4)).toEqual([]);
     expect(leader.take(3)).toHaveLength(1);
@@ -96,8 +87,7 @@ describe("admission of an empty node", () => {
   });
 
   test("starts over if another node was at its address in the meantime", () => {
-    const leader = admissions();
-    leader.begin(2, "new");
+    const leader = admitting();
     leader.begin(2, "of another node");
     expect(leader.begin(2, "new")).toMatchObject({ incarnation: "new", sequence: 3 });
     incarnationRecord(leader, subject, { noted: [3, 4, 5] });
@@ -105,8 +95,7 @@ describe("admission of an empty node", () => {
   });
 
   test("counts each incarnation once, and asks again if it moves to another address", () => {
-    const leader = admissions();
-    leader.begin(2, "new");
+    const leader = admitting();
     incarnationRecord(leader, subject, { noted: [3, 4] });
     // The node of slot 4 now answers at the address of slot 5.
     leader.forget(4);
@@ -119,8 +108,7 @@ describe("admission of an empty node", () => {
   });
 
   test("resumes when the same incarnation reconnects", () => {
-    const leader = admissions();
-    leader.begin(2, "new");
+    const leader = admitting();
     incarnationRecord(leader, subject, { noted: [3, 4, 5] });
     leader.left(2);
     expect(leader.take(WRITES)).toEqual([]);
@@ -130,8 +118,7 @@ describe("admission of an empty node", () => {
   });
 
   test("requests a record from every other node that has not stored one", () => {
-    const leader = admissions();
-    leader.begin(2, "new");
+    const leader = admitting();
     incarnationRecord(leader, subject, { noted: [3], blank: [4] });
     const wanted = [1, 2, 3, 4, 5].filter((slot) => leader.wanted(slot).length > 0);
     expect(wanted).toEqual([1, 4, 5]);

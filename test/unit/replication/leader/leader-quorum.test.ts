@@ -220,24 +220,18 @@ describe("a quorum change", () => {
   });
 });
 
-type Step =
-  | { readonly kind: "write" }
-  | { readonly kind: "change"; readonly target: number }
-  | { readonly kind: "hold"; readonly follower: number; readonly sequence: number }
-  | { readonly kind: "level"; readonly follower: number };
-
-const step: fc.Arbitrary<Step> = fc.oneof(
-  { weight: 3, arbitrary: fc.record({ kind: fc.constant("write" as const) }) },
-  { weight: 2, arbitrary: fc.record({ kind: fc.constant("change" as const), target: fc.nat(4) }) },
+const step = fc.oneof(
+  { weight: 3, arbitrary: fc.record({ kind: fc.constant("write") }) },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant("change"), target: fc.nat(4) }) },
   {
     weight: 10,
     arbitrary: fc.record({
-      kind: fc.constant("hold" as const),
+      kind: fc.constant("hold"),
       follower: fc.nat(3),
       sequence: fc.integer({ min: 1, max: 15 }),
     }),
   },
-  { weight: 3, arbitrary: fc.record({ kind: fc.constant("level" as const), follower: fc.nat(3) }) },
+  { weight: 3, arbitrary: fc.record({ kind: fc.constant("level"), follower: fc.nat(3) }) },
 );
 
 describe("quorum changes", () => {

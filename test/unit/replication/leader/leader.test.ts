@@ -21,6 +21,18 @@ function createLeader({ writeQuorum, ...options }: Options): Leader<string> {
 const NOTHING = { usable: false, synced: false, watermark: 0, pagedTo: 0 };
 const SYNCED = { usable: true, synced: true, watermark: 0, pagedTo: 0 };
 
+/** A new leader whose followers are all connected and synced. */
+function syncedLeader(followerCount: number, writeQuorum: number): Leader<string> {
+  const leader = createLeader({ followerCount, writeQuorum });
+  for (let index = 0; index < followerCount; index++) leader.joined(index, SYNCED);
+  return leader;
+}
+
+function join(leader: Leader<string>, follower: number, incarnation: string, watermark = 0): void {
+  leader.answeredBy(follower, incarnation);
+  leader.joined(follower, { ...SYNCED, watermark });
+}
+
 function accept(leader: Leader<string>, key: string, value: string | undefined = "1"): void {
   leader.accept([{ key, value }], 0, key);
   leader.persisted(leader.sequence);
@@ -33,8 +45,7 @@ function acknowledge(leader: Leader<string>, follower: number, watermark: number
 
 describe("a leader", () => {
   test("counts an entry whose acknowledgment was lost once the follower reconnects", () => {
-    const leader = createLeader({ followerCount: 1, writeQuorum: 1 });
-    leader.joined(0, SYNCED);
+    const leader = syncedLeader(1, 1);
     accept(leader, "key");
     // The follower stored it, but the connection broke before the acknowledgment was sent.
     leader.left(0);
@@ -45,9 +56,7 @@ describe("a leader", () => {
   });
 
   test("does not count what a follower acknowledged before it lost its data", () => {
-    const leader = createLeader({ followerCount: 2, writeQuorum: 2 });
-    leader.joined(0, SYNCED);
-    leader.joined(1, SYNCED);
+    const leader = syncedLeader(2, 2);
     accept(leader, "key");
     expect(acknowledge(leader, 0, 1)).toEqual([]);
     leader.left(0);
@@ -58,56 +67,46 @@ describe("a leader", () => {
 
   test("counts an incarnation once when it answers at another follower's address", () => {
     const leader = createLeader({ followerCount: 3, writeQuorum: 2 });
-    leader.answeredBy(0, "one");
-    leader.joined(0, SYNCED);
+    join(leader, 0, "one");
     accept(leader, "key");
     expect(acknowledge(leader, 0, 1)).toEqual([]);
     leader.left(0);
-    leader.answeredBy(1, "one");
-    leader.joined(1, { ...SYNCED, watermark: 1 });
+    join(leader, 1, "one", 1);
     expect(acknowledge(leader, 1, 1)).toEqual([]);
     expect(leader.followers.map(({ incarnation, synced }) => [incarnation, synced])).toEqual([
       ["", false],
       ["one", true],
       ["", false],
     ]);
-    leader.answeredBy(0, "other");
-    leader.joined(0, { ...SYNCED, watermark: 1 });
+    join(leader, 0, "other", 1);
     expect(acknowledge(leader, 0, 1)).toEqual([1]);
   });
 
   test("does not count what another incarnation acknowledged at the same address", () => {
     const leader = createLeader({ followerCount: 2, writeQuorum: 2 });
-    leader.answeredBy(0, "one");
-    leader.joined(0, SYNCED);
+    join(leader, 0, "one");
     accept(leader, "key");
     acknowledge(leader, 0, 1);
     leader.left(0);
-    leader.answeredBy(0, "other");
-    leader.joined(0, SYNCED);
-    leader.answeredBy(1, "one");
-    leader.joined(1, { ...SYNCED, watermark: 1 });
+    join(leader, 0, "other");
+    join(leader, 1, "one", 1);
     expect(acknowledge(leader, 1, 1)).toEqual([]);
     expect(acknowledge(leader, 0, 1)).toEqual([1]);
   });
 
   test("keeps the acknowledgments of an incarnation that reconnects at the same address", () => {
     const leader = createLeader({ followerCount: 2, writeQuorum: 2 });
-    leader.answeredBy(0, "one");
-    leader.joined(0, SYNCED);
+    join(leader, 0, "one");
     accept(leader, "key");
     acknowledge(leader, 0, 1);
     leader.left(0);
     leader.answeredBy(0, "one");
-    leader.answeredBy(1, "other");
-    leader.joined(1, SYNCED);
+    join(leader, 1, "other");
     expect(acknowledge(leader, 1, 1)).toEqual([1]);
   });
 
   test("counts each follower once, however often it repeats an acknowledgment", () => {
-    const leader = createLeader({ followerCount: 2, writeQuorum: 2 });
-    leader.joined(0, SYNCED);
-    leader.joined(1, SYNCED);
+    const leader = syncedLeader(2, 2);
     accept(leader, "key");
     for (let again = 0; again < 3; again++) {
       expect(acknowledge(leader, 0, 1)).toEqual([]);
@@ -137,9 +136,7 @@ describe("a leader", () => {
   });
 
   test("keeps a tombstone while one follower may still need it", () => {
-    const leader = createLeader({ followerCount: 2, writeQuorum: 1 });
-    leader.joined(0, SYNCED);
-    leader.joined(1, SYNCED);
+    const leader = syncedLeader(2, 1);
     accept(leader, "key", undefined);
     acknowledge(leader, 0, 1);
     expect(leader.stableWatermark).toBe(0);
@@ -183,8 +180,7 @@ describe("a leader", () => {
   });
 
   test("does not accept a heartbeat from another connection as an answer", () => {
-    const leader = createLeader({ followerCount: 1, writeQuorum: 1 });
-    leader.joined(0, SYNCED);
+    const leader = syncedLeader(1, 1);
     leader.acknowledged(0, { synced: true, watermark: 0, pagedTo: 0, above: [], round: 4 });
     expect(leader.confirmations(4)).toBe(2);
     expect(leader.confirmations(5)).toBe(1);
@@ -227,8 +223,7 @@ describe("a leader", () => {
   });
 
   test("counts a follower that lost its data only once it is synced again", () => {
-    const leader = createLeader({ followerCount: 1, writeQuorum: 1 });
-    leader.joined(0, SYNCED);
+    const leader = syncedLeader(1, 1);
     expect(leader.availableCount).toBe(1);
     leader.left(0);
     expect(leader.availableCount).toBe(0);
@@ -305,7 +300,6 @@ test("a leader does not track each of the sequence numbers that a partition has 
   const leader = createLeader({ ...inherited, followerCount: 1, writeQuorum: 1 });
   expect([leader.commitWatermark, leader.pendingCount]).toEqual([0, 1]);
   leader.joined(0, { usable: true, synced: true, watermark: skipped, pagedTo: skipped });
-  const ack = { synced: true, watermark: skipped, pagedTo: skipped, above: [], round: 0 };
-  leader.acknowledged(0, ack);
+  acknowledge(leader, 0, skipped);
   expect(leader.commitWatermark).toBe(skipped);
 });

@@ -73,14 +73,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant("expired"), ageMs: fc.nat(20) }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant("unreachable"), reachable: fc.nat(15) }) },
 );
-type Step =
-  | { kind: "add"; required: number }
-  | { kind: "persisted" }
-  | { kind: "acknowledged"; follower: number; range: [number, number]; above: number[] }
-  | { kind: "forget"; follower: number }
-  | { kind: "lower"; required: number }
-  | { kind: "expired"; ageMs: number }
-  | { kind: "unreachable"; reachable: number };
+type Step = typeof step extends fc.Arbitrary<infer Each> ? Each : never;
 
 /** Applies one step to both implementations and returns their results. */
 function take(pending: PendingWrites<string>, slow: ReferenceModel, each: Step, nowMs: number) {
@@ -156,7 +149,7 @@ function take(pending: PendingWrites<string>, slow: ReferenceModel, each: Step, 
 
 describe("pending writes", () => {
   test("are committed, abandoned and discarded as in the reference model", () => {
-    const steps = fc.array(step as fc.Arbitrary<Step>, { maxLength: 120, size: "max" });
+    const steps = fc.array(step, { maxLength: 120, size: "max" });
     const property = fc.property(steps, (taken) => {
       const pending = new PendingWrites<string>(0);
       const slow = new ReferenceModel();

@@ -1,0 +1,13 @@
+import type { RecordChange } from "../../src/api/controller-store.ts";
+import { StorageError } from "../../src/api/storage.ts";
+import { MemoryControllerStore } from "../../src/simulation/memory-controller-store.ts";
+
+/** A controller's store that rejects all commits while it is broken. */
+export class FailingStore extends MemoryControllerStore {
+  broken = false;
+
+  override commit(changes: readonly RecordChange[]): void {
+    if (this.broken) throw new StorageError("The disk is full; make room on it.");
+    super.commit(changes);
+  }
+}
