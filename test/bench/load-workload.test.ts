@@ -1,5 +1,5 @@
 /** The sequence of requests in a workload, and their targets. */
-import { afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, onTestFinished, test } from "bun:test";
 import type { Operation, Protocol } from "../../bench/load/protocol.ts";
 import { kvnode } from "../../bench/load/protocols/kvnode.ts";
 import { runRoutedLoop } from "../../bench/load/routed-loop.ts";
@@ -68,12 +68,6 @@ describe("a workload", () => {
 });
 
 describe("the loop over several targets", () => {
-  const running: { stop(force: boolean): unknown }[] = [];
-
-  afterEach(() => {
-    for (const server of running.splice(0)) server.stop(true);
-  });
-
   function serve(seen: string[]): { hostname: string; port: number } {
     const server = Bun.serve({
       hostname: "127.0.0.1",
@@ -83,7 +77,7 @@ describe("the loop over several targets", () => {
         return Response.json({});
       },
     });
-    running.push(server);
+    onTestFinished(() => void server.stop(true));
     return { hostname: "127.0.0.1", port: server.port ?? 0 };
   }
 

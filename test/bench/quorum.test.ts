@@ -143,7 +143,7 @@ describe("the quorum benchmark", () => {
   });
 
   test("measures a running cluster and leaves its settings as they were", async () => {
-    const group = await startGroup({
+    await using group = await startGroup({
       followers: 2,
       env: { WRITE_QUORUM: "1", MIN_DELAY: "0.2ms", MAX_DELAY: "0.7ms" },
     });
@@ -178,7 +178,6 @@ describe("the quorum benchmark", () => {
     expect((await stopped.stop("SIGINT")).code).toBe(130);
     expect(await config()).toEqual(before);
     expect(await Bun.file(join(bench.out, "summary.md")).text()).toBe(summary);
-    await group.stop();
   });
 
   test("reports lag, catch-up and failed writes if the delay exceeds the timeout", async () => {

@@ -122,7 +122,6 @@ describe("a controller and four workers as containers", () => {
       await putAll(others.map(urlOf), "stopped-", 30);
       await waitUntil(async () => (await stateOf("worker2")) === "down", {
         what: "worker2 to be down",
-        timeoutMs: 30_000,
       });
       await allIsWell("three replicas of every partition without worker2");
       expect(new Set(await stopWriting())).toEqual(new Set([200]));

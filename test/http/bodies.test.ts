@@ -27,7 +27,7 @@ function sendMost(port: number, index: number): void {
 
 describe("many senders of large bodies", () => {
   test("are rejected while the limit is exceeded, but small writes continue", async () => {
-    const node = startHttpNode({ id: "leader", addresses: [], writeQuorum: 0 });
+    await using node = startHttpNode({ id: "leader", addresses: [], writeQuorum: 0 });
     const value = "x".repeat(MAX_VALUE_BYTES - 2);
     const refused = await waitUntil(
       async () => {
@@ -45,6 +45,5 @@ describe("many senders of large bodies", () => {
     await untilStatus(200, "PUT", `${node.url}/kv/large`, { value });
     expect((await call("GET", `${node.url}/kv?limit=1000`)).body.items).toHaveLength(2);
     expect(node.errors).toEqual([]);
-    await node.stop();
   });
 });

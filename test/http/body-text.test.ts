@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { KvError } from "../../src/base/errors.ts";
 import { checkValue, onlyFields, parseFields, valueOfBody } from "../../src/http/request/body.ts";
+import { forAll } from "../support/for-all.ts";
 import { cases } from "../support/tier.ts";
 
 const PLAIN = ['""', '"a"', '"a b~!"', '":}"', '"{1e999}"', '"12345678901234567890"'];
@@ -99,11 +100,8 @@ const body = fc
   );
 
 test("the fast paths agree with the reference implementation on every body", () => {
-  fc.assert(
-    fc.property(body, fc.constantFrom(10, 60, 2_000), (each, maxValueBytes) => {
-      const outcome = outcomeOf(() => valueOfBody(each, maxValueBytes));
-      expect(outcome).toBe(outcomeOf(() => readSlowly(each, maxValueBytes)));
-    }),
-    { numRuns: cases(2_000) },
-  );
+  forAll(cases(2_000), [body, fc.constantFrom(10, 60, 2_000)], (each, maxValueBytes) => {
+    const outcome = outcomeOf(() => valueOfBody(each, maxValueBytes));
+    expect(outcome).toBe(outcomeOf(() => readSlowly(each, maxValueBytes)));
+  });
 });

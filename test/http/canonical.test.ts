@@ -1,6 +1,7 @@
 /** The native HTTP API, tested against a group of real nodes. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
+import { expectAnswer } from "../support/expect-outcome.ts";
 import {
   type HttpNode,
   startHttpGroup,
@@ -33,11 +34,9 @@ describe("a single key", () => {
     const removed = await call("DELETE", `${leader.url}/kv/greeting`);
     // RFC 9110, section 9.3.4: the stored value is not the body as sent, so there is no ETag.
     for (const { headers } of [put, removed]) expect(headers.has("etag")).toBe(false);
-    expect(removed.status).toBe(200);
-    expect(removed.body).toMatchObject({ key: "greeting", existed: true, required: 2 });
+    expectAnswer(removed, 200, { key: "greeting", existed: true, required: 2 });
     const gone = await call("GET", `${leader.url}/kv/greeting`);
-    expect(gone.status).toBe(404);
-    expect(gone.body).toMatchObject({ error: "not_found", version: removed.body.version });
+    expectAnswer(gone, 404, { error: "not_found", version: removed.body.version });
   });
 
   test("that is deleted twice reports its tombstone, unless there is a precondition", async () => {
@@ -56,8 +55,7 @@ describe("a single key", () => {
   test("that is absent is deleted without a write, and reads as 404 with no version", async () => {
     const before = (await call("GET", `${leader.url}/status`)).body.watermark;
     const removed = await call("DELETE", `${leader.url}/kv/never-there`);
-    expect(removed.status).toBe(200);
-    expect(removed.body).toMatchObject({ existed: false, version: null });
+    expectAnswer(removed, 200, { existed: false, version: null });
     expect((await call("GET", `${leader.url}/status`)).body.watermark).toBe(before);
     const missing = await call("GET", `${leader.url}/kv/never-there`);
     expect(missing.status).toBe(404);
@@ -76,8 +74,7 @@ describe("a single key", () => {
       await call("PUT", `${follower.url}/kv/refused`, { value: 1 }),
       await call("DELETE", `${follower.url}/kv/refused`),
     ]) {
-      expect(answer.status).toBe(403);
-      expect(answer.body).toMatchObject({
+      expectAnswer(answer, 403, {
         error: "not_leader",
         outcome: "refused",
         leader: leader.url,
@@ -110,14 +107,14 @@ describe("a linearizable read", () => {
       expect(cached.status).toBe(304);
     }
     const missing = await call("GET", `${follower.url}/kv/nowhere?level=linearizable`);
-    expect([missing.status, missing.body.error]).toEqual([404, "not_found"]);
+    expectAnswer(missing, 404, { error: "not_found" });
   });
 
   test("that was forwarded to a follower is not forwarded again", async () => {
     const read = await call("GET", `${follower.url}/kv/fresh?level=linearizable`, undefined, {
       "x-kvnode-forwarded": "somebody",
     });
-    expect([read.status, read.body.error]).toEqual([503, "recovering"]);
+    expectAnswer(read, 503, { error: "recovering" });
   });
 
   test("returns 504 leader_unreachable on a follower whose leader is down", async () => {
@@ -125,7 +122,7 @@ describe("a linearizable read", () => {
     await small.leader.stop();
     const [left] = small.followers;
     const read = await call("GET", `${left?.url}/kv/any?level=linearizable`);
-    expect([read.status, read.body.error]).toEqual([504, "leader_unreachable"]);
+    expectAnswer(read, 504, { error: "leader_unreachable" });
     expect(read.body.leader).toBe(small.leader.url);
   });
 });
@@ -217,7 +214,7 @@ describe("the cluster endpoints", () => {
     expect((await call("GET", `${leader.url}/config`)).body).toEqual(turned.body);
     expect((await call("PATCH", `${leader.url}/config`, original)).body).toEqual(original);
     const refused = await call("PATCH", `${follower.url}/config`, { writeQuorum: 1 });
-    expect([refused.status, refused.body.error]).toEqual([403, "not_leader"]);
+    expectAnswer(refused, 403, { error: "not_leader" });
   });
 
   test("digest is equal on nodes with the same data, and changes after a write", async () => {
@@ -253,8 +250,7 @@ describe("health", () => {
       role: "leader",
     });
     const refused = await call("PUT", `${small.leader.url}/kv/a`, { value: 1 });
-    expect(refused.status).toBe(503);
-    expect(refused.body).toMatchObject({
+    expectAnswer(refused, 503, {
       error: "not_enough_replicas",
       outcome: "refused",
       connected: 0,
@@ -285,7 +281,7 @@ describe("a follower without data", () => {
       expect([path, (await call("GET", lonely.url + path)).status]).toEqual([path, 200]);
     }
     const write = await call("PUT", `${lonely.url}/kv/a`, { value: 1 });
-    expect([write.status, write.body.error]).toEqual([403, "not_leader"]);
+    expectAnswer(write, 403, { error: "not_leader" });
     expect(write.body).not.toHaveProperty("leader");
   });
 });

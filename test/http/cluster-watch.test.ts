@@ -175,7 +175,7 @@ describe("when a worker is stopped", () => {
   test.if(FULL_SUITE)(
     "watchers on the other workers get every change once and in order",
     async () => {
-      const own = await startHttpWorkers({ workers: 4, failsFast: true });
+      await using own = await startHttpWorkers({ workers: 4, failsFast: true });
       const url = own.workers[0]!.url;
       const write = (key: string, value: number) =>
         call("PUT", `${url}/kv/${key}`, { value }).then(({ status }) => expect(status).toBe(200));
@@ -205,7 +205,6 @@ describe("when a worker is stopped", () => {
       const events = await after.upTo("caught-up");
       expect(events.some(({ event }) => event === "reset")).toBe(false);
       expect(heldAfter(events, held)).toEqual(wanted);
-      await own.stop();
     },
   );
 });

@@ -1,6 +1,7 @@
 /** The compatibility endpoints of a partitioned cluster, as an existing client uses them. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
+import { expectAnswer } from "../support/expect-outcome.ts";
 import { waitUntilReady } from "../support/http-group.ts";
 import { type HttpWorker, placesOf, startHttpWorkers } from "../support/http-workers.ts";
 import { untilBody, untilStatus } from "../support/until-answer.ts";
@@ -21,8 +22,7 @@ describe("at a worker", () => {
     const [first] = cluster.workers;
     expect((await put(first!, "mykey", "hello")).status).toBe(200);
     for (const { url } of cluster.workers) {
-      const read = await call("GET", `${url}/kv/mykey`);
-      expect([read.status, read.body.value]).toEqual([200, "hello"]);
+      expectAnswer(await call("GET", `${url}/kv/mykey`), 200, { value: "hello" });
     }
   });
 
@@ -37,8 +37,7 @@ describe("at a worker", () => {
 
   test("GET /health", async () => {
     for (const { url } of cluster.workers) {
-      const health = await call("GET", `${url}/health`);
-      expect([health.status, health.body.status]).toEqual([200, "ok"]);
+      expectAnswer(await call("GET", `${url}/health`), 200, { status: "ok" });
     }
   });
 
@@ -59,11 +58,11 @@ describe("at a worker", () => {
     const older = await post(replicas[0]!, "/replicate/by-hand", { value: 2, version: 4 });
     expect(older.status).toBe(200);
     const atPrimary = await post(primary, "/replicate/by-hand", { value: 1 });
-    expect([atPrimary.status, atPrimary.body.error]).toEqual([403, "not_follower"]);
+    expectAnswer(atPrimary, 403, { error: "not_follower" });
     const elsewhere = await post(others[0]!, "/replicate/by-hand", { value: 1 });
-    expect([elsewhere.status, elsewhere.body.error]).toEqual([409, "not_member"]);
+    expectAnswer(elsewhere, 409, { error: "not_member" });
     const bad = await post(replicas[0]!, "/replicate/by-hand", { version: 1 });
-    expect([bad.status, bad.body.field]).toEqual([400, "value"]);
+    expectAnswer(bad, 400, { field: "value" });
 
     const written = await put(cluster.workers[0]!, "by-hand", "real");
     expect(written.status).toBe(200);
@@ -87,7 +86,7 @@ describe("at a worker", () => {
     const notOwn = await post(others[0]!, "/pull", { source: from.id, keys: ["pulled"] });
     expect(notOwn.body.pulled).toBe(0);
     const stranger = await post(to, "/pull", { source: "http://127.0.0.1:1" });
-    expect([stranger.status, stranger.body.error]).toEqual([409, "not_member"]);
+    expectAnswer(stranger, 409, { error: "not_member" });
     for (const body of [{}, { source: 1 }, { source: from.url, keys: "pulled" }]) {
       expect((await post(to, "/pull", body)).status).toBe(400);
     }

@@ -1,6 +1,7 @@
 /** Each family of compatibility endpoints, as an existing client uses it. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { type Answer, call } from "../support/call.ts";
+import { expectAnswer } from "../support/expect-outcome.ts";
 import { type HttpNode, startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
 import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -25,32 +26,27 @@ describe("a client of /set and /get", () => {
   test("sets on the leader and gets on every node, including keys with slashes", async () => {
     const key = "src/subdir/hello.html";
     const set = await post(leader, "/set", { key, value: "<p>hello</p>" });
-    expect(set.status).toBe(200);
-    expect(set.body).toMatchObject({ success: true, key, value: "<p>hello</p>", replicas: 3 });
+    expectAnswer(set, 200, { success: true, key, value: "<p>hello</p>", replicas: 3 });
     for (const node of group.nodes) {
       const read = await get(node, `/get/${key}`);
-      expect(read.status).toBe(200);
-      expect(read.body).toMatchObject({ success: true, key, value: "<p>hello</p>" });
+      expectAnswer(read, 200, { success: true, key, value: "<p>hello</p>" });
     }
   });
 
   test("gets 403 from a follower", async () => {
     const set = await post(follower, "/set", { key: "a", value: 1 });
-    expect(set.status).toBe(403);
-    expect(set.body).toMatchObject({ success: false, error: expect.any(String) });
+    expectAnswer(set, 403, { success: false, error: expect.any(String) });
     expect((await get(leader, "/get/a")).status).toBe(404);
   });
 
   test("reads an absent key as 404", async () => {
     const read = await get(follower, "/get/nowhere");
-    expect(read.status).toBe(404);
-    expect(read.body).toMatchObject({ success: false, error: expect.any(String) });
+    expectAnswer(read, 404, { success: false, error: expect.any(String) });
   });
 
   test("gets 500 and the outcome when the quorum fails", async () => {
     const set = await post(broken.leader, "/set", { key: "a", value: 1 });
-    expect(set.status).toBe(500);
-    expect(set.body).toMatchObject({
+    expectAnswer(set, 500, {
       success: false,
       error: expect.any(String),
       outcome: "refused",
@@ -72,12 +68,10 @@ describe("a client of /set and /get", () => {
 
   test("inserts a manual entry into a follower, but not into the leader", async () => {
     const replicated = await post(follower, "/replicate", { key: "by-hand-000", value: "x" });
-    expect(replicated.status).toBe(200);
-    expect(replicated.body).toMatchObject({ success: true, key: "by-hand-000" });
+    expectAnswer(replicated, 200, { success: true, key: "by-hand-000" });
     expect((await get(follower, "/get/by-hand-000")).body.value).toBe("x");
     const refused = await post(leader, "/replicate", { key: "by-hand-000", value: "x" });
-    expect(refused.status).toBe(403);
-    expect(refused.body).toMatchObject({ success: false, error: expect.any(String) });
+    expectAnswer(refused, 403, { success: false, error: expect.any(String) });
   });
 
   test("sees at most 1,000 keys in the status, marked as truncated", async () => {
@@ -95,8 +89,7 @@ describe("a client of /set and /get", () => {
 describe("a client of /write and /read", () => {
   test("writes as JSON and reads from every node", async () => {
     const write = await post(leader, "/write", { key: "name", value: "Catalin" });
-    expect(write.status).toBe(200);
-    expect(write.body).toMatchObject({
+    expectAnswer(write, 200, {
       status: "success",
       key: "name",
       value: "Catalin",
@@ -104,8 +97,7 @@ describe("a client of /write and /read", () => {
     });
     for (const node of group.nodes) {
       const read = await get(node, "/read?key=name");
-      expect(read.status).toBe(200);
-      expect(read.body).toMatchObject({ key: "name", value: "Catalin", node: node.id });
+      expectAnswer(read, 200, { key: "name", value: "Catalin", node: node.id });
     }
   });
 
@@ -147,8 +139,7 @@ describe("a client of /put and /admin", () => {
     for (const method of ["PUT", "POST"]) {
       const value = `by ${method}`;
       const put = await call(method, `${leader.url}/put/test-key-1`, { value });
-      expect(put.status).toBe(200);
-      expect(put.body).toMatchObject({ status: "ok", replicas_confirmed: 3 });
+      expectAnswer(put, 200, { status: "ok", replicas_confirmed: 3 });
       for (const node of group.nodes) {
         const read = await get(node, "/get/test-key-1");
         expect([read.status, read.body.found, read.body.value]).toEqual([200, true, value]);
@@ -169,14 +160,12 @@ describe("a client of /put and /admin", () => {
   });
 
   test("gets the error not leader from a follower", async () => {
-    const put = await post(follower, "/put/a", { value: 1 });
-    expect([put.status, put.body.error]).toEqual([403, "not leader"]);
+    expectAnswer(await post(follower, "/put/a", { value: 1 }), 403, { error: "not leader" });
   });
 
   test("gets 500 and the reason when the quorum fails", async () => {
     const put = await post(broken.leader, "/put/a", { value: 1 });
-    expect(put.status).toBe(500);
-    expect(put.body).toMatchObject({
+    expectAnswer(put, 500, {
       status: "error",
       replicas_confirmed: 0,
       reason: "quorum not reached",

@@ -3,6 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test
 import { MemoryControllerStore } from "../../src/simulation/memory-controller-store.ts";
 import { openControllerStore } from "../../src/storage/sqlite-controller.ts";
 import { call } from "../support/call.ts";
+import { expectAnswer } from "../support/expect-outcome.ts";
 import { FailingStore } from "../support/failing-store.ts";
 import { beat, type HttpController, startHttpController } from "../support/http-controller.ts";
 import { ScriptedWorker, SETTINGS } from "../support/scripted-worker.ts";
@@ -239,8 +240,7 @@ describe("a heartbeat", () => {
   test("with only an ID and an address registers a worker", async () => {
     const body = { id: "w1", address: "http://localhost:8001", load: 0.5 };
     const answer = await call("POST", url, body);
-    expect(answer.status).toBe(200);
-    expect(answer.body).toMatchObject({
+    expectAnswer(answer, 200, {
       status: "ok",
       cluster: { name: "kvnode", partitions: 64, replicas: 3, writeQuorum: 2 },
     });
@@ -277,7 +277,7 @@ describe("a heartbeat", () => {
   for (const [what, body, sentence] of RUBBISH) {
     test(`with ${what} is rejected with a clear message`, async () => {
       const answer = await call("POST", url, body);
-      expect([answer.status, answer.body.error]).toEqual([400, "invalid_request"]);
+      expectAnswer(answer, 400, { error: "invalid_request" });
       expect(answer.body.message).toContain(sentence);
       expect(answer.body.message).not.toContain("\n");
     });
@@ -286,7 +286,7 @@ describe("a heartbeat", () => {
   test("with an ID that is live at another address gets 409 id_taken", async () => {
     const body = { id: "w1", address: "http://localhost:9999" };
     const answer = await call("POST", url, body);
-    expect([answer.status, answer.body.error]).toEqual([409, "id_taken"]);
+    expectAnswer(answer, 409, { error: "id_taken" });
     expect(answer.body.message).toContain("http://localhost:8001");
     const { refused } = (await call("GET", `${controller.url}/status`)).body;
     expect(refused).toMatchObject([{ ...body, error: "id_taken" }]);
@@ -294,9 +294,9 @@ describe("a heartbeat", () => {
 
   test("gets 409 if it names another cluster, and is accepted if it names none", async () => {
     const other = await call("POST", url, { ...GOOD, cluster: "other" });
-    expect([other.status, other.body.error]).toEqual([409, "not_member"]);
+    expectAnswer(other, 409, { error: "not_member" });
     const foreign = await call("POST", url, { ...GOOD, clusterId: "0123456789abcdef" });
-    expect([foreign.status, foreign.body.error]).toEqual([409, "not_member"]);
+    expectAnswer(foreign, 409, { error: "not_member" });
     expect((await call("POST", url, GOOD)).status).toBe(200);
   });
 });
@@ -350,7 +350,7 @@ describe("a drain", () => {
       what: "w2 to get its share back",
     });
     const unknown = await call("POST", `${url}/admin/drain`, { worker: "w9" });
-    expect([unknown.status, unknown.body.error]).toEqual([404, "not_found"]);
+    expectAnswer(unknown, 404, { error: "not_found" });
     expect(unknown.body.message).toContain("w1, w2, w3, w4");
     await cluster.stop();
     store.close();
@@ -365,12 +365,11 @@ describe("while the disk rejects writes", () => {
     await beat(url, [new ScriptedWorker("w1")]);
     store.broken = true;
     const refused = await call("POST", `${url}/heartbeat`, new ScriptedWorker("w2").heartbeat());
-    expect([refused.status, refused.body.error]).toEqual([503, "storage_failed"]);
+    expectAnswer(refused, 503, { error: "storage_failed" });
     expect(refused.body.message).toContain("The disk is full; make room on it.");
     const health = await call("GET", `${url}/health`);
     expect([health.status, health.body.problem]).toEqual([200, expect.stringContaining("full")]);
-    const ready = await call("GET", `${url}/ready`);
-    expect([ready.status, ready.body.error]).toEqual([503, "storage_failed"]);
+    expectAnswer(await call("GET", `${url}/ready`), 503, { error: "storage_failed" });
     expect((await call("GET", `${url}/metrics`)).text).toContain("kvnode_storage_healthy 0");
     store.broken = false;
     await untilReady(url);

@@ -190,12 +190,11 @@ describe("the group metrics", () => {
   });
 
   test("report the connections of a real node", async () => {
-    const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
+    await using group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
     const [follower] = group.followers;
     const { text } = await call("GET", `${follower?.url}/metrics`);
     expect(text).toContain("\nkvnode_peer_links 1\n");
     expect(text).toContain("\nkvnode_http_requests_under_way 1\n");
     expect(text).toMatch(/\nkvnode_http_connections_max \d+\n/);
-    await group.stop();
   });
 });

@@ -1,6 +1,7 @@
 /** Idempotent retries and `POST /settle`, over HTTP on a group of real nodes. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
+import { expectAnswer } from "../support/expect-outcome.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 
 const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
@@ -30,8 +31,7 @@ describe("a request with an idempotency key", () => {
 
   test("can't share its idempotency key with a different request", async () => {
     await add("mine", 1, "order-3");
-    const answer = await add("mine", 2, "order-3");
-    expect([answer.status, answer.body.error]).toEqual([422, "key_reused"]);
+    expectAnswer(await add("mine", 2, "order-3"), 422, { error: "key_reused" });
     expect(await valueAt("mine")).toBe(1);
   });
 
@@ -68,8 +68,7 @@ describe("a doubt", () => {
 
   test("settles as void, permanently, if it was not applied", async () => {
     expect((await settle("doubt-2", "late")).body).toEqual({ outcome: "void" });
-    const late = await add("late", 1, "doubt-2");
-    expect([late.status, late.body.error]).toEqual([409, "settled_void"]);
+    expectAnswer(await add("late", 1, "doubt-2"), 409, { error: "settled_void" });
     expect((await settle("doubt-2", "late")).body).toEqual({ outcome: "void" });
     expect(await valueAt("late")).toBeUndefined();
   });

@@ -1,6 +1,6 @@
 /** The limit on the total size of responses that clients have not read. */
 
-import { afterAll, beforeAll, expect, mock, test } from "bun:test";
+import { afterAll, expect, mock, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
 import type { WatchEvent } from "../../src/api/watch.ts";
@@ -11,16 +11,13 @@ import { createBudgets } from "../../src/memory/budgets.ts";
 import { systemClock } from "../../src/scheduling/system-clock.ts";
 import { VirtualClock } from "../../src/simulation/virtual-clock.ts";
 import { call } from "../support/call.ts";
-import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
+import { MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
 
 const MIB = 1024 * 1024;
 const VALUE = "x".repeat(MAX_VALUE_BYTES - 2);
 
-let group: HttpGroup;
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 0, writeQuorum: 0, maxMemoryBytes: 256 * MIB });
-  await call("PUT", `${group.leader.url}/kv/large`, { value: VALUE });
-});
+const group = await startHttpGroup({ followers: 0, writeQuorum: 0, maxMemoryBytes: 256 * MIB });
+await call("PUT", `${group.leader.url}/kv/large`, { value: VALUE });
 afterAll(() => group.stop());
 
 test.each(["resume", "destroy"] as const)(

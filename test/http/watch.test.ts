@@ -2,6 +2,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { watches } from "../support/event-stream.ts";
+import { expectAnswer } from "../support/expect-outcome.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 
 const watch = watches();
@@ -94,8 +95,7 @@ describe.each(["leader", "follower"])("a watcher on a %s", (where) => {
   });
 
   test("is rejected if its position is malformed", async () => {
-    const answer = await call("GET", `${url()}/watch?after=rubbish`);
-    expect([answer.status, answer.body.field]).toEqual([400, "after"]);
+    expectAnswer(await call("GET", `${url()}/watch?after=rubbish`), 400, { field: "after" });
   });
 });
 
@@ -131,8 +131,7 @@ describe("a blocking read", () => {
   });
 
   test.each(["0s", "11m", "soon"])("with %s is rejected", async (time) => {
-    const answer = await wait("any", time);
-    expect([answer.status, answer.body.field]).toEqual([400, "wait"]);
+    expectAnswer(await wait("any", time), 400, { field: "wait" });
   });
 });
 
@@ -147,8 +146,7 @@ describe("a read of one's own write", () => {
   });
 
   test("accepts the version as the write returned it", async () => {
-    const answer = await call("GET", `${follower}/kv/own?atleast=newest`);
-    expect([answer.status, answer.body.field]).toEqual([400, "atleast"]);
+    expectAnswer(await call("GET", `${follower}/kv/own?atleast=newest`), 400, { field: "atleast" });
   });
 });
 

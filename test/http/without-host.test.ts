@@ -8,12 +8,11 @@ import { startHttpGroup } from "../support/http-group.ts";
 import { sendRaw, statusOf } from "../support/raw-http.ts";
 
 test("a request without a host is counted under its route", async () => {
-  const group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+  await using group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
   const { port, url } = group.leader;
   expect(statusOf(await sendRaw(port, "GET /digest HTTP/1.0\r\n\r\n"))).toBe(200);
   const { text } = await call("GET", `${url}/metrics`);
   expect(text).toContain('\nkvnode_http_requests_total{route="/digest",status="200"} 1\n');
-  await group.stop();
 });
 
 test("a health check without a host is served even above the request limit", async () => {

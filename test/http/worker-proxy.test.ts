@@ -2,6 +2,8 @@
 import { afterAll, describe, expect, spyOn, test } from "bun:test";
 import { MemoryControllerStore } from "../../src/simulation/memory-controller-store.ts";
 import { call } from "../support/call.ts";
+import { expectAnswer } from "../support/expect-outcome.ts";
+import { freePort } from "../support/free-port.ts";
 import { startHttpController } from "../support/http-controller.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 import { sendRaw, statusOf } from "../support/raw-http.ts";
@@ -14,14 +16,11 @@ const controller = startHttpController(new MemoryControllerStore(), { forwardTim
 const mute = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: () => new Promise(() => {}) });
 /** A worker with long responses. */
 const long = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: ({ url }) => answerAtLength(url) });
-const gone = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: () => new Response() });
-const goneUrl = `http://127.0.0.1:${gone.port}`;
-await gone.stop(true);
 for (const [id, address] of [
   ["w1", group.leader.url],
   ["mute", `http://127.0.0.1:${mute.port}`],
   ["long", `http://127.0.0.1:${long.port}`],
-  ["gone", goneUrl],
+  ["gone", `http://127.0.0.1:${freePort()}`],
 ]) {
   const answer = await call("POST", `${controller.url}/heartbeat`, { id, address });
   expect(answer.status).toBe(200);
@@ -84,7 +83,7 @@ describe("a proxied request", () => {
 
   test("relays the worker's errors unchanged", async () => {
     const answer = await call("PUT", `${via}/w1/kv/a`, { valeu: 1 });
-    expect([answer.status, answer.body.error]).toEqual([400, "invalid_request"]);
+    expectAnswer(answer, 400, { error: "invalid_request" });
   });
 
   test("goes only to registered workers", async () => {
@@ -106,40 +105,33 @@ describe("a proxied request", () => {
     ["whose worker aborts", "broken"],
     ["that completes", "whole"],
   ])("%s leaves no timer behind", async (_what, how) => {
-    const made = spyOn(globalThis, "setTimeout");
-    const cleared = spyOn(globalThis, "clearTimeout");
-    try {
-      // On a busy machine, an aborted response may end before its headers are read.
-      const answer = await fetch(`${via}/long/dump?${how}`).catch(() => undefined);
-      if (how === "leave") await answer?.body?.cancel();
-      else await answer?.arrayBuffer().catch(() => {});
-      await waitUntil(
-        () => {
-          const timers = made.mock.results.filter((_, at) => made.mock.calls[at]?.[1] === 120_000);
-          const ended = new Set<unknown>(cleared.mock.calls.map(([timer]) => timer));
-          return timers.length === 1 && timers.every(({ value }) => ended.has(value));
-        },
-        { what: "the timer to be cleared" },
-      );
-    } finally {
-      made.mockRestore();
-      cleared.mockRestore();
-    }
+    using made = spyOn(globalThis, "setTimeout");
+    using cleared = spyOn(globalThis, "clearTimeout");
+    // On a busy machine, an aborted response may end before its headers are read.
+    const answer = await fetch(`${via}/long/dump?${how}`).catch(() => undefined);
+    if (how === "leave") await answer?.body?.cancel();
+    else await answer?.arrayBuffer().catch(() => {});
+    await waitUntil(
+      () => {
+        const timers = made.mock.results.filter((_, at) => made.mock.calls[at]?.[1] === 120_000);
+        const ended = new Set<unknown>(cleared.mock.calls.map(([timer]) => timer));
+        return timers.length === 1 && timers.every(({ value }) => ended.has(value));
+      },
+      { what: "the timer to be cleared" },
+    );
   });
 
   test("is refused if the worker is unreachable", async () => {
-    const read = await call("GET", `${via}/gone/kv/a`);
-    expect([read.status, read.body.error]).toEqual([504, "worker_unreachable"]);
+    expectAnswer(await call("GET", `${via}/gone/kv/a`), 504, { error: "worker_unreachable" });
     const write = await call("PUT", `${via}/gone/kv/a`, { value: 1 });
     expect(write.body).toMatchObject({ error: "worker_unreachable", outcome: "refused" });
     expect(write.body.message).toContain("check that it is running");
   });
 
   test("that times out is indeterminate if it is a write", async () => {
-    const read = await call("GET", `${via}/mute/kv/a`);
-    expect([read.status, read.body.error]).toEqual([504, "worker_unreachable"]);
+    expectAnswer(await call("GET", `${via}/mute/kv/a`), 504, { error: "worker_unreachable" });
     const write = await call("PUT", `${via}/mute/kv/a`, { value: 1 });
-    expect([write.status, write.body.error]).toEqual([504, "forward_lost"]);
+    expectAnswer(write, 504, { error: "forward_lost" });
     expect(write.body.outcome).toBe("indeterminate");
   });
 });

@@ -2,6 +2,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { expectDescribed } from "../support/described-routes.ts";
+import { expectAnswer } from "../support/expect-outcome.ts";
 import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
 import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -18,8 +19,7 @@ describe("a key", () => {
     const { primary } = placesOf(cluster, "everywhere");
     for (const { url } of cluster.workers) {
       const written = await put(url, "everywhere", { from: url });
-      expect(written.status).toBe(200);
-      expect(written.body).toMatchObject({ key: "everywhere", acks: 1, required: 1 });
+      expectAnswer(written, 200, { key: "everywhere", acks: 1, required: 1 });
       expect(written.body.node).toBe(primary.id);
       for (const reader of cluster.workers) {
         const read = await call("GET", `${reader.url}/kv/everywhere`);
@@ -86,10 +86,9 @@ describe("a key", () => {
 
   test("that is too large or invalid is rejected by every worker", async () => {
     for (const { url } of cluster.workers) {
-      const large = await put(url, "large", "x".repeat(70_000));
-      expect([large.status, large.body.outcome]).toEqual([413, "refused"]);
+      expectAnswer(await put(url, "large", "x".repeat(70_000)), 413, { outcome: "refused" });
       const bad = await call("PUT", `${url}/kv/bad`, '{"value":1e400}', JSON_TYPE);
-      expect([bad.status, bad.body.error]).toEqual([400, "invalid_request"]);
+      expectAnswer(bad, 400, { error: "invalid_request" });
     }
   });
 
@@ -108,8 +107,7 @@ describe("a forwarded request", () => {
     const headers = { ...JSON_TYPE, "x-kvnode-forwarded": "w9" };
     for (const { url } of [...replicas, ...others]) {
       const answer = await call("PUT", `${url}/kv/sent-on`, { value: 1 }, headers);
-      expect(answer.status).toBe(503);
-      expect(answer.body).toMatchObject({
+      expectAnswer(answer, 503, {
         error: "recovering",
         outcome: "refused",
         primary: primary.url,
@@ -185,9 +183,9 @@ describe("a worker's own endpoints", () => {
     expect(dump.body.compared).toMatchObject({ value: 1, epoch: 1 });
     for (const path of ["digest", "dump"]) {
       const refused = await call("GET", `${others[0]!.url}/${path}?partition=${partition}`);
-      expect([refused.status, refused.body.error]).toEqual([409, "not_member"]);
+      expectAnswer(refused, 409, { error: "not_member" });
       const bad = await call("GET", `${primary.url}/${path}?partition=x`);
-      expect([bad.status, bad.body.field]).toEqual([400, "partition"]);
+      expectAnswer(bad, 400, { field: "partition" });
     }
   });
 
@@ -205,13 +203,12 @@ describe("a worker's own endpoints", () => {
     const back = await call("PATCH", `${url}/config`, { maxDelay: 0 }, JSON_TYPE);
     expect(back.body.maxDelay).toBe("0ms");
     const refused = await call("PATCH", `${url}/config`, { writeQuorum: 1 }, JSON_TYPE);
-    expect([refused.status, refused.body.field]).toEqual([400, "writeQuorum"]);
+    expectAnswer(refused, 400, { field: "writeQuorum" });
   });
 
   test("a worker can't be promoted manually", async () => {
     const { url } = cluster.workers[0]!;
-    const answer = await call("POST", `${url}/admin/promote`);
-    expect([answer.status, answer.body.error]).toEqual([409, "unsafe"]);
+    expectAnswer(await call("POST", `${url}/admin/promote`), 409, { error: "unsafe" });
   });
 
   test("workers and the controller say how a partitioned cluster is resized", async () => {

@@ -20,19 +20,17 @@ test("times each follower, and shows which acknowledgement completed the write",
   const { url } = group.leader;
   await call("PATCH", `${url}/config`, { minDelay: "5ms", maxDelay: "40ms" });
   const written = await call("PUT", `${url}/kv/greeting`, { value: "hello" });
-  let seen = await look();
+  const seen = await look();
   const { key, version, required, minDelay, maxDelay } = seen as SeenWrite;
   expect([key, version, required]).toEqual(["greeting", written.body.version as string, 2]);
   expect([minDelay, maxDelay]).toEqual(["5ms", "40ms"]);
 
-  await waitUntil(
-    async () => {
-      seen = await look();
-      return seen?.copies.every(({ confirmedMs }) => confirmedMs !== null) === true;
-    },
-    { what: "every acknowledgement" },
-  );
-  const { copies, answeredMs, releasedBy } = seen as SeenWrite;
+  const confirmed = async () => {
+    const now = await look();
+    return now?.copies.every(({ confirmedMs }) => confirmedMs !== null) ? now : undefined;
+  };
+  const last = await waitUntil(confirmed, { what: "every acknowledgement" });
+  const { copies, answeredMs, releasedBy } = last;
   const sorted = copies.toSorted((one, other) => one.confirmedMs! - other.confirmedMs!);
   expect(sorted[1]).toMatchObject({ node: releasedBy, confirmedMs: answeredMs });
   for (const { delayMs, leftMs, arrivedMs, heldMs, confirmedMs } of copies) {

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { counts, endOf, type Operation } from "../../src/lab/linearizability/history.ts";
 import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
+import { forAll } from "../support/for-all.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { simulateRegister } from "./simulate-register.ts";
 import { type Model, type Step, searchSteps } from "./steps.ts";
@@ -40,19 +41,16 @@ describe("the general checker", () => {
       changed: fc.nat(15),
       value: fc.constantFrom("1", "2", undefined),
     });
-    fc.assert(
-      fc.property(histories, ({ seed, changed, value }) => {
-        const random = createSeededRandom(seed);
-        const history = simulateRegister({ random, clients: 4, operations: 8, values: 2 });
-        const told = history.map((each, index) =>
-          index === changed && each.kind === "read" ? { ...each, value } : each,
-        );
-        const expected = isLinearizableByBruteForce(told);
-        found[expected ? "yes" : "no"] += 1;
-        expect(searchSteps(toCalls(told), REGISTER, 1e6).found).toBe(expected);
-      }),
-      { numRuns: 4_000 },
-    );
+    forAll(4_000, [histories], ({ seed, changed, value }) => {
+      const random = createSeededRandom(seed);
+      const history = simulateRegister({ random, clients: 4, operations: 8, values: 2 });
+      const told = history.map((each, index) =>
+        index === changed && each.kind === "read" ? { ...each, value } : each,
+      );
+      const expected = isLinearizableByBruteForce(told);
+      found[expected ? "yes" : "no"] += 1;
+      expect(searchSteps(toCalls(told), REGISTER, 1e6).found).toBe(expected);
+    });
     expect(found.yes).toBeGreaterThan(500);
     expect(found.no).toBeGreaterThan(100);
   });

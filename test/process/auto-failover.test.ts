@@ -85,7 +85,6 @@ describe("a cluster with --auto-failover", () => {
     const output = () => /^(worker\d) is now the leader .*: [\d.]+ s without writes.*$/m;
     const line = await waitUntil(() => output().exec(cluster.stdout()) ?? undefined, {
       what: "the time without writes",
-      timeoutMs: 30_000,
     });
     expect(line[1]).not.toBe(leader);
     expect(line[0]).toContain(`from the exit of ${leader}`);

@@ -1,6 +1,7 @@
 /** The CLI commands as a user or script runs them, against real processes. */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { expectExit } from "../support/expect-outcome.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
 import { logged } from "../support/guarded-nodes.ts";
 import {
@@ -90,9 +91,7 @@ describe("the command line", () => {
 
   test("refuses a key that is not valid UTF-8 instead of using a different key", async () => {
     const script = 'kvnode get "$(printf "caf\\351")"';
-    const { code, stderr } = await runShell(script);
-    expect(code).toBe(2);
-    expect(stderr).toContain('The argument "caf\ufffd" is not valid UTF-8');
+    expectExit(await runShell(script), 2, 'The argument "caf\ufffd" is not valid UTF-8');
     // This is how the npm launcher passes the same bytes.
     const env = { KVNODE_CALLED: "npx kvnode" };
     expect(await runKvnode(["get", "caf\ufffd"], { env })).toMatchObject({ code: 2 });
@@ -158,11 +157,9 @@ describe("the command line", () => {
   });
 
   test("detects a server that is not a kvnode", async () => {
-    const server = Bun.serve({ port: freePort(), fetch: () => new Response("<html>") });
-    const { code, stderr } = await runKvnode(["get", "a", "--node", server.url.href]);
-    await server.stop(true);
-    expect(code).toBe(3);
-    expect(stderr).toContain("is not a kvnode (HTTP 200)");
+    using server = Bun.serve({ port: freePort(), fetch: () => new Response("<html>") });
+    const finished = await runKvnode(["get", "a", "--node", server.url.href]);
+    expectExit(finished, 3, "is not a kvnode (HTTP 200)");
   });
 
   test("never suggests replacing a leader that only this client cannot reach", async () => {
@@ -178,22 +175,19 @@ describe("the command line", () => {
 
   test("reports a write as indeterminate if the connection breaks midway", async () => {
     const socket = { data: (client: Bun.Socket) => void client.end() };
-    const server = Bun.listen({ hostname: "127.0.0.1", port: freePort(), socket });
+    using server = Bun.listen({ hostname: "127.0.0.1", port: freePort(), socket });
     const node = `127.0.0.1:${server.port}`;
     const write = await runKvnode(["put", "a", "1", "--node", node]);
     const read = await runKvnode(["get", "a", "--node", node]);
-    server.stop(true);
     expect([write.code, read.code]).toEqual([4, 3]);
     expect(write.stderr).toContain("may or may not have been applied");
   });
 
   test("times out on a node that does not respond", async () => {
-    const server = Bun.listen({ hostname: "127.0.0.1", port: freePort(), socket: { data() {} } });
+    using server = Bun.listen({ hostname: "127.0.0.1", port: freePort(), socket: { data() {} } });
     const node = `127.0.0.1:${server.port}`;
-    const { code, stderr } = await runKvnode(["get", "a", "--node", node, "--timeout", "200ms"]);
-    server.stop(true);
-    expect(code).toBe(3);
-    expect(stderr).toContain("did not respond within 200 ms");
+    const finished = await runKvnode(["get", "a", "--node", node, "--timeout", "200ms"]);
+    expectExit(finished, 3, "did not respond within 200 ms");
   });
 });
 
@@ -283,9 +277,7 @@ describe("the commands with a group of three", () => {
   });
 
   test("a value that cannot be stored exactly is a usage error", async () => {
-    const { code, stderr } = await run(["put", "id", "12345678901234567890"]);
-    expect(code).toBe(2);
-    expect(stderr).toMatch(REFUSED);
+    expectExit(await run(["put", "id", "12345678901234567890"]), 2, REFUSED);
   });
 
   test("status shows every node, whichever node is queried", async () => {
@@ -335,9 +327,7 @@ describe("the commands with a group of three", () => {
       code: 0,
       stdout: `${follower} is ready\n`,
     });
-    const unreachable = await runKvnode(["health"], { env: { PORT: String(freePort()) } });
-    expect(unreachable.code).toBe(1);
-    expect(unreachable.stderr).toMatch(REFUSED);
+    expectExit(await runKvnode(["health"], { env: { PORT: String(freePort()) } }), 1, REFUSED);
   });
 
   test("writes are refused while a follower is down, and status and check show why", async () => {
@@ -354,9 +344,7 @@ describe("the commands with a group of three", () => {
     const table = await run(["status"]);
     expect(table.code).toBe(0);
     expect(table.stdout).toMatch(/follower1 .*unreachable/);
-    const check = await run(["check", "--wait", "0s"]);
-    expect(check.code).toBe(3);
-    expect(check.stderr).toContain("follower1");
+    expectExit(await run(["check", "--wait", "0s"]), 3, "follower1");
     expect(await run(["health", "--ready"])).toMatchObject({ code: 1 });
 
     const again = startNode(gone!.env);
@@ -390,8 +378,7 @@ describe("kvnode serve", () => {
     });
     await waitUntilReady(leader);
     const put = await runKvnode(["put", "k", "1", "--node", follower.url]);
-    expect(put.code).toBe(1);
-    expect(put.stderr).toContain("set ADDRESS on the leader");
+    expectExit(put, 1, "set ADDRESS on the leader");
     expect(follower.stdout()).toContain("address.misleading");
     await stopAll([leader, follower]);
   });
@@ -400,11 +387,9 @@ describe("kvnode serve", () => {
     const port = String(freePort());
     const first = startNode({ NODE_ID: "first", PORT: port, WRITE_QUORUM: "0" });
     await waitUntilReady(first);
-    const { code, stderr } = await runKvnode(["serve", "--port", port]);
+    const finished = await runKvnode(["serve", "--port", port]);
     await first.stop();
-    expect(code).toBe(2);
-    expect(stderr).toMatch(REFUSED);
-    expect(stderr).toContain(port);
+    expectExit(finished, 2, REFUSED, port);
   });
 });
 
@@ -423,14 +408,10 @@ describe("kvnode cluster", () => {
   test("accepts a first write, prints next steps and stops all its nodes", async () => {
     const [port = 0] = freePorts(6);
     const cluster = startKvnode(["cluster", "--port", String(port)]);
-    await waitUntil(
-      async () => {
-        const headers = { "content-type": "application/json" };
-        const write = { method: "PUT", headers, body: '{"value":1}' };
-        return (await fetch(`http://127.0.0.1:${port}/kv/first`, write)).ok;
-      },
-      { what: "the first write", intervalMs: 5 },
-    );
+    const headers = { "content-type": "application/json" };
+    const write = { method: "PUT", headers, body: '{"value":1}' };
+    const isWritten = async () => (await fetch(`http://127.0.0.1:${port}/kv/first`, write)).ok;
+    await waitUntil(isWritten, { what: "the first write", intervalMs: 5 });
     await cluster.untilPrinted("Ctrl-C");
     const pids = pidsOf(cluster);
     expect(pids).toHaveLength(6);
@@ -462,10 +443,9 @@ describe("kvnode cluster", () => {
 
   test("starts nothing when a port is taken", async () => {
     const [port = 0] = freePorts(3);
-    const other = Bun.listen({ hostname: "127.0.0.1", port: port + 2, socket: { data() {} } });
+    using other = Bun.listen({ hostname: "127.0.0.1", port: port + 2, socket: { data() {} } });
     const args = ["cluster", "--port", String(port), "--followers", "2"];
     const { code, stdout, stderr } = await runKvnode(args);
-    other.stop(true);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(REFUSED);
     expect(stderr).toContain(`already listening on port ${port + 2}.`);
@@ -474,10 +454,9 @@ describe("kvnode cluster", () => {
   test("names the process that is using its port", async () => {
     const port = String(freePort());
     const node = await startAlone({ PORT: port });
-    const { code, stderr } = await runKvnode(["cluster", "--port", port, "--followers", "0"]);
+    const finished = await runKvnode(["cluster", "--port", port, "--followers", "0"]);
     await node.stop();
-    expect(code).toBe(2);
-    expect(stderr).toContain(`process ${node.pid} (`);
+    expectExit(finished, 2, `process ${node.pid} (`);
   });
 
   test("reports on exit that a manually started node is still running", async () => {

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { expectExit } from "../support/expect-outcome.ts";
 import { KVNODE_COMMAND, runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { longCommand } from "../support/long-command.ts";
 import { startedFamily, untilEnded, writeFamily } from "../support/process-family.ts";
@@ -57,9 +58,7 @@ describe.skipIf(notLinux)("no process of a command outlives its lock", () => {
     process.kill(family.guard, "SIGKILL");
     await untilFree("guard");
     expect(family.running()).toEqual([]);
-    const { code, stderr } = await kvnode.finished;
-    expect(code).toBe(70);
-    expect(stderr).toContain("The command-guard process was killed");
+    expectExit(await kvnode.finished, 70, "The command-guard process was killed");
   });
 
   test("when the command leaves them in the background", async () => {

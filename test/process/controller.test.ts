@@ -3,9 +3,10 @@ import { describe, expect, test } from "bun:test";
 import { truncateSync } from "node:fs";
 import { join } from "node:path";
 import { call } from "../support/call.ts";
+import { expectExit } from "../support/expect-outcome.ts";
 import { freePort } from "../support/free-port.ts";
 import { beat } from "../support/http-controller.ts";
-import { type Finished, runKvnode, startNode } from "../support/kvnode-process.ts";
+import { runKvnode, startNode } from "../support/kvnode-process.ts";
 import { ScriptedWorker, SETTINGS } from "../support/scripted-worker.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { untilStatus } from "../support/until-answer.ts";
@@ -33,12 +34,6 @@ async function startIn(directory: string, env: Record<string, string> = {}) {
 function refusalIn(directory: string, env: Record<string, string> = {}) {
   const args = ["serve", "--role", "controller", "--port", String(freePort())];
   return runKvnode([...args, "--data-dir", directory], { env });
-}
-
-function expectRefusal({ code, stderr }: Finished, expectedMessage: string): void {
-  expect(stderr).toMatch(ONE_LINE);
-  expect(stderr).toContain(expectedMessage);
-  expect(code).toBe(2);
 }
 
 /** Sends heartbeats for the workers until all partitions are placed. */
@@ -78,21 +73,20 @@ describe("a controller", () => {
     const first = await startIn(directory);
     await beat(first.url, [new ScriptedWorker("w1")]);
     const twice = await refusalIn(directory);
-    expectRefusal(twice, `is in use by the node controller (process ${first.pid})`);
+    expectExit(twice, 2, ONE_LINE, `is in use by the node controller (process ${first.pid})`);
     await first.stop();
     for (const [env, expectedMessage] of [
       [{ PARTITIONS: "9" }, `PARTITIONS="9" is not allowed: this cluster was created with 8`],
       [{ REPLICAS: "4" }, `REPLICAS="4" is not allowed: this cluster was created with 3`],
       [{ WRITE_QUORUM: "3" }, `WRITE_QUORUM="3" is not allowed: this cluster was created with 2`],
     ] as const) {
-      const refused = await refusalIn(directory, env);
-      expectRefusal(refused, expectedMessage);
+      expectExit(await refusalIn(directory, env), 2, ONE_LINE, expectedMessage);
     }
     const same = { PARTITIONS: String(SETTINGS.partitions), REPLICAS: "3", WRITE_QUORUM: "2" };
     const again = await startIn(directory, same);
     await again.stop();
     truncateSync(join(directory, "kvnode.db"), 4_096);
     const damaged = await refusalIn(directory);
-    expectRefusal(damaged, "restore the latest copy of its directory");
+    expectExit(damaged, 2, ONE_LINE, "restore the latest copy of its directory");
   });
 });

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { chmodSync, copyFileSync, truncateSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { expectExit } from "../support/expect-outcome.ts";
 import { freePort } from "../support/free-port.ts";
 import { logged } from "../support/guarded-nodes.ts";
 import { KVNODE_COMMAND, runKvnode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
@@ -26,8 +27,7 @@ test("a directory in use is refused, naming its node, until that node is killed"
   await waitUntilReady(node);
   expect(logged(node, "node.started")).toMatchObject([{ DATA_DIR: directory }]);
   const second = await serveIn(directory);
-  expect(second.code).toBe(2);
-  expect(second.stderr).toMatch(ONE_LINE);
+  expectExit(second, 2, ONE_LINE);
   expect(second.stderr).toContain(
     `The directory ${directory} is in use by the node first (process ${node.pid})`,
   );
@@ -43,13 +43,8 @@ test("a damaged file or an invalid directory fails startup with a one-line error
   await waitUntilReady(node);
   await node.stop();
   truncateSync(join(directory, "kvnode.db"), 0);
-  const empty = await serveIn(directory);
-  expect(empty.code).toBe(2);
-  expect(empty.stderr).toMatch(ONE_LINE);
-  expect(empty.stderr).toContain("kvnode.db is empty");
-  const impossible = await serveIn(join(directory, "kvnode.db", "data"));
-  expect(impossible.code).toBe(2);
-  expect(impossible.stderr).toMatch(ONE_LINE);
+  expectExit(await serveIn(directory), 2, ONE_LINE, "kvnode.db is empty");
+  expectExit(await serveIn(join(directory, "kvnode.db", "data")), 2, ONE_LINE);
 });
 
 // Root can access any directory, so it runs the node as another user.

@@ -1,13 +1,14 @@
 /** What happens to a group of real nodes when its leader stops. */
 import { describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
+import { expectAnswer } from "../support/expect-outcome.ts";
 import { type GroupNode, startGroup } from "../support/kvnode-process.ts";
 import { untilBody } from "../support/until-answer.ts";
 
 describe("a leader that receives SIGTERM", () => {
   test("completes its pending writes, then exits with 0", async () => {
     const env = { WRITE_QUORUM: "2", MIN_DELAY: "300ms", MAX_DELAY: "300ms" };
-    const group = await startGroup({ followers: 2, env });
+    await using group = await startGroup({ followers: 2, env });
     const writes = Array.from({ length: 5 }, (_, key) =>
       call("PUT", `${group.leader.url}/kv/${key}`, { value: key }),
     );
@@ -16,22 +17,18 @@ describe("a leader that receives SIGTERM", () => {
     const answers = await Promise.all(writes);
     expect(answers.map(({ status }) => status)).toEqual([200, 200, 200, 200, 200]);
     expect((await group.leader.finished).code).toBe(0);
-    await group.stop();
   });
 
   test("reports a write that cannot complete as indeterminate, before its timeout", async () => {
     const env = { WRITE_QUORUM: "1", REPLICATION_TIMEOUT: "600s" };
-    const group = await startGroup({ followers: 1, env });
+    await using group = await startGroup({ followers: 1, env });
     const [follower] = group.followers as [GroupNode];
     follower.kill("SIGSTOP");
     const write = call("PUT", `${group.leader.url}/kv/a`, { value: 1 });
     await untilBody(`${group.leader.url}/status`, ({ keys }) => keys === 1);
     group.leader.kill("SIGTERM");
-    const answer = await write;
-    expect(answer.status).toBe(504);
-    expect(answer.body).toMatchObject({ error: "quorum_unreachable", outcome: "indeterminate" });
+    expectAnswer(await write, 504, { error: "quorum_unreachable", outcome: "indeterminate" });
     expect((await group.leader.finished).code).toBe(0);
     follower.kill("SIGCONT");
-    await group.stop();
   });
 });

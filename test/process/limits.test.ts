@@ -61,7 +61,7 @@ test.if(FULL_SUITE)(
 describe.if(FULL_SUITE)("a node with 2,000 slow clients", () => {
   test("serves others, reconnects followers and times the slow clients out", async () => {
     const env = { WRITE_QUORUM: "1", IDLE_TIMEOUT: "1s" };
-    const group = await startGroup({ followers: 2, env });
+    await using group = await startGroup({ followers: 2, env });
     const [follower, other] = group.followers as [GroupNode, GroupNode];
     const slow = await openSlowClients(portOf(group.leader), 2_000, (index) =>
       index % 4 === 0 ? PARTIAL_BODY : PARTIAL_HEADERS,
@@ -91,14 +91,13 @@ describe.if(FULL_SUITE)("a node with 2,000 slow clients", () => {
     slowAtFollower.close();
     expect((await call("GET", `${group.leader.url}/kv?prefix=slow`)).body.items).toEqual([]);
     await again.stop();
-    await group.stop();
   });
 });
 
 describe("more connections than MAX_CONNECTIONS", () => {
   test("cause idle connections to be closed and excess requests to be refused", async () => {
     const env = { WRITE_QUORUM: "1", MAX_CONNECTIONS: "60", REPLICATION_TIMEOUT: "3s" };
-    const group = await startGroup({ followers: 1, env });
+    await using group = await startGroup({ followers: 1, env });
     const { leader } = group;
     const [follower] = group.followers as [GroupNode];
 
@@ -130,25 +129,26 @@ describe("more connections than MAX_CONNECTIONS", () => {
     await waitUntil(() => answered("200") === 60, { what: "the other writes to be acknowledged" });
     expect((await call("GET", `${leader.url}/kv?prefix=w`)).body.items).toHaveLength(60);
     writers.close();
-    await group.stop();
   });
 });
 
 describe("one connection", () => {
   test("has at most one write in flight, and a pipelined write is never applied", async () => {
-    const group = await startGroup({ followers: 1, env: { WRITE_QUORUM: "1", MIN_DELAY: "50ms" } });
+    await using group = await startGroup({
+      followers: 1,
+      env: { WRITE_QUORUM: "1", MIN_DELAY: "50ms" },
+    });
     const write = (key: string) =>
       `PUT /kv/${key} HTTP/1.1\r\nHost: node\r\nContent-Length: 11\r\n\r\n{"value":1}`;
     const client = await openSlowClients(portOf(group.leader), 1, () => write("a") + write("b"));
     await waitUntil(() => client.open() === 0, { what: "the connection to be closed" });
     expect((await call("GET", `${group.leader.url}/kv/b`)).status).toBe(404);
-    await group.stop();
   });
 });
 
 describe("links from other nodes", () => {
   test("are limited in number, and further links are refused", async () => {
-    const group = await startGroup({ followers: 1 });
+    await using group = await startGroup({ followers: 1 });
     const [follower] = group.followers as [GroupNode];
     const url = `${follower.url.replace("http", "ws")}/peer`;
     const sockets = Array.from({ length: 80 }, () => new WebSocket(url));
@@ -163,6 +163,5 @@ describe("links from other nodes", () => {
     expect([refused.status, refused.body.error]).toEqual([503, "overloaded"]);
     expect((await call("PUT", `${group.leader.url}/kv/a`, { value: 1 })).status).toBe(200);
     for (const socket of sockets) socket.terminate();
-    await group.stop();
   });
 });

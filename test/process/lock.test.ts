@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { expectExit } from "../support/expect-outcome.ts";
 import { freePort } from "../support/free-port.ts";
 import {
   type KvnodeProcess,
@@ -88,8 +89,7 @@ describe("kvnode lock", () => {
     const holder = lock(["renewed", "--ttl", "2s", ...working("a")], cwd);
     const first = await waitUntil(() => holding("renewed"), { what: "the lock to be taken" });
     const other = await lock(["renewed", "--wait", "3s", "--", "true"]).finished;
-    expect(other.code).toBe(1);
-    expect(other.stderr).toContain("The lock renewed is held by ");
+    expectExit(other, 1, "The lock renewed is held by ");
     expect(await holding("renewed")).toBe(first);
     writeFileSync(join(cwd, "go"), "");
     expect(await holder.finished).toMatchObject({ code: 0, stderr: "" });
@@ -115,9 +115,7 @@ describe("kvnode lock", () => {
     await waitUntil(() => existsSync(join(cwd, "log")), { what: "the command to run" });
     expect(await runKvnode(["delete", "late"], command)).toMatchObject({ code: 0 });
     writeFileSync(join(cwd, "go"), "");
-    const { code, stderr } = await holder.finished;
-    expect(code).toBe(4);
-    expect(stderr).toContain("The lock late was lost before the command exited");
+    expectExit(await holder.finished, 4, "The lock late was lost before the command exited");
   });
 
   test("forwards signals to the command and waits for it to exit", async () => {
@@ -166,10 +164,8 @@ describe("kvnode lock", () => {
     const cwd = newDirectory();
     writeFileSync(join(cwd, "plain"), "true\n");
     writeFileSync(join(cwd, "broken"), "#!/no/such/interpreter\n", { mode: 0o755 });
-    const { code, stderr } = await lock(["broken", "--", file], cwd).finished;
-    expect(code).toBe(2);
-    expect(stderr).toMatch(/^kvnode: [^\n]+\n$/);
-    expect(stderr).toContain(expectedMessage);
+    const finished = await lock(["broken", "--", file], cwd).finished;
+    expectExit(finished, 2, /^kvnode: [^\n]+\n$/, expectedMessage);
     expect(await holding("broken")).toBeUndefined();
   });
 
@@ -189,13 +185,11 @@ test("kvnode lock terminates the command if the lock cannot be renewed in time",
   });
   await waitUntil(() => existsSync(join(cwd, "log")), { what: "the command to run" });
   node.kill("SIGKILL");
-  const { code, stderr } = await holder.finished;
-  expect(code).toBe(4);
-  expect(stderr).toContain("The lock a was lost (it could not be renewed in time)");
+  expectExit(await holder.finished, 4, "The lock a was lost (it could not be renewed in time)");
 });
 
 test("kvnode lock keeps its lock when the leader that granted it fails", async () => {
-  const group = await startGroup({ followers: 2, env: { WRITE_QUORUM: "1" } });
+  await using group = await startGroup({ followers: 2, env: { WRITE_QUORUM: "1" } });
   const { leader, followers } = group;
   const cwd = newDirectory();
   const args = ["lock", "a", "--ttl", "1h", "--node", leader.url, ...working("a")];
@@ -208,5 +202,4 @@ test("kvnode lock keeps its lock when the leader that granted it fails", async (
   writeFileSync(join(cwd, "go"), "");
   expect(await holder.finished).toMatchObject({ code: 0, stderr: "" });
   expect(await runKvnode(["get", "a", ...node])).toMatchObject({ code: 1 });
-  await group.stop();
 });

@@ -41,14 +41,8 @@ async function amongClients(all: readonly GroupNode[], command: () => Promise<vo
 function untilBlocked({ url }: GroupNode) {
   const probe = () =>
     fetch(`${url}/health`, { tls: { ca: authority.cert }, signal: AbortSignal.timeout(200) });
-  return waitUntil(
-    () =>
-      probe().then(
-        () => false,
-        () => true,
-      ),
-    { what: "the command to start" },
-  );
+  const fails = async () => (await probe().catch(() => undefined)) === undefined;
+  return waitUntil(fails, { what: "the command to start" });
 }
 
 async function startGroup() {

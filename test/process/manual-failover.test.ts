@@ -20,7 +20,7 @@ import { untilBody, untilStatus } from "../support/until-answer.ts";
 const makeDirectory = temporaryDirectories();
 
 /** Five followers with write quorum 3, so an election needs 3 of 6 votes. */
-async function startSix(): Promise<Group & { followers: GroupNode[] }> {
+async function startSix(): Promise<Group> {
   const group = await startGroup({ followers: 5, env: { WRITE_QUORUM: "3" } });
   for (let index = 0; index < 50; index++) {
     const { status } = await call("PUT", `${group.leader.url}/kv/${index}`, { value: index });
@@ -41,7 +41,7 @@ async function expectAllThere(node: GroupNode): Promise<void> {
 
 describe("a leader that was killed", () => {
   test("is replaced by promote, which commands follow, and rejoins as a follower", async () => {
-    const group = await startSix();
+    await using group = await startSix();
     const [first, second] = group.followers as [GroupNode, GroupNode];
     await group.leader.stop("SIGKILL");
 
@@ -84,11 +84,10 @@ describe("a leader that was killed", () => {
     const refused = await call("PUT", `${back.url}/kv/x`, { value: 1 });
     expect([refused.status, refused.body.leader]).toEqual([403, first.url]);
     back.kill("SIGTERM");
-    await group.stop();
   });
 
   test("can be replaced by a node with too few followers for writes, with a warning", async () => {
-    const group = await startSix();
+    await using group = await startSix();
     const [first, second, third, ...others] = group.followers as [...GroupNode[], GroupNode];
     await stopAll([group.leader, ...others], "SIGKILL");
     const promoted = await on(first as GroupNode, "promote");
@@ -101,11 +100,10 @@ describe("a leader that was killed", () => {
     expect(await runShell(advised)).toMatchObject({ code: 0 });
     expect((await on(second as GroupNode, "put", "after", "1")).code).toBe(0);
     expect((await call("GET", `${third?.url}/ready`)).status).toBe(200);
-    await group.stop();
   });
 
   test("is not replaced if a write could be lost, unless forced", async () => {
-    const group = await startSix();
+    await using group = await startSix();
     const [first, second, ...others] = group.followers as [GroupNode, GroupNode, ...GroupNode[]];
     await stopAll([group.leader, ...others], "SIGKILL");
 
@@ -126,12 +124,11 @@ describe("a leader that was killed", () => {
     expect((await call("GET", `${first.url}/metrics`)).text).toMatch(
       /^kvnode_possible_losses [1-9]/m,
     );
-    await group.stop();
   });
 
   test("reports pending writes as indeterminate when fenced, then becomes a follower", async () => {
     const env = { WRITE_QUORUM: "2", REPLICATION_TIMEOUT: "20s" };
-    const group = await startGroup({ followers: 2, env });
+    await using group = await startGroup({ followers: 2, env });
     const [first, second] = group.followers as [GroupNode, GroupNode];
     // The write waits for the second follower, which learns of the new leader before it can
     // respond.
@@ -149,13 +146,12 @@ describe("a leader that was killed", () => {
       leader: first.url,
     });
     expect(await on(second, "check")).toMatchObject({ code: 0 });
-    await group.stop();
   });
 });
 
 describe("a lower quorum that can't be committed", () => {
   test("names the missing nodes, and takes effect immediately if forced", async () => {
-    const group = await startGroup({ followers: 2, env: { WRITE_QUORUM: "2" } });
+    await using group = await startGroup({ followers: 2, env: { WRITE_QUORUM: "2" } });
     const [first] = group.followers as [GroupNode, GroupNode];
     await first.stop("SIGKILL");
     // A change sent before the leader notices the loss would stay pending instead of being refused.
@@ -168,7 +164,6 @@ describe("a lower quorum that can't be committed", () => {
     const forced = await call("PATCH", config, { writeQuorum: 1, force: true });
     expect([forced.status, forced.body.writeQuorum]).toEqual([200, 1]);
     expect((await call("PUT", `${group.leader.url}/kv/a`, { value: 1 })).status).toBe(200);
-    await group.stop();
   });
 });
 

@@ -30,6 +30,10 @@ async function statusOf({ url }: LocalCluster): Promise<Status> {
   return (await (await fetch(`${url}/status`)).json()) as Status;
 }
 
+async function workerIn(cluster: LocalCluster, id: string) {
+  return (await statusOf(cluster)).workers.find((worker) => worker.id === id);
+}
+
 async function everythingIsOk(cluster: LocalCluster): Promise<void> {
   await waitUntil(
     async () => (await statusOf(cluster)).partitions.every(({ state }) => state === "ok"),
@@ -110,13 +114,8 @@ describe("the commands with a partitioned cluster of four", () => {
 
       const undone = await runKvnode(["drain", "worker4", "--undo", "--node", cluster.worker(2)]);
       expect(undone).toMatchObject({ code: 0 });
-      await waitUntil(
-        async () => {
-          const { workers } = await statusOf(cluster);
-          return (workers.find(({ id }) => id === "worker4")?.partitions ?? 0) > 0;
-        },
-        { what: "worker4 to have partitions again", timeoutMs: MINUTE },
-      );
+      const hasShare = async () => (await workerIn(cluster, "worker4"))?.partitions;
+      await waitUntil(hasShare, { what: "worker4 to have partitions again", timeoutMs: MINUTE });
       await everythingIsOk(cluster);
     },
     3 * MINUTE,
@@ -130,13 +129,8 @@ describe("the commands with a partitioned cluster of four", () => {
 
   test("a killed worker is detected, and its replicas are rebuilt on other workers", async () => {
     process.kill(cluster.pidOf("worker2"), "SIGKILL");
-    await waitUntil(
-      async () => {
-        const { workers } = await statusOf(cluster);
-        return workers.find(({ id }) => id === "worker2")?.status === "down";
-      },
-      { what: "worker2 to be down", timeoutMs: 15_000 },
-    );
+    const isDown = async () => (await workerIn(cluster, "worker2"))?.status === "down";
+    await waitUntil(isDown, { what: "worker2 to be down", timeoutMs: 15_000 });
     await everythingIsOk(cluster);
     const put = await runKvnode(["put", "after", "1", "--node", cluster.worker(1)]);
     expect(put.code).toBe(0);

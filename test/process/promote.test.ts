@@ -1,5 +1,6 @@
 /** How `kvnode promote` and commands that follow a leader handle each kind of response. */
 import { describe, expect, test } from "bun:test";
+import { expectExit } from "../support/expect-outcome.ts";
 import { freePort } from "../support/free-port.ts";
 import { runKvnode, startGroup } from "../support/kvnode-process.ts";
 import { startScriptedNode, statusOf } from "../support/scripted-node.ts";
@@ -8,7 +9,7 @@ const promote = (url: string, ...args: string[]) => runKvnode(["promote", "--nod
 
 describe("kvnode promote", () => {
   test("reports that the node is already the leader, also as JSON", async () => {
-    const group = await startGroup({ followers: 1 });
+    await using group = await startGroup({ followers: 1 });
     const { url } = group.leader;
     const status = await fetch(`${url}/status`);
     const { epoch } = (await status.json()) as { epoch: number };
@@ -21,7 +22,6 @@ describe("kvnode promote", () => {
     const ready = { ready: true, reason: null };
     const leads = { node: "leader", role: "leader", epoch, leader: url };
     expect(JSON.parse(stdout)).toEqual({ ...leads, ...ready });
-    await group.stop();
   });
 
   test("prints the node's error if promotion is unsafe, also as JSON", async () => {
@@ -37,7 +37,7 @@ describe("kvnode promote", () => {
 
   test("polls the node until it is leader if the response is lost", async () => {
     let asked = 0;
-    const listener = Bun.listen({
+    using listener = Bun.listen({
       hostname: "127.0.0.1",
       port: freePort(),
       socket: {
@@ -56,7 +56,6 @@ describe("kvnode promote", () => {
       },
     });
     const { code, stdout } = await promote(`127.0.0.1:${listener.port}`);
-    listener.stop(true);
     expect({ code, stdout }).toEqual({
       code: 0,
       stdout: "n (http://n:1) is the leader in epoch 2.\n",
@@ -66,11 +65,9 @@ describe("kvnode promote", () => {
   });
 
   test("times out and reports that the outcome is unknown", async () => {
-    const listener = Bun.listen({ hostname: "127.0.0.1", port: freePort(), socket: { data() {} } });
-    const { code, stderr } = await promote(`127.0.0.1:${listener.port}`, "--timeout", "300ms");
-    listener.stop(true);
-    expect(code).toBe(4);
-    expect(stderr).toContain("may still be trying: see kvnode status");
+    using listener = Bun.listen({ hostname: "127.0.0.1", port: freePort(), socket: { data() {} } });
+    const finished = await promote(`127.0.0.1:${listener.port}`, "--timeout", "300ms");
+    expectExit(finished, 4, "may still be trying: see kvnode status");
   });
 });
 
@@ -82,7 +79,7 @@ describe("a command that is redirected from one leader to the next", () => {
     );
 
   test("follows the redirects to the last leader", async () => {
-    const group = await startGroup({ followers: 0 });
+    await using group = await startGroup({ followers: 0 });
     const second = startScriptedNode(() => notLeader(group.leader.url));
     const first = startScriptedNode(() => notLeader(second.url));
     const put = await runKvnode(["put", "a", "1", "--node", first.url]);
@@ -93,16 +90,14 @@ describe("a command that is redirected from one leader to the next", () => {
     );
     const args = ["get", "a", "--level", "linearizable", "--node", first.url];
     expect(await runKvnode(args)).toMatchObject({ code: 0, stdout: "1\n" });
-    await group.stop();
   });
 
   test("stops if the redirects form a loop", async () => {
     const urls: string[] = [];
     const nodes = [0, 1].map((index) => startScriptedNode(() => notLeader(urls[1 - index] ?? "")));
     urls.push(...nodes.map(({ url }) => url));
-    const { code, stderr } = await runKvnode(["delete", "a", "--node", urls[0] ?? "", "--json"]);
-    expect(code).toBe(1);
-    expect(stderr).toContain("Another one leads.");
+    const finished = await runKvnode(["delete", "a", "--node", urls[0] ?? "", "--json"]);
+    expectExit(finished, 1, "Another one leads.");
     expect(nodes.flatMap(({ asked }) => asked)).toHaveLength(6);
   });
 });

@@ -21,13 +21,12 @@ const both = names.flatMap((name) => [name, name.toLowerCase()]);
 const env = Object.fromEntries(both.map((name) => [name, `http://127.0.0.1:${port}`]));
 
 test("a group and the CLI connect to nodes directly", async () => {
-  const group = await startGroup({ followers: 1, env });
+  await using group = await startGroup({ followers: 1, env });
   const follower = group.followers[0]?.url ?? "";
   const put = await runKvnode(["put", "k", "1", "--node", follower], { env });
   expect(put).toMatchObject({ code: 0 });
   const read = ["get", "k", "--level", "linearizable", "--node", follower];
   expect(await runKvnode(read, { env })).toMatchObject({ code: 0, stdout: "1\n" });
-  await group.stop();
   expect(asked).toBe(0);
 });
 

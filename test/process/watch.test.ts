@@ -138,7 +138,7 @@ describe("kvnode watch", () => {
   });
 
   test("resumes on another node when its node stops, and misses no change", async () => {
-    const pair = await startGroup({ followers: 2, env: { WRITE_QUORUM: "1" } });
+    await using pair = await startGroup({ followers: 2, env: { WRITE_QUORUM: "1" } });
     const [gone] = pair.followers;
     const watching = watch("--node", gone!.url);
     await untilWatching(watching);
@@ -152,7 +152,6 @@ describe("kvnode watch", () => {
     expect(watching.stdout().split("\n")[1]).toBe('{"event":"catching-up"}');
     expect(watching.stdout()).toContain('{"event":"caught-up"}\n');
     await end(watching);
-    await pair.stop();
   });
 });
 

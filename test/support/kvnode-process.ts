@@ -125,7 +125,7 @@ export interface GroupNode extends KvnodeProcess {
   readonly env: Readonly<Record<string, string>>;
 }
 
-export interface Group {
+export interface Group extends AsyncDisposable {
   readonly leader: GroupNode;
   readonly followers: GroupNode[];
   /** Sends SIGTERM to all nodes and waits until they exit. */
@@ -155,15 +155,9 @@ export async function startGroup(options: {
     PORT: String(leaderPort),
     FOLLOWERS: ports.map((port) => `127.0.0.1:${port}`).join(","),
   });
-  const group: Group = {
-    leader,
-    followers,
-    async stop() {
-      await stopAll([leader, ...followers]);
-    },
-  };
+  const stop = async () => void (await stopAll([leader, ...followers]));
   await waitUntilReady(leader);
-  return group;
+  return { leader, followers, stop, [Symbol.asyncDispose]: stop };
 }
 
 /** Starts `kvnode serve` with these settings; NODE_ID and PORT must be among them. */

@@ -119,7 +119,6 @@ export class Fleet {
     const node = this.#running.get(id);
     await waitUntil(async () => (await fetch(`${url}/ready`)).ok, {
       what: `${id} to be ready (${node?.stderr()}${node?.stdout().slice(-500)})`,
-      timeoutMs: 30_000,
     });
   }
 }

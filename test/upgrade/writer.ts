@@ -63,10 +63,7 @@ export class Writer {
 
   /** Resolves when a total of `count` writes has been acknowledged. */
   async reaches(count: number): Promise<void> {
-    await waitUntil(() => this.#count >= count, {
-      what: `${count} acknowledged writes`,
-      timeoutMs: 30_000,
-    });
+    await waitUntil(() => this.#count >= count, { what: `${count} acknowledged writes` });
   }
 
   more(count: number): Promise<void> {

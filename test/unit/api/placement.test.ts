@@ -9,6 +9,7 @@ import {
   scoreOf,
   workerSeed,
 } from "../../../src/api/placement.ts";
+import { forAll } from "../../support/for-all.ts";
 
 function workers(count: number): { id: string; slot: number }[] {
   return Array.from({ length: count }, (_, slot) => ({ id: `worker${slot + 1}`, slot }));
@@ -62,21 +63,19 @@ describe("a key's hash tag", () => {
 
 describe("Candidates", () => {
   test("returns the highest scores first, as a full sort would", () => {
-    fc.assert(
-      fc.property(fc.nat(100_000), fc.integer({ min: 1, max: 40 }), (partition, count) => {
-        const sorted = workers(count)
-          .map(({ id, slot }) => ({
-            slot,
-            score: scoreOf(partitionSeed(partition), workerSeed(id)),
-          }))
-          .sort((one, other) => other.score - one.score);
-        const slots = new Int32Array(3);
-        const into = { slots, scores: new Float64Array(3), at: 0 };
-        new Candidates(workers(count)).best(partition, 3, into);
-        const expected = [0, 1, 2].map((place) => sorted[place]?.slot ?? -1);
-        expect([...slots]).toEqual(expected);
-      }),
-    );
+    forAll(100, [fc.nat(100_000), fc.integer({ min: 1, max: 40 })], (partition, count) => {
+      const sorted = workers(count)
+        .map(({ id, slot }) => ({
+          slot,
+          score: scoreOf(partitionSeed(partition), workerSeed(id)),
+        }))
+        .sort((one, other) => other.score - one.score);
+      const slots = new Int32Array(3);
+      const into = { slots, scores: new Float64Array(3), at: 0 };
+      new Candidates(workers(count)).best(partition, 3, into);
+      const expected = [0, 1, 2].map((place) => sorted[place]?.slot ?? -1);
+      expect([...slots]).toEqual(expected);
+    });
   });
 
   test("the order in which workers are given does not matter", () => {

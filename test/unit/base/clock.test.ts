@@ -1,28 +1,24 @@
 /** The behavior of the real clock that callers rely on, apart from the time itself. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect, mock, test } from "bun:test";
 import { systemClock } from "../../../src/scheduling/system-clock.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
 describe("a scheduled callback", () => {
   test("never runs during the call that schedules it", async () => {
-    let ran = false;
-    systemClock.at(systemClock.nowMs() - 1, () => {
-      ran = true;
-    });
-    expect(ran).toBe(false);
-    await waitUntil(() => ran, { what: "the call", intervalMs: 1 });
+    const callback = mock();
+    systemClock.at(systemClock.nowMs() - 1, callback);
+    expect(callback).not.toHaveBeenCalled();
+    await waitUntil(() => callback.mock.calls.length, { what: "the call", intervalMs: 1 });
   });
 
   test.each([0, 0.2, 5])("due in %p ms does not run once it is canceled", async (delayMs) => {
-    let ran = false;
-    const cancel = systemClock.at(systemClock.nowMs() + delayMs, () => {
-      ran = true;
-    });
+    const callback = mock();
+    const cancel = systemClock.at(systemClock.nowMs() + delayMs, callback);
     cancel();
     cancel();
     const atMs = systemClock.nowMs() + delayMs + 2;
     await waitUntil(() => systemClock.nowMs() > atMs, { what: "its time", intervalMs: 1 });
-    expect(ran).toBe(false);
+    expect(callback).not.toHaveBeenCalled();
   });
 
   test("that is canceled does not keep the process alive", async () => {

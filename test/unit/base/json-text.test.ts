@@ -6,6 +6,7 @@ import {
   MAX_NESTING,
   memberTexts,
 } from "../../../src/base/json-text.ts";
+import { forAll } from "../../support/for-all.ts";
 
 describe("a number is accepted if parsing it as a double preserves its value", () => {
   const kept = [
@@ -59,13 +60,11 @@ describe("a number is accepted if parsing it as a double preserves its value", (
 
   test("an integer is accepted exactly when it survives a round trip through a double", () => {
     const wholes = fc.bigInt({ min: -(2n ** 70n), max: 2n ** 70n });
-    fc.assert(
-      fc.property(wholes, (whole) => {
-        const double = Number(whole);
-        const survives = BigInt(double) === whole || String(double) === String(whole);
-        expect(isKeptByDouble(String(whole))).toBe(survives);
-      }),
-    );
+    forAll(100, [wholes], (whole) => {
+      const double = Number(whole);
+      const survives = BigInt(double) === whole || String(double) === String(whole);
+      expect(isKeptByDouble(String(whole))).toBe(survives);
+    });
   });
 });
 
@@ -98,11 +97,9 @@ describe("a value's JSON text", () => {
   });
 
   test("is never refused if its numbers are doubles and it is not too deep", () => {
-    fc.assert(
-      fc.property(fc.json({ maxDepth: 5 }), (text) => {
-        expect(findUnkeepable(text)).toBeUndefined();
-      }),
-    );
+    forAll(100, [fc.json({ maxDepth: 5 })], (text) => {
+      expect(findUnkeepable(text)).toBeUndefined();
+    });
   });
 });
 
@@ -124,17 +121,15 @@ describe("the members of an object", () => {
   test("parse to the same values as the whole object", () => {
     const objects = fc.dictionary(fc.string({ unit: "binary" }), fc.jsonValue({ maxDepth: 2 }));
     const spaces = fc.constantFrom(0, 1, "\t", 4);
-    fc.assert(
-      fc.property(objects, spaces, (object, space) => {
-        const text = JSON.stringify(object, null, space);
-        const parsed = JSON.parse(text) as Record<string, unknown>;
-        const members = memberTexts(text);
-        expect([...members.keys()].sort()).toEqual(Object.keys(parsed).sort());
-        for (const [name, member] of members) {
-          expect(JSON.parse(member)).toEqual(parsed[name] as never);
-          expect(text).toContain(member);
-        }
-      }),
-    );
+    forAll(100, [objects, spaces], (object, space) => {
+      const text = JSON.stringify(object, null, space);
+      const parsed = JSON.parse(text) as Record<string, unknown>;
+      const members = memberTexts(text);
+      expect([...members.keys()].sort()).toEqual(Object.keys(parsed).sort());
+      for (const [name, member] of members) {
+        expect(JSON.parse(member)).toEqual(parsed[name] as never);
+        expect(text).toContain(member);
+      }
+    });
   });
 });

@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import { forAll } from "../../support/for-all.ts";
 import { byTier } from "../../support/tier.ts";
 import { ModelWorld, WORLD_STEPS, type WorldStep } from "./model-world.ts";
 
@@ -36,20 +37,17 @@ describe("plan", () => {
     [5, 1],
   ] as const) {
     test(`${workers} workers, WRITE_QUORUM ${writeQuorum}: is safe and converges`, () => {
-      fc.assert(
-        fc.property(steps, (played) => {
-          const world = new ModelWorld({ workers, partitions: 4, writeQuorum });
-          for (let rounds = 0; rounds < 6; rounds++) {
-            world.round();
-          }
-          for (const step of played) {
-            world.step(step);
-          }
-          world.stabilize();
-          expectIdeal(world);
-        }),
-        { numRuns: byTier({ quick: 12, all: 50 }) },
-      );
+      forAll(byTier({ quick: 12, all: 50 }), [steps], (played) => {
+        const world = new ModelWorld({ workers, partitions: 4, writeQuorum });
+        for (let rounds = 0; rounds < 6; rounds++) {
+          world.round();
+        }
+        for (const step of played) {
+          world.step(step);
+        }
+        world.stabilize();
+        expectIdeal(world);
+      });
     });
   }
 });

@@ -1,6 +1,5 @@
 /** The bytes of an entry's body are a stored format, and convert to the old one without loss. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import type { TextBytes } from "../../../src/base/utf8.ts";
 import { bodyLength, isValidBody, readBody, writeBody } from "../../../src/entries/body.ts";
 import { type Entry, toEntry, type Write } from "../../../src/entries/entry.ts";
@@ -11,6 +10,7 @@ import {
 } from "../../../src/entries/legacy/sealed-value.ts";
 import { bytesOf, toJson } from "../../../src/entries/value.ts";
 import { arbitraryBody } from "../../support/arbitrary-writes.ts";
+import { forAll } from "../../support/for-all.ts";
 import { cases } from "../../support/tier.ts";
 
 const VERSION = { epoch: 1, sequence: 2 };
@@ -37,12 +37,11 @@ test.each<[Omit<Write, "key">, string]>([
 });
 
 test("a body decodes to the write that it was made from", () => {
-  const property = fc.property(arbitraryBody, (write) => {
+  forAll(cases(1_000), [arbitraryBody], (write) => {
     const body = whole(encoded(write));
     expect(isValidBody(body)).toBe(true);
     expect(readBody(body, "k", VERSION)).toEqual({ key: "k", ...write, ...VERSION });
   });
-  fc.assert(property, { numRuns: cases(1_000) });
 });
 
 test.each([
@@ -61,11 +60,10 @@ test("HTTP, Redis and digests see no change after a trip through the old format"
   const seen = (entry: Entry) => {
     return [toJson(entry), bytesOf(entry), entry.expiresAtMs, entry.clientVersion, toSealed(entry)];
   };
-  const property = fc.property(arbitraryBody, (write) => {
+  forAll(cases(1_000), [arbitraryBody], (write) => {
     const entry = toEntry({ key: "k", ...write }, 1, 2);
     expect(seen(fromSealed(toSealed(entry)))).toEqual(seen(entry));
   });
-  fc.assert(property, { numRuns: cases(1_000) });
 });
 
 function toSealed(entry: Entry): SealedEntry {

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { Digest } from "../../../src/entries/digest.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
+import { forAll } from "../../support/for-all.ts";
 import { cases } from "../../support/tier.ts";
 
 const entry: fc.Arbitrary<Entry> = fc.record({
@@ -33,10 +34,9 @@ describe("a digest", () => {
       .chain((entries) =>
         fc.tuple(fc.constant(entries), fc.shuffledSubarray(entries, { minLength: entries.length })),
       );
-    const property = fc.property(shuffled, ([entries, others]) => {
+    forAll(100, [shuffled], ([entries, others]) => {
       expect(digestOf(others)).toBe(digestOf(entries));
     });
-    fc.assert(property);
   });
 
   test("is 16 hexadecimal digits, and 0 for an empty state", () => {
@@ -70,11 +70,10 @@ describe("a digest", () => {
       entries
         .map(({ key, value, epoch, sequence }) => JSON.stringify([key, value, epoch, sequence]))
         .sort();
-    const property = fc.property(sets, ([one, other]) => {
+    forAll(cases(2_000), [sets], ([one, other]) => {
       const same = JSON.stringify(normal(one)) === JSON.stringify(normal(other));
       expect(digestOf(one) === digestOf(other)).toBe(same);
     });
-    fc.assert(property, { numRuns: cases(2_000) });
   });
 
   test("distinguishes 100,000 similar entries", () => {

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { ExpiryIndex } from "../../../src/entries/expiry-index.ts";
+import { forAll } from "../../support/for-all.ts";
 import { FULL_SUITE } from "../../support/tier.ts";
 
 const DAY_MS = 86_400_000;
@@ -13,25 +14,22 @@ test("returns the same expiry times as a sorted list, whatever is added and remo
     nowMs: fc.nat(60),
     limit: fc.nat(40),
   });
-  fc.assert(
-    fc.property(fc.array(change, { maxLength: 400, size: "max" }), (changes) => {
-      const index = new ExpiryIndex();
-      const model = new Map<number, number>();
-      for (const { record, expiresAtMs, nowMs, limit } of changes) {
-        index.remove(record);
-        model.delete(record);
-        if (expiresAtMs !== undefined) {
-          index.add(record, expiresAtMs);
-          model.set(record, expiresAtMs);
-        }
-        const due = [...model.values()].filter((atMs) => atMs <= nowMs).sort((a, b) => a - b);
-        const found = [...new Set(index.expired(nowMs, limit))];
-        expect(found.map((each) => model.get(each))).toEqual(due.slice(0, limit));
-        expect(index.size).toBe(model.size);
+  forAll(50, [fc.array(change, { maxLength: 400, size: "max" })], (changes) => {
+    const index = new ExpiryIndex();
+    const model = new Map<number, number>();
+    for (const { record, expiresAtMs, nowMs, limit } of changes) {
+      index.remove(record);
+      model.delete(record);
+      if (expiresAtMs !== undefined) {
+        index.add(record, expiresAtMs);
+        model.set(record, expiresAtMs);
       }
-    }),
-    { numRuns: 50 },
-  );
+      const due = [...model.values()].filter((atMs) => atMs <= nowMs).sort((a, b) => a - b);
+      const found = [...new Set(index.expired(nowMs, limit))];
+      expect(found.map((each) => model.get(each))).toEqual(due.slice(0, limit));
+      expect(index.size).toBe(model.size);
+    }
+  });
 });
 
 test.if(FULL_SUITE)(

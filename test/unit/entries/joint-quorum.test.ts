@@ -10,6 +10,7 @@ import {
   quorumToValue,
   stableQuorum,
 } from "../../../src/entries/quorum-entry.ts";
+import { forAll } from "../../support/for-all.ts";
 
 const state = (writes: number, elections: number, target: number): QuorumState => ({
   writes,
@@ -44,7 +45,7 @@ describe("the first step of a change", () => {
 
   test("never lets a write use a lower quorum than an election assumes, for any changes", () => {
     const targets = fc.array(fc.nat(6), { minLength: 1, maxLength: 8 });
-    const property = fc.property(fc.nat(6), targets, (first, wanted) => {
+    forAll(100, [fc.nat(6), targets], (first, wanted) => {
       let quorum = stableQuorum(first);
       for (const target of wanted) {
         quorum = jointQuorum(quorum, target, first);
@@ -55,7 +56,6 @@ describe("the first step of a change", () => {
         expect(isStable(quorum)).toBe(quorum.writes === target && quorum.elections === target);
       }
     });
-    fc.assert(property);
   });
 });
 
@@ -63,11 +63,10 @@ describe("the quorum entry", () => {
   const counts = fc.record({ writes: fc.nat(30), elections: fc.nat(30), target: fc.nat(30) });
 
   test("survives a round trip", () => {
-    const property = fc.property(counts, (quorum) => {
+    forAll(100, [counts], (quorum) => {
       const entry = { key: QUORUM_KEY, value: quorumToValue(quorum), epoch: 1, sequence: 1 };
       expect(quorumOf(entry, 9)).toEqual(quorum);
     });
-    fc.assert(property);
   });
 
   test("defaults to the initial quorum", () => {

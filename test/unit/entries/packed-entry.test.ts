@@ -11,6 +11,7 @@ import type { Entry } from "../../../src/entries/entry.ts";
 import { PackedEntry, unpacked } from "../../../src/entries/packed-entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { arbitraryBody } from "../../support/arbitrary-writes.ts";
+import { forAll } from "../../support/for-all.ts";
 
 /** Packs the entry in the middle of a larger buffer, as in a received message. */
 function packed(entry: Entry): PackedEntry {
@@ -37,19 +38,18 @@ const arbitraryEntry: fc.Arbitrary<Entry> = fc
 
 describe("a packed entry", () => {
   test("returns the fields that it was built from", () => {
-    const property = fc.property(arbitraryEntry, (entry) => {
+    forAll(1_000, [arbitraryEntry], (entry) => {
       const { key, value, type, expiresAtMs, clientVersion, epoch, sequence } = packed(entry);
       expect(entry).toEqual({ key, value, type, expiresAtMs, clientVersion, epoch, sequence });
       expect(unpacked(packed(entry))).toEqual(entry);
     });
-    fc.assert(property, { numRuns: 1_000 });
   });
 
   test("has the same effect on a replica as a string entry, when both kinds are mixed", () => {
     const given = fc.array(fc.record({ entry: arbitraryEntry, asBytes: fc.boolean() }), {
       maxLength: 60,
     });
-    const property = fc.property(given, fc.boolean(), (entries, replaces) => {
+    forAll(500, [given, fc.boolean()], (entries, replaces) => {
       const [mixed, plain] = [new Replica(), new Replica()];
       for (const { entry, asBytes } of entries) {
         const came = asBytes ? packed(entry) : entry;
@@ -64,7 +64,6 @@ describe("a packed entry", () => {
       expect(mixed.digest()).toEqual(plain.digest());
       expect([mixed.keys, mixed.tombstones]).toEqual([plain.keys, plain.tombstones]);
     });
-    fc.assert(property, { numRuns: 500 });
   });
 });
 
@@ -72,7 +71,7 @@ test("bytes are well-formed UTF-8 exactly when a strict decoder accepts them", (
   const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   const text = fc.string({ unit: "binary", maxLength: 80 }).map((it) => Buffer.from(it));
   const noise = fc.uint8Array({ maxLength: 5 });
-  const property = fc.property(text, noise, text, (before, between, after) => {
+  forAll(2_000, [text, noise, text], (before, between, after) => {
     const bytes = Buffer.concat([Buffer.of(0xff), before, between, after, Buffer.of(0xff)]);
     let takes = true;
     try {
@@ -82,5 +81,4 @@ test("bytes are well-formed UTF-8 exactly when a strict decoder accepts them", (
     }
     expect(isUtf8Between(bytes, 1, bytes.length - 1)).toBe(takes);
   });
-  fc.assert(property, { numRuns: 2_000 });
 });

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { Recent } from "../../../src/entries/recent.ts";
+import { forAll } from "../../support/for-all.ts";
 
 const KEYS = ["a", "b", "c"];
 
@@ -17,39 +18,37 @@ const COURSE = fc.array(
 
 describe("recent writes", () => {
   test("give each key's value at every sequence number above the floor", () => {
-    fc.assert(
-      fc.property(COURSE, (course) => {
-        const recent = new Recent(0);
-        const states: Record<string, Entry>[] = [{}];
-        let floor = 0;
-        for (const [index, { keys, settles }] of course.entries()) {
-          const sequence = index + 1;
-          const before = states[index] ?? {};
-          const written = keys.map((key) => ({ key, value: `${index}`, epoch: 1, sequence }));
-          for (const entry of written) recent.put(entry, before[entry.key]);
-          states.push({
-            ...before,
-            ...Object.fromEntries(written.map((each) => [each.key, each])),
-          });
-          expect(recent.write(sequence)).toEqual(written);
-          if (settles !== null) {
-            floor = Math.max(floor, settles % (sequence + 1));
-            recent.raise(floor);
-          }
-          const now = states[sequence] ?? {};
-          for (const then of [floor, Math.floor((floor + sequence) / 2), sequence]) {
-            const stood = states[then] ?? {};
-            const found = KEYS.map((key) => recent.at(key, then, now[key]));
-            expect(found).toEqual(KEYS.map((key) => stood[key]));
-            const changed = KEYS.filter((key) => now[key] !== stood[key]);
-            const replaced = changed.flatMap((key) => stood[key] ?? []);
-            expect([...recent.changedSince(then)].map(({ key }) => key).toSorted()).toEqual(
-              replaced.map(({ key }) => key).toSorted(),
-            );
-          }
+    forAll(100, [COURSE], (course) => {
+      const recent = new Recent(0);
+      const states: Record<string, Entry>[] = [{}];
+      let floor = 0;
+      for (const [index, { keys, settles }] of course.entries()) {
+        const sequence = index + 1;
+        const before = states[index] ?? {};
+        const written = keys.map((key) => ({ key, value: `${index}`, epoch: 1, sequence }));
+        for (const entry of written) recent.put(entry, before[entry.key]);
+        states.push({
+          ...before,
+          ...Object.fromEntries(written.map((each) => [each.key, each])),
+        });
+        expect(recent.write(sequence)).toEqual(written);
+        if (settles !== null) {
+          floor = Math.max(floor, settles % (sequence + 1));
+          recent.raise(floor);
         }
-      }),
-    );
+        const now = states[sequence] ?? {};
+        for (const then of [floor, Math.floor((floor + sequence) / 2), sequence]) {
+          const stood = states[then] ?? {};
+          const found = KEYS.map((key) => recent.at(key, then, now[key]));
+          expect(found).toEqual(KEYS.map((key) => stood[key]));
+          const changed = KEYS.filter((key) => now[key] !== stood[key]);
+          const replaced = changed.flatMap((key) => stood[key] ?? []);
+          expect([...recent.changedSince(then)].map(({ key }) => key).toSorted()).toEqual(
+            replaced.map(({ key }) => key).toSorted(),
+          );
+        }
+      }
+    });
   });
 
   test("include a write that was overwritten, but none that never arrived", () => {

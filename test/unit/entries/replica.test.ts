@@ -5,6 +5,7 @@ import type { Entry } from "../../../src/entries/entry.ts";
 import { QUORUM_KEY } from "../../../src/entries/quorum-entry.ts";
 import { DROPPED_AT_ONCE, Replica } from "../../../src/entries/replica.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
+import { forAll } from "../../support/for-all.ts";
 import { liveOf } from "../../support/live-entries.ts";
 import { cases } from "../../support/tier.ts";
 
@@ -64,7 +65,7 @@ const bySequence = (a: Entry, b: Entry) => a.sequence - b.sequence;
 
 describe("a replica", () => {
   test("reaches the same state for any order of entries, with or without duplicates", () => {
-    const property = fc.property(arrivals, ({ entries, one, other }) => {
+    forAll(cases(500), [arrivals], ({ entries, one, other }) => {
       const replica = replicaOf(one);
       const should = newest(entries);
       for (const key of KEYS) {
@@ -75,11 +76,10 @@ describe("a replica", () => {
       expect(replica.digest().toHex()).toBe(replicaOf(other).digest().toHex());
       expect(replica.digest().keys).toBe(replica.keys);
     });
-    fc.assert(property, { numRuns: cases(500) });
   });
 
   test("reports whether each entry was newer", () => {
-    const property = fc.property(arrivals, ({ one }) => {
+    forAll(cases(200), [arrivals], ({ one }) => {
       const replica = new Replica();
       for (const entry of one) {
         const before = replica.get(entry.key);
@@ -88,7 +88,6 @@ describe("a replica", () => {
         expect(replica.get(entry.key)).toEqual(newer ? entry : (before as Entry));
       }
     });
-    fc.assert(property, { numRuns: cases(200) });
   });
 
   test("lists the keys that have a value, in order and page by page", () => {
@@ -97,7 +96,7 @@ describe("a replica", () => {
       after: fc.option(fc.constantFrom(...KEYS, "", "a0", "zz")),
       limit: fc.integer({ min: 1, max: 12 }),
     });
-    const property = fc.property(arrivals, where, ({ one }, { prefix, after, limit }) => {
+    forAll(cases(1_000), [arrivals, where], ({ one }, { prefix, after, limit }) => {
       const should = newest(one)
         .filter(({ key, value }) => value !== undefined && key.startsWith(prefix))
         .filter(({ key }) => after === null || Buffer.from(key).compare(Buffer.from(after)) > 0)
@@ -105,20 +104,18 @@ describe("a replica", () => {
         .slice(0, limit);
       expect([...replicaOf(one).walk({ prefix, after }).take(limit)]).toEqual(should);
     });
-    fc.assert(property, { numRuns: cases(1_000) });
   });
 
   test("returns every live entry once", () => {
-    const property = fc.property(arrivals, ({ one }) => {
+    forAll(cases(100), [arrivals], ({ one }) => {
       const should = newest(one).filter(({ value }) => value !== undefined);
       expect(liveOf(replicaOf(one).all()).sort(bySequence)).toEqual(should.sort(bySequence));
     });
-    fc.assert(property, { numRuns: cases(100) });
   });
 
   test("returns the entries above a sequence number, also after more writes and queries", () => {
     const bounds = fc.tuple(fc.nat(60), fc.nat(70));
-    const property = fc.property(arrivals, bounds, ({ one }, [from, upTo]) => {
+    forAll(cases(500), [arrivals, bounds], ({ one }, [from, upTo]) => {
       const half = one.slice(0, one.length / 2);
       const replica = replicaOf(half);
       const above = (entries: readonly Entry[]) =>
@@ -131,11 +128,10 @@ describe("a replica", () => {
       }
       expect(replica.above(from, upTo, EVERYTHING)).toEqual(above(one));
     });
-    fc.assert(property, { numRuns: cases(500) });
   });
 
   test("returns those entries in non-empty pages that omit nothing", () => {
-    const property = fc.property(arrivals, fc.integer({ min: 1, max: 120 }), ({ one }, budget) => {
+    forAll(cases(200), [arrivals, fc.integer({ min: 1, max: 120 })], ({ one }, budget) => {
       const replica = replicaOf(one);
       const pages: Entry[][] = [];
       for (let from = 0; pages.at(-1)?.length !== 0; from = pages.at(-1)?.at(-1)?.sequence ?? 0) {
@@ -143,11 +139,10 @@ describe("a replica", () => {
       }
       expect(pages.flat()).toEqual(replica.above(0, EVERYTHING, EVERYTHING));
     });
-    fc.assert(property, { numRuns: cases(200) });
   });
 
   test("purges tombstones up to a sequence number, and nothing else", () => {
-    const property = fc.property(arrivals, fc.nat(60), ({ one }, upTo) => {
+    forAll(cases(300), [arrivals, fc.nat(60)], ({ one }, upTo) => {
       const replica = replicaOf(one);
       replica.dropTombstones(upTo);
       const left = newest(one).filter(
@@ -160,7 +155,6 @@ describe("a replica", () => {
       const listed = [...replica.walk({ prefix: "", after: null })];
       expect(listed.sort(bySequence)).toEqual(left.filter(({ value }) => value !== undefined));
     });
-    fc.assert(property, { numRuns: cases(300) });
   });
 });
 
@@ -222,7 +216,7 @@ describe("a digest computed in steps", () => {
       what: fc.constantFrom("value", "tombstone", "forget", "drop"),
     });
     const meanwhile = fc.array(fc.array(write, { maxLength: 5 }), { minLength: 1, maxLength: 6 });
-    const property = fc.property(meanwhile, fc.boolean(), (rounds, twice) => {
+    forAll(cases(40), [meanwhile, fc.boolean()], (rounds, twice) => {
       const replica = new Replica();
       let sequence = 0;
       const put = (key: string, value: string | undefined) => {
@@ -262,7 +256,6 @@ describe("a digest computed in steps", () => {
       expect(count).toBeGreaterThan(1);
       other?.return(replica.digest());
     });
-    fc.assert(property, { numRuns: cases(40) });
   });
 });
 

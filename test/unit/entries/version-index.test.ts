@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { randomBelow } from "../../../src/base/random.ts";
 import { VersionIndex } from "../../../src/entries/version-index.ts";
 import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
+import { forAll } from "../../support/for-all.ts";
 import { cases } from "../../support/tier.ts";
 
 interface Known {
@@ -81,14 +82,13 @@ describe("the version index", () => {
     ["in interleaved batches", 5_000, (at: number) => 1 + (at % 3)],
     ["on both sides of 2^32", 3_000, (at: number) => 2 ** 32 - 5_000 + ((at * 7_919) % 9_973)],
   ])("stays correct through thousands of changes that arrive %s", (_, records, sequenceAt) => {
-    const property = fc.property(fc.integer({ min: 1, max: 99_991 }), fc.nat(9), (stride, gone) => {
+    forAll(cases(5), [fc.integer({ min: 1, max: 99_991 }), fc.nat(9)], (stride, gone) => {
       const changes = Array.from({ length: 20_000 }, (_unused, at) => ({
         number: 1 + ((at * stride) % records),
         sequence: at % 10 < gone - 5 ? null : sequenceAt(at),
       }));
       run(changes, sequenceAt(12_345));
     });
-    fc.assert(property, { numRuns: cases(5) });
   });
 
   test("keeps a large batch in the order of its numbers, which a search relies on", () => {
@@ -100,7 +100,7 @@ describe("the version index", () => {
   });
 
   test("stays correct while random records are overwritten and removed", () => {
-    const property = fc.property(fc.nat(), fc.nat(3), (seed, gone) => {
+    forAll(cases(10), [fc.nat(), fc.nat(3)], (seed, gone) => {
       const random = createSeededRandom(seed);
       const changes = Array.from({ length: 12_000 }, (_unused, at) => ({
         number: 1 + randomBelow(random, 3_000),
@@ -108,6 +108,5 @@ describe("the version index", () => {
       }));
       run(changes, 11_000);
     });
-    fc.assert(property, { numRuns: cases(10) });
   });
 });

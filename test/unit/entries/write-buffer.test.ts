@@ -6,6 +6,7 @@ import { IndexedStore } from "../../../src/entries/indexed-store.ts";
 import { INTERNAL_PREFIX } from "../../../src/entries/internal-keys.ts";
 import { Recent } from "../../../src/entries/recent.ts";
 import { Replica } from "../../../src/entries/replica.ts";
+import { forAll } from "../../support/for-all.ts";
 
 /** Every reader gets the store from the buffer, so a few stand for all. */
 const USES: Record<string, (it: Replica) => unknown> = {
@@ -32,18 +33,16 @@ const history = fc
   .map((all) => all.map((each, at): Entry => ({ ...each, epoch: 1, sequence: at + 1 })));
 
 test.each(Object.entries(USES))("%s finds buffered entries", (_, use) => {
-  fc.assert(
-    fc.property(history, (entries) => {
-      const [buffered, flushed] = [new Replica(), new Replica()];
-      for (const entry of entries) {
-        buffered.apply(entry);
-        flushed.apply(entry);
-        flushed.flush();
-      }
-      expect(use(buffered)).toEqual(use(flushed));
-      expect([...buffered.all()]).toEqual([...flushed.all()]);
-    }),
-  );
+  forAll(100, [history], (entries) => {
+    const [buffered, flushed] = [new Replica(), new Replica()];
+    for (const entry of entries) {
+      buffered.apply(entry);
+      flushed.apply(entry);
+      flushed.flush();
+    }
+    expect(use(buffered)).toEqual(use(flushed));
+    expect([...buffered.all()]).toEqual([...flushed.all()]);
+  });
 });
 
 test("a higher sequence number from an older epoch still loses", () => {

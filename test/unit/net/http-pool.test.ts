@@ -1,5 +1,5 @@
 /** Requests are never sent twice. Each one is answered, certainly unsent, or lost. */
-import { afterEach, describe, expect, test } from "bun:test";
+import { afterEach, describe, expect, onTestFinished, test } from "bun:test";
 import type { Socket, TCPSocketListener } from "bun";
 import { DIALS_MAX } from "../../../src/net/dial.ts";
 import { HttpPool } from "../../../src/net/http-pool.ts";
@@ -9,54 +9,32 @@ import { waitUntil } from "../../support/wait-until.ts";
 const REQUEST = new TextEncoder().encode("GET / HTTP/1.1\r\nhost: x\r\n\r\n");
 const OK = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
 
-/** A minimal server that passes each request's socket and number to the test. */
-class ScriptedServer {
-  readonly #listener: TCPSocketListener<unknown>;
-  requests = 0;
-  connections = 0;
-
-  constructor(answer: (socket: Socket<unknown>, request: number) => void) {
-    this.#listener = Bun.listen({
-      hostname: "127.0.0.1",
-      port: 0,
-      socket: {
-        open: () => {
-          this.connections += 1;
-        },
-        data: (socket, bytes) => {
-          for (const _head of bytes.toString().matchAll(/\r\n\r\n/g)) {
-            this.requests += 1;
-            answer(socket, this.requests);
-          }
-        },
-      },
-    });
-  }
-
-  get address(): string {
-    return `http://127.0.0.1:${this.#listener.port}`;
-  }
-
-  stop(): void {
-    this.#listener.stop(true);
-  }
-}
-
-const servers: ScriptedServer[] = [];
 const pools: HttpPool[] = [];
 
 afterEach(() => {
   for (const pool of pools.splice(0)) pool.close();
-  for (const server of servers.splice(0)) server.stop();
 });
 
+/** Starts a minimal server that passes each request's socket and number to the test. */
 function serve(answer: (socket: Socket<unknown>, request: number) => void) {
-  const server = new ScriptedServer(answer);
-  servers.push(server);
+  const server = { requests: 0, connections: 0, stop: () => listener.stop(true) };
+  const listener: TCPSocketListener<unknown> = Bun.listen({
+    hostname: "127.0.0.1",
+    port: 0,
+    socket: {
+      open() {
+        server.connections += 1;
+      },
+      data(socket, bytes) {
+        for (const _ of bytes.toString().matchAll(/\r\n\r\n/g)) answer(socket, ++server.requests);
+      },
+    },
+  });
+  onTestFinished(server.stop);
   const pool = new HttpPool();
   pools.push(pool);
-  const ask = (timeoutMs = 2_000) => pool.exchange(server.address, REQUEST, timeoutMs);
-  return { server, pool, ask };
+  const address = `http://127.0.0.1:${listener.port}`;
+  return { server, ask: (timeoutMs = 2_000) => pool.exchange(address, REQUEST, timeoutMs) };
 }
 
 describe("a request to another node", () => {

@@ -1,14 +1,9 @@
 /** Streamed responses from real servers. */
-import { afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, onTestFinished, test } from "bun:test";
 import { createServer, type Server } from "node:net";
 import { streamFrom } from "../../../src/net/http-stream.ts";
 import { listenLocally } from "../../support/local-server.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-
-const servers: { stop(): unknown }[] = [];
-afterEach(() => {
-  for (const server of servers.splice(0)) server.stop();
-});
 
 const GET = { method: "GET", path: "/", headers: [] };
 const HEAD = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
@@ -23,7 +18,7 @@ async function answering(pieces: readonly string[]): Promise<string> {
     }
     socket.end();
   });
-  servers.push({ stop: () => server.close() });
+  onTestFinished(() => void server.close());
   return `http://127.0.0.1:${await listenLocally(server)}`;
 }
 
@@ -73,7 +68,7 @@ describe("a streamed response", () => {
           }),
         ),
     });
-    servers.push(server);
+    onTestFinished(() => void server.stop());
     const end = new AbortController();
     const stream = streamFrom(`http://127.0.0.1:${server.port}`, GET, end.signal);
     expect((await stream.next()).done).toBe(false);

@@ -221,7 +221,8 @@ describe("a partitioned cluster", () => {
     // Its share would be 750 keys. Each of its six replicas gets a page or two.
     expect(small.worker.node.memory.dataBytes).toBeLessThan(300 * 10_000);
     expect(small.service.readiness()).toMatchObject({ reason: expect.stringContaining("MAX_MEM") });
-    small.restart(large);
+    small.stop();
+    small.start(large);
     await cluster.untilReady();
     const listed = await cluster.outcome(
       small.service.list({ prefix: "", after: null, limit: 1_000 }),

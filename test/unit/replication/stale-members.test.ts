@@ -1,27 +1,22 @@
 /** The limits on tombstones, and what a long absence costs the member that returns. */
-import { afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import type { Logger } from "../../../src/logging/log.ts";
 import { limitFor } from "../../../src/replication/memory.ts";
 import type { NodeSettings } from "../../../src/replication/options.ts";
-import { KeptStorages } from "../../support/kept-storages.ts";
+import { keptStorages } from "../../support/kept-storages.ts";
 import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 
 const MINUTE_MS = 60_000;
 const VALUE = JSON.stringify("v".repeat(99_900));
-const newDirectory = temporaryDirectories(FAST_ROOT);
-let storages: KeptStorages | undefined;
-
-afterEach(() => storages?.closeAll());
+const newStorages = keptStorages();
 
 /** Starts a group of three on disk, whose second follower is the one that goes away. */
 async function startGroup(settings: Partial<NodeSettings>) {
   const events: string[] = [];
   const log = (event: string) => void events.push(event);
   const logger: Logger = { debug: log, info: log, warn: log, error: log };
-  storages = new KeptStorages(newDirectory());
-  const createStorage = storages.create;
+  const createStorage = newStorages().create;
   const cluster = new MemoryCluster({ followers: 2, writeQuorum: 1, createStorage, logger });
   for (const member of cluster.members) Object.assign(member.settings, settings);
   await cluster.start();

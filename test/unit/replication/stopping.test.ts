@@ -12,12 +12,9 @@ describe("a draining leader", () => {
     const group = await cluster();
     group.stall(1);
     const write = group.write("key", "1");
-    let drained = false;
-    const drain = group.leader.node.drain(1_500).then(() => {
-      drained = true;
-    });
+    const drain = group.leader.node.drain(1_500);
     await group.clock.advance(100);
-    expect(drained).toBe(false);
+    expect(Bun.peek.status(drain)).toBe("pending");
     const error = await kvErrorOf(() => group.write("key", "2"));
     expect(error).toMatchObject({ code: "stopping", outcome: "refused" });
     group.resume(1);

@@ -7,6 +7,7 @@ import {
   checkpointSteps,
   checkpointWeight,
 } from "../../../src/storage/checkpoint-steps.ts";
+import { forAll } from "../../support/for-all.ts";
 
 function backlogOf(sides: ReadonlyMap<number, Iterable<string>>): CheckpointBacklog {
   const backlog = new CheckpointBacklog();
@@ -23,19 +24,16 @@ function keysOf(steps: readonly CheckpointStep[], side: number): string[] {
 
 test("every key of every snapshot appears once and in order, and the work is as estimated", () => {
   const keys = fc.uniqueArray(fc.string({ maxLength: 4 }), { maxLength: 700, size: "max" });
-  fc.assert(
-    fc.property(keys, keys, (one, two) => {
-      const sides = new Map([one, two].map((side, index) => [index + 3, side]));
-      const backlog = backlogOf(sides);
-      const steps = [...checkpointSteps(backlog)];
-      for (const [side, expected] of sides) {
-        expect(keysOf(steps, side)).toEqual([...expected].sort());
-      }
-      const weight = steps.reduce((sum, step) => sum + step.weight, 0);
-      expect(weight).toBe(checkpointWeight(backlog));
-    }),
-    { numRuns: 50 },
-  );
+  forAll(50, [keys, keys], (one, two) => {
+    const sides = new Map([one, two].map((side, index) => [index + 3, side]));
+    const backlog = backlogOf(sides);
+    const steps = [...checkpointSteps(backlog)];
+    for (const [side, expected] of sides) {
+      expect(keysOf(steps, side)).toEqual([...expected].sort());
+    }
+    const weight = steps.reduce((sum, step) => sum + step.weight, 0);
+    expect(weight).toBe(checkpointWeight(backlog));
+  });
 });
 
 test("no step does much more than its share, whatever the order of the keys", () => {

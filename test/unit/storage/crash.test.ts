@@ -7,6 +7,7 @@ import { existsSync, readFileSync, statSync, truncateSync, writeFileSync } from 
 import { resolve } from "node:path";
 import fc from "fast-check";
 import { StorageError } from "../../../src/api/storage.ts";
+import { forAll } from "../../support/for-all.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { byTier } from "../../support/tier.ts";
 import { waitUntil } from "../../support/wait-until.ts";
@@ -36,28 +37,25 @@ test("the files hold exactly what was committed at any moment", () => {
 
 test("a truncated WAL holds all complete commits before the cut", () => {
   const share = fc.double({ min: 0, max: 1, noNaN: true });
-  fc.assert(
-    fc.property(arbitraryCommits, share, (commits, share) => {
-      const directory = newDirectory();
-      const states: { readonly walBytes: number; readonly kept: Kept }[] = [];
-      let copy = "";
-      const look = (kept: Kept) => {
-        if (copy !== "") remove(copy);
-        copy = copyOf(directory);
-        const walBytes = existsSync(walIn(copy)) ? statSync(walIn(copy)).size : 0;
-        states.push({ walBytes, kept });
-      };
-      // Disable the commit log, which would be overwritten once the WAL has its contents.
-      commitAll(directory, commits, look, 0);
-      const walBytes = Math.floor((states.at(-1)?.walBytes ?? 0) * share);
-      if (existsSync(walIn(copy))) truncateSync(walIn(copy), walBytes);
-      const expected = states.findLast((state) => state.walBytes <= walBytes);
-      expect(keptIn(copy)).toEqual(expected?.kept ?? []);
-      remove(copy);
-      remove(directory);
-    }),
-    { numRuns: byTier({ quick: 15, all: 60 }) },
-  );
+  forAll(byTier({ quick: 15, all: 60 }), [arbitraryCommits, share], (commits, share) => {
+    const directory = newDirectory();
+    const states: { readonly walBytes: number; readonly kept: Kept }[] = [];
+    let copy = "";
+    const look = (kept: Kept) => {
+      if (copy !== "") remove(copy);
+      copy = copyOf(directory);
+      const walBytes = existsSync(walIn(copy)) ? statSync(walIn(copy)).size : 0;
+      states.push({ walBytes, kept });
+    };
+    // Disable the commit log, which would be overwritten once the WAL has its contents.
+    commitAll(directory, commits, look, 0);
+    const walBytes = Math.floor((states.at(-1)?.walBytes ?? 0) * share);
+    if (existsSync(walIn(copy))) truncateSync(walIn(copy), walBytes);
+    const expected = states.findLast((state) => state.walBytes <= walBytes);
+    expect(keptIn(copy)).toEqual(expected?.kept ?? []);
+    remove(copy);
+    remove(directory);
+  });
 });
 
 test("a flipped bit is detected or has no effect", () => {

@@ -8,6 +8,7 @@ import fc from "fast-check";
 import { levelChange, StorageError } from "../../../src/api/storage.ts";
 import { BLOCK_BYTES, DirectFile } from "../../../src/storage/direct-file.ts";
 import { openSqliteStorageInSteps } from "../../../src/storage/sqlite.ts";
+import { forAll } from "../../support/for-all.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { byTier, cases } from "../../support/tier.ts";
 import { commitAll, copyTo, keptIn, logsIn, open, remove, SPANS } from "./node-files.ts";
@@ -205,22 +206,19 @@ test("a flipped bit in the log is detected, or loses at most the last commit", (
   const log = readFileSync(logsIn(directory)[0] ?? "");
   const bytes = usedLogBytes(directory);
   let refused = 0;
-  fc.assert(
-    fc.property(fc.nat(bytes - 1), fc.nat(7), (at, bit) => {
-      const copy = copyOf(directory);
-      const damaged = Buffer.from(log);
-      damaged.writeUInt8(damaged.readUInt8(at) ^ (1 << bit), at);
-      writeFileSync(logsIn(copy)[0] ?? "", damaged);
-      try {
-        expect([states.at(-1), states.at(-2)]).toContainEqual(keptIn(copy));
-      } catch (error) {
-        if (!(error instanceof StorageError)) throw error;
-        expect(error.message).toContain("the log failed verification");
-        refused += 1;
-      }
-      remove(copy);
-    }),
-    { numRuns: cases(200) },
-  );
+  forAll(cases(200), [fc.nat(bytes - 1), fc.nat(7)], (at, bit) => {
+    const copy = copyOf(directory);
+    const damaged = Buffer.from(log);
+    damaged.writeUInt8(damaged.readUInt8(at) ^ (1 << bit), at);
+    writeFileSync(logsIn(copy)[0] ?? "", damaged);
+    try {
+      expect([states.at(-1), states.at(-2)]).toContainEqual(keptIn(copy));
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      expect(error.message).toContain("the log failed verification");
+      refused += 1;
+    }
+    remove(copy);
+  });
   expect(refused).toBeGreaterThan(cases(50));
 });

@@ -5,6 +5,7 @@ import { FrameError } from "../../../src/base/codec.ts";
 import { bundleFrames, unbundleFrames } from "../../../src/transport/frame-bundle.ts";
 import { decodeFrame, FrameEncoder } from "../../../src/transport/frames.ts";
 import { arbitraryMessage } from "../../support/arbitrary-messages.ts";
+import { forAll } from "../../support/for-all.ts";
 
 const encoder = new FrameEncoder();
 const frames = (maxLength: number) =>
@@ -14,14 +15,13 @@ const frames = (maxLength: number) =>
   );
 
 test("a bundle returns every frame in order, at any offset in a buffer", () => {
-  const property = fc.property(frames(9), fc.nat(9), (given, before) => {
+  forAll(500, [frames(9), fc.nat(9)], (given, before) => {
     const bundle = bundleFrames(given);
     const buffer = new Uint8Array(before + bundle.length + 1).fill(255);
     buffer.set(bundle, before);
     const taken = unbundleFrames(buffer.subarray(before, before + bundle.length));
     expect(taken.map((frame) => decodeFrame(frame))).toEqual(given.map((one) => decodeFrame(one)));
   });
-  fc.assert(property, { numRuns: 500 });
 });
 
 test("a single frame is sent without a bundle", () => {
@@ -30,7 +30,7 @@ test("a single frame is sent without a bundle", () => {
 });
 
 test("a bundle that is truncated within a frame or a length is refused", () => {
-  const property = fc.property(frames(3), fc.nat(), (given, cut) => {
+  forAll(500, [frames(3), fc.nat()], (given, cut) => {
     fc.pre(given.length > 1);
     const bundle = bundleFrames(given);
     const ends = new Set([2]);
@@ -41,7 +41,6 @@ test("a bundle that is truncated within a frame or a length is refused", () => {
     fc.pre(!ends.has(part.length));
     expect(() => unbundleFrames(part)).toThrow(FrameError);
   });
-  fc.assert(property, { numRuns: 500 });
 });
 
 test("a length beyond the end is refused, and so is a nested bundle", () => {

@@ -7,6 +7,7 @@ import { FrameError } from "../../../src/base/codec.ts";
 import { storedKey } from "../../../src/entries/databases.ts";
 import { decodeFrame, FrameEncoder } from "../../../src/transport/frames.ts";
 import { arbitraryMessage } from "../../support/arbitrary-messages.ts";
+import { forAll } from "../../support/for-all.ts";
 import { cases } from "../../support/tier.ts";
 import { unpackedMessage } from "../../support/unpacked-message.ts";
 
@@ -25,26 +26,19 @@ function decodesOrRefuses(bytes: Uint8Array): PeerMessage | undefined {
 describe("a frame", () => {
   test("returns every message unchanged", () => {
     const encoder = new FrameEncoder();
-    const property = fc.property(arbitraryMessage, (message) => {
+    forAll(cases(3_000), [arbitraryMessage], (message) => {
       expect(unpackedMessage(decodeFrame(encoder.encode(message)))).toEqual(message);
     });
-    fc.assert(property, { numRuns: cases(3_000) });
   });
 
   test("can be at any offset in a larger buffer", () => {
-    const property = fc.property(
-      arbitraryMessage,
-      fc.nat(9),
-      fc.nat(9),
-      (message, before, after) => {
-        const frame = encode(message);
-        const buffer = new Uint8Array(before + frame.length + after).fill(255);
-        buffer.set(frame, before);
-        const part = buffer.subarray(before, before + frame.length);
-        expect(unpackedMessage(decodeFrame(part))).toEqual(message);
-      },
-    );
-    fc.assert(property);
+    forAll(100, [arbitraryMessage, fc.nat(9), fc.nat(9)], (message, before, after) => {
+      const frame = encode(message);
+      const buffer = new Uint8Array(before + frame.length + after).fill(255);
+      buffer.set(frame, before);
+      const part = buffer.subarray(before, before + frame.length);
+      expect(unpackedMessage(decodeFrame(part))).toEqual(message);
+    });
   });
 
   test("is not changed when its encoder is reused", () => {
@@ -74,38 +68,31 @@ describe("a frame", () => {
 
 describe("invalid frames", () => {
   test("are refused when truncated anywhere", () => {
-    const property = fc.property(arbitraryMessage, fc.nat(), (message, cut) => {
+    forAll(cases(2_000), [arbitraryMessage, fc.nat()], (message, cut) => {
       const frame = encode(message);
       expect(decodesOrRefuses(frame.subarray(0, cut % frame.length))).toBeUndefined();
     });
-    fc.assert(property, { numRuns: cases(2_000) });
   });
 
   test("are refused when they have trailing bytes", () => {
-    const property = fc.property(
-      arbitraryMessage,
-      fc.uint8Array({ minLength: 1 }),
-      (message, rest) => {
-        const frame = Buffer.concat([encode(message), rest]);
-        expect(decodesOrRefuses(frame)).toBeUndefined();
-      },
-    );
-    fc.assert(property, { numRuns: cases(500) });
+    forAll(cases(500), [arbitraryMessage, fc.uint8Array({ minLength: 1 })], (message, rest) => {
+      const frame = Buffer.concat([encode(message), rest]);
+      expect(decodesOrRefuses(frame)).toBeUndefined();
+    });
   });
 
   test("are refused when they have another version, whatever follows", () => {
     const versions = fc.nat(255).filter((version) => version !== 3 && version !== 4);
-    const property = fc.property(versions, fc.uint8Array(), (version, rest) => {
+    forAll(100, [versions, fc.uint8Array()], (version, rest) => {
       expect(() => decodeFrame(Uint8Array.of(version, ...rest))).toThrow(
         `unreadable frame: protocol version ${version}, this node speaks 3 and 4`,
       );
     });
-    fc.assert(property);
   });
 
   test("do no harm when bits are flipped", () => {
     const flips = fc.array(fc.nat(), { minLength: 1, maxLength: 4 });
-    const property = fc.property(arbitraryMessage, flips, (message, bits) => {
+    forAll(cases(5_000), [arbitraryMessage, flips], (message, bits) => {
       const frame = encode(message);
       for (const bit of bits) {
         const at = (bit >> 3) % frame.length;
@@ -113,15 +100,13 @@ describe("invalid frames", () => {
       }
       decodesOrRefuses(frame);
     });
-    fc.assert(property, { numRuns: cases(5_000) });
   });
 
   test("do no harm when they are random", () => {
-    const property = fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(21), (bytes, kind) => {
+    forAll(cases(5_000), [fc.uint8Array({ maxLength: 200 }), fc.nat(21)], (bytes, kind) => {
       decodesOrRefuses(bytes);
       decodesOrRefuses(Uint8Array.of(3, kind, ...bytes));
     });
-    fc.assert(property, { numRuns: cases(5_000) });
   });
 
   test("allocate nothing when they claim huge lengths", () => {

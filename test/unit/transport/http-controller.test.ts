@@ -3,24 +3,12 @@
  * no answer.
  */
 import { afterEach, describe, expect, test } from "bun:test";
-import type { Heartbeat } from "../../../src/api/heartbeat.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import { createHttpController } from "../../../src/transport/http-controller.ts";
 import { createMovingName } from "../../support/moving-name.ts";
+import { ScriptedWorker } from "../../support/scripted-worker.ts";
 
-const HEARTBEAT: Heartbeat = {
-  protocol: 1,
-  id: "w1",
-  address: "http://w1:8001",
-  cluster: "kvnode",
-  instance: "i",
-  clusterId: undefined,
-  settings: { partitions: 64, replicas: 3, writeQuorum: 2 },
-  mapVersion: 0,
-  stopping: false,
-  copies: [],
-  complete: true,
-};
+const HEARTBEAT = new ScriptedWorker("w1").heartbeat();
 
 const ANSWER = {
   cluster: { id: "c", name: "kvnode", partitions: 64, replicas: 3, writeQuorum: 2 },

@@ -66,14 +66,10 @@ describe("link faults", () => {
   test("block dialing until the link is restored", async () => {
     const faults = new LinkFaults();
     faults.set([CUT]);
-    let dialled = false;
-    const dialling = faults.canDial(ADDRESS, new AbortController().signal).then(() => {
-      dialled = true;
-    });
+    const dialling = faults.canDial(ADDRESS, new AbortController().signal);
     await faults.canDial("http://127.0.0.1:5002", new AbortController().signal);
-    expect(dialled).toBe(false);
+    expect(Bun.peek.status(dialling)).toBe("pending");
     faults.set([]);
     await dialling;
-    expect(dialled).toBe(true);
   });
 });

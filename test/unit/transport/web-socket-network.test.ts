@@ -127,7 +127,7 @@ class CountingMeter implements LinkMeter {
 
 test("messages sent together to one node leave at once as one WebSocket message", async () => {
   const lengths: number[] = [];
-  const server = Bun.serve({
+  using server = Bun.serve({
     hostname: "127.0.0.1",
     port: 0,
     fetch: (request, self) => (self.upgrade(request) ? undefined : new Response("no link")),
@@ -146,7 +146,6 @@ test("messages sent together to one node leave at once as one WebSocket message"
   const alone = end.link?.send({ type: "ping" }) ?? 0;
   await waitUntil(() => lengths.length === 2, { what: "both messages" });
   expect(lengths).toEqual([2 + 10 * 4 + bytes, alone]);
-  await server.stop(true);
 });
 
 describe.skipIf(process.platform !== "linux")("a link", () => {

@@ -6,6 +6,7 @@ import {
   NOWHERE,
   readClusterToken,
 } from "../../../src/worker/watching/cluster-token.ts";
+import { forAll } from "../../support/for-all.ts";
 
 const whole = (max: number) => fc.integer({ min: 0, max });
 
@@ -15,13 +16,11 @@ test("a token survives a round trip and needs no escaping in a URL", () => {
     first: whole(65_535),
     positions: fc.array(fc.oneof(whole(300), fc.maxSafeNat()), { minLength: 1, maxLength: 200 }),
   });
-  fc.assert(
-    fc.property(position, (known) => {
-      const token = formatClusterToken(known);
-      expect(token).toMatch(/^[\w-]+$/);
-      expect(readClusterToken(token)).toEqual(known);
-    }),
-  );
+  forAll(100, [position], (known) => {
+    const token = formatClusterToken(known);
+    expect(token).toMatch(/^[\w-]+$/);
+    expect(readClusterToken(token)).toEqual(known);
+  });
 });
 
 test("a token never becomes too long for a header", () => {

@@ -6,6 +6,7 @@ import { KvError } from "../../../src/base/errors.ts";
 import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 import { Heartbeats } from "../../../src/worker/heartbeats.ts";
 import { recordedLog } from "../../support/recorded-log.ts";
+import { ScriptedWorker } from "../../support/scripted-worker.ts";
 
 const ANSWER: HeartbeatAnswer = {
   cluster: { id: "c", name: "test", partitions: 4, replicas: 3, writeQuorum: 2 },
@@ -50,16 +51,7 @@ function startHeartbeats(
     intervalMs: 1_000,
     clock,
     logger,
-    describeWorker: () => ({
-      id: "w1",
-      address: "http://w1",
-      cluster: "test",
-      instance: "i",
-      clusterId: undefined,
-      settings: { partitions: 4, replicas: 3, writeQuorum: 2 },
-      mapVersion: 0,
-      stopping: false,
-    }),
+    describeWorker: () => new ScriptedWorker("w1").heartbeat(),
     reports: () => copies.values(),
     orphaned: () => false,
     onResponse: () => {},

@@ -7,6 +7,7 @@ import { compareKeys } from "../../../../src/entries/key-order.ts";
 import { EntryStore } from "../../../../src/entries/store/entry-store.ts";
 import { NO_RECORD } from "../../../../src/entries/store/places.ts";
 import { createSeededRandom } from "../../../../src/simulation/seeded-random.ts";
+import { forAll } from "../../../support/for-all.ts";
 import { cases } from "../../../support/tier.ts";
 
 const byKey = (a: Entry, b: Entry) => compareKeys(a.key, b.key);
@@ -86,7 +87,7 @@ const step = fc.oneof(
 
 describe("a packed store", () => {
   test("holds the same as a map, for any keys and values", () => {
-    const property = fc.property(fc.array(step, { maxLength: 40 }), key, (steps, first) => {
+    forAll(cases(300), [fc.array(step, { maxLength: 40 }), key], (steps, first) => {
       const pair = new Pair();
       for (const each of steps) {
         if ("gone" in each) {
@@ -98,7 +99,6 @@ describe("a packed store", () => {
       pair.check(steps.map((each) => each.key));
       expect([...pair.store.from(first)]).toEqual(pair.listed(first));
     });
-    fc.assert(property, { numRuns: cases(300) });
   });
 
   test("does not find an overlong key, but can list from it", () => {
@@ -126,7 +126,7 @@ describe("a packed store", () => {
     ["grows", 9],
     ["shrinks", 1],
   ])("matches the map through thousands of changes while it %s", (_, puts) => {
-    const property = fc.property(fc.nat(), (seed) => {
+    forAll(cases(4), [fc.nat()], (seed) => {
       const next = numbersFrom(seed);
       const pair = new Pair();
       const keyAt = (at: number) => `key-${String(at).padStart(5, "0")}`;
@@ -143,7 +143,6 @@ describe("a packed store", () => {
       }
       pair.check(Array.from({ length: 6_000 }, (_unused, at) => keyAt(at)));
     });
-    fc.assert(property, { numRuns: cases(4) });
   });
 
   test("matches the map after a range of keys inserted in order is removed", () => {
@@ -216,7 +215,7 @@ describe("iterating over a packed store", () => {
   test("in key order returns the current next entry, despite inserts and removals", () => {
     const writes = fc.array(fc.tuple(fc.nat(2_000), fc.boolean()), { maxLength: 4 });
     const plan = fc.array(writes, { minLength: 1, maxLength: 200 });
-    const property = fc.property(plan, (rounds) => {
+    forAll(cases(30), [plan], (rounds) => {
       const pair = new Pair();
       const keyAt = (at: number) => `k${String(at).padStart(5, "0")}`;
       for (let at = 0; at < 2_000; at += 3) {
@@ -241,7 +240,6 @@ describe("iterating over a packed store", () => {
         }
       }
     });
-    fc.assert(property, { numRuns: cases(30) });
   });
 
   test("in any order returns each entry that exists throughout exactly once", () => {

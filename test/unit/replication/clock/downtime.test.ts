@@ -21,6 +21,13 @@ const DOWN_MS = 10 * MINUTE_MS;
 /** Longer than a leader waits for a second report. */
 const WAITED_MS = 4_000;
 
+/** Starts a group, and then keeps all its nodes down for DOWN_MS. */
+async function switchedOff(followers: number, writeQuorum: number): Promise<RestartableGroup> {
+  const group = await startGroup(followers, writeQuorum);
+  await group.switchOff(DOWN_MS);
+  return group;
+}
+
 describe("after downtime", () => {
   test.each([
     [0, 0],
@@ -31,8 +38,7 @@ describe("after downtime", () => {
     [2, 2],
     [4, 2],
   ])("no node shows an expired key at any moment (%d followers, W=%d)", async (count, quorum) => {
-    const group = await startGroup(count, quorum);
-    await group.switchOff(DOWN_MS);
+    const group = await switchedOff(count, quorum);
     const seen = new Set<unknown>();
     for (const member of group.members) member.start();
     await group.untilHolds(() => {
@@ -56,8 +62,7 @@ describe("after downtime", () => {
   });
 
   test("a node that restarts without finding a leader does not lose the time", async () => {
-    const group = await startGroup(2, 1);
-    await group.switchOff(DOWN_MS);
+    const group = await switchedOff(2, 1);
     group.leader.start();
     await group.clock.advance(WAITED_MS);
     await group.switchOff(DOWN_MS);
@@ -83,16 +88,14 @@ describe("after downtime", () => {
   });
 
   test("an empty node gives no report, and gets the advanced time", async () => {
-    const group = await startGroup(2, 1);
-    await group.switchOff(DOWN_MS);
+    const group = await switchedOff(2, 1);
     group.storages.lose("leader");
     await group.switchOn();
     expect(group.shown("long")).toEqual([90, 90, 90]);
   });
 
   test("a voter that missed an election counts as the second report", async () => {
-    const group = await startGroup(2, 1);
-    await group.switchOff(DOWN_MS);
+    const group = await switchedOff(2, 1);
     await group.switchOn([group.leader, group.follower(0)]);
     await group.switchOff(DOWN_MS);
     await group.switchOn([group.leader, group.follower(1)]);
@@ -143,8 +146,7 @@ describe("after downtime", () => {
 
 describe("one wrong wall clock", () => {
   test.each([0, 1, 2])("on node %d expires nothing early", async (wrong) => {
-    const group = await startGroup(2, 1);
-    await group.switchOff(DOWN_MS);
+    const group = await switchedOff(2, 1);
     (group.members[wrong] as Member).wallAheadMs = YEAR_MS;
     for (const member of group.members) member.start();
     await group.untilHolds(() => {
@@ -155,8 +157,7 @@ describe("one wrong wall clock", () => {
   });
 
   test("that was reset to 1970 does not hold up the others", async () => {
-    const group = await startGroup(2, 1);
-    await group.switchOff(DOWN_MS);
+    const group = await switchedOff(2, 1);
     group.leader.wallAheadMs = -group.clock.timeOfDayMs();
     group.leader.start();
     expect(group.shown("short")).toEqual(["refused"]);
@@ -206,8 +207,7 @@ describe("with only one report", () => {
   });
 
   test("a leader that needs no follower goes on without the downtime", async () => {
-    const group = await startGroup(1, 0);
-    await group.switchOff(DOWN_MS);
+    const group = await switchedOff(1, 0);
     await group.switchOn([group.leader]);
     await group.clock.advance(WAITED_MS);
     expect(group.events).toContain("clock.unconfirmed");
@@ -215,8 +215,7 @@ describe("with only one report", () => {
   });
 
   test("a late report does not shorten a TTL that the leader has given out", async () => {
-    const group = await startGroup(1, 0);
-    await group.switchOff(DOWN_MS);
+    const group = await switchedOff(1, 0);
     await group.switchOn([group.leader]);
     await group.put("lock", MINUTE_MS);
     await group.switchOn([group.follower(0)]);

@@ -1,11 +1,10 @@
 /** TTLs across a restart of all workers of a partitioned cluster. */
 import { expect, test } from "bun:test";
-import { KeptStorages } from "../../../support/kept-storages.ts";
+import { keptStorages } from "../../../support/kept-storages.ts";
 import { startPartitioned } from "../../../support/memory-partitioned.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
 import { MINUTE_MS } from "./restartable-group.ts";
 
-const newDirectory = temporaryDirectories(FAST_ROOT);
+const newStorages = keptStorages();
 const KEYS = Array.from({ length: 12 }, (_, index) => `key${index}`);
 
 test.each([
@@ -14,32 +13,28 @@ test.each([
   [2, 2],
   [3, 2],
   [3, 3],
-])("every partition counts the downtime (%d replicas, quorum %d)", async (replicas, quorum) => {
-  const storages = new KeptStorages(newDirectory());
-  const createStorage = storages.create;
-  const cluster = await startPartitioned({
-    workers: 3,
-    replicas,
-    writeQuorum: quorum,
-    createStorage,
-  });
-  await cluster.clock.advance(5_000);
-  for (const key of KEYS) {
-    const operations = [{ do: "put", key, value: "1", ttlMs: 100 * MINUTE_MS }] as const;
-    await cluster.outcome(cluster.place("w1").service.execute({ conditions: [], operations }));
-  }
-  await cluster.clock.advance(100);
-  cluster.stopController();
-  for (const place of cluster.workers) place.stop();
-  await cluster.clock.advance(10 * MINUTE_MS);
-
-  await cluster.start();
-  await cluster.clock.advance(10_000);
-  for (const { service } of cluster.workers) {
+])(
+  "every partition counts the downtime (%d replicas, quorum %d)",
+  async (replicas, writeQuorum) => {
+    const createStorage = newStorages().create;
+    const cluster = await startPartitioned({ workers: 3, replicas, writeQuorum, createStorage });
+    await cluster.clock.advance(5_000);
     for (const key of KEYS) {
-      const entry = await cluster.outcome(Promise.resolve(service.readLocal(key)));
-      expect(Math.round((entry?.ttlMs ?? 0) / MINUTE_MS)).toBe(90);
+      const operations = [{ do: "put", key, value: "1", ttlMs: 100 * MINUTE_MS }] as const;
+      await cluster.outcome(cluster.place("w1").service.execute({ conditions: [], operations }));
     }
-  }
-  storages.closeAll();
-});
+    await cluster.clock.advance(100);
+    cluster.stopController();
+    for (const place of cluster.workers) place.stop();
+    await cluster.clock.advance(10 * MINUTE_MS);
+
+    await cluster.start();
+    await cluster.clock.advance(10_000);
+    for (const { service } of cluster.workers) {
+      for (const key of KEYS) {
+        const entry = await cluster.outcome(Promise.resolve(service.readLocal(key)));
+        expect(Math.round((entry?.ttlMs ?? 0) / MINUTE_MS)).toBe(90);
+      }
+    }
+  },
+);

@@ -2,28 +2,18 @@
 import { expect, test } from "bun:test";
 import type { Freshness } from "../../../../src/api/service.ts";
 import type { ReadScope } from "../../../../src/entries/reading.ts";
+import { followWatch } from "../../../support/follow-watch.ts";
+import { heldAfter } from "../../../support/held-after.ts";
 import type { Member } from "../../../support/memory-cluster.ts";
 import { MINUTE_MS, restartableGroups, shownAt, YEAR_MS } from "./restartable-group.ts";
 
 const startGroup = restartableGroups();
 const DOWN_MS = 10 * MINUTE_MS;
 
-/** Watches a member, and returns the keys that the watcher has, which are kept up to date. */
-function watched({ service }: Member): Set<string> {
-  const keys = new Set<string>();
-  const watch = service.watch({ prefix: "", after: undefined });
-  const follow = async () => {
-    for (let events = await watch.next(); events.length > 0; events = await watch.next()) {
-      for (const event of events) {
-        if (event.type === "reset") keys.clear();
-        for (const { key, value } of event.type === "changes" ? event.entries : []) {
-          keys[value === undefined ? "delete" : "add"](key);
-        }
-      }
-    }
-  };
-  void follow();
-  return keys;
+/** Watches a member, and returns a function that lists the keys that the watcher has. */
+function watched({ service }: Member): () => string[] {
+  const { events } = followWatch(service.watch({ prefix: "", after: undefined }));
+  return () => [...heldAfter(events).keys()];
 }
 
 test("a fresh read at a follower whose clock is ahead goes by the leader's time", async () => {
@@ -49,7 +39,7 @@ test("a watcher at a follower whose clock is ahead loses only the keys that expi
   const keys = watched(follower);
   await group.switchOn([group.leader]);
   await group.clock.advance(1_000);
-  expect([...keys]).toEqual(["long"]);
+  expect(keys()).toEqual(["long"]);
 });
 
 test("a backup without a leader keeps the keys that a listing omits", async () => {

@@ -38,14 +38,10 @@ describe("a leader that is shutting down", () => {
     await group.clock.advance(1_000);
     await handedOver;
     expect(node.group.follower.leadership?.address).toBe(next!.settings.address);
-    const followers = next!.service.status().followers.map(({ address, synced }) => ({
-      isLast: address === group.leader.settings.address,
-      synced,
-    }));
-    expect(followers.toSorted((one, other) => Number(one.isLast) - Number(other.isLast))).toEqual([
-      { isLast: false, synced: true },
-      { isLast: true, synced: false },
-    ]);
+    const { followers } = next!.service.status();
+    const isOld = ({ address }: { address: string }) => address === group.leader.settings.address;
+    expect(followers.filter(isOld)).toMatchObject([{ synced: false }]);
+    expect(followers.filter((each) => !isOld(each))).toMatchObject([{ synced: true }]);
   });
 });
 

@@ -32,9 +32,7 @@ async function leaderless(missed: number, failoverMs: number | undefined) {
 async function election(group: MemoryCluster): Promise<{ winner: string; tookMs: number }> {
   const startedMs = group.clock.nowMs();
   const leader = () =>
-    [group.leader, ...group.followers].find((member) => {
-      return member.running && member.node.group.role === "leader";
-    });
+    group.members.find((member) => member.running && member.node.group.role === "leader");
   await group.untilHolds(() => leader() !== undefined);
   return { winner: leader()?.settings.nodeId ?? "", tookMs: group.clock.nowMs() - startedMs };
 }

@@ -7,17 +7,9 @@ import type { Entry } from "../../../../src/entries/entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Follower } from "../../../../src/replication/follower/follower.ts";
 
-const entry = (
-  key: string,
-  sequence: number,
-  value: string | undefined = "1",
-  epoch = 1,
-): Entry => ({
-  key,
-  value,
-  epoch,
-  sequence,
-});
+function entry(key: string, sequence: number, value = "1", epoch = 1): Entry {
+  return { key, value, epoch, sequence };
+}
 const tombstone = (key: string, sequence: number): Entry => ({
   ...entry(key, sequence),
   value: undefined,

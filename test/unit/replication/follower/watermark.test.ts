@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { Watermark } from "../../../../src/replication/follower/watermark.ts";
+import { forAll } from "../../../support/for-all.ts";
 
 /** The reference model: keeps every sequence number and scans them all each time. */
 class SortedSet {
@@ -40,7 +41,7 @@ const steps = fc.array(step, { maxLength: 100, size: "max" });
 
 describe("a watermark", () => {
   test("matches a sorted set of everything added", () => {
-    const property = fc.property(fc.nat(10), steps, (first, taken) => {
+    forAll(300, [fc.nat(10), steps], (first, taken) => {
       const watermark = new Watermark(first);
       const slow = new SortedSet(first);
       for (const each of taken) {
@@ -61,12 +62,11 @@ describe("a watermark", () => {
         expect(watermark.holds(sequence)).toBe(slow.held.has(sequence));
       }
     });
-    fc.assert(property, { numRuns: 300 });
   });
 
   test("reports whether raising it would reach a target, without raising it", () => {
     const added = fc.array(fc.integer({ min: 1, max: 20 }));
-    const property = fc.property(added, fc.nat(22), fc.nat(22), (sequences, to, goal) => {
+    forAll(1_000, [added, fc.nat(22), fc.nat(22)], (sequences, to, goal) => {
       const watermark = new Watermark();
       for (const sequence of sequences) {
         watermark.add(sequence);
@@ -77,6 +77,5 @@ describe("a watermark", () => {
       watermark.raiseTo(to);
       expect(would).toBe(watermark.value >= goal);
     });
-    fc.assert(property, { numRuns: 1_000 });
   });
 });
