@@ -103,9 +103,7 @@ describe.if(has("redis-server"))("Redis", () => {
   test("a write whose WAIT reports too few replicas does not count as served", async () => {
     const port = await startRedis("--repl-diskless-sync-delay", "0");
     await startRedis("--replicaof", hostname, `${port}`);
-    await waitUntil(async () => (await sendCommand(port, "WAIT 1 100")).trim() === ":1", {
-      what: "the replica to follow",
-    });
+    await waitUntil(async () => (await sendCommand(port, "WAIT 1 100")).trim() === ":1");
     const one = await runLoad(load({ name: "redis", replicas: 1 }, port, {}));
     expect(one).toMatchObject({ served: 200, failures: NO_FAILURES });
     const two = await runLoad({

@@ -1,28 +1,24 @@
 /** Checks the load driver against servers with known behavior and response times. */
-import { afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, onTestFinished, test } from "bun:test";
 import type { Socket } from "bun";
 import { NO_FAILURES } from "../../bench/load/protocol.ts";
 import { toRequest } from "../../bench/load/request.ts";
 import { runClosedLoop } from "../../bench/load/routed-loop.ts";
 import { countStatus, summarize } from "../../bench/load/statistics.ts";
+import { freePort } from "../support/free-port.ts";
 
 const hostname = "127.0.0.1";
-const running: { stop(force: boolean): unknown }[] = [];
-
-afterEach(() => {
-  for (const server of running.splice(0)) server.stop(true);
-});
 
 function serve(answer: (path: string, request: Request) => Response | Promise<Response>): number {
   const fetch = (request: Request) => answer(new URL(request.url).pathname, request);
   const server = Bun.serve({ hostname, port: 0, fetch });
-  running.push(server);
+  onTestFinished(() => void server.stop(true));
   return server.port ?? 0;
 }
 
 function listen(data: (socket: Socket<undefined>, chunk: Buffer) => void): number {
   const listener = Bun.listen<undefined>({ hostname, port: 0, socket: { data } });
-  running.push(listener);
+  onTestFinished(() => void listener.stop(true));
   return listener.port;
 }
 
@@ -160,9 +156,7 @@ describe("a server that fails", () => {
   });
 
   test("fails every request and ends if no server is listening", async () => {
-    const port = listen(() => {});
-    for (const server of running.splice(0)) server.stop(true);
-    const record = await load(port, { clients: 3, requests: 9 });
+    const record = await load(freePort(), { clients: 3, requests: 9 });
     expect(record.failures).toEqual({ ...NO_FAILURES, connect: 9 });
   });
 

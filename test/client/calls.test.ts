@@ -60,9 +60,7 @@ describe("a client", () => {
     await kv.put("long", 1, { ttl: "1s" });
     expect((await kv.renew("long", "1h")).ttl).toMatch(/^\d/);
     await kv.put("short", 1, { ttl: "1s" });
-    await waitUntil(async () => (await kv.get("short")) === undefined, {
-      what: "the key to expire",
-    });
+    await waitUntil(async () => (await kv.get("short")) === undefined);
     expect((await kv.get("long"))?.ttl).toBeDefined();
     expect((await errorOf(kv.renew("short", "1h"))).code).toBe("not_found");
   });

@@ -28,13 +28,9 @@ test.each([
   ["an older node", () => Response.json(NO_KEY, { status: 400 }), "upgrade_first"],
 ])("a response with %s is no success", async (_name, respond, code) => {
   const node = startScriptedNode((call) => (call.startsWith("DELETE") ? respond() : undefined));
-  try {
-    const isRefused = code === "upgrade_first";
-    const outcome = isRefused ? "refused" : "indeterminate";
-    expect(await errorOf(connect(node.url).deletePrefix("a"))).toMatchObject({ code, outcome });
-    const ended = await runKvnode(["delete", "--prefix", "a", "--yes", "--node", node.url]);
-    expect(ended).toMatchObject({ code: isRefused ? EXIT.no : EXIT.indeterminate, stdout: "" });
-  } finally {
-    await node.stop();
-  }
+  const isRefused = code === "upgrade_first";
+  const outcome = isRefused ? "refused" : "indeterminate";
+  expect(await errorOf(connect(node.url).deletePrefix("a"))).toMatchObject({ code, outcome });
+  const ended = await runKvnode(["delete", "--prefix", "a", "--yes", "--node", node.url]);
+  expect(ended).toMatchObject({ code: isRefused ? EXIT.no : EXIT.indeterminate, stdout: "" });
 });

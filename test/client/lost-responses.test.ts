@@ -1,16 +1,13 @@
 /** How the client handles lost responses and delayed requests. */
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { connect } from "../../src/client/connect.ts";
 import { errorOf } from "../support/client-error.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 import { type LosingProxy, startLosingProxy } from "../support/losing-proxy.ts";
 
-let group: HttpGroup;
+const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
 let proxy: LosingProxy;
 
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
-});
 afterEach(() => proxy.stop());
 afterAll(() => group.stop());
 

@@ -5,10 +5,10 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import type { Subprocess } from "bun";
 import { buildClient, CLIENT_MANIFEST } from "../../scripts/client.ts";
 import { connect } from "../../src/client/connect.ts";
 import { startHttpGroup } from "../support/http-group.ts";
+import { endProcesses, startKvnode } from "../support/kvnode-process.ts";
 import { startLosingProxy } from "../support/losing-proxy.ts";
 import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
@@ -19,14 +19,9 @@ const ROOT = resolve(import.meta.dir, "../..");
 const PAGE = readFileSync(join(ROOT, "docs/http/client.md"), "utf8");
 
 const newDirectory = temporaryDirectories();
-const running = new Set<Subprocess>();
 
 const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
-afterEach(async () => {
-  for (const child of running) child.kill("SIGKILL");
-  await Promise.all([...running].map((child) => child.exited));
-  running.clear();
-});
+afterEach(endProcesses);
 afterAll(() => group.stop());
 
 /** Returns the first code block under a heading. */
@@ -91,27 +86,14 @@ describe.each(RUNTIMES)("on $name", ({ command, install }) => {
     });
     const file = join(folder, `${headline.replaceAll(" ", "-")}.mjs`);
     writeFileSync(file, code);
-    const child = Bun.spawn([...command, file], {
-      cwd: folder,
-      stdout: "pipe",
-      stderr: "inherit",
-    });
-    running.add(child);
-    let printed = "";
-    const ended = (async () => {
-      const decoder = new TextDecoder();
-      for await (const piece of child.stdout) printed += decoder.decode(piece, { stream: true });
-      return { code: await child.exited, printed };
-    })();
-    return { pid: child.pid, kill: () => child.kill("SIGKILL"), printed: () => printed, ended };
+    return startKvnode([file], { command, cwd: folder });
   }
 
   test("a feature flag change is seen immediately", async () => {
     const kv = connect(group.leader.url);
     await kv.delete("flag/dark-mode");
     const process = start("A feature flag");
-    const says = (text: string) =>
-      waitUntil(() => process.printed().endsWith(text), { what: text });
+    const says = (text: string) => waitUntil(() => process.stdout().endsWith(text), { what: text });
     await says("dark mode: false\n");
     await kv.put("flag/dark-mode", true);
     await says("dark mode: true\n");
@@ -122,27 +104,27 @@ describe.each(RUNTIMES)("on $name", ({ command, install }) => {
   test("a lock admits one process at a time", async () => {
     const kv = connect(group.leader.url);
     await kv.delete("stock");
-    const all = Array.from({ length: 4 }, () => start("A lock").ended);
+    const all = Array.from({ length: 4 }, () => start("A lock").finished);
     expect((await Promise.all(all)).map(({ code }) => code)).toEqual([0, 0, 0, 0]);
     expect((await kv.get("stock"))?.value).toBe(4);
   });
 
   test("a new leader is elected after the old one is killed", async () => {
     const both = [start("A leader election"), start("A leader election")];
-    const leads = (process: (typeof both)[0]) => process.printed().includes(" leads\n");
+    const leads = (process: (typeof both)[0]) => process.stdout().includes(" leads\n");
     const leader = await waitUntil(() => both.find(leads), { what: "a leader" });
     const other = both.find((process) => process !== leader)!;
     expect(leads(other)).toBe(false);
     expect((await connect(group.leader.url).get("leader"))?.value).toBe(leader.pid);
-    leader.kill();
+    leader.kill("SIGKILL");
     await waitUntil(() => leads(other), { what: "its successor" });
     expect((await connect(group.leader.url).get("leader"))?.value).toBe(other.pid);
-    other.kill();
+    other.kill("SIGKILL");
     await connect(group.leader.url).delete("leader");
   });
 
   test("a session can be read back", async () => {
-    expect(await start("A session").ended).toEqual({ code: 0, printed: "hello Ada\n" });
+    expect(await start("A session").finished).toMatchObject({ code: 0, stdout: "hello Ada\n" });
   });
 
   test("a counter is incremented once even if a response is lost", async () => {
@@ -150,13 +132,13 @@ describe.each(RUNTIMES)("on $name", ({ command, install }) => {
     const proxy = await startLosingProxy(group.leader.url, (_, before) =>
       before === 0 ? "lose-answer" : undefined,
     );
-    expect(await start("A counter", [proxy.url]).ended).toEqual({
+    expect(await start("A counter", [proxy.url]).finished).toMatchObject({
       code: 0,
-      printed: "visitor 1\n",
+      stdout: "visitor 1\n",
     });
     expect(proxy.asked).toHaveLength(2);
     await proxy.stop();
-    expect(await start("A counter").ended).toEqual({ code: 0, printed: "visitor 2\n" });
+    expect(await start("A counter").finished).toMatchObject({ code: 0, stdout: "visitor 2\n" });
   });
 });
 

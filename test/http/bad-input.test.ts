@@ -282,9 +282,7 @@ describe("malformed HTTP does no harm:", () => {
         closed = true;
       };
       socket.onerror = () => {};
-      await waitUntil(() => closed || socket.readyState === WebSocket.OPEN, {
-        what: "the peer route to answer",
-      });
+      await waitUntil(() => closed || socket.readyState === WebSocket.OPEN);
       socket.send(rubbish);
       await waitUntil(() => closed, { what: `${node.id} to close the link` });
     }

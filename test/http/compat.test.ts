@@ -13,10 +13,7 @@ const follower = group.followers[0] as HttpNode;
 const broken = await startHttpGroup({ followers: 1, writeQuorum: 1 });
 await broken.followers[0]?.stop();
 await untilStatus(503, "GET", `${broken.leader.url}/ready`);
-afterAll(async () => {
-  await group.stop();
-  await broken.stop();
-});
+afterAll(() => Promise.all([group.stop(), broken.stop()]));
 
 const get = (node: HttpNode, path: string): Promise<Answer> => call("GET", node.url + path);
 const post = (node: HttpNode, path: string, body?: unknown): Promise<Answer> =>

@@ -341,14 +341,10 @@ describe("a drain", () => {
     expect(answer.body).toMatchObject({ id: "w2", status: "draining" });
     const kept = [...store.load()].find(({ kind, id }) => kind === "worker" && id === "w2");
     expect(kept?.value).toMatchObject({ draining: true });
-    await waitUntil(async () => (await workerOf("w2")).partitions === 0, {
-      what: "w2 to be empty",
-    });
+    await waitUntil(async () => (await workerOf("w2")).partitions === 0);
     const undone = await call("POST", `${url}/admin/drain`, { worker: "w2", undo: true });
     expect(undone.body).toMatchObject({ id: "w2", status: "up" });
-    await waitUntil(async () => (await workerOf("w2")).partitions > 0, {
-      what: "w2 to get its share back",
-    });
+    await waitUntil(async () => (await workerOf("w2")).partitions > 0);
     const unknown = await call("POST", `${url}/admin/drain`, { worker: "w9" });
     expectAnswer(unknown, 404, { error: "not_found" });
     expect(unknown.body.message).toContain("w1, w2, w3, w4");

@@ -42,11 +42,10 @@ test("only the console's requests are proxied, and no cross-site requests", asyn
 });
 
 test("a write is refused if the leader is down", async () => {
-  const pair = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+  await using pair = await startHttpGroup({ followers: 1, writeQuorum: 1 });
   await pair.leader.stop();
   const { url } = pair.followers[0]!;
   const { status, body } = await call("PUT", `${url}/via/leader/kv/a`, { value: 1 });
   expect([status, body.error, body.outcome]).toEqual([504, "leader_unreachable", "refused"]);
   expect(body.message).toContain(pair.leader.url);
-  await pair.followers[0]!.stop();
 });

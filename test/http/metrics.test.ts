@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { Histogram, Registry } from "prom-client";
 import type { NodeCounters } from "../../src/api/service.ts";
 import type { NodeStatus } from "../../src/api/status.ts";
-import { type Storage, StorageError } from "../../src/api/storage.ts";
+import { StorageError } from "../../src/api/storage.ts";
 import { statusFields } from "../../src/http/admin/status.ts";
 import { DurationHistogram } from "../../src/http/metrics/duration-histogram.ts";
 import { Metrics } from "../../src/http/metrics/metrics.ts";
@@ -46,28 +46,14 @@ async function readAll(
 
 const entry = { key: "k", value: "1", epoch: 1, sequence: 1 };
 
-/** A fake disk that stores nothing and can be made full. */
-function createDisk(): { storage: Storage; full: boolean } {
-  const disk = {
-    full: false,
-    storage: {
-      durable: true,
-      load: () => [],
-      staged: () => [],
-      close: () => {},
-      commit: () => {
-        if (disk.full) throw new StorageError("the disk is full");
-      },
-    },
-  };
-  return disk;
-}
-
 describe("the disk metrics", () => {
   test("count commits, entries and durations, and report a failing disk", async () => {
     const metrics = new Metrics();
-    const disk = createDisk();
-    const storage = metrics.storage.measure(disk.storage);
+    let isFull = false;
+    const commit = () => {
+      if (isFull) throw new StorageError("the disk is full");
+    };
+    const storage = metrics.storage.measure({ ...createMemoryStorage(), durable: true, commit });
     const atFirst = { kvnode_storage_failed: 0, kvnode_storage_failures_total: 0 };
     expect(await readAll(metrics)).toMatchObject(atFirst);
     storage.commit([{ group: 0, entries: [entry, entry] }]);
@@ -81,7 +67,7 @@ describe("the disk metrics", () => {
       kvnode_storage_failed: 0,
       kvnode_storage_failures_total: 0,
     });
-    disk.full = true;
+    isFull = true;
     expect(() => storage.commit([{ group: 0, entries: [entry] }])).toThrow(StorageError);
     expect(await readAll(metrics)).toMatchObject({
       kvnode_storage_commit_seconds_count: 2,
@@ -89,7 +75,7 @@ describe("the disk metrics", () => {
       kvnode_storage_failed: 1,
       kvnode_storage_failures_total: 1,
     });
-    disk.full = false;
+    isFull = false;
     storage.commit([{ group: 0 }]);
     expect(await readAll(metrics)).toMatchObject({ kvnode_storage_failed: 0 });
   });

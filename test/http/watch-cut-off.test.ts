@@ -5,7 +5,7 @@ import { EventReader } from "../support/event-stream.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 
 test("a follower without a leader ends and refuses watches and blocking reads", async () => {
-  const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+  await using group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
   const { url } = group.followers[0]!;
   const { version } = (await call("PUT", `${group.leader.url}/kv/flag`, { value: 1 })).body;
   const wait = () =>
@@ -22,5 +22,4 @@ test("a follower without a leader ends and refuses watches and blocking reads", 
     expect([status, body.error]).toEqual([503, "recovering"]);
   }
   expect((await call("GET", `${url}/kv/flag`)).body.value).toBe(1);
-  await group.followers[0]!.stop();
 });

@@ -80,9 +80,8 @@ describe("while clients write through another worker", () => {
     await waitUntil(() => writers.writes > 200, { what: "some writes" });
     await killed.stop();
     const { map } = asked.worker;
-    await waitUntil(
-      () => [...map.assignments.values()].every(({ primary }) => primary !== killed.id),
-      { what: "other primaries" },
+    await waitUntil(() =>
+      [...map.assignments.values()].every(({ primary }) => primary !== killed.id),
     );
     const before = writers.writes;
     await waitUntil(() => writers.writes > before + 200, { what: "writes after that" });

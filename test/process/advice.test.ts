@@ -77,9 +77,7 @@ test("a member with another peer secret is diagnosed at both ends", async () => 
 test("the advice for a lost leader at quorum 0 is correct and works", async () => {
   leader.kill("SIGKILL");
   const refusal = async () => (await writeTo(follower)).body.message;
-  await waitUntil(async () => /Too few nodes .* start /.test(await refusal()), {
-    what: "a refusal that names the missing node",
-  });
+  await waitUntil(async () => /Too few nodes .* start /.test(await refusal()));
   const { stdout, stderr: notes } = await status(follower);
   expect(stdout).toMatch(/^node1 +\S+ +leader +\d+ +unreachable$/m);
   expect(notes).toContain(`a safe election needs more nodes: start ${leader.url}.`);

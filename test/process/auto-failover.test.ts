@@ -83,9 +83,7 @@ describe("a cluster with --auto-failover", () => {
     expect((await call("PUT", `${other}/kv/kept`, { value: 1 })).status).toBe(200);
     process.kill(cluster.pidOf(leader), "SIGKILL");
     const output = () => /^(worker\d) is now the leader .*: [\d.]+ s without writes.*$/m;
-    const line = await waitUntil(() => output().exec(cluster.stdout()) ?? undefined, {
-      what: "the time without writes",
-    });
+    const line = await waitUntil(() => output().exec(cluster.stdout()) ?? undefined);
     expect(line[1]).not.toBe(leader);
     expect(line[0]).toContain(`from the exit of ${leader}`);
     expect((await call("GET", `${other}/kv/kept`)).body.value).toBe(1);

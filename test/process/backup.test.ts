@@ -2,6 +2,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { call } from "../support/call.ts";
+import { expectExit } from "../support/expect-outcome.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
 import { KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
@@ -84,16 +85,12 @@ describe("a backup", () => {
     for (const [content = "", expectedMessage] of cases) {
       await Bun.write(`${file}.wrong`, content);
       const refused = await runKvnode(["restore", `${file}.wrong`, "--node", to.leader.url]);
-      expect(refused.stderr).toContain(expectedMessage!);
-      expect(refused.code).toBe(2);
+      expectExit(refused, 2, expectedMessage!);
     }
     expect(await contentsOf(to.leader.url)).toEqual([]);
     await call("PUT", `${to.leader.url}/kv/own`, { value: 1 });
     const mixed = await runKvnode(["restore", file, "--node", to.leader.url]);
-    expect(mixed).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining("into an empty group"),
-    });
+    expectExit(mixed, 1, "into an empty group");
     expect(await contentsOf(to.leader.url)).toEqual([{ key: "own", value: 1 }]);
   });
 });

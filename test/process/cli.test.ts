@@ -443,7 +443,7 @@ describe("kvnode cluster", () => {
 
   test("starts nothing when a port is taken", async () => {
     const [port = 0] = freePorts(3);
-    using other = Bun.listen({ hostname: "127.0.0.1", port: port + 2, socket: { data() {} } });
+    using _ = Bun.listen({ hostname: "127.0.0.1", port: port + 2, socket: { data() {} } });
     const args = ["cluster", "--port", String(port), "--followers", "2"];
     const { code, stdout, stderr } = await runKvnode(args);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });

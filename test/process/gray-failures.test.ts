@@ -149,9 +149,7 @@ describe("a slow disk", () => {
     await atLeader.ask("SET before 1");
     writeFileSync(disk.SLOW_FILE, "600000");
     void atLeader.ask(["EVAL", "for i = 1, 100000 do redis.call('sadd', 'large', i) end", "0"]);
-    await waitUntil(async () => (await atFollower.ask("SET after 1")) === OK, {
-      what: "a new leader",
-    });
+    await waitUntil(async () => (await atFollower.ask("SET after 1")) === OK);
     expect([":0\r\n", ":100000\r\n"]).toContain(await atFollower.ask("SCARD large"));
   });
 

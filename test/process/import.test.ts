@@ -2,6 +2,7 @@
 import { afterAll, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { startEtcd } from "../support/etcd.ts";
+import { expectExit } from "../support/expect-outcome.ts";
 import { freePort } from "../support/free-port.ts";
 import { MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
@@ -36,11 +37,8 @@ test("an oversized value is reported by key, and nothing is written", async () =
   const rows = Array.from({ length: 1_500 }, (_, index) => `size/${index},1\n`).join("");
   const long = `size/long,${"x".repeat(MAX_VALUE_BYTES - 2)}\n`;
   const large = `size/large,${"ü".repeat(MAX_VALUE_BYTES / 2 + 1)}\n`;
-  const { code, stderr } = await importText(`key,value\n${long}${rows}${large}`);
-  expect([code, stderr]).toEqual([
-    1,
-    expect.stringContaining('line 1503: the value of "size/large"'),
-  ]);
+  const finished = await importText(`key,value\n${long}${rows}${large}`);
+  expectExit(finished, 1, 'line 1503: the value of "size/large"');
   expect(await stored("size/")).toEqual([]);
 });
 

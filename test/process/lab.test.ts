@@ -57,9 +57,7 @@ describe("the faults page", () => {
     await allHold("cut", "before");
     await lab.post("/lab/link", { from: "leader", to: "follower1", cut: true });
     await write("cut", "after");
-    await waitUntil(async () => (await lab.see("cut")).follower2?.held?.value === "after", {
-      what: "the other follower to have the value",
-    });
+    await waitUntil(async () => (await lab.see("cut")).follower2?.held?.value === "after");
     // After the nodes drop the link, they cannot establish a new one.
     await waitUntil(async () => (await followerSeen())?.connected === false, {
       what: "the leader to lose follower1",
@@ -80,10 +78,7 @@ describe("the faults page", () => {
       return ((await answer.json()) as { error?: string }).error ?? "done";
     };
     // After a failure, a node waits briefly before it reconnects.
-    const passes = (value: string) =>
-      waitUntil(async () => (await forward(value)) === "done", {
-        what: "forwarding to work again",
-      });
+    const passes = (value: string) => waitUntil(async () => (await forward(value)) === "done");
     for (const [from, to] of [
       ["leader", "follower1"],
       ["follower1", "leader"],
@@ -103,9 +98,7 @@ describe("the faults page", () => {
     await act("follower1", "kill");
     await act("follower1", "start");
     await write("anew", "there");
-    await waitUntil(async () => (await lab.see("anew")).follower2?.held?.value === "there", {
-      what: "the other follower to have the value",
-    });
+    await waitUntil(async () => (await lab.see("anew")).follower2?.held?.value === "there");
     expect((await followerSeen())?.connected).toBe(false);
     await lab.post("/lab/heal");
     await allHold("anew", "there");

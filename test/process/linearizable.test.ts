@@ -57,9 +57,7 @@ describe("a real group's history (N=6, W=3)", () => {
 
     // The quorum is now unreachable for a while, so these writes are indeterminate.
     for (const number of [3, 4, 5]) follower(number).kill("SIGSTOP");
-    await waitUntil(() => (recording.statuses.get(504) ?? 0) >= CLIENTS.clients, {
-      what: "every client to time out",
-    });
+    await waitUntil(() => (recording.statuses.get(504) ?? 0) >= CLIENTS.clients);
     for (const number of [3, 4, 5]) follower(number).kill("SIGCONT");
     await progress(recording, Math.max(OPERATIONS, recording.count + OPERATIONS * 0.1));
     recording.stop();

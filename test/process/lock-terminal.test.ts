@@ -77,9 +77,7 @@ describe.skipIf(process.platform !== "linux")("at a terminal", () => {
     const pid = await see(/pid (\d+)/);
     type(CTRL_Z);
     await see(/Stopped/);
-    await waitUntil(() => /\) T /.test(readFileSync(`/proc/${pid}/stat`, "utf8")), {
-      what: "the command to be suspended",
-    });
+    await waitUntil(() => /\) T /.test(readFileSync(`/proc/${pid}/stat`, "utf8")));
     type("fg; echo code $?\nanswer\n");
     expect(await see(/got <(\w+)>/)).toBe("answer");
     expect(await see(/code (\d+)/)).toBe("7");
@@ -115,9 +113,7 @@ describe.skipIf(process.platform !== "linux")("at a terminal", () => {
     type(`bash -c ${shellWord(script)}\n`);
     const pid = await see(/pid (\d+)/);
     // dash can miss a SIGINT that arrives while it starts a program.
-    await waitUntil(() => readFileSync(`/proc/${pid}/comm`, "utf8") === "sleep\n", {
-      what: "sleep to start",
-    });
+    await waitUntil(() => readFileSync(`/proc/${pid}/comm`, "utf8") === "sleep\n");
     type(CTRL_C);
     type("echo code $?\n");
     expect(await see(/code (\d+)/)).toBe("130");

@@ -61,9 +61,7 @@ describe("kvnode lock", () => {
       return lock(["job", "--node", url, ...working(name)], cwd);
     });
     const isWaiting = ({ stderr }: KvnodeProcess) => stderr().includes("Waiting for the lock job");
-    await waitUntil(() => started.filter(isWaiting).length === names.length - 1, {
-      what: "all but one to wait",
-    });
+    await waitUntil(() => started.filter(isWaiting).length === names.length - 1);
     expect(linesOf(join(cwd, "log"))).toHaveLength(1);
     writeFileSync(join(cwd, "go"), "");
     const ends = await Promise.all(started.map(({ finished }) => finished));

@@ -40,9 +40,7 @@ test.each(FULL_SUITE ? [...DEPLOYMENTS] : [DEPLOYMENTS[1]])(
     });
     const old = Array.from({ length: 20 }, (_, index) => `old${index}`);
     await Promise.all(old.map((key) => change(first, "PUT", key, { value: 1 })));
-    await waitUntil(async () => (await digestOf(away)) === (await digestOf(first)), {
-      what: "the old keys to reach every node",
-    });
+    await waitUntil(async () => (await digestOf(away)) === (await digestOf(first)));
     away.kill("SIGSTOP");
     const isMissed = (node: GroupNode) => node.stdout().includes('"follower.lost"');
     await waitUntil(() => isMissed(first) || isMissed(second), { what: "the link to close" });
@@ -87,9 +85,7 @@ test.if(FULL_SUITE)("a full node is rebuilt without holding two states in memory
     return keys;
   };
   const old = await fill("old");
-  await waitUntil(async () => (await digestOf(away)) === (await digestOf(leader)), {
-    what: "the old keys to reach every node",
-  });
+  await waitUntil(async () => (await digestOf(away)) === (await digestOf(leader)));
   await away.stop("SIGKILL");
   for (const key of old) await change(leader, "DELETE", key);
   await fill("new");

@@ -67,9 +67,7 @@ test("a leader is kept while it works, and replaced if it freezes in the middle"
   ask(leader, ENDLESS).catch(() => {});
   await untilBlocked(leader);
   leader.kill("SIGSTOP");
-  await waitUntil(async () => (await ask(follower, "SET after 1")) === OK, {
-    what: "a new leader",
-  });
+  await waitUntil(async () => (await ask(follower, "SET after 1")) === OK);
   expect(await ask(follower, "EXISTS {a}half")).toBe(":0\r\n");
   expect(await ask(follower, "ZCARD large")).toBe(`:${MEMBERS}\r\n`);
 });
@@ -87,9 +85,7 @@ test("followers finish at most a few slow reads before they replace a frozen lea
   await waitUntil(() => reads > readers.length, { what: "slow reads" });
   leader.kill("SIGSTOP");
   const before = reads;
-  await waitUntil(() => followers.some((node) => logged(node, "leader.leads").length > 0), {
-    what: "a new leader",
-  });
+  await waitUntil(() => followers.some((node) => logged(node, "leader.leads").length > 0));
   isOver = true;
   expect(reads - before).toBeLessThanOrEqual(5 * followers.length);
   await Promise.all(readers);
@@ -101,9 +97,7 @@ test("a leader that is killed in the middle leaves all or nothing", async () => 
   await Promise.race([reply, untilBlocked(followers[0])]);
   leader.kill("SIGKILL");
   expect(["", ":1\r\n"]).toContain(await reply);
-  await waitUntil(async () => (await ask(followers[0], "SET after 1")) === OK, {
-    what: "a new leader",
-  });
+  await waitUntil(async () => (await ask(followers[0], "SET after 1")) === OK);
   const count = ["EVAL", "return #redis.call('zrange', KEYS[1], 0, -1)", "1", "large"];
   const size = await ask(followers[0], count);
   expect([`:${MEMBERS}\r\n`, (await reply) === "" && ":0\r\n"]).toContain(size);

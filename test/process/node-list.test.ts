@@ -1,11 +1,11 @@
 /** Commands with several addresses in --node or KVNODE_URL, against real nodes. */
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect, onTestFinished, test } from "bun:test";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import { commandLine } from "../support/command-line.ts";
 import { freePorts } from "../support/free-port.ts";
-import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
+import { runKvnode, startKvnode, stopAll } from "../support/kvnode-process.ts";
 import { startAlone } from "../support/long-command.ts";
 import { startLosingProxy } from "../support/losing-proxy.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
@@ -73,14 +73,11 @@ test("a read whose response is lost is repeated at the next node, but a write is
   };
   const proxies = await Promise.all([1, 2].map(() => startLosingProxy(node.url, loseFirst)));
   const env = { KVNODE_URL: proxies.map(({ url }) => url).join(",") };
-  try {
-    expect(await runKvnode(["put", "once", "1"], { env })).toMatchObject({ code: 4 });
-    expect(await runKvnode(["get", "once"], { env })).toMatchObject({ code: 0, stdout: "1\n" });
-    expect(seen).toEqual(["PUT /kv/once", "GET /kv/once", "GET /kv/once"]);
-    for (const { asked } of proxies) expect(asked).toContain("GET /kv/once");
-  } finally {
-    await Promise.all(proxies.map((proxy) => proxy.stop()));
-  }
+  onTestFinished(() => Promise.all(proxies.map((proxy) => proxy.stop())));
+  expect(await runKvnode(["put", "once", "1"], { env })).toMatchObject({ code: 4 });
+  expect(await runKvnode(["get", "once"], { env })).toMatchObject({ code: 0, stdout: "1\n" });
+  expect(seen).toEqual(["PUT /kv/once", "GET /kv/once", "GET /kv/once"]);
+  for (const { asked } of proxies) expect(asked).toContain("GET /kv/once");
 });
 
 test("health checks every listed node", async () => {
@@ -117,25 +114,20 @@ test("watch and lock continue at a listed node that they cannot discover", async
         });
       },
     });
-  const [first, second] = [relay(() => !hasSwitched), relay(() => hasSwitched)];
+  using first = relay(() => !hasSwitched);
+  using second = relay(() => hasSwitched);
   const cwd = newDirectory();
   const launch = { cwd, env: { KVNODE_URL: `${first.url.origin},${second.url.origin}` } };
   const watch = startKvnode(["watch", "note"], launch);
   const script = "touch held; until [ -e done ]; do sleep 0.05; done";
   const lock = startKvnode(["lock", "job", "--ttl", "1h", "--", "sh", "-c", script], launch);
-  try {
-    await waitUntil(() => watch.stderr().includes("Watching") && existsSync(join(cwd, "held")), {
-      what: "both commands to start",
-    });
-    hasSwitched = true;
-    await first.stop(true);
-    await runKvnode(["put", "note", "1", "--node", node.url]);
-    await waitUntil(() => watch.stdout().includes('"key":"note"'), { what: "the change" });
-    writeFileSync(join(cwd, "done"), "");
-    expect(await lock.finished).toMatchObject({ code: 0, stderr: "" });
-    expect((await fetch(`${node.url}/kv/job`)).status).toBe(404);
-  } finally {
-    for (const each of [watch, lock]) each.kill("SIGTERM");
-    await Promise.all([first.stop(true), second.stop(true)]);
-  }
+  onTestFinished(() => stopAll([watch, lock]));
+  await waitUntil(() => watch.stderr().includes("Watching") && existsSync(join(cwd, "held")));
+  hasSwitched = true;
+  await first.stop(true);
+  await runKvnode(["put", "note", "1", "--node", node.url]);
+  await waitUntil(() => watch.stdout().includes('"key":"note"'), { what: "the change" });
+  writeFileSync(join(cwd, "done"), "");
+  expect(await lock.finished).toMatchObject({ code: 0, stderr: "" });
+  expect((await fetch(`${node.url}/kv/job`)).status).toBe(404);
 });

@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readdirSync } from "node:fs";
+import { expectExit } from "../support/expect-outcome.ts";
 import { isGone, runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { addressesToOpen } from "../support/lab-cluster.ts";
 import { type LocalCluster, startLocalCluster } from "../support/local-cluster.ts";
@@ -88,11 +89,8 @@ describe("the commands with a partitioned cluster of four", () => {
   test.each([[["get", "a"]], [["put", "a", "1"]], [["delete", "a"]], [["list"]]])(
     "%p against the controller names a node to use instead",
     async (args) => {
-      const { code, stderr } = await runKvnode([...args, "--node", cluster.url]);
-      expect({ code, stderr }).toEqual({
-        code: 2,
-        stderr: expect.stringMatching(/is a controller and stores no keys: use .* --node http:/),
-      });
+      const finished = await runKvnode([...args, "--node", cluster.url]);
+      expectExit(finished, 2, /is a controller and stores no keys: use .* --node http:/);
     },
   );
 

@@ -28,14 +28,12 @@ async function statusOf(worker: string): Promise<string | undefined> {
 
 /** Waits until three workers have this value and none has a different one. */
 async function allHold(value: string): Promise<void> {
-  await waitUntil(
-    async () => {
-      const { primary, replicas } = await copies();
-      const held = [...primary, ...replicas].map((node) => node.held?.value);
-      return held.length === 3 && held.every((one) => one === value);
-    },
-    { what: `three replicas of ${value}`, timeoutMs: 30_000 },
-  );
+  const holds = async () => {
+    const { primary, replicas } = await copies();
+    const held = [...primary, ...replicas].map((node) => node.held?.value);
+    return held.length === 3 && held.every((one) => one === value);
+  };
+  await waitUntil(holds, { what: `three replicas of ${value}` });
 }
 
 describe("the faults page of a partitioned cluster", () => {

@@ -3,9 +3,9 @@ import { describe, expect, test } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { call } from "../support/call.ts";
+import { expectExit } from "../support/expect-outcome.ts";
 import { freePort } from "../support/free-port.ts";
 import {
-  type Finished,
   type GroupNode,
   runKvnode,
   startNode,
@@ -14,7 +14,6 @@ import {
 } from "../support/kvnode-process.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { untilBody } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const ONE_LINE = /^kvnode: [^\n]+\.\n$/;
@@ -55,12 +54,6 @@ async function refusalOf(worker: GroupNode): Promise<string> {
   return status.controllerReason;
 }
 
-function expectOneLine({ code, stdout, stderr }: Finished, ...parts: string[]): void {
-  expect(stderr).toMatch(ONE_LINE);
-  for (const part of parts) expect(stderr).toContain(part);
-  expect([code, stdout]).toEqual([2, ""]);
-}
-
 describe("a running cluster", () => {
   test("protects its settings, node IDs and data from misconfigured nodes", async () => {
     const { root, controller, workers } = await startTwo();
@@ -89,7 +82,8 @@ describe("a running cluster", () => {
     // A worker does not start if PARTITIONS differs from the value in its directory.
     expect((await second.stop()).code).toBe(0);
     const changed = await runKvnode(["serve"], { env: { ...second.env, PARTITIONS: "16" } });
-    expectOneLine(changed, "PARTITIONS", "16", "8");
+    expectExit(changed, 2, ONE_LINE, "PARTITIONS", "16", "8");
+    expect(changed.stdout).toBe("");
 
     // A controller that lost its directory counts as another cluster, so workers keep their data.
     await controller.stop("SIGKILL");
@@ -102,10 +96,7 @@ describe("a running cluster", () => {
     expect(advice).not.toMatch(/empty|delete|remove/);
     const status = await runKvnode(["status", "--node", blank.url]);
     expect(status.stdout).toContain(`w2 was rejected: ${advice}`);
-    const local = () => call("GET", `${back.url}/kv/a?level=local`);
-    await waitUntil(async () => (await local()).body.value === 1, {
-      what: "the data to be readable",
-    });
+    await untilBody(`${back.url}/kv/a?level=local`, ({ value }) => value === 1);
     await stopAll([first, back, blank], "SIGKILL");
   });
 });

@@ -41,17 +41,13 @@ beforeAll(async () => {
 /** Waits until all replicas are placed, and returns the controller's status. */
 async function placed(workers: readonly RestartableNode[] = nodes.regular): Promise<ClusterStatus> {
   const expected = { up: workers.map(({ id }) => id), replicas: REPLICAS, partitions: PARTITIONS };
-  let last: string | undefined = "the controller does not respond";
-  return waitUntil(
-    async () => {
-      const status = await nodes.status();
-      if (status !== undefined) last = misplaced(status, expected);
-      return last === undefined ? status : undefined;
-    },
-    { what: "the replicas to be placed", timeoutMs: WAIT_MS },
-  ).catch((error: Error) => {
-    throw new Error(`${error.message} (${last})`);
-  });
+  const probe = async () => {
+    const status = await statusNow();
+    const problem = misplaced(status, expected);
+    if (problem !== undefined) throw new Error(problem);
+    return status;
+  };
+  return waitUntil(probe, { what: "the replicas to be placed", timeoutMs: WAIT_MS });
 }
 
 async function statusNow(): Promise<ClusterStatus> {

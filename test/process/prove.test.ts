@@ -43,10 +43,7 @@ describe("kvnode prove, with faults", () => {
     const proving = startKvnode(["prove", ...options, ...desk.flags]);
     await waitUntil(() => desk.done.length > 0, { what: "a frozen node", timeoutMs: 20_000 });
     const { code, stdout } = await proving.stop("SIGINT");
-    expect({ code, stdout }).toEqual({
-      code: 130,
-      stdout: expect.stringContaining("guarantees held"),
-    });
+    expect([code, stdout]).toEqual([130, expect.stringContaining("guarantees held")]);
     expect(desk.done).toEqual(["freeze leader", "thaw leader"]);
     expect(await keysAt(group.leader.url)).toEqual([]);
     await Promise.all([desk.stop(), stop()]);
@@ -77,10 +74,7 @@ describe("kvnode prove, with faults", () => {
       const desk = startFaultServer({ kill: cluster.kill, start: cluster.start });
       const options = ["--node", cluster.url, "--for", "3s"];
       const { code, stdout } = await runKvnode(["prove", ...options, ...desk.flags]);
-      expect({ code, stdout }).toEqual({
-        code: 0,
-        stdout: expect.stringContaining("guarantees held"),
-      });
+      expect([code, stdout]).toEqual([0, expect.stringContaining("guarantees held")]);
       expect(desk.done.length).toBeGreaterThan(1);
       await Promise.all([desk.stop(), cluster.stop()]);
     },

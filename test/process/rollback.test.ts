@@ -19,11 +19,10 @@ const startGroup = () => fleet.startThree(["group", "disk"], { FAILOVER_TIMEOUT:
 
 /** Starts a controller and three workers with one partition. The primary comes first. */
 async function startCluster(): Promise<Three> {
-  const shared = { HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOUT: "2s", PARTITIONS: "1" };
-  const own = { ROLE: "controller", NODE_ID: "controller", CHECK_INTERVAL: "100ms" };
-  const { url } = start({ ...shared, ...own, PORT: String(freePort()) });
+  const shared = fleet.startController({ PARTITIONS: "1" });
+  const url = shared.CONTROLLER;
   const workers = ["w1", "w2", "w3"].map((NODE_ID) =>
-    start({ ...shared, ROLE: "worker", NODE_ID, PORT: String(freePort()), CONTROLLER: url }),
+    start({ ...shared, NODE_ID, PORT: String(freePort()) }),
   );
   const formed = async () => {
     const [partition] = ((await call("GET", `${url}/status`)).body as ControllerStatus).partitions;

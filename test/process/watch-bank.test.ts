@@ -1,19 +1,15 @@
 /** Bank transfers on real nodes, with network delay, a paused follower and a killed leader. */
 import { expect, test } from "bun:test";
+import type { StatusAnswer } from "../../src/api/status.ts";
 import { connect } from "../../src/client/connect.ts";
 import { ACCOUNTS, BALANCE, Ledger, TOTAL, transfer } from "../support/bank.ts";
+import { call } from "../support/call.ts";
 import { freePorts } from "../support/free-port.ts";
 import { startKvnode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-interface Status {
-  readonly role: string;
-  readonly followers: readonly { readonly connected: boolean }[];
-}
-
-async function statusOf(url: string): Promise<Status> {
-  return (await (await fetch(`${url}/status?data=false`)).json()) as Status;
-}
+const statusOf = async (url: string): Promise<StatusAnswer> =>
+  (await call("GET", `${url}/status?data=false`)).body;
 
 /** Follows the output of `kvnode watch` as a script would. */
 function ledgerOf(output: string): Ledger {
@@ -54,9 +50,7 @@ test("outside gaps, watchers of bank transfers always see the same total", async
     }
   });
   const cli = startKvnode(["watch", "--state", "--node", paused!.url]);
-  await waitUntil(() => cli.stdout() !== "" && ledgers.every(({ caughtUp }) => caughtUp), {
-    what: "all watchers to catch up",
-  });
+  await waitUntil(() => cli.stdout() !== "" && ledgers.every(({ caughtUp }) => caughtUp));
 
   let transfers = 0;
   const move = async (count: number) => {
@@ -67,9 +61,7 @@ test("outside gaps, watchers of bank transfers always see the same total", async
   const moveMany = () => Promise.all([move(15), move(15), move(15), move(15)]);
   await moveMany();
   paused!.kill("SIGSTOP");
-  await waitUntil(async () => (await statusOf(leader.url)).followers.some((f) => !f.connected), {
-    what: "the leader to drop the paused follower",
-  });
+  await waitUntil(async () => (await statusOf(leader.url)).followers.some((f) => !f.connected));
   await move(3);
   paused!.kill("SIGCONT");
   await moveMany();

@@ -29,15 +29,12 @@ async function untilWatching({ stderr }: KvnodeProcess, times = 1): Promise<void
   });
 }
 
+const printedBy = ({ stdout }: KvnodeProcess) => stdout().split("\n").slice(0, -1);
+
 /** Waits for `count` lines of output and returns them. */
 async function linesOf(watching: KvnodeProcess, count: number): Promise<string[]> {
-  return waitUntil(
-    () => {
-      const lines = watching.stdout().split("\n").slice(0, -1);
-      return lines.length >= count ? lines : undefined;
-    },
-    { what: `${count} lines` },
-  );
+  await waitUntil(() => printedBy(watching).length >= count, { what: `${count} lines` });
+  return printedBy(watching);
 }
 
 /**
@@ -45,15 +42,9 @@ async function linesOf(watching: KvnodeProcess, count: number): Promise<string[]
  * may be delivered twice after a reconnect.
  */
 async function keysUntil(watching: KvnodeProcess, key: string): Promise<string[]> {
-  const reported = await waitUntil(
-    () => {
-      const lines = watching.stdout().split("\n").slice(0, -1);
-      const keys = lines.flatMap((line) => (JSON.parse(line) as Line).key ?? []);
-      return keys.includes(key) ? keys : undefined;
-    },
-    { what: `a change of ${key}` },
-  );
-  return [...new Set(reported)];
+  const keys = () => printedBy(watching).flatMap((line) => (JSON.parse(line) as Line).key ?? []);
+  await waitUntil(() => keys().includes(key), { what: `a change of ${key}` });
+  return [...new Set(keys())];
 }
 
 async function end(watching: KvnodeProcess): Promise<void> {

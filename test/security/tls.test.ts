@@ -132,9 +132,7 @@ test("with TLS_CLIENT_CA only nodes and clients with a certificate can connect",
     );
   const own = clients.issue({ hosts: [] });
   const put = { method: "PUT", body: '{"value":1}' };
-  await waitUntil(async () => (await ask(own, "/via/leader/kv/a", put)) === 200, {
-    what: "a write",
-  });
+  await waitUntil(async () => (await ask(own, "/via/leader/kv/a", put)) === 200);
   expect(await ask({})).toBe("closed");
   expect(await ask(clients.issue(EXPIRED))).toBe("closed");
   expect(await ask(new Credentials(makeDirectory()).issue())).toBe("closed");

@@ -1,9 +1,9 @@
 /** The liveness checks: a group must form, and must recover and converge after faults heal. */
 
 import type { KvError } from "../../src/base/errors.ts";
+import { runAtOnce } from "../../src/scheduling/time-slice.ts";
 import { createStream } from "../../src/simulation/draw.ts";
 import type { SimulatedProcess } from "../../src/simulation/group-machine.ts";
-import { lastOf } from "../support/last-of.ts";
 import { type Clients, isInFlight, RETRY_EVERY_MS } from "./clients.ts";
 import { GroupVictims } from "./faults/group-victims.ts";
 import { Operators } from "./faults/operators.ts";
@@ -136,7 +136,7 @@ export class Recovery {
 
   #digests(): string[] {
     return this.#world.processes.map(({ service }) => {
-      const { keys, digest } = lastOf(service.digest());
+      const { keys, digest } = runAtOnce(service.digest());
       return `${keys} keys ${digest}`;
     });
   }

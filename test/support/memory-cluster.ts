@@ -8,9 +8,9 @@ import { createEngine } from "../../src/engine/engine.ts";
 import { type Logger, silentLogger } from "../../src/logging/log.ts";
 import { Node } from "../../src/replication/node.ts";
 import type { NodeSettings } from "../../src/replication/options.ts";
+import { runAtOnce } from "../../src/scheduling/time-slice.ts";
 import { type GroupService, groupServiceOf } from "../../src/simulation/group-service.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
-import { lastOf } from "./last-of.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 import { putAt, type WriteAnswer } from "./writes.ts";
 
@@ -199,7 +199,7 @@ export class MemoryCluster extends VirtualWorld {
   digests(): string[] {
     const running = this.members.filter((member) => member.running);
     return running.map(({ service }) => {
-      const { keys, digest } = lastOf(service.digest());
+      const { keys, digest } = runAtOnce(service.digest());
       return `${keys} ${digest}`;
     });
   }

@@ -1,8 +1,8 @@
 /** Waits for a condition instead of sleeping. */
 
 export interface WaitOptions {
-  /** Describes the condition in the timeout error. */
-  readonly what: string;
+  /** Describes the condition in the timeout error. The default is the source of the probe. */
+  readonly what?: string;
   readonly timeoutMs?: number;
   readonly intervalMs?: number;
 }
@@ -13,7 +13,7 @@ export interface WaitOptions {
  */
 export async function waitUntil<T>(
   probe: () => T | Promise<T>,
-  { what, timeoutMs = 30_000, intervalMs = 20 }: WaitOptions,
+  { what = String(probe), timeoutMs = 30_000, intervalMs = 20 }: WaitOptions = {},
 ): Promise<NonNullable<T>> {
   const deadline = performance.now() + timeoutMs;
   let last = "the condition was never true";

@@ -10,10 +10,7 @@ const PROCESS = { alive: true, spend() {}, kill() {} };
 /** A group of three with W = 1 that has not started yet. */
 function createThree({ durable = true, failoverMs = 0 } = {}) {
   const disks = new Map<string, Disk>();
-  const open = (id: string) => {
-    disks.set(id, disks.get(id) ?? new Disk());
-    return (disks.get(id) as Disk).open(PROCESS);
-  };
+  const open = (id: string) => disks.getOrInsert(id, new Disk()).open(PROCESS);
   const logged: string[] = [];
   const log = (event: string, fields?: object) => logged.push(event + JSON.stringify(fields));
   const group = new MemoryCluster({

@@ -3,10 +3,10 @@
  * learn of it.
  */
 import { describe, expect, test } from "bun:test";
+import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 import { followWatch } from "../../support/follow-watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { lastOf } from "../../support/last-of.ts";
 import { type MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
 import { putAt } from "../../support/writes.ts";
 
@@ -46,7 +46,7 @@ describe("a forced election (N=4, W=2)", () => {
     for (const { service } of [first, second, third]) {
       expect(service.readLocal("lost")).toBeUndefined();
       expect(service.readLocal("everywhere")?.value).toBe("1");
-      expect(lastOf(service.digest())).toEqual(lastOf(first.service.digest()));
+      expect(runAtOnce(service.digest())).toEqual(runAtOnce(first.service.digest()));
     }
   });
 

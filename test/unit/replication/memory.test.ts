@@ -5,18 +5,17 @@ import { transactionOf } from "../../../src/api/transaction.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import type { Logger } from "../../../src/logging/log.ts";
 import { limitFor, type MemorySettings } from "../../../src/replication/memory.ts";
-import { KeptStorages } from "../../support/kept-storages.ts";
+import { type KeptStorages, keptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 import { MemoryPartitioned } from "../../support/memory-partitioned.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { FULL_SUITE } from "../../support/tier.ts";
 import type { VirtualWorld } from "../../support/virtual-world.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 
 const VALUE = JSON.stringify("v".repeat(9_900));
 const HOUR_MS = 3_600_000;
-const newDirectory = temporaryDirectories(FAST_ROOT);
+const newStorages = keptStorages();
 
 /** The settings of a node with room for about this many keys. */
 function roomFor(keys: number, eviction?: "expiring"): MemorySettings {
@@ -130,8 +129,7 @@ describe("a group", () => {
   });
 
   test("starts with more data than its limit, says so, and loses none", async () => {
-    const storages = new KeptStorages(newDirectory());
-    const { cluster, members, logged, at } = await groupOf([], storages);
+    const { cluster, members, logged, at } = await groupOf([], newStorages());
     await write(at, [0, 60]);
     await cluster.untilEqual();
     for (const member of members) member.stop();
@@ -145,7 +143,6 @@ describe("a group", () => {
     await remove(again, 50);
     expect(await write(again, [60, 61])).toEqual([]);
     await cluster.untilEqual();
-    storages.closeAll();
   });
 
   test("with eviction takes a stream of expiring keys and keeps the others", async () => {

@@ -3,7 +3,7 @@
  * commits must be kept, and the failed write must not replace them.
  */
 import { afterEach, expect, mock, spyOn, test } from "bun:test";
-import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { StorageError } from "../../../src/api/storage.ts";
 import { openDatabase } from "../../../src/storage/database.ts";
@@ -12,12 +12,13 @@ import { Sides } from "../../../src/storage/sides.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { Tables } from "../../../src/storage/tables.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
-import { keptIn, openModeled } from "./node-files.ts";
+import { copyTo, keptIn, openModeled } from "./node-files.ts";
 import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 afterEach(() => mock.restore());
 
+const copyOf = (directory: string) => copyTo(newDirectory(), directory);
 const failure = () => Object.assign(new Error("EIO"), { code: "EIO", syscall: "fdatasync" });
 
 /** Makes the next call do its work and then throw. */
@@ -34,11 +35,7 @@ function failAfterwards<Name extends string>(
 }
 
 /** The state that a restart would find after a crash at this moment. */
-function keptAfterCrash(directory: string) {
-  const copy = newDirectory();
-  cpSync(directory, copy, { recursive: true });
-  return keptIn(copy);
-}
+const keptAfterCrash = (directory: string) => keptIn(copyOf(directory));
 
 function opened() {
   const directory = newDirectory();
@@ -79,8 +76,7 @@ test("a failed transaction hides nothing that is committed after it", () => {
  * failed.
  */
 function walAfter(directory: string, work: (sides: Sides) => void): Buffer {
-  const copy = newDirectory();
-  cpSync(directory, copy, { recursive: true });
+  const copy = copyOf(directory);
   const database = openDatabase(join(copy, "kvnode.db"));
   const tables = new Tables(database);
   const sides = new Sides(database, tables);
@@ -103,8 +99,7 @@ test("a failed transaction does not reappear underneath later commits", () => {
     expect(() => storage.commit([{ group: 0, adopt: true }])).toThrow(StorageError);
     commit(changeOf(entriesOf("c", 2), 6));
     // Its pages stay in the WAL until the next table transaction overwrites them.
-    const crashed = newDirectory();
-    cpSync(directory, crashed, { recursive: true });
+    const crashed = copyOf(directory);
     if (readFileSync(wal).equals(known)) writeFileSync(join(crashed, "kvnode.db-wal"), failed);
     expect(keptAfterCrash(crashed)).toEqual(model.kept());
     storage.close();

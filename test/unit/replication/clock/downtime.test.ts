@@ -1,10 +1,9 @@
 /** TTLs across a restart of the whole group, with correct and wrong wall clocks. */
 import { describe, expect, test } from "bun:test";
 import { METADATA_KEY } from "../../../../src/entries/group-metadata.ts";
-import { KeptStorages } from "../../../support/kept-storages.ts";
+import { keptStorages } from "../../../support/kept-storages.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import type { Member } from "../../../support/memory-cluster.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
 import { FULL_SUITE } from "../../../support/tier.ts";
 import {
   HOUR_MS,
@@ -16,7 +15,7 @@ import {
 } from "./restartable-group.ts";
 
 const startGroup = restartableGroups();
-const newDirectory = temporaryDirectories(FAST_ROOT);
+const newStorages = keptStorages();
 const DOWN_MS = 10 * MINUTE_MS;
 /** Longer than a leader waits for a second report. */
 const WAITED_MS = 4_000;
@@ -236,8 +235,7 @@ describe("with only one report", () => {
 });
 
 test("before the upgrade marker, the clock stops while the group is down", async () => {
-  const storages = new KeptStorages(newDirectory());
-  const group = new RestartableGroup(storages, 2, 1);
+  const group = new RestartableGroup(newStorages(), 2, 1);
   // The leader meets both followers, but never at the same time.
   await group.switchOn([group.leader, group.follower(0)]);
   await group.switchOff(1_000, [group.follower(0)]);
@@ -249,5 +247,4 @@ test("before the upgrade marker, the clock stops while the group is down", async
   const { featureLevel, group: own } = group.leader.node;
   expect([featureLevel, own.record.clock]).toEqual([0, undefined]);
   expect(own.replica.get(METADATA_KEY)?.value).toMatch(/^{"clockMs":\d+,"forgottenMs":0}$/);
-  storages.closeAll();
 });
