@@ -5,7 +5,7 @@ import { list } from "../../../src/base/words.ts";
 import type { Node } from "../../../src/replication/node.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { type MemoryClusterOptions, startMemoryCluster } from "../../support/memory-cluster.ts";
-import { type VirtualWorld } from "../../support/virtual-world.ts";
+import type { VirtualWorld } from "../../support/virtual-world.ts";
 import { deleteAt } from "../../support/writes.ts";
 
 const cluster = (options: Partial<MemoryClusterOptions> = {}) =>
