@@ -19,6 +19,7 @@ import {
   chunkKey,
   joined,
 } from "../entries/chunks.ts";
+import { chunkSize } from "../entries/collections/member-chunks.ts";
 import type { CollectionMember } from "../entries/collections/member-entry.ts";
 import {
   type Entry,
@@ -325,7 +326,9 @@ export class View {
   /** Stores or deletes a member's entry. */
   putMember(key: string, value: string | undefined): void {
     const write: Write = value === undefined ? { key, value } : { key, value, type: "bytes" };
-    this.work.wrote("members", this.#write(write), key.length + (value?.length ?? 0));
+    const isNew = this.#write(write);
+    this.work.wrote("members", isNew, key.length + (value?.length ?? 0));
+    if (isNew) this.work.membersInChunks += chunkSize(key);
     if (value !== undefined) this.work.stored();
   }
 

@@ -53,6 +53,8 @@ export class ScriptTally {
 export class Work {
   /** The size of the keys and values that were written, however often they were replaced. */
   writtenBytes = 0;
+  /** The members of the distinct chunks that were written. */
+  membersInChunks = 0;
   membersRead = 0;
   /** How many of those the current command may still hold. */
   membersHeld = 0;

@@ -13,7 +13,7 @@ export function takeAllowanceMs(view: View, timeoutMs: number, lateMs: number): 
   if (!view.work.mayBeLong) return 0;
   const tally = view.work.scriptTally();
   const { keys, members } = tally;
-  const writes = view.writes.items.length;
+  const writes = view.writes.items.length + view.work.membersInChunks;
   const earnedMs = MS.perMember * members + MS.perKey * keys + MS.perWrite * writes;
   // A script can't save up more than it needs to go through all of its data once more.
   const savedMsMax = lateMs + timeoutMs + MS.perMember * (members + keys + writes);

@@ -34,8 +34,8 @@ export const IDLE_MS = 30_000;
 export const TRUSTED_MS = 4_000;
 /** The minimum age of a link that is replaced because the peer is not the leader. */
 export const REDIAL_MS = 1_000;
-/** Ensures that an idle link is closed on time, however long the timeout of a call is. */
-const SWEEP_MS_MAX = 5_000;
+/** However long the timeout is, an idle link is closed and a new call withdrawn on time. */
+const SWEEP_MS_MAX = 1_000;
 /** While calls have no reply, their senders are asked this often whether they still want one. */
 const BUSY_SWEEP_MS_MAX = 250;
 
