@@ -1,6 +1,6 @@
 /** Builds the two executables to compare, each in its own directory. */
 import { existsSync } from "node:fs";
-import { mkdir, symlink } from "node:fs/promises";
+import { copyFile, mkdir, open, symlink } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
 import { describeTree, isChanged, ROOT } from "../runner/working-tree.ts";
@@ -40,6 +40,16 @@ export async function takeCurrent(
   directory: string,
 ): Promise<Build> {
   return executable === undefined ? await buildTree(directory) : given(executable);
+}
+
+/** All starts of one file share its pages in memory, and so any effect of where those lie. */
+export async function freshCopy(executable: string, directory: string): Promise<string> {
+  const copy = join(directory, "kvnode");
+  await copyFile(executable, copy);
+  // Otherwise it would be written to disk during the measurement.
+  await using file = await open(copy, "r+");
+  await file.sync();
+  return copy;
 }
 
 function given(executable: string): Build {

@@ -1,4 +1,5 @@
 /** `npm run bench:guard`: checks whether the working tree is slower than another build. */
+import { rm } from "node:fs/promises";
 import { NotAllowed, parseTimeout } from "../../src/config/setting.ts";
 import { createSecurity } from "../cluster/security.ts";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
@@ -17,7 +18,7 @@ import { type Case, type Session, WARM_OPERATIONS } from "../runner/session.ts";
 import { type KvnodeOptions, startKvnode } from "../systems/kvnode.ts";
 import { SYSTEMS } from "../systems/systems.ts";
 import { type Point, resolvePoint, WORKLOAD_NAMES } from "../workloads.ts";
-import { checkAgainst, takeBuilds, takeCurrent } from "./builds.ts";
+import { checkAgainst, freshCopy, takeBuilds, takeCurrent } from "./builds.ts";
 import { analyze } from "./verdicts.ts";
 
 const CONNECTIONS_MAX = 1_000;
@@ -146,7 +147,9 @@ async function comparePair(
     await using stack = new AsyncDisposableStack();
     const cases: Case[] = [];
     for (const [system, own] of start % 2 === 0 ? entries : entries.toReversed()) {
-      const settings = { ...own, failover, onDisk: disk !== undefined };
+      const copy = await freshCopy(own.executable as string, await session.makeDirectory());
+      stack.defer(() => rm(copy));
+      const settings = { ...own, executable: copy, failover, onDisk: disk !== undefined };
       const deployment = await session.deploy(system, (at) => startKvnode({ ...at, ...settings }));
       stack.use(deployment);
       const baseline = system === first ? undefined : first;
