@@ -241,7 +241,8 @@ test.each(["linearizable", "local"])("a %s backup follows changes of chunks", as
   const { body } = await nodes.open(leader, `GET /backup?level=${level}`);
   for await (const text of body!.pipeThrough(new TextDecoderStream())) {
     backup += text;
-    if (isChanged || !backup.includes('"key":"stream"')) continue;
+    // Only the leader's backup is in write order. A local one repeats all that changes during it.
+    if (isChanged || !backup.includes(level === "local" ? '"key":' : '"key":"stream"')) continue;
     isChanged = true;
     await redis.multi().lpop("list").lpush("list", "short").rpop("list", 70).exec();
     await redis.multi().lrem("list", 0, "m900").linsert("list", "AFTER", "m500", LONG).exec();
