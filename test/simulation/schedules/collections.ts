@@ -2,14 +2,20 @@
  * Schedules for collections. Each violates an invariant only with the injected bug named in
  * schedules.ts.
  */
+import { PACKED_MAX } from "../../../src/entries/collections/packed-members.ts";
 import { call } from "../collections/workload.ts";
 import { RemoteWaiter } from "./remote-waiter.ts";
 import type { Stage } from "./stage.ts";
 
 const JOBS = "jobs";
 
+/** The elements are too long to pack, because these schedules need an entry for each. */
+function pushOf(...elements: string[]) {
+  return call("RPUSH", JOBS, ...elements.map((it) => it.padEnd(PACKED_MAX.bytes, ".")));
+}
+
 function push(stage: Stage, ...elements: string[]): void {
-  stage.until("the push is acknowledged", stage.command(0, call("RPUSH", JOBS, ...elements)));
+  stage.until("the push is acknowledged", stage.command(0, pushOf(...elements)));
 }
 
 function failOver(stage: Stage, to: number, follower: number): void {
@@ -107,7 +113,7 @@ export function halfACommandElected(stage: Stage): void {
   stage.pass(50);
   stage.cut([0], [1]);
   const apart = stage.cut([0], [2]);
-  stage.command(0, call("RPUSH", JOBS, "b"));
+  stage.command(0, pushOf("b"));
   stage.pass(5);
   for (const key of ["k0", "k1", "k2", "k3"]) stage.ask(0, "write", key);
   stage.pass(5);
