@@ -82,7 +82,8 @@ export class LessonRunner {
     }
     this.#change({ state: "tidying" });
     if (before !== undefined) await this.#tidy(before);
-    printNote(`The lesson has ended. ${this.run?.problem ?? "The cluster is restored."}`);
+    const outcome = this.run?.problem ?? "The cluster is restored.";
+    if (!this.#clusterEnded.aborted) printNote(`The lesson has ended. ${outcome}`);
     this.#change({ state });
   }
 
