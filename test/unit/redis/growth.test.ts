@@ -22,8 +22,8 @@ import { waitUntil } from "../../support/wait-until.ts";
 const [SMALL, LARGE] = [140, 14_000];
 
 /**
- * Commands are separated by "; ", and a path is an HTTP request. `each` repeats its commands with
- * `#` from 0 to a 20th of the size, and counts per repetition.
+ * Commands are separated by "; ", and a path is an HTTP request, which 304 makes conditional. `each`
+ * repeats its commands with `#` from 0 to a 20th of the size, and counts per repetition.
  */
 type Row = string | { readonly in: "script" | "MULTI"; readonly each: string };
 
@@ -36,7 +36,7 @@ const ROWS: Record<string, Row[]> = {
     "SETRANGE text 1023 ab; APPEND text a; STRLEN text; GETRANGE text 9 99",
     // `web` is a JSON string with escapes, which gets its chunks from EXPIRE.
     ...["STRLEN web; GETRANGE web 9 99", "HEAD /kv/web", "EXPIRE web 900"],
-    ...["GETRANGE web -99 -9; GETBIT web 7", "HEAD /kv/web?raw"],
+    ...["GETRANGE web -99 -9; GETBIT web 7", "HEAD /kv/web?raw", "304 /kv/web"],
   ],
   bitmap: [
     "BITFIELD text INCRBY u16 8184 257; SETBIT text 7 1; SETBIT text 7 0",
@@ -172,8 +172,12 @@ async function run(row: Row, size: number): Promise<number> {
     return size / 20;
   }
   const [, method = "GET", path] = /^(?:(\w+) )?(\/.*)/.exec(row) ?? [];
+  const request = method === "304" ? { headers: { "if-none-match": "*" } } : { method };
   if (path === undefined) await send(row.split("; "));
-  else expect((await fetch(`http://127.0.0.1:${leader.port}${path}`, { method })).ok).toBe(true);
+  else {
+    const { status } = await fetch(`http://127.0.0.1:${leader.port}${path}`, request);
+    expect(status).toBe(method === "304" ? 304 : 200);
+  }
   return 1;
 }
 
