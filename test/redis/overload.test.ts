@@ -164,6 +164,27 @@ test("a pipeline that does not fit is applied up to a point, and the rest is ref
   expect(await other.ask("GET sent")).toBe(bulk(String(Math.floor(answered.length / 2))));
 });
 
+test("input of too many waiting connections is refused, and small commands still run", async () => {
+  using other = dial(pair.leader);
+  using wires = dialMany(pair.leader, 600);
+  const until = (name: string, least: number) =>
+    waitUntil(async () => (await figure(other, name)) >= least, { what: name });
+  const receivedBytes = await figure(other, "total_net_input_bytes");
+  for (const wire of wires) await wire.send(encode("BLPOP gate 0"));
+  await until("blocked_clients", wires.length);
+  const pipeline = ["INCR passed", ...times(12, () => ["ECHO", "v".repeat(10_000)]), "QUIT"];
+  const text = pipeline.map((line) => encode(line)).join("");
+  for (const wire of wires) await wire.send(text);
+  await until("total_net_input_bytes", receivedBytes + wires.length * text.length);
+  await other.oneByOne(times(wires.length / 100, () => `RPUSH gate${" open".repeat(100)}`));
+  const replies = await Promise.all(wires.map((wire) => wire.rest()));
+  const passed = replies.filter((reply) => reply.endsWith(OK)).length;
+  expect(passed).toBeWithin(450, 520);
+  const refused = replies.filter((reply) => /open\r\n-TRYAGAIN.*did not run.\r\n$/.test(reply));
+  expect(refused.length).toBe(wires.length - passed);
+  expect(await other.ask("GET passed")).toBe(bulk(`${passed}`));
+});
+
 test("the waiting scripts of clients that have stopped sending do not all run", async () => {
   using wires = dialMany(pair.leader, 16);
   const replies = wires.map((wire) => wire.ask(RUNAWAY));

@@ -83,6 +83,7 @@ export class Connection {
   #busy = false;
   #finished = false;
   #killed = false;
+  #hasDroppedInput = false;
   #abandonAtMs = Number.POSITIVE_INFINITY;
 
   /** `done` is called when nothing is left to do. */
@@ -114,12 +115,15 @@ export class Connection {
   }
 
   received(bytes: Buffer): void {
-    if (this.client.quits) return;
+    if (this.client.quits || this.#hasDroppedInput) return;
     if (this.#chunk !== undefined) this.#feedParser();
     else if (this.#turn.readers.push(this) === 1) this.#clock.endOfTurn(this.#readAll);
     this.#chunk = bytes as TextBytes;
     this.origin.receivedBytes += bytes.length;
-    this.#throttle.received(this.#parser.heldBytes + bytes.length);
+    if (this.#throttle.received(this.#parser.heldBytes + bytes.length)) return;
+    this.#hasDroppedInput = true;
+    this.#chunk = undefined;
+    this.#parser.discard();
   }
 
   #feedParser(): void {
@@ -219,6 +223,10 @@ export class Connection {
     let units = gatheredUnits;
     let nowMs = startedAtMs;
     while (!this.#busy && !client.quits && !this.#outbox.blocked) {
+      if (this.#hasDroppedInput) {
+        this.#giveUp();
+        break;
+      }
       const next = this.#parser.peek();
       if (next === undefined || (client.heldBytes > 0 && !this.#throttle.hasRoom(0))) break;
       const pausedMs = client.input.takeWaitedMs();
@@ -230,8 +238,7 @@ export class Connection {
         break;
       }
       if (hasGivenUp(origin, nowMs)) {
-        client.quits = true;
-        this.#outbox.add(GAVE_UP);
+        this.#giveUp();
         break;
       }
       if (units > GATHERED_UNITS_MAX) {
@@ -267,6 +274,11 @@ export class Connection {
       nowMs = this.#clock.nowMs();
     }
     return nowMs;
+  }
+
+  #giveUp(): void {
+    this.client.quits = true;
+    this.#outbox.add(GAVE_UP);
   }
 
   #afterReplies(): void {

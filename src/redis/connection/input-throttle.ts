@@ -7,6 +7,7 @@ import type { Socket } from "bun";
 import type { Budget } from "../../memory/budget.ts";
 import type { Parser } from "../resp/parser.ts";
 import type { Client } from "../session/client.ts";
+import { READ_AHEAD_FACTORS } from "../session/input-limits.ts";
 import { Overflow } from "./overflow.ts";
 
 /** How much input a connection may buffer by itself, and how much once the budget is used up. */
@@ -43,11 +44,20 @@ export class InputThrottle {
     return this.#paused;
   }
 
-  /** The runtime keeps reading a socket within one turn, so this can't wait for `update`. */
-  received(waitingBytes: number): void {
-    if (waitingBytes <= Math.max(READ_AHEAD_BYTES.least, this.#client.input.expectedBytes)) return;
-    this.#hold(this.heldBytes, waitingBytes - this.#client.input.expectedBytes);
+  /**
+   * Returns whether the waiting input may be kept. The runtime keeps reading a socket within one
+   * turn, so this can't wait for `update`.
+   */
+  received(waitingBytes: number): boolean {
+    const { expectedBytes } = this.#client.input;
+    if (waitingBytes <= Math.max(READ_AHEAD_BYTES.least, expectedBytes)) return true;
+    // Input that is being refused is consumed at once, and a reservation must be able to finish.
+    const mayDrop = expectedBytes === 0 && this.overflow === undefined;
+    const { usedBytes, bytesMax } = this.#budget;
+    if (mayDrop && usedBytes > READ_AHEAD_FACTORS.drops * bytesMax) return false;
+    this.#hold(this.heldBytes, waitingBytes - expectedBytes);
     if (this.#exceeds(waitingBytes)) this.#pause(true);
+    return true;
   }
 
   /** Whether the MULTI may grow, or a command of this size arrive. If not, it waits for room. */

@@ -99,6 +99,12 @@ export class Parser {
     }
   }
 
+  /** Frees the buffered input. What follows it can't be parsed anymore. */
+  discard(): void {
+    [this.#text, this.#at, this.#later, this.#args] = ["", 0, "", []];
+    this.#commandBytes = this.#argBytes = 0;
+  }
+
   /** Returns the next command or its error. Undefined if the command is incomplete. */
   peek(): Args | Error | undefined {
     try {

@@ -10,8 +10,11 @@ const ARGS = { min: 100_000, max: 5_000_000 };
 /** Each argument needs this much of MAX_MEMORY, beyond what the smallest node has. */
 const MEMORY = { perArg: 1024, smallest: 128 * MIB };
 const BYTES = { share: 1 / 16, max: 80 * MIB };
-/** Paused connections keep their last read, so very many of them exceed their budget. */
-const READ_AHEAD_FACTOR_MAX = 3;
+/**
+ * Paused connections keep their last read, so very many of them exceed their budget. The node first
+ * refuses large commands, and then drops long pipelines with their connections.
+ */
+export const READ_AHEAD_FACTORS = { refuses: 3, drops: 3.5 };
 
 /** Returns an error if this many arguments, with this many bytes in them, may not be buffered. */
 export function refuseSize(client: Client, bytes: number, args: number): ReplyError | undefined {
@@ -27,7 +30,8 @@ export function refuseSize(client: Client, bytes: number, args: number): ReplyEr
   const bytesMax = Math.max(BATCH_BYTES_MAX + server.maxValueBytes, shareBytes);
   if (bytes > bytesMax) return tooLarge(`${bytes} bytes`, bytesMax);
   const { usedBytes, bytesMax: budgetBytes } = server.budgets.readAhead;
-  const isFlooded = input.expectedBytes === 0 && usedBytes > READ_AHEAD_FACTOR_MAX * budgetBytes;
+  const isFlooded =
+    input.expectedBytes === 0 && usedBytes > READ_AHEAD_FACTORS.refuses * budgetBytes;
   if (!input.isRefused && !isFlooded) return undefined;
   return new ReplyError(
     "TRYAGAIN Too much data is being received; try again, or raise PENDING_BYTES.",
