@@ -22,18 +22,12 @@ async function write(page: Page, value: string): Promise<void> {
   await page.keyboard.press("Enter");
 }
 
-/** The italic labels in those parts of the class plan that use this part of the view. */
-function labelsInClassPlan(where: string): string[] {
-  const plan = readFileSync(new URL("../../docs/start/lab.md", import.meta.url), "utf8");
-  const rows = [...plan.matchAll(/^\| [\d–]+ \| \[(.+?)\]\(.+?\) \| (.+?) \|$/gm)];
-  const parts = rows.filter((row) => row[2] === where).map((row) => `${row[1]}\n`);
-  const text = plan.split("\n### ").filter((part) => parts.some((one) => part.startsWith(one)));
-  const italics = text.join().matchAll(/(?<!\*)\*(?!\*)([^*|]+?)\*(?!\*)/g);
-  return [...italics].map(([, label = ""]) => label.replace(/\s+/g, " "));
-}
-
-async function expectClassLabels(page: Page, where: string): Promise<void> {
-  const labels = labelsInClassPlan(where);
+/** The page must show the italic labels of these passages of the class plan. */
+async function expectClassLabels(page: Page, passages: RegExp): Promise<void> {
+  const guide = readFileSync(new URL("../../docs/start/lab.md", import.meta.url), "utf8");
+  const text = guide.match(passages)?.join() ?? "";
+  const italics = text.matchAll(/(?<!\*)\*(?!\*)([^*|]+?)\*(?!\*)/g);
+  const labels = [...italics].map(([, label = ""]) => label.replace(/\s+/g, " "));
   expect(labels).not.toBeEmpty();
   const shown = await page.locator("button, a, h2").allTextContents();
   expect(labels.filter((label) => !shown.includes(label))).toEqual([]);
@@ -79,7 +73,7 @@ describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
     const config = async () => (await call("GET", `${lab.url}/via/leader/config`)).body;
     await button(page, "no delay").click();
     await page.getByText("Simulated network: no delay").waitFor();
-    await expectClassLabels(page, "Quorum and delay");
+    await expectClassLabels(page, /^(If time remains|\| The dots are).*/gm);
     await button(page, "0").click();
     await answerDialog(page, "Cancel");
     await button(page, "Try every quorum").click();
@@ -117,7 +111,7 @@ describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
     await button(page, "Kill leader").click();
     await page.getByText("There is no leader.").waitFor();
     await box(page, "leader").getByText("stopped").waitFor();
-    await expectClassLabels(page, "Faults");
+    await expectClassLabels(page, /^### Break things[^#]+/gm);
     await page.getByRole("link", { name: "Quorum and delay" }).click();
     await page.getByText("Start it again, or promote another node.").waitFor();
     await page.goBack();
