@@ -19,6 +19,9 @@ import { type Answering, planRecovery, type Recovery, rolledBackOf, votersOf } f
 import { resourceWarnings } from "./resources.ts";
 
 const ACCEPT_LOSS = "accept that acknowledged writes may be lost";
+const UNKNOWN_HOSTS =
+  "Nodes whose hosts are not found here may be running. If they are containers, run kvnode status " +
+  "in one of them before you follow this advice.";
 const CORRECT_LINKS =
   "Writes are refused. Correct or stop the nodes that can't be linked, " +
   "and run kvnode status again.";
@@ -34,7 +37,10 @@ export function recoveryAdvice(group: Group, flags: TlsFlags): Note | undefined 
   const loading = group.members.filter(({ isLoading }) => isLoading).map(({ address }) => address);
   // Forcing now would give up writes that are about to come back.
   const isForced = advice?.commands.some((command) => / --force(-unclean)?$/.test(command));
-  return isForced && loading.length > 0 ? note(waitForLoading(loading)) : advice;
+  if (advice === undefined || !isForced) return advice;
+  if (loading.length > 0) return note(waitForLoading(loading));
+  const mayBeOutside = group.members.some(({ isHostUnknown }) => isHostUnknown);
+  return mayBeOutside ? note(`${UNKNOWN_HOSTS} ${advice.message}`, ...advice.commands) : advice;
 }
 
 export function waitForLoading(nodes: readonly string[]): string {

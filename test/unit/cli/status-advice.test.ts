@@ -45,14 +45,17 @@ test.each<[string, Own, Own[], RegExp]>([
   expect(adviceFor(shared, ...nodes)).toMatch(expected);
 });
 
-test("nothing is forced while a node is loading its data", () => {
+test.each([
+  [{ isLoading: true }, /^Wait for http:..a to finish loading, and run kvnode status again\.$/, 0],
+  [{ isHostUnknown: true }, /^Nodes whose hosts are not found here may be running/, 2],
+])("forcing is not the first advice if a node is %j", (silent, message, commands) => {
   const status = { members: ADDRESSES, writeQuorum: 1, durable: true, epoch: 1, followers: [] };
-  const members = [{ isLoading: true }, {}, { status }].map((own, at) => {
+  const members = [silent, {}, { status }].map((own, at) => {
     return { address: ADDRESSES[at], url: ADDRESSES[at], ...own } as unknown as Member;
   });
   expect(recoveryAdvice({ members, leader: undefined, reportedLeader: null }, {})).toEqual({
-    message: "Wait for http://a to finish loading, and run kvnode status again.",
-    commands: [],
+    message: expect.stringMatching(message),
+    commands: Array(commands).fill(expect.stringContaining("--force")),
   });
 });
 
