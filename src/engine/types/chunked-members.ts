@@ -128,6 +128,7 @@ export class ChunkedMembers {
     let part = this.#partBefore(name + AFTER_ALL);
     // A single member never moves into a chunk, so a backup can tell when it was removed.
     if (part.name === name) return this.#entries.set(name, value);
+    if (this.#overwrites(part, name, value)) return false;
     if (part.chunk === undefined) part = { ...part, name: "", isFirst: false };
     const members = part.chunk?.all() ?? [];
     const rank = part.chunk?.rank(name) ?? 0;
@@ -272,6 +273,18 @@ export class ChunkedMembers {
     const member = value === undefined ? undefined : { name, value };
     this.#view.countRead(this.#id, member);
     return member;
+  }
+
+  /** A value that is no longer than the old one fits, so its chunk need not be divided anew. */
+  #overwrites({ chunk, index }: Part, name: string, value: string): boolean {
+    const old = chunk?.get(name);
+    if (chunk === undefined || old === undefined || value.length > old.length) return false;
+    this.#recent = undefined;
+    chunk.set(name, value);
+    this.#entries.bytes -= name.length + old.length;
+    this.#counted(name, value);
+    if (index >= 0) this.#store(chunk);
+    return true;
   }
 
   #take(chunk: PackedMembers, name: string): boolean {
