@@ -20,8 +20,8 @@ import { resourceWarnings } from "./resources.ts";
 
 const ACCEPT_LOSS = "accept that acknowledged writes may be lost";
 const UNKNOWN_HOSTS =
-  "Nodes whose hosts are not found here may be running. If they are containers, run kvnode status " +
-  "in one of them before you follow this advice.";
+  "Nodes whose hosts are not found here may be running. If they are containers, run kvnode " +
+  "status in one of them before you follow this advice.";
 const CORRECT_LINKS =
   "Writes are refused. Correct or stop the nodes that can't be linked, " +
   "and run kvnode status again.";

@@ -22,8 +22,8 @@ import { waitUntil } from "../../support/wait-until.ts";
 const [SMALL, LARGE] = [140, 14_000];
 
 /**
- * Commands are separated by "; ", and a path is an HTTP request, which 304 makes conditional. `each`
- * repeats its commands with `#` from 0 to a 20th of the size, and counts per repetition.
+ * Commands are separated by "; ", and a path is an HTTP request, which 304 makes conditional.
+ * `each` repeats its commands with `#` from 0 to a 20th of the size, and counts per repetition.
  */
 type Row = string | { readonly in: "script" | "MULTI"; readonly each: string };
 
