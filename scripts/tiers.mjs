@@ -36,6 +36,7 @@ export const LISTED = {
     "simulation/transactions/injected-bugs.test.ts",
     // Long simulations, and searches over many states of a group.
     "simulation/partitioned/schedules/schedules.test.ts",
+    "simulation/schedules/schedules.test.ts",
     "simulation/simulator.test.ts",
     "simulation/weeks.test.ts",
     "unit/cli/status-recovery.test.ts",
@@ -49,10 +50,11 @@ export const LISTED = {
     "upgrade/from-0.1.test.ts",
     "upgrade/from-0.2.test.ts",
     "upgrade/from-0.3.test.ts",
-    // The lab in Chromium.
+    // The lab and the playground in Chromium.
     "browser/lab-faults.test.ts",
     "browser/lab-quorum.test.ts",
     "browser/lessons.test.ts",
+    "browser/playground.test.ts",
     // Many processes or much data.
     "bench/backlog-full.test.ts",
     "bench/peers.test.ts",
