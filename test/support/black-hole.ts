@@ -2,13 +2,13 @@
  * A local port that drops packets, like a silent network partition. Its process is stopped and its
  * accept queue is full, so Linux drops new connection attempts.
  */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { connect } from "node:net";
 import { waitUntil } from "./wait-until.ts";
 
 export interface BlackHole {
   readonly address: string;
-  /** The number of pending connection attempts to it. */
+  /** The number of this process's pending connection attempts to it. */
   halfOpen(): number;
   close(): void;
 }
@@ -32,11 +32,14 @@ export async function openBlackHole(): Promise<BlackHole> {
   });
 
   const remote = `:${port.toString(16).toUpperCase().padStart(4, "0")}`;
-  const halfOpen = () =>
-    readFileSync("/proc/self/net/tcp", "utf8")
+  const halfOpen = () => {
+    // The table also lists other processes, which may be retrying a port that was free before.
+    const own = new Set(readdirSync("/proc/self/fd").map(inodeOf));
+    return readFileSync("/proc/self/net/tcp", "utf8")
       .split("\n")
       .map((line) => line.trim().split(/\s+/))
-      .filter(([, , to, state]) => to?.endsWith(remote) && state === SYN_SENT).length;
+      .filter((row) => row[2]?.endsWith(remote) && row[3] === SYN_SENT && own.has(row[9])).length;
+  };
 
   const sockets = Array.from({ length: CONNECTION_ATTEMPTS }, () => {
     return connect({ host: "127.0.0.1", port }).on("error", () => {});
@@ -54,4 +57,8 @@ export async function openBlackHole(): Promise<BlackHole> {
       child.kill("SIGKILL");
     },
   };
+}
+
+function inodeOf(descriptor: string): string | undefined {
+  return statSync(`/proc/self/fd/${descriptor}`, { throwIfNoEntry: false })?.ino.toString();
 }
