@@ -5,23 +5,17 @@
 
 import type { Socket } from "bun";
 import { hasGivenUp, LEFTOVER_MS } from "../../api/origin.ts";
-import { InvariantError } from "../../base/invariant.ts";
 import type { TextBytes } from "../../base/utf8.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import type { Scheduler } from "../../scheduling/scheduler.ts";
-import type { Part } from "../commands/plans.ts";
-import { CommandTimer } from "../dispatch/command-timer.ts";
-import { dispatch } from "../dispatch/dispatch.ts";
-import { Pipeline } from "../dispatch/pipeline.ts";
 import { Mailbox } from "../pubsub/mailbox.ts";
-import { errorReply } from "../resp/errors.ts";
 import { Outbox, type Output } from "../resp/outbox.ts";
 import { Parser } from "../resp/parser.ts";
 import type { Reply } from "../resp/reply.ts";
 import { Client, type Server } from "../session/client.ts";
 import { refuseSize } from "../session/input-limits.ts";
-import type { Waiter } from "../session/keyspace.ts";
 import { ConnectionOrigin } from "../session/origin.ts";
+import { CommandRunner } from "./command-runner.ts";
 import { InputThrottle } from "./input-throttle.ts";
 import type { Overflow } from "./overflow.ts";
 
@@ -73,13 +67,11 @@ export class Connection {
   readonly #turn: Turn;
   readonly #parser: Parser;
   #outbox: Output;
-  readonly #timer: CommandTimer;
+  readonly #runner: CommandRunner;
   readonly #throttle: InputThrottle;
   readonly #done: () => void;
   /** The latest chunk of input, until it is passed to the parser. */
   #chunk: TextBytes | undefined;
-  /** The command that `#waiter` is waiting for. */
-  #plan: Part | undefined;
   #busy = false;
   #finished = false;
   #killed = false;
@@ -106,7 +98,7 @@ export class Connection {
       abandoned: () => server.clock.after(LEFTOVER_MS, () => this.quit()),
     });
     this.client = new Client(server, socket, this.#parser, this);
-    this.#timer = new CommandTimer(this.client);
+    this.#runner = new CommandRunner(this.client, this.#parser, this.#answered);
     this.#throttle = new InputThrottle(socket, this.client, () => this.resume());
   }
 
@@ -253,24 +245,15 @@ export class Connection {
         this.#busy = true;
         break;
       }
-      const reply = this.#next(nowMs);
-      if (reply === undefined) break;
+      const reply = this.#runner.start(nowMs, this.#proceed);
       if (typeof reply === "string" || reply instanceof Uint8Array) {
         units += reply.length;
         nowMs = this.#add(reply);
         continue;
       }
       this.#busy = true;
-      if (reply instanceof Promise) {
-        if (client.unblock !== undefined) this.#timer.discard();
-        reply.then(this.#answered, this.#failed);
-      } else {
-        this.#plan = reply;
-        this.#timer.planned(reply);
-        client.room.isMerged = reply instanceof Pipeline;
-        client.keyspace.start(reply.operations, this.#waiter, nowMs);
-        client.room.isMerged = false;
-      }
+      if (reply === undefined) break;
+      this.#runner.complete(reply, nowMs);
       nowMs = this.#clock.nowMs();
     }
     return nowMs;
@@ -295,23 +278,6 @@ export class Connection {
     if (isDrained) this.origin.waitsSinceMs = this.origin.dueAtMs = Number.POSITIVE_INFINITY;
   }
 
-  #next(nowMs: number): ReturnType<typeof dispatch> {
-    try {
-      const args = this.#parser.take();
-      if (args === undefined) return undefined;
-      this.#timer.start(args, nowMs);
-      const reply = dispatch(args, this.client, this.#parser, this.#proceed);
-      if (reply === undefined) {
-        this.client.keyspace.timing.start("leader", nowMs);
-        this.#parser.putBack(args);
-        this.#busy = true;
-      }
-      return reply;
-    } catch (error) {
-      return Promise.reject(error);
-    }
-  }
-
   /** Returns the current time. */
   #add(reply: Reply): number {
     const { room, input, queue, server, muted, command } = this.client;
@@ -325,7 +291,7 @@ export class Connection {
     }
     if (reply.length > GATHERED_UNITS_MAX) server.madeGarbage(REPLY_COPIES * reply.length);
     const nowMs = this.#clock.nowMs();
-    this.#timer.end(reply, nowMs);
+    this.#runner.timer.end(reply, nowMs);
     return nowMs;
   }
 
@@ -339,43 +305,6 @@ export class Connection {
     // Flush after the other writes that the same acknowledgement completed.
     if (this.#turn.writers.push(this) === 1) queueMicrotask(this.#writeAll);
   }
-
-  readonly #waiter: Waiter = {
-    resolve: (results) => {
-      let reply: Reply | Promise<Reply>;
-      try {
-        reply = this.#takePlan().reply(results, this.client);
-      } catch (error) {
-        Promise.try(errorReply, error).then(this.#answered, this.#failed);
-        return;
-      }
-      if (reply instanceof Promise) reply.then(this.#answered, this.#failed);
-      else this.#answered(reply);
-    },
-    reject: (error) => {
-      const plan = this.#takePlan();
-      const reply = Promise.try(() => plan.replyToError?.(error) ?? errorReply(error));
-      reply.then(this.#answered, this.#failed);
-    },
-  };
-
-  /** A finished plan is dropped, because it holds the command's arguments, which may be large. */
-  #takePlan(): Part {
-    const plan = this.#plan as Part;
-    this.#plan = undefined;
-    return plan;
-  }
-
-  /** Handles an internal error. The number of replies owed is unknown, so the connection closes. */
-  readonly #failed = (error: unknown): void => {
-    if (error instanceof InvariantError) throw error;
-    const stack = error instanceof Error ? error.stack : String(error);
-    this.client.server.logger.error("redis.failed", { stack });
-    this.client.quits = true;
-    this.#answered(
-      "-INDETERMINATE An internal error occurred; see the node's log for details.\r\n",
-    );
-  };
 
   #finish(): void {
     if (this.#finished) return;
