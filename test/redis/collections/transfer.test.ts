@@ -9,14 +9,10 @@ import { has } from "../../support/needs.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { portOf, redisNodes } from "../nodes.ts";
 import { times } from "../wire.ts";
+import { addPending, expectCopy, fill, LONG, MANY, SOME, streamOf } from "./all-types.ts";
 
 const { nodes, directory } = redisNodes();
 const PATIENT = { REPLICATION_TIMEOUT: "20s", MAX_VALUE_BYTES: "100000" };
-const BINARY = Buffer.from([0, 255, 10, 34]);
-const LONG = "ü".repeat(300);
-/** More than one chunk, and more than one page of a scan in Redis. */
-const MANY = times(2_100, (at) => `m${at}`);
-const SOME = MANY.slice(0, 200);
 const clients: Redis[] = [];
 let leader: GroupNode;
 let follower: GroupNode;
@@ -39,96 +35,6 @@ async function run(node: GroupNode, words: string[], stdin = "") {
   const finished = await runKvnode([...words, "--node", node.url, "--timeout", "1m"], { stdin });
   expect(finished).toMatchObject({ code: 0 });
   return finished;
-}
-
-/** Leaves 10 keys in database 0. */
-async function fill(redis: Redis): Promise<void> {
-  await redis.set("string", BINARY);
-  await redis.setrange("string", 40_000, BINARY);
-  await redis.hset("hash", BINARY, BINARY, LONG, LONG, "", "", "gone", "1");
-  await redis.hdel("hash", "gone");
-  await redis.sadd("set", BINARY, LONG, `${LONG}2`, ...SOME);
-  await redis.zadd("zset", "-inf", BINARY, 0.1, LONG, "+inf", "top", 1e300, "");
-  await redis.zadd("zset", ...SOME.flatMap((name, at) => [at % 7, name]));
-  await redis.rpush("list", BINARY, LONG, "", "twice", "twice");
-  await redis.lpush("list", ...MANY);
-  await redis.linsert("list", "BEFORE", LONG, "inserted");
-  await redis.lset("list", 0, "replaced");
-  await redis.expire("list", 7_000);
-  for (let at = 1; at < 200; at += 2) await redis.xadd("stream", `${at}-1`, BINARY, LONG, "a", "");
-  for (const name of [BINARY, LONG, "", "1:a,b"]) {
-    await redis.xgroup("CREATE", "stream", name, "150");
-    await redis.xgroup("CREATECONSUMER", "stream", name, "idle");
-    await redis.xreadgroup("GROUP", name, name, "STREAMS", "stream", ">");
-    await redis.xclaim("stream", name, "late", 0, "153-1", "IDLE", 7_200_000, "RETRYCOUNT", 9);
-    await redis.xack("stream", name, "155-1");
-  }
-  await redis.xdel("stream", "199-1");
-  await redis.xadd("empty", "MAXLEN", 0, "199-7", "a", "1");
-  await redis.call("XGROUP", "CREATE", "empty", "g", "$", "ENTRIESREAD", 1);
-  await redis.expire("empty", 7_000);
-  // In a cluster, these may have the same ID in different partitions.
-  for (const key of ["h1", "h2", "h3"]) await redis.hset(key, key, "1");
-}
-
-/** TTLs are rounded up to hours, and scores are numbers, whose spelling may differ. */
-async function contentsOf(redis: Redis) {
-  const hex = (reply: unknown): unknown =>
-    Array.isArray(reply) ? reply.map(hex) : (reply as Buffer).toString("hex");
-  const contents: Record<string, unknown> = {};
-  for (const key of await redis.keys("*")) {
-    const type = await redis.type(key);
-    const [name = "", ...args] = (READS[type] ?? "").split(" ");
-    const items = [hex(await redis.callBuffer(name, key, ...args))].flat();
-    const members =
-      type === "hash" ? items.map((_, at) => `${items[at & ~1]} ${items[at | 1]}`) : items;
-    const hours = Math.ceil((await redis.ttl(key)) / 3_600);
-    const isUnordered = type === "hash" || type === "set";
-    contents[key] = { type, hours, members: isUnordered ? members.sort() : members };
-  }
-  const scores = await redis.zmscore("zset", BINARY, LONG, "top", "");
-  return { contents, scores: scores.map((text) => Number(text?.replace("inf", "Infinity"))) };
-}
-
-/** In uppercase, so that ioredis does not turn the reply into an object. */
-const READS: Record<string, string> = {
-  string: "GET",
-  hash: "HGETALL",
-  set: "SMEMBERS",
-  zset: "ZRANGE 0 -1",
-  list: "LRANGE 0 -1",
-  stream: "XRANGE - +",
-};
-
-/** XINFO STREAM FULL without the radix tree. With `nowMs`, times are hours before then. */
-async function streamOf(redis: Redis, key: string, nowMs?: number) {
-  const reply = (await redis.callBuffer("XINFO", "STREAM", key, "FULL", "COUNT", 0)) as unknown[];
-  return reply
-    .toSpliced(2, 4)
-    .flat(9)
-    .map((item) => {
-      if (Buffer.isBuffer(item)) return item.toString("latin1");
-      return nowMs && Number(item) > 1e12
-        ? Math.floor((nowMs - Number(item)) / 3_600_000 + 0.5)
-        : item;
-    });
-}
-
-async function addPending(redis: Redis, key: string, group: string): Promise<void> {
-  await redis.pipeline(MANY.map((name) => ["xadd", key, "*", name, LONG])).exec();
-  await redis.xgroup("CREATE", key, group, "0");
-  await redis.xreadgroup("GROUP", group, "c0", "STREAMS", key, ">");
-}
-
-async function expectCopy(copy: Redis, original: Redis, nowMs?: number): Promise<void> {
-  for (const key of ["stream", "empty"]) {
-    expect(await streamOf(copy, key, nowMs)).toEqual(await streamOf(original, key, nowMs));
-  }
-  const contents = await contentsOf(copy);
-  expect(contents).toEqual(await contentsOf(original));
-  expect(Object.keys(contents.contents)).toHaveLength(10);
-  expect(await copy.xadd("stream", "199-*", "a", "1")).toBe("199-2");
-  expect(await copy.xadd("empty", "199-*", "a", "1")).toBe("199-8");
 }
 
 /** The stored values of a key's members, in the order of an export as RESP. */
