@@ -128,7 +128,7 @@ export class ChunkedMembers {
     let part = this.#partBefore(name + AFTER_ALL);
     // A single member never moves into a chunk, so a backup can tell when it was removed.
     if (part.name === name) return this.#entries.set(name, value);
-    if (this.#overwrites(part, name, value)) return false;
+    if (this.#tryOverwrite(part, name, value)) return false;
     if (part.chunk === undefined) part = { ...part, name: "", isFirst: false };
     const members = part.chunk?.all() ?? [];
     const rank = part.chunk?.rank(name) ?? 0;
@@ -276,7 +276,7 @@ export class ChunkedMembers {
   }
 
   /** A value that is no longer than the old one fits, so its chunk need not be divided anew. */
-  #overwrites({ chunk, index }: Part, name: string, value: string): boolean {
+  #tryOverwrite({ chunk, index }: Part, name: string, value: string): boolean {
     const old = chunk?.get(name);
     if (chunk === undefined || old === undefined || value.length > old.length) return false;
     this.#recent = undefined;

@@ -101,7 +101,7 @@ export class Parser {
 
   /** Frees the buffered input. What follows it can't be parsed anymore. */
   discard(): void {
-    [this.#text, this.#at, this.#later, this.#args] = ["", 0, "", []];
+    this.#skip();
     this.#commandBytes = this.#argBytes = 0;
   }
 
