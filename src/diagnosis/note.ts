@@ -21,7 +21,9 @@ export function reportsOf<Status extends { readonly node: string }>(
 
 /** Returns why a node is not ready, for `reportsOf`. Older nodes do not report `ready`. */
 export function notReady({ ready, reason }: Pick<StatusAnswer, "ready" | "reason">): string[] {
-  return ready === false && typeof reason === "string" ? [`not ready: ${reason}`] : [];
+  if (ready !== false || typeof reason !== "string") return [];
+  // A follower without a leader refers to the report that this note is part of.
+  return [`not ready: ${reason.replace(/: kvnode status shows .*/, ".")}`];
 }
 
 /** The values are file paths. */

@@ -52,7 +52,9 @@ describe("a leader that was killed", () => {
     expect(lost.stdout).toContain("unreachable");
     expect(lost.stderr).toContain("kvnode promote --node");
     const { reason } = (await call("GET", `${second.url}/ready`)).body;
-    expect(lost.stderr).toContain(`not ready: ${reason} (reported by follower1, `);
+    const cause = `Its leader ${group.leader.url} is not responding`;
+    expect(reason).toStartWith(`${cause}: kvnode status shows`);
+    expect(lost.stderr).toContain(`not ready: ${cause}. (reported by follower1, `);
     const leaderless = await on(second, "put", "before", "1");
     expect(leaderless.code).toBe(3);
     expect(leaderless.stderr).toContain(
