@@ -1,4 +1,5 @@
 /** `npm run bench:durability`: counts the acknowledged writes that survive killed nodes. */
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { nodeCommand } from "../cluster/node-process.ts";
@@ -20,6 +21,8 @@ import { survivalPlot } from "./survival-plot.ts";
 const FOLLOWERS = 5;
 /** Long enough that many entries are still in flight when the leader is killed. */
 const DELAY_MS = { minDelayMs: 20, maxDelayMs: 200 };
+/** With less than two cores, a new group acknowledges hardly any write before it is killed. */
+const GROUPS = Math.min(Math.max(1, Math.floor(availableParallelism() / 2)), 8);
 /** Estimates for the progress bar. An election takes longer if it waits for dead nodes. */
 const RUN_MS = { intact: 1_500, degraded: 3_500 };
 
@@ -34,7 +37,7 @@ export const durability = defineBenchmark({
     repeats: integer("--repeats <count>", "runs per case", [1, 100], [3, 1]),
     quick: flag("--quick", "run each case once"),
     writesPerSecond: integer("--rate <count>", "writes per second", [10, 20_000], [1_000]),
-    groups: integer("--groups <count>", "groups to run at the same time", [1, 32], [3]),
+    groups: integer("--groups <count>", "groups to run at the same time", [1, 32], [GROUPS]),
     out: common.out("output directory", "bench/out/durability"),
     seed: common.seed("random seed"),
   },
