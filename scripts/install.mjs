@@ -4,7 +4,7 @@
  */
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { secondsSince } from "./steps.mjs";
 
@@ -18,6 +18,8 @@ export function installMissing() {
   const wanted = createHash("sha256").update(readFileSync("package-lock.json")).digest("hex");
   const present = existsSync(STAMP) ? readFileSync(STAMP, "utf8") : undefined;
   if (present !== wanted) {
+    // After an interrupted install, node_modules matches neither lock file.
+    rmSync(STAMP, { force: true });
     const startedAt = performance.now();
     const { name, command, args } = packageManager();
     process.stdout.write(`Installing dependencies with ${name} … `);
