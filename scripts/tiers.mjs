@@ -50,6 +50,7 @@ export const LISTED = {
     "upgrade/from-0.1.test.ts",
     "upgrade/from-0.2.test.ts",
     "upgrade/from-0.3.test.ts",
+    "upgrade/from-0.4.test.ts",
     // The lab and the playground in Chromium.
     "browser/lab-faults.test.ts",
     "browser/lab-quorum.test.ts",

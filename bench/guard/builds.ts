@@ -4,6 +4,7 @@ import { copyFile, mkdir, open, symlink } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
 import { describeTree, isChanged, ROOT } from "../runner/working-tree.ts";
+import { RELEASES } from "./releases.ts";
 
 export interface Build {
   /** The commit and its subject, or the path of the executable. */
@@ -69,9 +70,12 @@ async function revisionOf(named: string | undefined): Promise<string> {
   return found.text;
 }
 
+/** A clone may lack the tags, or the history too. */
 async function lastRelease(): Promise<string | undefined> {
   const { code, text } = await git(["describe", "--tags", "--abbrev=0", "--match", "v[0-9]*"]);
-  return code === 0 ? text : undefined;
+  if (code === 0) return text;
+  const listed = Object.values(RELEASES).at(-1);
+  return (await git(["cat-file", "-e", `${listed}`])).code === 0 ? listed : undefined;
 }
 
 async function buildTree(directory: string): Promise<Build> {
@@ -94,15 +98,21 @@ async function buildRevision(revision: string, directory: string): Promise<Build
   return { name: await nameOf(revision), executable };
 }
 
-/** Installs the revision's packages, or links this tree's if the lock file is the same. */
+/** Installs the revision's packages, or links this tree's if they are the same. */
 async function installPackages(revision: string, tree: string): Promise<void> {
-  if ((await git(["diff", "--quiet", revision, "--", "package-lock.json"])).code === 0) {
+  if (Bun.deepEquals(await packagesOf(tree), await packagesOf(ROOT))) {
     await symlink(join(ROOT, "node_modules"), join(tree, "node_modules"));
     return;
   }
   const flags = ["--frozen-lockfile", "--production", "--ignore-scripts"];
   const { code, text } = await run([process.execPath, "install", ...flags], tree);
   if (code !== 0) throw new BenchError(`Cannot install the packages of ${revision}: ${text}`);
+}
+
+/** Leaves out the project's own entry, whose version changes with each release. */
+async function packagesOf(tree: string): Promise<unknown> {
+  const lock = Bun.file(join(tree, "package-lock.json"));
+  return (await lock.exists()) ? { ...(await lock.json()).packages, "": undefined } : undefined;
 }
 
 async function build(tree: string, executable: string): Promise<void> {

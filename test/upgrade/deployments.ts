@@ -3,22 +3,17 @@ import { afterEach, beforeAll } from "bun:test";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { takeOther } from "../../bench/guard/builds.ts";
+import { RELEASES } from "../../bench/guard/releases.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
 import { has, succeeds } from "../support/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { Fleet, type Place } from "./fleet.ts";
 
-const COMMITS = {
-  "0.1": "c7471e3",
-  "0.2": "d57c9d0",
-  "0.3": "84dc74a3",
-  "0.4": "62582fbd",
-} as const;
-const LEVELS = { "0.1": 0, "0.2": 0, "0.3": 1, "0.4": 2 } as const;
+const LEVELS = { "0.1": 0, "0.2": 0, "0.3": 1, "0.4": 2, "0.5": 3 } as const;
 const BUILD_MS = 300_000;
 export const PARTITIONS = 8;
 
-export type Version = keyof typeof COMMITS;
+export type Version = keyof typeof RELEASES;
 
 export interface Release {
   readonly version: Version;
@@ -37,7 +32,7 @@ const fleets: Fleet[] = [];
  * after it. Call it once, at the top of a test file.
  */
 export function releaseOf(version: Version): Release {
-  const against = COMMITS[version];
+  const against = RELEASES[version];
   const isAvailable = has("git-history", succeeds("git", "cat-file", "-e", against));
   const command: string[] = [];
   root = temporaryDirectories(FAST_ROOT)();

@@ -1,5 +1,6 @@
 /** One rolling upgrade under load, with a downgrade on the way and another that comes too late. */
 import { expect } from "bun:test";
+import { FEATURE_LEVEL_MAX } from "../../src/api/protocol.ts";
 import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
@@ -38,6 +39,7 @@ export class RollingUpgrade {
   /** `whileMixed` is called when the first node has been upgraded. */
   async run(order: Order, whileMixed = async (_upgraded: Place) => {}): Promise<void> {
     const oldLevel = this.#release.featureLevel;
+    const raisesLevel = oldLevel < FEATURE_LEVEL_MAX;
     await this.#fleet.startAll(this.#release.command);
     if (oldLevel > 0) await this.#fleet.untilUpgraded();
     const leader = await this.#fleet.leader();
@@ -53,7 +55,7 @@ export class RollingUpgrade {
     }
     for (const { url } of this.#upgraded) {
       const { body } = await call("GET", `${url}/status`);
-      expect(body).toMatchObject({ featureLevel: oldLevel, upgraded: false });
+      expect(body).toMatchObject({ featureLevel: oldLevel, upgraded: !raisesLevel });
     }
     await this.#tryNewCommands(oldLevel > 0 ? /^:\d/ : /^-ERR .*upgrade/);
     await this.#restart(first, "old");
@@ -63,8 +65,10 @@ export class RollingUpgrade {
     await this.#fleet.untilUpgraded();
     await this.#useEveryNode();
     await this.#tryNewCommands(/^:\d/);
+    // Without a new feature level, it is never too late to go back.
+    if (!raisesLevel) await this.#restart(others[0] as Place, "old");
     for (const writer of this.#writers) await writer.stop();
-    await this.#downgradeTooLate(others[0] as Place);
+    if (raisesLevel) await this.#downgradeTooLate(others[0] as Place);
     await this.#checkEverything();
   }
 
@@ -98,7 +102,7 @@ export class RollingUpgrade {
   /** Stores a sample through each node, reads it at the next, and compares the replicas. */
   async #useEveryNode(): Promise<void> {
     const isComplete = this.#upgraded.size === this.#fleet.places.length;
-    const sample = SAMPLES[isComplete ? "0.4" : this.#release.version];
+    const sample = SAMPLES[isComplete ? "0.5" : this.#release.version];
     const round = this.#samples.size;
     await Promise.all(
       this.#nodes.map(async (place, index) => {

@@ -233,10 +233,49 @@ const CONSUMER_GROUPS: Sample = {
   },
 };
 
+const LARGE = "0123456789".repeat(4_000);
+
+/** At feature level 3, these have several chunks, which later commands have changed or removed. */
+const CHUNKS: Sample = {
+  async store(at, name) {
+    await CONSUMER_GROUPS.store(at, name);
+    const key = (kind: string) => keyOf(name, kind);
+    using wire = new Wire(at.redisPort ?? 0);
+    const replies = await wire.oneByOne([
+      ["RPUSH", key("backlog"), ...MEMBERS],
+      `LPOP ${key("backlog")} 70`,
+      `RPOP ${key("backlog")} 70`,
+      `LREM ${key("backlog")} 1 m150`,
+      `LINSERT ${key("backlog")} BEFORE m140 inserted`,
+      ["EVAL", "for n = 1, 300 do redis.call('xadd', KEYS[1], n, 'n', n) end", "1", key("events")],
+      `XTRIM ${key("events")} MINID 100`,
+      `XDEL ${key("events")} 200`,
+      ["SET", key("page"), LARGE],
+      `EXPIRE ${key("page")} 3600`,
+      `SETRANGE ${key("page")} 20000 changed`,
+    ]);
+    expect(replies.filter((reply) => reply.startsWith("-"))).toEqual([]);
+  },
+  async check(at, name, writer) {
+    await CONSUMER_GROUPS.check(at, name, writer);
+    const key = (kind: string) => keyOf(name, kind);
+    const backlog = MEMBERS.slice(70, 230).toSpliced(80, 1).toSpliced(70, 0, "inserted");
+    const ids = times(201, (index) => index + 100).filter((id) => id !== 200);
+    const events = ids.map((id) => `*2\r\n${bulk(`${id}-0`)}${list("n", `${id}`)}`);
+    await untilReplies(at, {
+      [`LRANGE ${key("backlog")} 0 -1`]: list(...backlog),
+      [`XRANGE ${key("events")} - +`]: `*200\r\n${events.join("")}`,
+      [`GET ${key("page")}`]: bulk(`${LARGE.slice(0, 20_000)}changed${LARGE.slice(20_007)}`),
+      [`TTL ${key("page")}`]: expect.stringMatching(/^:3\d{3}\r/),
+    });
+  },
+};
+
 /** What each release can store. */
 export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.1": PLAIN,
   "0.2": STRINGS,
   "0.3": COLLECTIONS,
   "0.4": CONSUMER_GROUPS,
+  "0.5": CHUNKS,
 };

@@ -1,0 +1,8 @@
+/** The commit of each release, oldest first, as in docs/operate/upgrade.md. */
+export const RELEASES = {
+  "0.1": "c7471e3",
+  "0.2": "d57c9d0",
+  "0.3": "84dc74a3",
+  "0.4": "62582fbd",
+  "0.5": "e7eb7e23",
+} as const;
