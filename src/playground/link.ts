@@ -92,7 +92,7 @@ function stepOfStory(fragment: string): Game {
   const [name, run, step] = fragment.slice(1).split("/");
   const story = STORIES.find((it) => it.name === name || it.settings.bug === name) ?? damaged();
   const settings = run === "correct" ? { ...story.settings, bug: undefined } : story.settings;
-  // Their first step is the start.
+  // These links count steps from 1, and step 1 shows the story before any move.
   return { story, settings, moves: movesUpTo(story, Math.max(0, Number(step) - 1 || 0)) };
 }
 

@@ -72,7 +72,7 @@ export class SortedBackup {
   }
 }
 
-/** Digits sort before the name of any ID. */
+/** Groups and consumers get digits, so that they sort before IDs, which start with a letter. */
 function rankOf(member: CollectionMember): string {
   const record = parseRecord(member);
   return "id" in record ? nameOfId(splitId(record.id)) : "consumer" in record ? "1" : "0";

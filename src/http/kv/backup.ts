@@ -242,7 +242,7 @@ class BackupText {
   }
 
   #ofOneEntry(lines: readonly string[]): string {
-    // The estimate counts entries.
+    // `#firstLines` began with one line for each entry, but this entry may have more or none.
     this.#firstLines += lines.length - 1;
     return lines.map((line) => this.#counted(line)).join("");
   }
