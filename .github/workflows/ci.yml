@@ -1,5 +1,5 @@
-# A push or pull request runs test:all. The nightly run adds the long and the Compose tests, with
-# random seeds. A manual run and a release add them too.
+# A push or pull request runs test:all. The nightly run adds the long and the Compose tests, the
+# simulator and the model, with random seeds. A manual run and a release add them too.
 name: ci
 on:
   push:
@@ -36,20 +36,20 @@ jobs:
     container:
       image: node:20-bookworm
       options: --init --privileged --shm-size 2g
-    timeout-minutes: ${{ matrix.script == 'test:all' && 25 || 60 }}
+    timeout-minutes: ${{ matrix.script == 'test:all' && 45 || 180 }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
       # Git refuses a checkout that belongs to another user.
       - run: chown -R root:root .
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: .ci/run ${{ matrix.script }}
         env:
           TEST_WITHOUT: ""
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: junit-linux-${{ strategy.job-index }}
@@ -57,12 +57,12 @@ jobs:
 
   macos:
     runs-on: macos-latest
-    timeout-minutes: 25
+    timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 20
       - run: .ci/run
@@ -70,7 +70,7 @@ jobs:
           # There is no apt-get, and no Linux mounts or namespaces.
           TEST_WITHOUT: tools,root
       - run: dist/kvnode --version
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: junit-macos
@@ -79,15 +79,45 @@ jobs:
   compose:
     if: github.ref_type == 'tag' || !contains(fromJSON('["push", "pull_request"]'), github.event_name)
     runs-on: ubuntu-latest
-    timeout-minutes: 25
+    timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 20
       - run: .ci/run test:compose
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: junit-compose
           path: dist/reports
+
+  simulate:
+    if: github.ref_type == 'tag' || !contains(fromJSON('["push", "pull_request"]'), github.event_name)
+    strategy:
+      fail-fast: false
+      matrix:
+        flags: ["", "--partitioned"]
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 20
+      # Each night starts at a new seed. A failure prints the command that replays it.
+      - run: |
+          if [ "$TEST_SEED" = random ]; then TEST_SEED=$((GITHUB_RUN_ID % 10**9 + 1)); fi
+          npm run simulate -- --seed "$TEST_SEED" --minutes 30 ${{ matrix.flags }}
+
+  model:
+    if: github.ref_type == 'tag' || !contains(fromJSON('["push", "pull_request"]'), github.event_name)
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 20
+      - run: sudo apt-get update -qq && sudo apt-get install -y -qq --no-install-recommends spin gcc
+      - run: npm run model
