@@ -30,18 +30,24 @@ install_conda_packages() {
   micromamba create -y -q -p "$conda_root/$1" -c conda-forge "${@:3}"
 }
 
-if command -v apt-get >/dev/null; then install_debian_packages; fi
-if command -v micromamba >/dev/null; then
+install_conda_environments() {
   # The Django of Debian 12 has no Redis backend.
-  install_conda_packages python rq celery=5.6 django=6.0 redis-py=7.4 rq=2.4
-  export TEST_PYTHON="$conda_root/python/bin/python"
+  install_conda_packages python rq celery=5.6 django=6.0 redis-py=7.4 rq=2.4 || return
   # Django 6 needs a newer Python than this build of pydocket.
-  install_conda_packages docket docket pydocket=0.18 python=3.11 redis-py=7.4
-  export TEST_DOCKET_PYTHON="$conda_root/docket/bin/python"
-  install_conda_packages deno deno deno=2
-  PATH="$PATH:$conda_root/deno/bin"
-  if [ "${1:-}" != test:all ]; then
+  install_conda_packages docket docket pydocket=0.18 python=3.11 redis-py=7.4 || return
+  install_conda_packages deno deno deno=2 || return
+  [ "$1" = test:all ] ||
     install_conda_packages kubernetes kube-apiserver kubernetes-server kubernetes-client
-    PATH="$PATH:$conda_root/kubernetes/bin"
-  fi
+}
+
+# Each package manager uses about one core, so they run at the same time.
+conda_install=
+if command -v micromamba >/dev/null; then
+  install_conda_environments "${1:-}" &
+  conda_install=$!
+  export TEST_PYTHON="$conda_root/python/bin/python"
+  export TEST_DOCKET_PYTHON="$conda_root/docket/bin/python"
+  PATH="$PATH:$conda_root/deno/bin:$conda_root/kubernetes/bin"
 fi
+if command -v apt-get >/dev/null; then install_debian_packages; fi
+[ -z "$conda_install" ] || wait "$conda_install"
