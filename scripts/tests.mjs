@@ -1,15 +1,16 @@
 /** Runs `bun test` on a tier or on selected files, and adds up the results. */
 import { randomInt } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { BUN } from "./install.mjs";
 import { runInForeground, stepLine } from "./steps.mjs";
+import { expectedSecondsOf } from "./tiers.mjs";
 
 /** Tests of real processes spend much of their time waiting, so workers outnumber cores. */
 const WORKERS = process.env.TEST_WORKERS ?? String(Math.min(8, availableParallelism() + 1));
 const REPORTS = join("dist", "reports");
-const SLOWEST_SHOWN = 5;
+const SLOWEST_SHOWN = 10;
 
 /**
  * Most test code runs too briefly to repay its optimization. Higher thresholds
@@ -41,7 +42,21 @@ export function chooseSeed() {
 export function runInParallel(run) {
   // Isolation would load and compile the sources again for each of several hundred files.
   const args = ["--only-failures", `--parallel=${WORKERS}`, "--no-isolate"];
+  args.push(`--timings=${writeTimings(run.files ?? [])}`);
   return runTests({ ...run, args, env: { ...run.env, ...LATE_JIT, TEST_WORKERS: WORKERS } });
+}
+
+/**
+ * Writes the file from which Bun learns what to start first, and returns its path.
+ *
+ * @param {string[]} files
+ */
+function writeTimings(files) {
+  const path = join("dist", "timings.json");
+  const timings = files.map((file) => [file, 1000 * expectedSecondsOf(file)]);
+  mkdirSync("dist", { recursive: true });
+  writeFileSync(path, JSON.stringify({ version: 1, files: Object.fromEntries(timings) }));
+  return path;
 }
 
 /**

@@ -19,7 +19,6 @@ export const LISTED = {
   // The only tests of real nodes in `npm test`.
   quick: ["smoke/"],
   slow: [
-    "bench/",
     "browser/",
     "model/",
     "package/audit.test.ts",
@@ -28,6 +27,7 @@ export const LISTED = {
     "http/watch-cut-off.test.ts",
     "http/worker-changes.test.ts",
     // These start a simulator process for each injected bug.
+    "simulation/partitioned/schedules/",
     "simulation/schedules/",
     "simulation/transactions/",
   ],
@@ -35,8 +35,6 @@ export const LISTED = {
     // These search random seeds for each injected bug that has no schedule.
     "simulation/transactions/injected-bugs.test.ts",
     // Long simulations, and searches over many states of a group.
-    "simulation/partitioned/schedules/schedules.test.ts",
-    "simulation/schedules/schedules.test.ts",
     "simulation/simulator.test.ts",
     "simulation/weeks.test.ts",
     "unit/cli/status-recovery.test.ts",
@@ -56,12 +54,8 @@ export const LISTED = {
     "browser/lab-quorum.test.ts",
     "browser/lessons.test.ts",
     "browser/playground.test.ts",
-    // Many processes or much data.
-    "bench/backlog-full.test.ts",
-    "bench/peers.test.ts",
-    "bench/queue.test.ts",
-    "bench/quorum.test.ts",
-    "bench/soak-weeks.test.ts",
+    // The benchmarks, and other tests with many processes or much data.
+    "bench/",
     "client/page.test.ts",
     "fuzz/fuzz.test.ts",
     "process/etcd/directory.test.ts",
@@ -81,6 +75,31 @@ export const LISTED = {
     "process/warm-up.test.ts",
   ],
 };
+
+/**
+ * Roughly how long a file takes, in seconds. The first matching entry decides. Long files start
+ * first, because one that started last would keep the run waiting while the other workers are idle.
+ */
+export const DURATIONS = {
+  "upgrade/": 200,
+  "simulation/schedules/": 150,
+  "libraries/": 90,
+  "process/torture/torture.test.ts": 90,
+  "simulation/": 40,
+  "browser/": 30,
+  "model/": 30,
+  "process/": 25,
+  "redis/": 20,
+  "playground/": 10,
+  "security/": 10,
+  "smoke/": 10,
+  "unit/": 1,
+};
+
+/** @param {string} file */
+export function expectedSecondsOf(file) {
+  return Object.entries(DURATIONS).find(([entry]) => file.startsWith(`test/${entry}`))?.[1] ?? 3;
+}
 
 /** The helper through which tests start real nodes. */
 const NODE_STARTER = "test/support/kvnode-process.ts";

@@ -24,8 +24,8 @@ async function evaluate(script: string, expression: string, files: Record<string
 }
 
 test("every entry in scripts/tiers.mjs exists", async () => {
-  const { LISTED } = await import(join(ROOT, "scripts/tiers.mjs"));
-  const entries = Object.values<string[]>(LISTED).flat();
+  const { LISTED, DURATIONS } = await import(join(ROOT, "scripts/tiers.mjs"));
+  const entries = [...Object.values<string[]>(LISTED).flat(), ...Object.keys(DURATIONS)];
   expect(entries.filter((entry) => !existsSync(join(ROOT, "test", entry)))).toEqual([]);
 });
 
@@ -37,6 +37,19 @@ test("a new file is quick unless it can start nodes", async () => {
     "test/unit/types.test.ts": 'import type { Helper } from "../support/helper.ts";',
   });
   expect(quick).toEqual(["test/unit/types.test.ts"]);
+});
+
+test("a parallel run starts with its longest file", async () => {
+  const waits = `require("bun:test").test("waits", async () => {
+    while (!(await Bun.file("started").exists())) await Bun.sleep(5);
+  });`;
+  const files = {
+    ...Object.fromEntries([..."abcdefghijklmnop"].map((at) => [`test/unit/${at}.test.ts`, waits])),
+    "test/upgrade/last.test.ts": `await Bun.write("started", ""); ${PASSES}`,
+  };
+  const run = JSON.stringify({ name: "run", files: Object.keys(files) });
+  const totals = await evaluate("tests.mjs", `runInParallel(${run})`, files);
+  expect(totals).toMatchObject({ passed: 17, failed: 0 });
 });
 
 test.each([
