@@ -44,7 +44,7 @@ const PURE_REPLICATION =
   "leader/(leader|progress|pending-writes|sequence-window|lag|admission|write-tracer)|" +
   "clock/reports|membership/(steps|sightings)|" +
   "follower/(follower|before|changes|incoming|own-state|room|snapshot|sorted-staging)|" +
-  "follower/(watermark|uncommitted-tail)|founding|holding|votes|" +
+  "follower/(watermark|uncommitted-tail|kept-removals)|founding|holding|votes|" +
   "tombstone-(dropper|limits)|" +
   "rollback/(positions|history|missing-writes)|" +
   "election/(preference|vote-count|state-merge))\\.ts$";

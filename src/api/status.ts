@@ -49,6 +49,7 @@ const UPKEEP = {
   rolledBack: optional(
     flag(false, "It was started from an outdated copy, and counts as empty until it is rebuilt."),
   ),
+  repairedKeys: optional(whole(0, "Keys that it repaired after elections that lost writes.")),
 };
 export type ReplicaUpkeep = {
   readonly [F in keyof typeof UPKEEP]: NonNullable<TypeOf<(typeof UPKEEP)[F]>>;

@@ -4,7 +4,7 @@ import type { Note } from "../api/overview.ts";
 import type { ControllerStatus, StatusAnswer, WorkerStatus } from "../api/status.ts";
 import { list } from "../base/words.ts";
 import { waitForLoading } from "./group-advice.ts";
-import { note, notReady, reportsOf } from "./note.ts";
+import { note, notReady, repairs, reportsOf } from "./note.ts";
 import { resourceWarnings } from "./resources.ts";
 import type { WorkerReports } from "./survey.ts";
 
@@ -20,6 +20,7 @@ export function warningsOf(status: ControllerStatus, { statuses }: WorkerReports
     ...reportsOf(workers, (own) => notReady(own).filter((why) => !why.includes("kvnode status"))),
     ...resourceWarnings(workers),
     ...reportsOf(workers, ({ possibleLoss }) => lossWarnings(possibleLoss)),
+    ...reportsOf(workers, repairs),
   ];
 }
 

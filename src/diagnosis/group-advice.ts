@@ -4,7 +4,7 @@ import type { Note } from "../api/overview.ts";
 import { quorumRisk, quorumWeakness, safestQuorum, votingFollowers } from "../api/quorum-risk.ts";
 import type { LevelStatus } from "../api/status.ts";
 import { maxOf } from "../base/arrays.ts";
-import { anyOf, list, nodeInSentence } from "../base/words.ts";
+import { anyOf, list, nodeAsSubject, nodeInSentence } from "../base/words.ts";
 import { type Group, type Member, refusalsIn, uniqueName } from "./group.ts";
 import {
   memberCommand,
@@ -12,6 +12,7 @@ import {
   notReady,
   promoteCommand,
   quorumCommand,
+  repairs,
   reportsOf,
   type TlsFlags,
 } from "./note.ts";
@@ -104,12 +105,14 @@ function withoutLeader(problem: string, plan: Recovery, flags: TlsFlags): Note {
   ];
   const advise = (rest: string) => note(`${problem}${rest}:`, ...commands);
   const bring = bringBack(plan, Math.max(votesLacking, followersLacking));
+  const loss =
+    ACCEPT_LOSS + (leader.status.catchingUp ? `. ${midCatchUp(leader.status.node)}` : "");
   if (needsForce) {
     return advise(
       durable
-        ? `, and a safe election needs more nodes: ${bring}. If that is impossible, ${ACCEPT_LOSS}`
+        ? `, and a safe election needs more nodes: ${bring}. If that is impossible, ${loss}`
         : `, and a safe election needs more nodes: reconnect ${anyOf(silent, votesLacking)} if ` +
-            `still running. A stopped node has lost its data; in that case, ${ACCEPT_LOSS}`,
+            `still running. A stopped node has lost its data; in that case, ${loss}`,
     );
   }
   if (followersLacking > 0) {
@@ -125,10 +128,17 @@ function withoutLeader(problem: string, plan: Recovery, flags: TlsFlags): Note {
     );
   }
   if (votesLacking > 0) {
-    return advise(`, and too many nodes have lost data. To go on, ${ACCEPT_LOSS}`);
+    return advise(`, and too many nodes have lost data. To go on, ${loss}`);
   }
   const canReturn = durable && last !== null && silent.includes(last);
   return advise(canReturn ? `. Start ${last} again, or promote a node` : ". Promote a node");
+}
+
+function midCatchUp(node: string): string {
+  return (
+    `${nodeAsSubject(node)} was in the middle of a catch-up, so it may lack many writes, and ` +
+    "parts of collections"
+  );
 }
 
 /** Says how to get this many more working nodes. */
@@ -234,6 +244,7 @@ export function notesOf(group: Group, flags: TlsFlags): Note[] {
     upgradeNote(group),
     ...resourceWarnings(nodes),
     ...reportsOf(nodes, ({ possibleLoss }) => possibleLoss.map((loss) => `warning: ${loss}`)),
+    ...reportsOf(nodes, repairs),
     quorumWarning(group, flags),
     slowLeaderAdvice(group, flags),
     recoveryAdvice(group, flags),

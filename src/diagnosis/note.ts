@@ -1,7 +1,7 @@
 /** Notes on what needs attention, and the commands that they suggest. */
 import type { Note } from "../api/overview.ts";
 import type { StatusAnswer } from "../api/status.ts";
-import { nodeInSentence, shellWord } from "../base/words.ts";
+import { count, nodeInSentence, shellWord } from "../base/words.ts";
 
 export function note(message: string, ...commands: string[]): Note {
   return { message, commands };
@@ -24,6 +24,15 @@ export function notReady({ ready, reason }: Pick<StatusAnswer, "ready" | "reason
   if (ready !== false || typeof reason !== "string") return [];
   // A follower without a leader refers to the report that this note is part of.
   return [`not ready: ${reason.replace(/: kvnode status shows .*/, ".")}`];
+}
+
+/** Says how many keys a node has repaired, for `reportsOf`. */
+export function repairs({ repairedKeys = 0 }: Pick<StatusAnswer, "repairedKeys">): string[] {
+  if (repairedKeys === 0) return [];
+  return [
+    `warning: The election repaired ${count(repairedKeys, "key")} that had lost some changes; ` +
+      "search the log for key.repaired, and check the contents.",
+  ];
 }
 
 /** The values are file paths. */

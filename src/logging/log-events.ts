@@ -39,6 +39,8 @@ const OF_NODES_AND_WORKERS = [
   "script.stopped",
   "script.log",
   "possible.loss",
+  "keys.repaired",
+  "key.repaired",
   "lost_writes.unsaved",
   "replica.rolled_back",
   "call.failed",

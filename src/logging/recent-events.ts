@@ -40,6 +40,7 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "peer.untrusted": "The node can't establish trust with {address}.",
   "peer.outdated": "{peer} runs an earlier release and was rejected.",
   "possible.loss": "Acknowledged writes may be lost.",
+  "keys.repaired": "Keys that lacked part of their changes were repaired: {count}.",
   "lost_writes.unsaved": "The writes that the group has lost can't be saved to a file.",
   "replica.rolled_back": "The node's data was rolled back.",
   "memory.full": "The node has reached MAX_MEMORY.",

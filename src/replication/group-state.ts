@@ -14,7 +14,9 @@ import {
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { VoteState } from "../api/replica-state.ts";
 import type { Change, GroupChange } from "../api/storage.ts";
+import { printableKey } from "../base/binary-keys.ts";
 import { randomId } from "../base/random.ts";
+import { clientKey, databaseOf } from "../entries/databases.ts";
 import { QUORUM_KEY, type QuorumState, quorumOf, stableQuorum } from "../entries/quorum-entry.ts";
 import type { Replica } from "../entries/replica.ts";
 import { ClockKeeper } from "./clock/clock-keeper.ts";
@@ -35,6 +37,9 @@ import type { Lookup } from "./rollback/missing-writes.ts";
 import { mergePositions } from "./rollback/positions.ts";
 import { TombstoneLimits } from "./tombstone-limits.ts";
 import { newestIncarnationRecords, see, withIncarnationRecords } from "./votes.ts";
+
+/** How many repaired keys the log names for one election. */
+const REPAIRS_LOGGED = 1_000;
 
 export class GroupState {
   readonly options: GroupOptions;
@@ -324,6 +329,17 @@ export class GroupState {
   possibleLoss(sentence: string, absent?: readonly number[]): void {
     this.options.logger.error("possible.loss", { reason: sentence });
     this.losses.raise(sentence, absent);
+  }
+
+  /** Reports the keys that an election has repaired, given by their stored names. */
+  reportRepair(keys: readonly string[]): void {
+    if (keys.length === 0) return;
+    this.losses.repairedKeys += keys.length;
+    const { logger } = this.options;
+    logger.warn("keys.repaired", { count: keys.length });
+    for (const key of keys.slice(0, REPAIRS_LOGGED)) {
+      logger.warn("key.repaired", { key: printableKey(clientKey(key)), db: databaseOf(key) });
+    }
   }
 
   /** Returns the changes to store at the end of a turn. */

@@ -158,7 +158,9 @@ export class Group implements Participant {
   get upkeep(): ReplicaUpkeep {
     const { tombstones, tombstoneBytes } = this.replica;
     const { catchingUp, rebuilding } = this.follower.core;
-    return { tombstones, tombstoneBytes, catchingUp, rebuilding, rolledBack: this.rolledBack };
+    const { rolledBack, losses } = this.#state;
+    const { repairedKeys } = losses;
+    return { tombstones, tombstoneBytes, catchingUp, rebuilding, rolledBack, repairedKeys };
   }
 
   /** Reads this replica. Throws if the key is INCOMPLETE, or may have expired in a downtime. */

@@ -19,6 +19,8 @@ interface Bootstrap {
 }
 
 export class PossibleLosses {
+  /** How many keys this process has repaired after elections that lost writes. */
+  repairedKeys = 0;
   #raised = 0;
   #permanent: readonly string[] = [];
   #bootstrap: Bootstrap | undefined;

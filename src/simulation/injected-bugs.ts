@@ -55,6 +55,8 @@ const TRANSACTION_BUGS = {
   "batch-split": "a catch-up or election page ends in the middle of a batch",
   "shown-half-way": "a follower serves reads from an incomplete catch-up",
   "half-inherited": "a follower votes with the uncommitted entries of an incomplete catch-up",
+  "repair-skipped": "the winner of an election that loses writes does not repair its collections",
+  "tombstones-early": "a follower deletes a chunk during catch-up before its replacement arrives",
   "lives-anew": "TTLs restart after an election",
   "once-forgotten": "a new leader forgets uncommitted idempotency keys",
   "removal-unseen": "a key whose tombstone was removed counts as never written",

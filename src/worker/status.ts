@@ -57,6 +57,7 @@ export function upkeepOf(node: Node): ReplicaUpkeep {
   return {
     tombstones: sumOver(node, ({ upkeep }) => upkeep.tombstones),
     tombstoneBytes: sumOver(node, ({ upkeep }) => upkeep.tombstoneBytes),
+    repairedKeys: sumOver(node, ({ upkeep }) => upkeep.repairedKeys),
     catchingUp: following.some(({ upkeep }) => upkeep.catchingUp),
     rebuilding: following.some(({ upkeep }) => upkeep.rebuilding),
     rolledBack: node.groups.values().some(({ rolledBack }) => rolledBack),

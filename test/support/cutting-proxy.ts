@@ -1,10 +1,12 @@
-/** A TCP proxy in front of a local port, which can lose what the server sends. */
+/** A TCP proxy in front of a local port, which can lose what either side sends. */
 import { connect, createServer, type Socket } from "node:net";
 import { listenLocally } from "./local-server.ts";
 
 export class CuttingProxy implements Disposable {
   /** While set, the server's bytes are discarded. */
   losesReplies = false;
+  /** How many more of the clients' bytes are passed on. */
+  bytesLeft = Number.POSITIVE_INFINITY;
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer();
 
@@ -12,7 +14,10 @@ export class CuttingProxy implements Disposable {
   async listen(port: number): Promise<string> {
     this.#server.on("connection", (client) => {
       const server = connect({ host: "127.0.0.1", port, noDelay: true });
-      client.setNoDelay(true).pipe(server);
+      client.setNoDelay(true).on("data", (bytes: Buffer) => {
+        if (this.bytesLeft > 0) server.write(bytes.subarray(0, this.bytesLeft));
+        this.bytesLeft -= bytes.length;
+      });
       server.on("data", (bytes) => this.losesReplies || client.write(bytes));
       for (const socket of [client, server]) {
         this.#sockets.add(socket);

@@ -133,6 +133,7 @@ function toJson(member: Member, group: Group): unknown {
     ...Object.fromEntries(JSON_FIELDS.map((field) => [field, own?.[field] ?? null])),
     ...resourcesJson(own),
     possibleLoss: own?.possibleLoss ?? [],
+    repairedKeys: own?.repairedKeys ?? 0,
     ledEpoch: lastLeaderEpoch(member, group),
     ...(follower ? { asSeenByLeader } : {}),
     problem,

@@ -3,6 +3,7 @@
  * derived from the entries, so they are neither stored nor replicated. Tombstones are left out, so
  * a queue does not slow down as jobs pass through it.
  */
+import { madeProgress } from "../../base/progress.ts";
 import { valueIn, valueStartAt } from "../body.ts";
 import {
   type CollectionMember,
@@ -143,6 +144,17 @@ export class CollectionIndex {
 
   ownerOf(id: string): string | undefined {
     return this.isOwned(id) ? this.#records.key(this.#owners.first() as number) : undefined;
+  }
+
+  /** The keys that hold each of these IDs. It scans all records, as packed ones are in no index. */
+  keysOf(ids: ReadonlyMap<string, unknown>): Map<string, string[]> {
+    const keys = new Map<string, string[]>();
+    for (const number of ids.size === 0 ? [] : this.#store.numbers()) {
+      madeProgress();
+      const id = this.#records.hasMetadata(number) ? this.#idIn(number) : "";
+      if (ids.has(id)) keys.getOrInsert(id, []).push(this.#records.key(number));
+    }
+    return keys;
   }
 
   /** Whether this entry, which replaces the record, takes the same place in the indexes. */

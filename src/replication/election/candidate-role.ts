@@ -187,6 +187,7 @@ export class CandidateRole {
     state.stage(inherited.change);
     state.resetFollower({ epoch, replica, watermark: sequence, commitWatermark });
     state.update({ ...state.record, led: epoch });
+    state.reportRepair(inherited.repaired ?? []);
     const candidate = this.candidate;
     state.afterwards(() => {
       // In the meantime the controller may have assigned it again, with other members.

@@ -58,6 +58,7 @@ export interface CandidateRoleHost extends CandidateHost {
   readonly lostWrites: LostWrites;
   expect(successor: Lineage): void;
   resetFollower(holding: Holding): void;
+  reportRepair(keys: readonly string[]): void;
 }
 
 export type LeaderRoleHost = TurnHost &

@@ -340,6 +340,7 @@ export function whyUnsafe(
     needed: decision.needed - decision.counted.length,
     inMemory: !state.options.durable,
     unused: decision.unused,
+    catchingUp: !state.blank && state.follower.core.catchingUp,
     moved: campaign.moved,
   };
   return unsafeElection(missing, campaign.manual?.force === false);

@@ -37,6 +37,8 @@ export interface Missing {
   readonly inMemory: boolean;
   /** No reply shows a sign of an acknowledged write, so the empty members may just be new. */
   readonly unused?: boolean;
+  /** This node's last catch-up was interrupted. */
+  readonly catchingUp?: boolean;
   /** The members' new addresses, if they seem to have moved; see configuredMembers. */
   readonly moved?: readonly string[] | undefined;
 }
@@ -49,7 +51,8 @@ export function unsafeElection(missing: Missing, asked: boolean): KvError {
   const orMove = moved === undefined ? "" : `; if they have moved, ${howToMove(moved)}`;
   const force =
     " If they are permanently lost, repeat kvnode promote with --force-unclean; writes stored " +
-    "only there will be lost.";
+    "only there will be lost." +
+    (missing.catchingUp ? " This node was in the middle of a catch-up, so that may be many." : "");
   const problem =
     missing.unused && !asked
       ? "This node has no writes yet, and must hear from the others before it becomes leader"

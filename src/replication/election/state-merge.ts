@@ -8,7 +8,8 @@
  * source's watermark, which may be acknowledged writes.
  *
  * Entries above the sources' highest commit watermark get new versions in the new epoch, so that an
- * uncommitted entry of an older epoch can never override them.
+ * uncommitted entry of an older epoch can never override them. If the election may lose writes, the
+ * repair of the collections follows them, and is part of the initial state too.
  */
 
 import type { EndedEpoch, GroupRecord } from "../../api/group-record.ts";
@@ -20,6 +21,7 @@ import { type Entry, toEntry, versionOf } from "../../entries/entry.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import { isInternal } from "../../entries/internal-keys.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
+import { planRepair, type Repair } from "../../entries/repair/repair.ts";
 import { Replica } from "../../entries/replica.ts";
 import type { Holding } from "../holding.ts";
 import { forkOf, historyAfter } from "../rollback/history.ts";
@@ -70,6 +72,7 @@ export function victoryOf(
     // leader does not know that it is committed, unless an election has lost it.
     commitWatermark: Math.max(decision.commitWatermark, Math.min(holding.commitWatermark, shared)),
     sequence: decision.sequence,
+    mayLoseWrites: forced,
   });
   const known = {
     incarnationRecords: decision.incarnationRecords,
@@ -87,6 +90,7 @@ export interface StateMergeOptions {
   readonly commitWatermark: number;
   /** The highest sequence number that any voter has seen. */
   readonly sequence: number;
+  readonly mayLoseWrites?: boolean;
 }
 
 interface Source {
@@ -106,9 +110,13 @@ export interface Inherited {
    */
   readonly inherited: number;
   readonly change: Pick<GroupChange, "adopt" | "entries">;
+  /** The stored names of the keys that were repaired. */
+  readonly repaired?: readonly string[];
 }
 
 const UNBOUNDED = Number.POSITIVE_INFINITY;
+/** A page never splits a batch. A follower is synced only once it has all batches of a repair. */
+const REPAIRS_PER_BATCH = 256;
 
 /** The metadata and quorum entries are parsed directly, so their values are never wrapped. */
 function isInternalFact(key: string): boolean {
@@ -214,15 +222,30 @@ export class StateMerge {
     }
     const uncommitted = this.#replica.above(commitWatermark, UNBOUNDED, UNBOUNDED);
     const renamed = this.#renamed(uncommitted, newest);
-    for (const entry of renamed) {
+    // The plan compares the entries' original versions.
+    const { keys, writes } = this.#planRepair();
+    const first = (renamed.at(-1)?.sequence ?? newest) + 1;
+    const repairs = writes.map((write, at) =>
+      toEntry(write, this.#options.epoch, first + Math.floor(at / REPAIRS_PER_BATCH)),
+    );
+    const entries = [...renamed, ...repairs];
+    for (const entry of entries) {
       this.#replica.apply(entry);
     }
-    const sequence = renamed[renamed.length - 1]?.sequence ?? newest;
+    const sequence = entries.at(-1)?.sequence ?? newest;
     return {
       replica: this.#replica,
       sequence,
       inherited: sequence - commitWatermark,
-      change: { adopt: !this.keepsOwn, entries: [...fetched, ...renamed] },
+      change: { adopt: !this.keepsOwn, entries: [...fetched, ...entries] },
+      repaired: keys,
     };
+  }
+
+  #planRepair(): Repair {
+    const { mayLoseWrites, commitWatermark } = this.#options;
+    if (!mayLoseWrites || INJECTED_BUG === "repair-skipped") return { keys: [], writes: [] };
+    // Above the commit watermark, an overlay may have added entries of a later epoch.
+    return planRepair(this.#replica, Math.min(commitWatermark, this.#above));
   }
 }

@@ -35,6 +35,7 @@ import type { Lookup } from "../rollback/missing-writes.ts";
 import { TombstoneDropper } from "../tombstone-dropper.ts";
 import { Changes } from "./changes.ts";
 import { OverlayState } from "./incoming.ts";
+import { KeptRemovals, shouldWait } from "./kept-removals.ts";
 import { OwnState } from "./own-state.ts";
 import { AMPLE_ROOM, type Room } from "./room.ts";
 import { Snapshot } from "./snapshot.ts";
@@ -52,6 +53,8 @@ export class Follower {
   #incoming: Snapshot | OverlayState | undefined;
   /** Belongs to the state that votes; see `#votesWith`. */
   #tail = new UncommittedTail();
+  /** Belongs to `#own`. */
+  #removals = new KeptRemovals();
   #round = 0;
   #above: number[] = [];
   #ackDue = false;
@@ -84,7 +87,7 @@ export class Follower {
   get stagedBytes(): number {
     const incoming = this.#incoming;
     const built = incoming instanceof Snapshot ? incoming.bytes : incoming?.replica.bytes;
-    return (built ?? 0) + this.#own.viewBytes + this.#tail.bytes;
+    return (built ?? 0) + this.#own.viewBytes + this.#tail.bytes + this.#removals.bytes;
   }
 
   get #overlay(): OverlayState | undefined {
@@ -219,8 +222,10 @@ export class Follower {
     const entries = page.entries.filter(({ sequence }) => sequence > target.watermark.value);
     if (!this.rebuilding) this.replica.prefetch(entries);
     for (const entry of this.#withoutTail(target, entries)) {
-      const isOwn = bypasses && entry.sequence <= commitWatermark && incoming.mayBypass(entry);
-      this.#apply(isOwn ? this.#own.target : target, entry);
+      const mayBypass = bypasses && entry.sequence <= commitWatermark && incoming.mayBypass(entry);
+      if (mayBypass && !shouldWait(entry, this.replica, incoming.replica.bytes)) {
+        this.#own.apply(entry);
+      } else this.#applyPaged(target, entry);
     }
     if (incoming !== undefined) {
       incoming.horizon = Math.max(incoming.horizon, horizon);
@@ -377,13 +382,15 @@ export class Follower {
     }
   }
 
-  /** If memory is short, drops the view of the old state and builds a snapshot on disk alone. */
+  /** If memory is short, frees the rest of the old state and builds a snapshot on disk alone. */
   #makeRoom(): void {
     if (this.#room.fits(this.stagedBytes)) {
       return;
     }
     this.#own.dropView();
     const incoming = this.#incoming;
+    // An overlay has already listed the keys in which the own state may differ.
+    if (incoming === undefined) this.#applyRemovals(Number.POSITIVE_INFINITY);
     const helps = this.#room.stagesOnDisk && this.replica.bytes > 0;
     if (helps && incoming instanceof Snapshot && incoming.place === "memory") {
       incoming.leaveMemory(this.#createReplica());
@@ -409,8 +416,19 @@ export class Follower {
   #applyTail(target: Target, upTo: number): void {
     for (const entry of this.#votesWith(target) ? this.#tail.take(upTo) : []) {
       if (entry.sequence > target.watermark.value) {
-        this.#apply(target, entry);
+        this.#applyPaged(target, entry);
       }
+    }
+  }
+
+  #applyPaged(target: Target, entry: Entry): void {
+    const isKept = target === this.#own.target && this.#removals.keep(entry, this.replica);
+    if (!isKept) this.#apply(target, entry);
+  }
+
+  #applyRemovals(upTo: number): void {
+    for (const entry of this.#removals.take(upTo)) {
+      if (entry.sequence > this.#own.target.watermark.value) this.#own.apply(entry);
     }
   }
 
@@ -433,6 +451,7 @@ export class Follower {
       const filled = target.watermark.wouldReach(jump.to, jump.needs);
       if (filled || INJECTED_BUG === "jump-early") {
         this.#applyTail(target, jump.to);
+        if (target === this.#own.target) this.#applyRemovals(jump.to);
         target.watermark.raiseTo(jump.to);
         target.jump = undefined;
         // Another catch-up may have begun while this jump waited.
@@ -455,6 +474,7 @@ export class Follower {
       return;
     }
     this.#tail = new UncommittedTail();
+    this.#removals = new KeptRemovals();
     if (incoming instanceof OverlayState || incoming.place === "memory") {
       this.#changeOver(incoming);
     } else {

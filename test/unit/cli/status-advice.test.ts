@@ -31,6 +31,7 @@ const ROLLED_BACK = { blank: true, rolledBack: true } as const;
 test.each<[string, Own, Own[], RegExp]>([
   ["the newest node", {}, [DOWN, {}, { watermark: 5 }], /Start http:..a again.*http:..c$/],
   ["too few respond", {}, [DOWN, {}, DOWN], /start any one of .*b --force-unclean .* 0 .*force$/],
+  ["a catch-up", {}, [DOWN, { node: "b", catchingUp: true }, DOWN], /lost\. b was in the middle/],
   ["an empty node", {}, [DOWN, { blank: true }, {}], /start http:..a\..*c --force-unclean/],
   ["a failed disk", { writeQuorum: 2 }, [DOWN, { storageFailed: true }, {}], /a, and restore/],
   ["lost disks", { writeQuorum: 0 }, [{ blank: true }, {}, {}], /restore .*--force-unclean$/],

@@ -1,0 +1,3 @@
+import { testForcedPromotions } from "./forced-promotion.ts";
+
+testForcedPromotions(50);
