@@ -348,6 +348,7 @@ export class Group implements Participant {
     this.#stopped = true;
     this.#roles.stop();
     this.#loader.stop();
+    this.barriers.leaderWait.stop();
     this.#state.lostWrites.stop();
     this.#feed?.end();
     this.#countMemory();
@@ -368,6 +369,7 @@ export class Group implements Participant {
     this.roster.tick();
     this.#roles.tick();
     this.#contact.check();
+    this.barriers.leaderWait.tick();
     if (this.roster.removed) {
       this.#feed?.end();
     } else if (this.cutOff) {
@@ -464,6 +466,7 @@ export class Group implements Participant {
     this.#loader.linkClosed(link);
     if (this.follower.leadership?.link !== link) return false;
     this.follower.unfollow();
+    this.barriers.leaderWait.linkClosed(lastHeardMs);
     this.#roles.leaderLost(lastHeardMs);
     return true;
   }

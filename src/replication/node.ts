@@ -301,6 +301,7 @@ export class Node {
       group,
       logger: this.settings.role === "worker" ? partitionLogger(logger, group) : logger,
       durable: this.durable,
+      leaderWaitMs: silenceFor(this.settings.failoverMs) + TICK_EVERY_MS,
       lab: this.lab,
       hello: this.hello,
       builds: this.builds,

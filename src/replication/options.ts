@@ -112,6 +112,8 @@ export interface GroupOptions extends GroupSettings, Environment {
   readonly discards?: boolean;
   /** Whether stored data survives a restart. */
   readonly durable: boolean;
+  /** How long it can take to notice that a leader has stopped responding. */
+  readonly leaderWaitMs: number;
   readonly lab: LabSettings;
   readonly hello: HelloMessage;
   readonly builds: Builds;

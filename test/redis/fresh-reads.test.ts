@@ -113,11 +113,22 @@ describe("a follower that lags far behind", () => {
   });
 });
 
-test("a follower that loses its leader answers from its own replica", async () => {
+test("a follower waits for its leader after a pause, and reads locally without one", async () => {
   const pair = await nodes.pair();
   using writer = dial(pair.leader);
   using reader = dial(pair.follower);
-  await writer.ask("SET kept 1");
+  await writer.oneByOne(["SET kept 1", "HSET session user 1"]);
+  const lowered = { method: "PATCH", body: JSON.stringify({ writeQuorum: 0 }) };
+  expect((await fetch(`${pair.leader.url}/config`, lowered)).status).toBe(200);
+  pair.follower.kill("SIGSTOP");
+  const isDropped = async () => (await writer.ask("INFO replication")).includes("slaves:0");
+  await waitUntil(isDropped, { what: "the leader to close the link" });
+  await writer.ask("DEL session");
+  const reads = ["EXISTS session", "HLEN session", "KEYS s*", "DBSIZE"];
+  await reader.send(reads.map((line) => encode(line)).join(""));
+  pair.follower.kill("SIGCONT");
+  for (const line of reads) expect(await reader.reply()).toBe(await writer.ask(line));
+
   pair.leader.kill("SIGSTOP");
   const waiting = reader.pipelined(times(16, () => "GET kept"));
   using other = dial(pair.follower);

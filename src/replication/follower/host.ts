@@ -7,7 +7,8 @@ export interface FollowerHost {
   /** Replaced when this node steps down or is rolled back. */
   readonly follower: GroupFollower;
   /** Set while this node is the leader. */
-  readonly leader: { readonly epoch: number } | undefined;
+  readonly leader: { readonly epoch: number; confirmLeadership(): Promise<void> } | undefined;
+  readonly roster: { readonly removed: boolean };
   /** The group clock in ms, as known to this node. */
   readonly clock: { read(): number };
   schedule(): void;

@@ -15,10 +15,11 @@ import type { BarrierReader, Freshness } from "../../api/service.ts";
 import type { Link } from "../../links/network.ts";
 import type { Leadership } from "./group-follower.ts";
 import type { FollowerHost } from "./host.ts";
+import { LeaderWait } from "./leader-wait.ts";
 
 /** How long reads wait for this follower before they go to the leader instead. */
 export const BARRIER_WAIT_MS = 100;
-/** The interval of the sweep while any barrier is in flight. */
+/** The interval of the sweep while any barrier is in flight, and of looking for a leader. */
 const SWEEP_EVERY_MS = 20;
 
 interface Barrier {
@@ -30,8 +31,9 @@ interface Barrier {
 }
 
 export class ReadBarriers {
+  readonly leaderWait: LeaderWait;
   readonly #state: FollowerHost;
-  /** The readers of this turn, whose barrier has not been sent yet. */
+  /** The readers without a barrier: those of this turn, and those that wait for a leader. */
   #readers: BarrierReader[] = [];
   /** The barriers in flight, oldest first. */
   readonly #sent: Barrier[] = [];
@@ -46,6 +48,7 @@ export class ReadBarriers {
 
   constructor(state: FollowerHost) {
     this.#state = state;
+    this.leaderWait = new LeaderWait(state);
   }
 
   /** Returns the freshness if it is known now. Otherwise `reader` receives it in a later step. */
@@ -57,10 +60,16 @@ export class ReadBarriers {
     const reused = INJECTED_BUG === "barrier-reused" ? this.#sent.at(-1) : undefined;
     if (reused !== undefined) {
       reused.readers.push(reader);
-    } else if (this.#readers.push(reader) === 1) {
-      this.#state.options.clock.endOfTurn(this.#send);
+    } else {
+      this.#enqueue(reader);
     }
     return undefined;
+  }
+
+  #enqueue(reader: BarrierReader): void {
+    if (this.#readers.push(reader) === 1) {
+      this.#state.options.clock.endOfTurn(this.#send);
+    }
   }
 
   /**
@@ -96,13 +105,15 @@ export class ReadBarriers {
     this.#release(Number.NEGATIVE_INFINITY);
   }
 
-  /** Undefined if only the leader can tell. */
+  /** Undefined if only a leader can tell. */
   #knownFreshness(): Freshness | undefined {
-    if (this.#state.leader !== undefined) {
-      return "fresh";
+    const { leader, follower } = this.#state;
+    const { leadership, core } = follower;
+    if (leader !== undefined || leadership === undefined) {
+      const freshness = leader === undefined ? "unknown" : "fresh";
+      return this.leaderWait.holdsReads() ? undefined : freshness;
     }
-    const { leadership, core } = this.#state.follower;
-    if (leadership === undefined || leadership.link.protocol === OLD_PROTOCOL) {
+    if (leadership.link.protocol === OLD_PROTOCOL) {
       return "unknown";
     }
     const overdue = this.#overdue?.leadership === leadership ? this.#overdue.answer : undefined;
@@ -110,11 +121,15 @@ export class ReadBarriers {
   }
 
   readonly #send = (): void => {
-    const readers = this.#readers;
-    this.#readers = [];
     const { follower, options } = this.#state;
     const { leadership } = follower;
     const known = this.#knownFreshness();
+    if (known === undefined && leadership === undefined) {
+      options.clock.after(SWEEP_EVERY_MS, this.#send);
+      return;
+    }
+    const readers = this.#readers;
+    this.#readers = [];
     if (known !== undefined || leadership === undefined) {
       tell(readers, known ?? "unknown");
       return;
@@ -138,17 +153,19 @@ export class ReadBarriers {
       this.#sent.shift();
       if (freshness === "reached") {
         this.#serve(barrier);
+      } else if (freshness === "obsolete") {
+        for (const reader of barrier.readers) this.#enqueue(reader);
       } else {
-        this.#overdue = freshness === undefined ? barrier : this.#overdue;
-        tell(barrier.readers, freshness ?? "behind");
+        this.#overdue = barrier;
+        tell(barrier.readers, "behind");
       }
     }
   }
 
-  #freshnessOf({ leadership, answer }: Barrier): Freshness | "reached" | undefined {
+  #freshnessOf({ leadership, answer }: Barrier): "reached" | "obsolete" | undefined {
     const { follower } = this.#state;
     if (follower.leadership !== leadership || follower.core.catchingUp) {
-      return this.#knownFreshness() ?? "behind";
+      return "obsolete";
     }
     const upTo = INJECTED_BUG === "barrier-unawaited" ? Infinity : follower.core.view.shownUpTo;
     return answer !== undefined && answer.sequence <= upTo ? "reached" : undefined;
@@ -173,8 +190,7 @@ export class ReadBarriers {
     const { receivedBytes } = link;
     clock.after(SWEEP_EVERY_MS, () => {
       this.#sweeping = false;
-      // A silent leader would not answer a forwarded read either. Its link closes soon, and the
-      // reads are then served locally.
+      // A silent leader would not answer a forwarded read either. Its link closes soon.
       const isAlive = this.#sent[0]?.answer !== undefined || link.receivedBytes > receivedBytes;
       this.#release(isAlive ? clock.nowMs() : Number.NEGATIVE_INFINITY);
       this.#scheduleSweep();

@@ -185,6 +185,11 @@ export class GroupLeader {
     return changed;
   }
 
+  /** Resolves when enough followers have confirmed that this node still leads. */
+  confirmLeadership(): Promise<void> {
+    return this.#clients.confirmLeadership();
+  }
+
   /** Returns the trace of the last traced write, and traces the next one. */
   traceWrite(nodeId: string): WriteTrace | undefined {
     const { tracer } = this.#sender;

@@ -115,9 +115,85 @@ test("reads that wait for a silent leader are served locally once it counts as l
   const group = await startGroup();
   group.stall(0);
   const seen = read(group.follower(0), "a");
-  await group.untilHolds(() => seen.freshness !== undefined, 4_000);
+  await group.untilHolds(() => seen.freshness !== undefined, 3_600);
   expect(seen.freshness).toBe("unknown");
   expect(read(group.follower(0), "a").freshness).toBe("unknown");
+});
+
+/** Freezes all nodes, so that each finds its timers overdue. */
+const pause = (group: MemoryCluster, ms: number) => group.clock.skip(ms);
+
+test.each<[string, (group: MemoryCluster) => unknown]>([
+  ["its link was reset", (group) => group.cut(0)],
+  ...[1_200, 60_000].map((ms): [string, (group: MemoryCluster) => void] => [
+    `its link was closed during a pause of ${ms} ms`,
+    (group) => {
+      pause(group, ms);
+      group.cut(0);
+    },
+  ]),
+  [
+    "it was paused long after it had given up on its leader",
+    async (group) => {
+      await group.clock.advance(10_000);
+      pause(group, 2_000);
+    },
+  ],
+  [
+    "it has restarted",
+    (group) => {
+      group.follower(0).stop();
+      group.follower(0).start();
+    },
+  ],
+])("a follower waits for its leader if %s", async (_, disturb) => {
+  const group = await startGroup();
+  group.stall(0);
+  await disturb(group);
+  const first = read(group.follower(0), "a");
+  await group.clock.advance(1_000);
+  const second = read(group.follower(0), "a");
+  await group.clock.advance(1_000);
+  expect([first, second]).toEqual([{}, {}]);
+  group.resume(0);
+  await group.untilHolds(() => second.freshness !== undefined);
+  for (const { freshness } of [first, second]) expect(freshness).toMatch(/fresh|behind/);
+});
+
+test("a read whose barrier is lost with the link waits for the next link", async () => {
+  const group = await startGroup(delayed(80));
+  await group.outcome(group.write("a", "1"));
+  const seen = read(group.follower(0), "a");
+  await group.clock.advance(10);
+  group.cut(0);
+  await group.untilHolds(() => seen.freshness !== undefined);
+  expect(seen.freshness === "behind" || seen.value === "1").toBe(true);
+});
+
+test("reads wait only once for a leader that has crashed", async () => {
+  const group = await startGroup();
+  group.leader.stop();
+  await group.clock.advance(MOMENT_MS);
+  const seen = read(group.follower(0), "a");
+  await group.clock.advance(2_900);
+  expect(seen).toEqual({});
+  await group.clock.advance(700);
+  expect(seen.freshness).toBe("unknown");
+  await group.clock.advance(60_000);
+  expect(read(group.follower(0), "a").freshness).toBe("unknown");
+});
+
+test.each([
+  ["until its followers confirm it", [], 50],
+  ["only briefly for followers that are gone", [0, 1], 3_600],
+])("a leader that was paused waits %s", async (_, silent, withinMs) => {
+  const group = await startGroup({ writeQuorum: 1 });
+  group.stall(...silent);
+  pause(group, 5_000);
+  const seen = read(group.leader, "a");
+  expect(seen).toEqual({});
+  await group.untilHolds(() => seen.freshness === "fresh", withinMs);
+  expect(read(group.leader, "a").freshness).toBe("fresh");
 });
 
 test("answering barriers neither fills nor restarts an idle link", async () => {
