@@ -75,7 +75,7 @@ export function watchGroup(node: Node, server: ReturnType<typeof createCommands>
     peers.probe();
     server.budgets.backlogs.usedBytes = peers.backlogBytes;
     server.counts.sample(node.clock.nowMs());
-    channels.dropIfIsolated();
+    channels.dropIfIsolated(discovery.isolation);
     server.notifier.check();
     discovery.check();
   });

@@ -1,5 +1,7 @@
 /** Connects Sentinel discovery to a node. */
+import { votersOf } from "../entries/membership.ts";
 import { Discovery, type DiscoveryOptions, type Standing } from "../redis/sentinel/discovery.ts";
+import type { Group } from "../replication/group.ts";
 import type { Node } from "../replication/node.ts";
 
 type Parts = Pick<DiscoveryOptions, "own" | "sentinelName" | "peers" | "channels">;
@@ -8,7 +10,7 @@ type Parts = Pick<DiscoveryOptions, "own" | "sentinelName" | "peers" | "channels
 export function createDiscovery(node: Node, parts: Parts): Discovery {
   const { role, failoverMs } = node.settings;
   const isWorker = role === "worker";
-  const standing = () => (isWorker ? ofWorker(node) : ofMember(node));
+  const standing = () => (isWorker ? ofWorker(node, parts) : ofMember(node));
   const discovery = new Discovery({ ...parts, standing, isWorker, failoverMs, clock: node.clock });
   const { groupChanged, followed, leaderDisconnected } = node;
   node.groupChanged = (group) => {
@@ -36,10 +38,24 @@ function ofMember(node: Node): Standing {
     leads: leader !== undefined,
     commits: leader?.reachesQuorum ?? false,
     voters: roster.voterAddresses,
+    mayCommitWithout: (addresses) => mayCommitWithout(node.group, addresses),
   };
 }
 
-function ofWorker(node: Node): Standing {
+/** A change of the quorum or the members may have been completed or lost, so either side counts. */
+function mayCommitWithout({ quorum, roster, blank }: Group, addresses: readonly string[]): boolean {
+  const { unmoved: membership, members } = roster;
+  // An empty node knows only the quorum that the group was created with.
+  if (quorum === undefined || membership === undefined || blank) return true;
+  const others = members.filter(({ address }) => !addresses.includes(address));
+  const voters = { slots: votersOf(membership), writeQuorum: quorum.elections };
+  return [voters, membership.outgoing ?? voters].some(
+    ({ slots, writeQuorum }) =>
+      others.filter(({ slot }) => slots.includes(slot)).length > writeQuorum,
+  );
+}
+
+function ofWorker(node: Node, { peers }: Parts): Standing {
   const leader = node.groups.values().find((group) => group.leader !== undefined)?.leader;
   return {
     id: node.settings.nodeId,
@@ -48,6 +64,11 @@ function ofWorker(node: Node): Standing {
     leads: false,
     commits: leader?.quorum.writes === 0,
     voters: [],
+    // Partitions move to whichever workers remain, so all of them count.
+    mayCommitWithout(ids) {
+      const quorum = node.groups.values().find((group) => group.quorum !== undefined)?.quorum;
+      return quorum === undefined || peers.count + 1 - ids.length > quorum.writes;
+    },
   };
 }
 

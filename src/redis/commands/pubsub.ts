@@ -48,7 +48,7 @@ function asking(arity: number, run: NodeCommand["run"]): Command {
 function publishing(kind: ChannelKind): Command {
   function check([, channel = ""]: Args, { server, token }: Client): void {
     server.channels.checkPublish(channel, token, kind);
-    const { isolation } = server.peers;
+    const { isolation } = server.discovery;
     if (isolation === undefined) return;
     const why = isolation === "removed" ? "was removed from its group" : "reaches no other node";
     throw new ReplyError(`TRYAGAIN This node ${why}, so it can't publish; use another node.`);

@@ -3,7 +3,7 @@
  * subscribers. Names and messages have one character per byte.
  */
 
-import type { Peers } from "../../api/peers.ts";
+import type { Isolation, Peers } from "../../api/peers.ts";
 import { TEXT_KEY_BYTES_MAX } from "../../base/binary-keys.ts";
 import { refusal } from "../../base/errors.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
@@ -135,9 +135,8 @@ export class Channels {
   }
 
   /** Disconnects the subscribers of an isolated node, which would otherwise wait forever. */
-  dropIfIsolated(): void {
-    const { peers, logger } = this.#options;
-    const reason = peers.isolation;
+  dropIfIsolated(reason: Isolation | undefined): void {
+    const { logger } = this.#options;
     if (reason === undefined) return;
     const dropped = new Set<Recipient>();
     for (const [name, recipients] of Object.values(this.local).flatMap((names) => [...names])) {

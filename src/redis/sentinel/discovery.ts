@@ -1,7 +1,7 @@
 /** Decides which node Sentinel clients are sent to, and announces each change; see DESIGN.md. */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import type { Peers } from "../../api/peers.ts";
+import type { Isolation, Peers } from "../../api/peers.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { type Channels, SWITCH_MASTER } from "../pubsub/channels.ts";
 import { chooserOf, type Endpoint, textOf } from "./endpoint.ts";
@@ -23,6 +23,8 @@ export interface Standing {
   readonly commits: boolean;
   /** The IDs of its group's voters. */
   readonly voters: readonly string[];
+  /** Whether the nodes whose IDs are not among these could commit a write by themselves. */
+  mayCommitWithout(ids: readonly string[]): boolean;
 }
 
 export interface DiscoveryOptions {
@@ -81,8 +83,16 @@ export class Discovery {
     if (health === "serving" || this.#waitingSinceMs === undefined) return undefined;
     const waitedMs = clock.longWork.ownClock.nowMs() - this.#waitingSinceMs;
     const graceMs = failoverMs === undefined ? GRACE_MS : 2 * failoverMs;
-    if (waitedMs < graceMs || this.#isMajorityLeaderless()) return undefined;
+    if (waitedMs < graceMs || !this.#mayBeOutdone()) return undefined;
     return isWorker ? "reaches no other worker" : "has no leader that accepts writes";
+  }
+
+  /** Why this node serves no pub/sub. A leader does as long as clients have no better place. */
+  get isolation(): Isolation | undefined {
+    const { isolation } = this.#options.peers;
+    if (isolation !== "cut-off") return isolation;
+    const { leads, commits } = this.#options.standing();
+    return leads && (commits || !this.#mayBeOutdone()) ? undefined : isolation;
   }
 
   /** The answer for the client at this IP address; undefined for nobody. It needs a Redis port. */
@@ -169,14 +179,14 @@ export class Discovery {
     return leader !== undefined && leader.endpoint === undefined;
   }
 
-  /** If it is, a client would find no better node than this one. */
-  #isMajorityLeaderless(): boolean {
-    const { id, voters } = this.#options.standing();
+  /** Whether a client of this waiting node might find a better one. */
+  #mayBeOutdone(): boolean {
+    const { id, voters, mayCommitWithout } = this.#options.standing();
     const { reached } = this.#surveys;
-    const present = voters.filter(
-      (voter) => voter === id || reached.some((one) => one.id === voter),
-    );
-    return 2 * present.length > voters.length && !reached.some(serves);
+    if (reached.some(serves)) return true;
+    const present = [id, ...reached.map((one) => one.id)];
+    const isMajority = 2 * voters.filter((voter) => present.includes(voter)).length > voters.length;
+    return !isMajority && mayCommitWithout(present);
   }
 
   /** The nodes among which clients are divided. Empty during a failover. */

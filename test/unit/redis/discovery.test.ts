@@ -1,6 +1,8 @@
 /** Discovery on real nodes and topic links, with a virtual clock. */
 import { describe, expect, test } from "bun:test";
 import { parseRedisAddress } from "../../../src/config/address.ts";
+import type { Membership } from "../../../src/entries/membership.ts";
+import { QUORUM_KEY, quorumToValue, stableQuorum } from "../../../src/entries/quorum-entry.ts";
 import { silentLogger as logger } from "../../../src/logging/log.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
 import { errorReply } from "../../../src/redis/resp/errors.ts";
@@ -203,6 +205,51 @@ describe("a node that cannot serve sends nobody to itself", () => {
   });
 
   test.each([
+    // The nodes that one side can't reach are too few for a write if they are at most W.
+    ["ab", 1, [1], "ab"],
+    ["ab", 0, [1], "a-"],
+    ["abc", 2, [0], "abc"],
+    ["abc", 2, [2], "aac"],
+    ["abcd", 2, [2, 3], "aacd"],
+    ["abcd", 1, [2, 3], "aa--"],
+    ["abcde", 3, [0, 1], "aacde"],
+    ["abcde", 3, [0], "-bcde"],
+  ])("unless no node is better: %s, W=%d, %p cut off", async (hosts, writeQuorum, side, names) => {
+    const { namesAfter, cutOff } = await group([...hosts], { writeQuorum });
+    cutOff(...side);
+    expect(await namesAfter(60_000)).toBe(names);
+  });
+
+  test.each([
+    ["being lowered", { writes: 2, elections: 1, target: 1 }, undefined, "a-a"],
+    ["joint", stableQuorum(2), 1, "a-a"],
+    ["joint", stableQuorum(1), 2, "a-a"],
+    ["joint", stableQuorum(2), 2, "aba"],
+  ])("either side of a quorum that is %s counts: %j, %p", async (_, quorum, outgoing, names) => {
+    const { world, namesAfter, cutOff } = await group([..."abc"]);
+    cutOff(1);
+    const { replica, roster } = world.follower(0).node.group;
+    const electorate = outgoing && { slots: [0, 1, 2], writeQuorum: outgoing };
+    const membership = { ...(roster.unmoved as Membership), outgoing: electorate || undefined };
+    const value = quorumToValue({ ...quorum, membership });
+    const entry = { key: QUORUM_KEY, value, epoch: 2 ** 30, sequence: replica.newest + 1 };
+    world.follower(0).node.group.follower.core.putManually(entry);
+    expect(await namesAfter(10_000)).toBe(names);
+  });
+
+  test.each([
+    ["ab", 0, undefined],
+    ["ab", 1, undefined],
+    ["abc", 1, "cut-off"],
+  ] as const)("pub/sub at a lone leader of %s, W=%d: %p", async (hosts, writeQuorum, isolation) => {
+    const { a, b, namesAfter, cutOff } = await group([...hosts], { writeQuorum });
+    cutOff(0);
+    await namesAfter(20_000);
+    expect(a.discovery.isolation).toBe(isolation);
+    expect(b.discovery.isolation).toBe(hosts === "ab" ? "cut-off" : undefined);
+  });
+
+  test.each([
     ["leader", "-bc"],
     ["follower1", "a-a"],
   ])("the disk of %s fails", async (nodeId, expected) => {
@@ -261,6 +308,22 @@ describe("workers", () => {
     for (const worker of rest) expect(switchesOf(worker)).toEqual(moves);
     expect(switchesOf(w1)).toEqual(what === "stops" ? moves : IPS.map(() => ""));
     expect(await answersAfter(0, [w1])).toEqual(what === "stops" ? after : IPS.map(() => NOBODY));
+  });
+
+  test.each([
+    [2, 2, "w1"],
+    [3, 3, "w1"],
+    [3, 2, NOBODY],
+  ])("one of %d at a quorum of %d is cut off, and names %s", async (workers, writeQuorum, name) => {
+    const world = new MemoryPartitioned({ workers, replicas: workers, writeQuorum });
+    const side = splittable(world);
+    await world.start();
+    const [w1] = world.workers.map(({ worker, id }) =>
+      attach(world, worker.node, worker.directory, portAt(id)),
+    );
+    side.add("http://w1");
+    await world.clock.advance(20_000);
+    expect(await w1?.names()).toBe(name);
   });
 
   test("do not choose one of release 0.4, but take over its clients", async () => {
