@@ -145,13 +145,40 @@ test("a loaded script survives FLUSHALL, a failover and a restart of one node", 
   await waitUntil(succeeds(first, "FLUSHALL"), { what: "FLUSHALL" });
   first.kill("SIGKILL");
   await first.finished;
-  for (const node of [second, third, nodes.start(first.env)]) {
+  const restarted = nodes.start(first.env);
+  for (const node of [second, third, restarted]) {
     await waitUntil(succeeds(node, `EVALSHA ${sha} 1 n`), { what: "the script to run" });
   }
   using flushing = dial(second);
-  using other = dial(third);
+  using other = dial(restarted);
   expect(await flushing.ask("SCRIPT FLUSH")).toBe(OK);
   expect(await other.ask(`EVALSHA ${sha} 1 n`)).toStartWith("-NOSCRIPT ");
+});
+
+test("a node that has just started waits for the others to flush or find a script", async () => {
+  const { leader, follower } = await nodes.pair();
+  using wire = dial(leader);
+  const sha = shaOf("return 1");
+  let node = follower;
+  for (const [line, reply] of [
+    [`EVALSHA_RO ${sha} 0`, ":1\r\n"],
+    ["SCRIPT FLUSH", OK],
+  ] as const) {
+    await wire.ask(["SCRIPT", "LOAD", "return 1"]);
+    node.kill("SIGKILL");
+    await node.finished;
+    leader.kill("SIGSTOP");
+    node = nodes.start(follower.env);
+    const connect = async () => {
+      const early = dial(node);
+      return (await early.ask("PING")) === "+PONG\r\n" && early;
+    };
+    using early = await waitUntil(connect, { what: "the Redis port" });
+    await early.send(`${line}\r\n`);
+    leader.kill("SIGCONT");
+    expect(await early.reply()).toBe(reply);
+  }
+  expect(await wire.ask(`SCRIPT EXISTS ${sha}`)).toBe("*1\r\n:0\r\n");
 });
 
 test("the token's role and prefix apply to each command of a script", async () => {

@@ -1,5 +1,6 @@
 /** EVAL and SCRIPT. A script runs at the leader (../interpreter). */
 import type { CalledScript } from "../../api/operations.ts";
+import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import { beyondPrefix } from "../../security/scope.ts";
 import type { Script } from "../lua/run.ts";
 import { hasFlag } from "../lua/shebang.ts";
@@ -24,7 +25,7 @@ export const SCRIPTS: Commands = {
   evalsha_ro: { ...SCRIPT, prepare, plan: (args, session) => bySha(args, session, false) },
   "script|load": atNode(3, load, { prepare: loadEarly }),
   "script|exists": atNode(-3, exists),
-  "script|flush": atNode(-2, flush, { needs: "write" }),
+  "script|flush": atNode(-2, flush, { needs: "write", check: checkPeersKnown }),
   "script|kill": atNode(2, kill, { needs: "write" }),
 };
 
@@ -134,6 +135,11 @@ async function exists(args: Args, client: Client): Promise<Reply> {
     replies.push(integer(find(sha, client) !== undefined));
   }
   return array(replies);
+}
+
+/** A node that has just started would tell no other. With this error, the command waits. */
+function checkPeersKnown(_: Args, { server }: Client): void {
+  if (server.peers.isLevelPending) throw needsUpgrade("Scripts", "0.3");
 }
 
 async function flush([, , ...options]: Args, { server, token }: Client): Promise<Reply> {

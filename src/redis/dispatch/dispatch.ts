@@ -80,6 +80,10 @@ export function dispatch(
       }
       case "script": {
         const prepared = command.prepare?.(args, client);
+        // A node that has just started can't ask the others for the script yet.
+        if (prepared !== undefined && client.server.peers.isLevelPending) {
+          return awaitLevel(args, client, following);
+        }
         if (prepared !== undefined) return runAfter(prepared, command, args, client);
         const plan = command.plan(args, client);
         return merge(plan, args, client, following) ?? plan;

@@ -62,6 +62,11 @@ export class Destination {
 
   /** Returns true if `onAnswer` will be called, with undefined if the node turns out to be gone. */
   send(message: Message, onAnswer?: OnAnswer): boolean {
+    // A node that refused the last attempt may be back, and another refusal comes at once.
+    if (onAnswer !== undefined && !this.#silent) {
+      this.#cancelRetry?.();
+      this.#cancelRetry = undefined;
+    }
     const isReachable = this.#reachable;
     const isReport = message.topic === "keyspace" && message.payload[0] === "";
     this.#matters ||= message !== PROBE && message.topic !== "discovery" && !isReport;
@@ -78,6 +83,15 @@ export class Destination {
 
   forget(question: number): void {
     this.#questions.delete(question);
+  }
+
+  /** Called when this process has opened a link from the address, which is therefore not silent. */
+  dialedBy(instance: string): void {
+    const linked = this.instance;
+    // A dialer puts a mark before its instance.
+    if (linked !== undefined && instance.endsWith(linked)) return;
+    this.#silent = false;
+    if (linked !== undefined) this.#link?.close("the node has restarted");
   }
 
   stop(reason: string): void {

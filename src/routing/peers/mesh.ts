@@ -194,7 +194,7 @@ export class Mesh implements Peers {
     this.#room = undefined;
   }
 
-  #accept(link: Link, { instance }: HelloMessage): LinkEvents | undefined {
+  #accept(link: Link, { instance, address }: HelloMessage): LinkEvents | undefined {
     const { directory, clock } = this.#options;
     const identity = directory.identity();
     if (identity === undefined || this.#closed || this.links >= LINKS_MAX) return undefined;
@@ -205,7 +205,10 @@ export class Mesh implements Peers {
       directory,
       clock,
       bytesMax: this.#parts.bytesMax,
-      admitted: () => this.#supersede(incoming),
+      admitted: () => {
+        this.#supersede(incoming);
+        this.#destinations.get(address)?.dialedBy(instance);
+      },
       handle: (message) => this.#handle(message, instance),
       held: () => {
         const isFull = holdTooMuch(this.#incoming, this.#parts.bytesMax);

@@ -1,7 +1,12 @@
 import { describe, expect, test } from "bun:test";
 import { silentLogger } from "../../../../src/logging/log.ts";
+import { ScriptCache, scriptOf } from "../../../../src/redis/scripts/cache.ts";
 import type { Node } from "../../../../src/replication/node.ts";
-import { CONGESTED_BYTES, SILENT_BYTES_MAX } from "../../../../src/routing/peers/destination.ts";
+import {
+  CONGESTED_BYTES,
+  RETRY_MS,
+  SILENT_BYTES_MAX,
+} from "../../../../src/routing/peers/destination.ts";
 import { type Directory, groupDirectory } from "../../../../src/routing/peers/directory.ts";
 import { Mesh } from "../../../../src/routing/peers/mesh.ts";
 import { withScheduling } from "../../../../src/scheduling/process-clock.ts";
@@ -98,6 +103,42 @@ describe("messages in a group", () => {
     first.mesh.broadcast("publish", ["later"]);
     expect(await first.names()).toEqual(["follower2", "leader"]);
     expect(restarted.received).toEqual([["later"]]);
+  });
+
+  test("are asked of a node that has restarted since it last refused a link", async () => {
+    const { world, at, pass, first, second } = await group();
+    second.mesh.close();
+    world.follower(1).stop();
+    expect(await first.names()).toEqual(["leader"]);
+    world.follower(1).start();
+    at(world.follower(1));
+    await pass(RETRY_MS - 10);
+    expect(world.synced).toBe(2);
+    expect(await first.names()).toEqual(["follower2", "leader"]);
+  });
+
+  test("are asked of a node that was silent, once it has dialed", async () => {
+    const { world, pass, first, second } = await group();
+    world.stall(1);
+    await first.names();
+    await pass(20_000);
+    world.resume(1);
+    await second.names();
+    expect(await first.names()).toEqual(["follower2", "leader"]);
+  });
+
+  test("bring no flushed script back", async () => {
+    const { world, leader, first, second } = await group();
+    const loading = new ScriptCache(leader.mesh, () => {});
+    const fetching = new ScriptCache(first.mesh, () => {});
+    const script = scriptOf("return 1");
+    loading.add(script, "load");
+    await second.names();
+    world.stall(1);
+    const fetched = fetching.fetch(script.sha);
+    await world.clock.advance(100);
+    await world.outcome(Promise.all([loading.flush(), fetched]));
+    expect(fetching.size).toBe(0);
   });
 
   test("hold a fast sender back, and lose nothing during a short pause", async () => {
