@@ -20,6 +20,7 @@ import { hasMetadata } from "../../../src/entries/value.ts";
 import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
 import type { InterpreterParts } from "../../../src/redis/interpreter/script-session.ts";
 import type { Group } from "../../../src/replication/group.ts";
+import { Changes } from "../invariants/changes.ts";
 import type { Rule } from "../invariants/violation.ts";
 import { SCRIPT_INTERPRETER } from "../transactions/scripts.ts";
 import { isClientError } from "../world/node-call.ts";
@@ -45,6 +46,9 @@ export class CollectionChecks {
   readonly #written = new Set<string>();
   /** What each replica was like when it was last checked. */
   readonly #checked = new WeakMap<Replica, string>();
+  readonly #changes = new Changes();
+  /** The groups that showed all their strings at the last look. */
+  readonly #showingStrings = new WeakSet<Group>();
 
   constructor(keys: readonly string[], broken: (rule: Rule, text: string, key?: string) => void) {
     this.keys = keys;
@@ -90,13 +94,17 @@ export class CollectionChecks {
 
   /** Unlike a collection, a string in chunks is also read where there are gaps. */
   #lookAtStrings(name: string, group: Group): void {
+    if (this.#changes.keepsValues(group) && this.#showingStrings.has(group)) return;
+    this.#showingStrings.add(group);
     for (const key of this.keys.filter((each) => group.replica.get(each)?.type === "chunks")) {
       try {
         const { value = "" } = group.read(key) ?? {};
+        if (value === "") this.#showingStrings.delete(group);
         if (value.length <= CHUNKED_ABOVE || this.#written.has(textOf(key, value))) continue;
         this.#broken("collection", `${name} shows a string that no leader had`, key);
       } catch (error) {
         if (!isClientError(error)) throw error;
+        this.#showingStrings.delete(group);
       }
     }
   }

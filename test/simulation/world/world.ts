@@ -16,6 +16,7 @@ import { ForwardedClients } from "../forwarded/clients.ts";
 import { Acknowledgements } from "../invariants/acknowledgements.ts";
 import { Bounds } from "../invariants/bounds.ts";
 import { Candidates } from "../invariants/candidates.ts";
+import { Changes } from "../invariants/changes.ts";
 import { Proposals } from "../invariants/proposals.ts";
 import { StateWatch } from "../invariants/state-watch.ts";
 import type { Rule } from "../invariants/violation.ts";
@@ -77,6 +78,7 @@ export class World extends SimulatedWorld<Member> {
    */
   wrongClockTrustedAtMs = Number.NEGATIVE_INFINITY;
   readonly #sabotage: Sabotage;
+  readonly #changes = new Changes();
 
   constructor({ parameters, keepsTrace, sabotage = {} }: WorldOptions) {
     super(keepsTrace);
@@ -134,7 +136,7 @@ export class World extends SimulatedWorld<Member> {
   /** The leader with the highest epoch, if there is one. */
   get leader(): SimulatedProcess | undefined {
     return this.processes
-      .filter(({ service }) => service.status().role === "leader")
+      .filter(({ node, service }) => node.group.leader && service.status().role === "leader")
       .sort((a, b) => b.service.status().epoch - a.service.status().epoch)[0];
   }
 
@@ -177,8 +179,9 @@ export class World extends SimulatedWorld<Member> {
       slot,
       epoch,
       replica,
+      keepsValues: this.#changes.keepsValues(node.group),
       read: (key) => readShown(service, key),
-      holds: (key) => replica.get(key),
+      holds: (key) => replica.outline(key),
     });
     this.collections.look(process.name, node.group);
     for (const observe of this.observers) {

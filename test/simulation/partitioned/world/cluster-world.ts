@@ -22,6 +22,7 @@ import type { Site } from "../../collections/sites.ts";
 import { COLLECTION_KEYS } from "../../collections/workload.ts";
 import { ConnectedClients, drawConnected } from "../../connected/clients.ts";
 import { ForwardedClients } from "../../forwarded/clients.ts";
+import { Changes } from "../../invariants/changes.ts";
 import type { LoggedOperation } from "../../invariants/operation-log.ts";
 import { StateWatch } from "../../invariants/state-watch.ts";
 import type { Rule } from "../../invariants/violation.ts";
@@ -61,6 +62,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
   readonly answerListeners: ((answer: HeartbeatAnswer) => void)[] = [];
   /** Called after each step of any worker. */
   readonly observers: ((process: WorkerProcess) => void)[] = [];
+  readonly #changes = new Changes();
   readonly #checkers: readonly PartitionCheckers[];
   /** The acknowledged entries, by key and by version without the epoch's fraction. */
   readonly #acknowledged = new Map<string, Entry>();
@@ -178,8 +180,9 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
           slot,
           epoch,
           replica,
+          keepsValues: this.#changes.keepsValues(group),
           read: (key) => (group.follower.core.loading ? "refused" : group.read(key)),
-          holds: (key) => replica.get(key),
+          holds: (key) => replica.outline(key),
         });
       }
     }
