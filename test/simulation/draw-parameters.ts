@@ -22,10 +22,10 @@ const FOR_SCHEDULES = {
 } as const satisfies Partial<Parameters>;
 
 /** The parameters for this seed. If a schedule is given, the run starts with it. */
-export function drawParameters(seed: number, requested?: ScheduleName): Parameters {
+export function drawParameters(seed: number, requested?: ScheduleName | "none"): Parameters {
   const drawn = drawFreely(seed);
   const schedule = requested ?? scheduleOf(seed, SCHEDULES);
-  if (schedule === undefined) {
+  if (schedule === undefined || schedule === "none") {
     const random = createStream(seed, "changing members");
     return chance(random, CHANGING) ? withMemberChanges(drawn, random) : drawn;
   }

@@ -38,8 +38,8 @@ export interface RunOptions {
   /** Keep the trace lines for printing. */
   readonly keepsTrace?: boolean;
   readonly sabotage?: Sabotage;
-  /** Start with this schedule, regardless of the seed. */
-  readonly schedule?: ScheduleName;
+  /** Start with this schedule, or with none, regardless of the seed. */
+  readonly schedule?: ScheduleName | "none";
   /** Overrides the parameters drawn from the seed. */
   readonly change?: Partial<Parameters>;
 }

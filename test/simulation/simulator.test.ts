@@ -4,12 +4,16 @@
  */
 
 import { describe, expect, test } from "bun:test";
+import type { InjectedBug } from "../../src/api/injected-bug.ts";
 import type { PeerMessage } from "../../src/api/messages.ts";
 import type { Operation } from "../../src/api/operations.ts";
 import { type TransactionAnswer, transactionOf } from "../../src/api/transaction.ts";
 import { KvError } from "../../src/base/errors.ts";
 import type { Entry } from "../../src/entries/entry.ts";
-import { runPool } from "./command/pool.ts";
+import { INJECTED_BUGS } from "../../src/simulation/injected-bugs.ts";
+import { type PoolOptions, runPool } from "./command/pool.ts";
+import { BugSearch } from "./command/table.ts";
+import { Workers } from "./command/workers.ts";
 import { FAULTS } from "./faults/names.ts";
 import type { Rule } from "./invariants/violation.ts";
 import type { Parameters as SimulationParameters } from "./parameters.ts";
@@ -105,12 +109,35 @@ describe("a run", () => {
 });
 
 test("a search does not count a seed that also fails without the injected bug", async () => {
-  const command = [process.execPath, "--define", 'KVNODE_SHORTCUT="no-fence"', MAIN, "--worker"];
-  const search = { command, seed: 1, runs: 1_000, minutes: Infinity, workers: 1 };
-  const found = await runPool({ ...search, control: [process.execPath, MAIN, "--worker"] });
-  const seed = found.failure?.seed ?? 0;
-  const again = await runPool({ ...search, seed, runs: 1, control: command });
+  using workers = new Workers({ size: 1 });
+  const bug = "round-split";
+  const run: PoolOptions["run"] = (seed, bug) =>
+    workers.run({ seed, bug, partitioned: false, usesSchedules: false });
+  const search = { bug, run, seed: 1, runs: 1_000, minutes: Infinity, workers: 1 } as const;
+  const seed = (await runPool(search)).failure?.seed ?? 0;
+  const again = await runPool({ ...search, seed, runs: 1, run: () => run(seed, bug) });
   expect(again).toMatchObject({ failure: undefined, failingAnyway: [seed] });
+});
+
+test("a bug whose hooks a run does not reach leaves that run as it is", async () => {
+  using search = new BugSearch({ workers: 1, partitioned: false });
+  const { reached = [], hash } = await search.control(9);
+  expect(reached).toContain("no-fence");
+  const others = (Object.keys(INJECTED_BUGS) as InjectedBug[]).filter(
+    (it) => !reached.includes(it),
+  );
+  expect(others).toContain("generation-reissued");
+  for (const bug of others.slice(0, 8)) expect((await search.run(9, bug)).hash).toBe(hash);
+});
+
+test("the table has a row for each bug, and names those that were not found", async () => {
+  const args = ["--table", "gap-unannounced", "read-by-one-half", "--runs", "2", "--workers", "1"];
+  const child = Bun.spawn([process.execPath, MAIN, ...args], { stdout: "pipe", stderr: "ignore" });
+  const printed = await new Response(child.stdout).text();
+  expect(printed).toMatch(/^\| `gap-unannounced` \| (1|2|not found) \| +\|$/m);
+  expect(printed).toContain("| `read-by-one-half` | not found | `read-in-joint` |");
+  expect(printed).toMatch(/^They did not find .*`read-by-one-half`\.$/m);
+  expect(await child.exited).toBe(0);
 });
 
 describe("the simulator detects", () => {

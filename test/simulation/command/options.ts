@@ -1,7 +1,8 @@
 /** The options and help text of `npm run simulate`. */
 import { availableParallelism } from "node:os";
-import { Command, InvalidArgumentError, Option } from "commander";
-import { CLUSTER_BUGS } from "../../../src/simulation/injected-bugs.ts";
+import { Command, InvalidArgumentError } from "commander";
+import type { InjectedBug } from "../../../src/api/injected-bug.ts";
+import { CLUSTER_BUGS, INJECTED_BUGS } from "../../../src/simulation/injected-bugs.ts";
 
 export interface SimulateOptions {
   readonly seed: number;
@@ -16,11 +17,11 @@ export interface SimulateOptions {
   /** Simulate partitioned clusters instead of single groups. */
   readonly partitioned: boolean;
   readonly listsBugs: boolean;
-  /** Search for every injected bug, and print how many seeds each one needs. */
-  readonly measuresBugs: boolean;
-  readonly bug: string | undefined;
-  /** This process is a pool worker and receives its seeds from the parent. */
-  readonly isWorker: boolean;
+  /** Whether every tenth seed starts with a schedule. */
+  readonly usesSchedules: boolean;
+  /** Search for these injected bugs, and print how many seeds each one needs. */
+  readonly measuredBugs: readonly InjectedBug[] | undefined;
+  readonly bug: InjectedBug | undefined;
 }
 
 const DEFAULT_RUNS = 1_000;
@@ -33,17 +34,19 @@ interface Flags {
   detail?: boolean;
   partitioned?: boolean;
   shortcuts?: boolean;
-  shortcut?: string;
-  table?: boolean;
-  worker?: boolean;
+  shortcut?: InjectedBug;
+  table?: true | InjectedBug[];
+  schedules: boolean;
 }
 
 /** Exits with code 2 if an option is invalid. */
 export function readOptions(args: readonly string[]): SimulateOptions {
   const flags = createCommand().parse(args, { from: "user" }).opts<Flags>();
   const isTimed = flags.minutes !== undefined;
-  const replays = flags.seed !== undefined && flags.runs === undefined && !isTimed;
+  const replays = flags.seed !== undefined && flags.runs === undefined && !isTimed && !flags.table;
   const defaultRuns = replays ? 1 : isTimed ? Number.POSITIVE_INFINITY : DEFAULT_RUNS;
+  const named = Array.isArray(flags.table) ? flags.table : [flags.shortcut ?? ""];
+  const partitioned = flags.partitioned ?? named.some((bug) => Object.hasOwn(CLUSTER_BUGS, bug));
   return {
     seed: flags.seed ?? 1,
     runs: flags.runs ?? (flags.shortcut === undefined ? defaultRuns : BUG_SEARCH_RUNS),
@@ -51,12 +54,17 @@ export function readOptions(args: readonly string[]): SimulateOptions {
     workers: flags.workers,
     replays: replays && flags.shortcut === undefined,
     detail: flags.detail === true,
-    partitioned: flags.partitioned === true || Object.hasOwn(CLUSTER_BUGS, flags.shortcut ?? ""),
+    partitioned,
     listsBugs: flags.shortcuts === true,
-    measuresBugs: flags.table === true,
+    usesSchedules: flags.schedules,
+    measuredBugs: flags.table === true ? bugsOf(partitioned) : flags.table,
     bug: flags.shortcut,
-    isWorker: flags.worker === true,
   };
+}
+
+function bugsOf(partitioned: boolean): InjectedBug[] {
+  const all = Object.keys(INJECTED_BUGS) as InjectedBug[];
+  return all.filter((bug) => Object.hasOwn(CLUSTER_BUGS, bug) === partitioned);
 }
 
 /** The default number of seeds to try when searching for an injected bug. */
@@ -84,10 +92,22 @@ function createCommand(): Command {
     .option(
       "--shortcut <name>",
       "inject this bug and search for it; exit with 1 if it is not found",
+      toBug,
     )
-    .option("--table", "search for each injected bug, and print the table of the design document")
-    .addOption(new Option("--worker", "receive seeds from the parent process").hideHelp())
+    .option("--no-schedules", "start no run with a scripted schedule")
+    .option(
+      "--table [names...]",
+      "search for these bugs or all, without schedules, and print the design document's table",
+      (name, earlier: unknown) => [...(Array.isArray(earlier) ? earlier : []), toBug(name)],
+    )
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
+}
+
+function toBug(name: string): InjectedBug {
+  if (!Object.hasOwn(INJECTED_BUGS, name)) {
+    throw new InvalidArgumentError("There is no such injected bug. Use --shortcuts to list them.");
+  }
+  return name as InjectedBug;
 }
 
 function toInteger(text: string): number {

@@ -1,20 +1,21 @@
 /**
- * A pool of processes that share the seeds. Seeds are handed out in order. After a failure no
- * higher seeds are handed out, but lower ones are completed. The reported failure is therefore the
- * lowest failing seed, regardless of the number of processes.
+ * Runs several seeds at once. Seeds are handed out in order. After a failure no higher seeds are
+ * handed out, but lower ones are completed. The reported failure is therefore the lowest failing
+ * seed, regardless of the number of processes.
  */
+import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import type { RunSums } from "../result.ts";
-import type { SeedResult } from "./worker.ts";
+import type { JobResult } from "./workers.ts";
 
 export interface PoolOptions {
   readonly seed: number;
   readonly runs: number;
   readonly minutes: number;
+  /** How many seeds run at once. */
   readonly workers: number;
-  /** The command that starts a worker. */
-  readonly command: readonly string[];
-  /** The same without the injected bug. If given, a failure counts only if this worker passes. */
-  readonly control?: readonly string[] | undefined;
+  /** If given, a failure counts only if its seed passes without this bug. */
+  readonly bug: InjectedBug | undefined;
+  readonly run: (seed: number, bug: InjectedBug | undefined) => Promise<JobResult>;
   /** Called after each seed. */
   readonly progress?: (done: PoolResult) => void;
 }
@@ -24,7 +25,7 @@ export interface PoolResult {
   runs: number;
   /** Undefined until a seed has run. */
   sums: RunSums | undefined;
-  failure: SeedResult | undefined;
+  failure: JobResult | undefined;
   /** The seeds that also fail without the injected bug. */
   readonly failingAnyway: number[];
 }
@@ -39,62 +40,28 @@ export async function runPool(options: PoolOptions): Promise<PoolResult> {
     const isOver = next >= end || result.failure !== undefined || performance.now() > endMs;
     return isOver ? undefined : next++;
   };
-  const take = async (done: SeedResult) => {
+  const take = async (done: JobResult) => {
     result.runs += 1;
     result.sums = added(done.sums, result.sums);
     options.progress?.(result);
     if (done.violation === undefined) return;
-    if (options.control !== undefined && (await fails(options.control, done.seed))) {
+    if (options.bug !== undefined && (await options.run(done.seed, undefined)).violation) {
       result.failingAnyway.push(done.seed);
     } else if (done.seed < (result.failure?.seed ?? Number.POSITIVE_INFINITY)) {
       result.failure = done;
     }
   };
-  const size = Math.min(options.workers, options.runs);
-  await Promise.all(Array.from({ length: size }, () => work(options.command, nextSeed, take)));
+  const work = async () => {
+    for (let seed = nextSeed(); seed !== undefined; seed = nextSeed()) {
+      await take(await options.run(seed, options.bug));
+    }
+  };
+  await Promise.all(Array.from({ length: options.workers }, work));
   return result;
-}
-
-async function fails(command: readonly string[], seed: number): Promise<boolean> {
-  const { failure } = await runPool({ command, seed, runs: 1, workers: 1, minutes: Infinity });
-  return failure !== undefined;
 }
 
 function added(one: RunSums, other: RunSums | undefined): RunSums {
   const sums = { ...one };
   for (const name of Object.keys(sums) as (keyof RunSums)[]) sums[name] += other?.[name] ?? 0;
   return sums;
-}
-
-/** Runs one worker. Rejects if it exits before its work is done. */
-function work(
-  command: readonly string[],
-  nextSeed: () => number | undefined,
-  take: (done: SeedResult) => Promise<void>,
-): Promise<void> {
-  const { promise, resolve, reject } = Promise.withResolvers<void>();
-  let finished = false;
-  const child = Bun.spawn([...command], {
-    stdio: ["ignore", "inherit", "inherit"],
-    async ipc(message: "ready" | SeedResult, worker) {
-      if (message !== "ready") {
-        await take(message);
-      }
-      const seed = nextSeed();
-      if (seed === undefined) {
-        finished = true;
-        worker.kill();
-      } else {
-        worker.send(seed);
-      }
-    },
-  });
-  void child.exited.then((code) => {
-    if (finished) {
-      resolve();
-    } else {
-      reject(new Error(`a worker exited with code ${code} before finishing its seed`));
-    }
-  });
-  return promise;
 }

@@ -33,11 +33,11 @@ const FOR_SCHEDULES = {
 /** The parameters for this seed. If a schedule is given, the run starts with it. */
 export function drawClusterParameters(
   seed: number,
-  requested?: ClusterScheduleName,
+  requested?: ClusterScheduleName | "none",
 ): ClusterParameters {
   const drawn = drawFreely(seed);
   const schedule = requested ?? scheduleOf(seed, CLUSTER_SCHEDULES);
-  if (schedule === undefined) {
+  if (schedule === undefined || schedule === "none") {
     return drawn;
   }
   const { needs } = CLUSTER_SCHEDULES[schedule] as ClusterSchedule;

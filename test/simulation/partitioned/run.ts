@@ -31,8 +31,8 @@ export interface ClusterRunOptions {
   readonly seed: number;
   /** Keep the trace lines for printing. */
   readonly keepsTrace?: boolean;
-  /** Start with this schedule, regardless of the seed. */
-  readonly schedule?: ClusterScheduleName;
+  /** Start with this schedule, or with none, regardless of the seed. */
+  readonly schedule?: ClusterScheduleName | "none";
   /** Overrides the parameters drawn from the seed. */
   readonly change?: Partial<ClusterParameters>;
 }

@@ -2,7 +2,6 @@
  * Runs scripted schedules without random faults. For each it prints the violated rule, or `ok`. Use
  * `--define KVNODE_SHORTCUT='"NAME"'` to inject a bug that one of them detects.
  */
-import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import { formatTrace } from "../../../src/simulation/trace.ts";
 import type { SimulatedRun } from "../result.ts";
 
@@ -20,43 +19,30 @@ export interface LoneRun<Schedule, Fault extends string> {
   };
 }
 
+export function aloneRun<Schedule, Fault extends string>(
+  schedule: Schedule,
+  faults: Readonly<Record<Fault, unknown>>,
+  keepsTrace: boolean,
+): LoneRun<Schedule, Fault> {
+  const never = Object.keys(faults).map((name) => [name, 0]);
+  const change = { rates: Object.fromEntries(never), targeting: 0, faultsMs: 500 };
+  return { seed: SEED, schedule, change, keepsTrace };
+}
+
 /** Runs the schedules named on the command line, or all. `--story` also prints their traces. */
 export function playNamed<Schedule extends string, Fault extends string>(
   schedules: Readonly<Record<Schedule, unknown>>,
   faults: Readonly<Record<Fault, unknown>>,
-  run: (options: LoneRun<Schedule, Fault>) => SimulatedRun,
+  run: (options: LoneRun<NoInfer<Schedule>, Fault>) => SimulatedRun,
 ): void {
   const asked = process.argv.slice(2);
   const named = asked.filter((each) => each !== "--story");
   const names = (named.length > 0 ? named : Object.keys(schedules)) as Schedule[];
-  const never = Object.keys(faults).map((name) => [name, 0]);
-  const change = { rates: Object.fromEntries(never), targeting: 0, faultsMs: 500 };
   for (const schedule of names) {
-    const keepsTrace = asked.includes("--story");
-    const { violation, lines } = run({ seed: SEED, schedule, change, keepsTrace });
+    const { violation, lines } = run(aloneRun(schedule, faults, asked.includes("--story")));
     const broken = violation === undefined ? "ok" : `${violation.rule}\n  ${violation.message}`;
     for (const line of [...formatTrace(lines, false), `${schedule}: ${broken}`]) {
       process.stdout.write(`${line}\n`);
     }
   }
-}
-
-/** Runs the script for these schedules (all if empty) with this bug, and returns its output. */
-export async function outputOf(
-  script: string,
-  names: readonly string[],
-  bug?: InjectedBug,
-): Promise<string> {
-  const define = bug === undefined ? [] : ["--define", `KVNODE_SHORTCUT="${bug}"`];
-  const program = Bun.spawn({
-    cmd: [process.execPath, ...define, script, ...names],
-    stdout: "pipe",
-    stderr: "inherit",
-  });
-  const output = await new Response(program.stdout).text();
-  const exitCode = await program.exited;
-  if (exitCode !== 0) {
-    throw new Error(`${script} exited with code ${exitCode}`);
-  }
-  return output;
 }

@@ -1,29 +1,25 @@
 /** Each injected bug is detected by the schedule that was written for it. */
-import { expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import { CLUSTER_BUGS, INJECTED_BUGS } from "../../../src/simulation/injected-bugs.ts";
+import { Workers } from "../command/workers.ts";
 import { QUICKLY_FOUND } from "../transactions/quickly-found.ts";
-import { outputOf } from "./play-alone.ts";
 import { SCHEDULES } from "./schedules.ts";
 
 const WITH_BUG = Object.entries(SCHEDULES).flatMap(([name, { finds }]) =>
   finds === undefined ? [] : [[name, finds] as const],
 );
 
-/** Runs these schedules in a new process, and returns the rule that each one violates. */
-const play = (names: readonly string[], bug?: InjectedBug) =>
-  outputOf(`${import.meta.dir}/play.ts`, names, bug);
+const workers = new Workers({ size: 1 });
+afterAll(() => workers[Symbol.dispose]());
 
-const NAMES = Object.keys(SCHEDULES);
-const PARTS = Object.values(Object.groupBy(NAMES, (_, index) => Math.floor(index / 12)));
+async function violationOf(schedule: string, bug?: InjectedBug) {
+  return (await workers.run({ schedule, bug, partitioned: false })).violation;
+}
 
-test.each([...PARTS.keys()])(
-  "every schedule holds without an injected bug, part %d",
-  async (at) => {
-    const names = PARTS[at] ?? [];
-    expect((await play(names)).trim().split("\n")).toEqual(names.map((name) => `${name}: ok`));
-  },
-);
+test.each(Object.keys(SCHEDULES))("the schedule %s holds without an injected bug", async (name) => {
+  expect(await violationOf(name)).toBeUndefined();
+});
 
 /** See transactions/injected-bugs.test.ts and partitioned/schedules. */
 const ELSEWHERE: readonly string[] = [...QUICKLY_FOUND, ...Object.keys(CLUSTER_BUGS)];
@@ -41,5 +37,5 @@ const RULES = [
 ];
 
 test.each(WITH_BUG)("the schedule %s detects its injected bug", async (name, finds) => {
-  expect(await play([name], finds)).toMatch(new RegExp(`^[a-z-]+: (${RULES.join("|")})$`, "m"));
+  expect(RULES).toContain((await violationOf(name, finds))?.rule ?? "none");
 });

@@ -1,24 +1,27 @@
 /** Each injected cluster bug is detected by the schedule that was written for it. */
-import { expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import type { InjectedBug } from "../../../../src/api/injected-bug.ts";
 import { CLUSTER_BUGS } from "../../../../src/simulation/injected-bugs.ts";
-import { outputOf } from "../../schedules/play-alone.ts";
+import { Workers } from "../../command/workers.ts";
 import { CLUSTER_SCHEDULES } from "./schedules.ts";
 
 const WITH_BUG = Object.entries(CLUSTER_SCHEDULES).flatMap(([name, { finds }]) =>
   finds === undefined ? [] : [[name, finds] as const],
 );
 
-/** Runs these schedules in a new process, and returns the rule that each one violates. */
-const play = (names: readonly string[], bug?: InjectedBug) =>
-  outputOf(`${import.meta.dir}/play.ts`, names, bug);
+const workers = new Workers({ size: 1 });
+afterAll(() => workers[Symbol.dispose]());
 
-test("every cluster schedule holds all invariants without an injected bug", async () => {
-  const output = await play([]);
-  expect(output.trim().split("\n")).toEqual(
-    Object.keys(CLUSTER_SCHEDULES).map((name) => `${name}: ok`),
-  );
-});
+async function violationOf(schedule: string, bug?: InjectedBug) {
+  return (await workers.run({ schedule, bug, partitioned: true })).violation;
+}
+
+test.each(Object.keys(CLUSTER_SCHEDULES))(
+  "the schedule %s holds without an injected bug",
+  async (name) => {
+    expect(await violationOf(name)).toBeUndefined();
+  },
+);
 
 test("every injected cluster bug has a schedule that detects it", () => {
   const found: readonly InjectedBug[] = WITH_BUG.map(([, finds]) => finds);
@@ -26,8 +29,8 @@ test("every injected cluster bug has a schedule that detects it", () => {
   expect(names.filter((name) => !found.includes(name))).toEqual([]);
 });
 
+const RULES = ["backwards", "held", "lost", "linearizable", "placement", "generation", "forwarded"];
+
 test.each(WITH_BUG)("the schedule %s detects its injected bug", async (name, finds) => {
-  expect(await play([name], finds)).toMatch(
-    /^[a-z-]+: (backwards|held|lost|linearizable|placement|generation|forwarded)$/m,
-  );
+  expect(RULES).toContain((await violationOf(name, finds))?.rule ?? "none");
 });
