@@ -24,6 +24,7 @@ import { Changes } from "../invariants/changes.ts";
 import type { Rule } from "../invariants/violation.ts";
 import { SCRIPT_INTERPRETER } from "../transactions/scripts.ts";
 import { isClientError } from "../world/node-call.ts";
+import type { SimulatedWorld } from "../world/simulated-world.ts";
 import { History } from "./history.ts";
 
 type Replica = ReadSource["replica"];
@@ -50,11 +51,11 @@ export class CollectionChecks {
   /** The groups that showed all their strings at the last look. */
   readonly #showingStrings = new WeakSet<Group>();
 
-  constructor(keys: readonly string[], broken: (rule: Rule, text: string, key?: string) => void) {
+  constructor(keys: readonly string[], world: Pick<SimulatedWorld, "broken" | "forgotten">) {
     this.keys = keys;
-    this.history = new History(keys.slice(0, -2));
+    this.history = new History(keys.slice(0, -2), world.forgotten);
     this.blockingKeys = keys.slice(-2);
-    this.#broken = broken;
+    this.#broken = (rule, message, key) => world.broken(rule, message, key);
   }
 
   createEngine(leader: Proposer, process: { readonly alive: boolean }): Engine {

@@ -7,6 +7,7 @@ import type { Operation } from "../../../src/api/operations.ts";
 import { keysIn, type Transaction, type TransactionAnswer } from "../../../src/api/transaction.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import { readsKey } from "../../../src/engine/operations/table.ts";
+import type { ForgottenLeaders } from "../invariants/forgotten-leaders.ts";
 import { replayInOrder } from "../invariants/replay-in-order.ts";
 import { ABORTED, applyOperation, FAILED, type Keys } from "./model.ts";
 
@@ -17,6 +18,8 @@ interface Arrival {
   readonly id: string | undefined;
   /** Undefined while its outcome is indeterminate. */
   end: "refused" | { readonly results: string; readonly wrote: boolean } | undefined;
+  /** See ReplayModel.forgottenAt. */
+  forgotten?: readonly number[];
 }
 
 interface State {
@@ -30,9 +33,11 @@ interface State {
 export class History {
   readonly keys: readonly string[];
   readonly #arrivals: Arrival[] = [];
+  readonly #forgotten: ForgottenLeaders;
 
-  constructor(keys: readonly string[]) {
+  constructor(keys: readonly string[], forgotten: ForgottenLeaders) {
     this.keys = keys;
+    this.#forgotten = forgotten;
   }
 
   get isEmpty(): boolean {
@@ -51,6 +56,7 @@ export class History {
       const answered = (answer: TransactionAnswer) => {
         const results = operations.map((each, at) => resultText(each, answer, at)).join(", ");
         if (process.alive) arrival.end = { results, wrote: answer.version?.epoch === epoch };
+        arrival.forgotten = this.#forgotten.epochs;
         return answer;
       };
       const failed = (error: unknown) => {
@@ -77,6 +83,7 @@ export class History {
       statesAfter: (state, it) => statesAfterAttempt(state, it, last.get(it.id) === it),
       forNextLeader: (state) => ({ ...state, lost: [] }),
       wrote: ({ end }) => typeof end === "object" && end.wrote,
+      forgottenAt: ({ forgotten = [] }) => forgotten,
       stateText: (state) => this.#stateText(state),
       describe,
     });

@@ -161,7 +161,8 @@ export class HotKeyClients {
       }
       return resultText(operation, result);
     });
-    return { is: "ok", results, written: [...written], atMs: this.#world.clock.nowMs() };
+    const [forgotten, atMs] = [this.#world.forgotten.epochs, this.#world.clock.nowMs()];
+    return { is: "ok", results, written: [...written], forgotten, atMs };
   }
 
   #rejected({ code, details, outcome }: KvError): End | undefined {

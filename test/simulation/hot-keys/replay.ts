@@ -27,6 +27,8 @@ export type End =
       readonly is: "ok";
       readonly results: readonly string[];
       readonly written: readonly string[];
+      /** See ReplayModel.forgottenAt. */
+      readonly forgotten: readonly number[];
       readonly atMs: number;
     };
 
@@ -46,7 +48,7 @@ const ABSENT: KeyState = { held: undefined, isLost: false };
 export function replay(arrivals: readonly Arrival[]): string | undefined {
   const applied = arrivals.filter(({ end }) => end?.is !== "refused");
   const model = { initial: {}, statesAfter, forNextLeader, wrote, stateText, describe };
-  return replayInOrder<State, Arrival>(applied, model);
+  return replayInOrder<State, Arrival>(applied, { ...model, forgottenAt });
 }
 
 /** Describes an answer that was given earlier than the order of the replay allows. */
@@ -135,6 +137,10 @@ function keysRead({ conditions, operations }: Transaction): string[] {
 
 function wrote({ end }: Arrival): boolean {
   return end?.is === "ok" && end.written.length > 0;
+}
+
+function forgottenAt({ end }: Arrival): readonly number[] {
+  return end?.is === "ok" ? end.forgotten : [];
 }
 
 function answeredAtMs({ end }: Arrival): number {

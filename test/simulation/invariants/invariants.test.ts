@@ -3,9 +3,12 @@ import { describe, expect, test } from "bun:test";
 import type { Operation } from "../../../src/api/operations.ts";
 import { transactionOf } from "../../../src/api/transaction.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
+import { Disk } from "../../../src/simulation/disk.ts";
+import type { Process } from "../../../src/simulation/machine.ts";
 import { type Arrival, replay } from "../hot-keys/replay.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
 import { findLoss } from "./final-state.ts";
+import { ForgottenLeaders } from "./forgotten-leaders.ts";
 import { type LoggedOperation, OperationLog } from "./operation-log.ts";
 import { StateWatch } from "./state-watch.ts";
 import type { Rule } from "./violation.ts";
@@ -236,20 +239,44 @@ describe("the final state", () => {
 });
 
 describe("the replay of hot keys", () => {
-  const request = (epoch: number, operation: Operation, result: string): Arrival => {
+  const request = (
+    epoch: number,
+    operation: Operation,
+    result: string,
+    forgotten = [2],
+  ): Arrival => {
     const written = operation.do === "get" ? [] : ["h0"];
     const transaction = transactionOf(operation);
-    const end = { is: "ok", results: [result], written, atMs: 0 } as const;
+    const end = { is: "ok", results: [result], written, forgotten, atMs: 0 } as const;
     return { id: 0, epoch, transaction, expected: undefined, arrivedAtMs: 0, trustedAtMs: 0, end };
   };
-  const add = (epoch: number, sum: string) =>
-    request(epoch, { do: "increment", key: "h0", by: "1" }, sum);
+  const add = (epoch: number, sum: string, forgotten?: number[]) =>
+    request(epoch, { do: "increment", key: "h0", by: "1" }, sum, forgotten);
   const get = (value: string) => request(2, { do: "get", key: "h0" }, value);
 
   test("checks the reads of a forgotten leader against the state at that time", () => {
     expect(replay([add(1, "1"), get("1"), add(1, "2")])).toBeUndefined();
     expect(replay([add(1, "1"), get("2"), add(1, "2")])).toBeString();
     expect(replay([add(1, "1"), get("1"), add(1, "2"), get("1")])).toBeString();
+  });
+
+  test("lets an earlier leader go on only after the later one has lost its data", () => {
+    expect(replay([add(1, "1"), get("1"), add(1, "2", [])])).toBeString();
+    expect(replay([add(1, "1"), get("1"), add(1, "2", [1, 3])])).toBeString();
+    expect(replay([add(1, "1"), get("1"), add(1, "2", []), add(1, "3")])).toBeString();
+  });
+
+  test("counts a leader as forgotten once its disk or its only copy in memory is gone", () => {
+    const leaders = new ForgottenLeaders();
+    const durable = { disk: new Disk(), process: {} as Process | undefined };
+    const inMemory = { disk: undefined, process: {} as Process | undefined };
+    leaders.elected(1, durable);
+    leaders.elected(2, inMemory);
+    expect(leaders.epochs).toEqual([]);
+    durable.process = inMemory.process = undefined;
+    expect(leaders.epochs).toEqual([2]);
+    durable.disk = new Disk();
+    expect(leaders.epochs).toEqual([1, 2]);
   });
 
   test("does not allow a leader that acknowledged a write to be forgotten", () => {

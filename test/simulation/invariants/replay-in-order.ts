@@ -11,6 +11,8 @@ export interface ReplayModel<State, Arrival> {
   forNextLeader(state: State): State;
   /** Whether it is an acknowledged write. */
   wrote(arrival: Arrival): boolean;
+  /** The epochs whose leaders had lost their data when this write was acknowledged. */
+  forgottenAt(write: Arrival): readonly number[];
   /** Equal only for equal states. */
   stateText(state: State): string;
   describe(arrival: Arrival): string;
@@ -33,7 +35,8 @@ export function replayInOrder<State, Arrival extends { readonly epoch: number }>
     // If a leader and its voters lose their data, an earlier one may go on. Its later writes then
     // follow this epoch's reads.
     const end = arrivals.findLastIndex((each) => each.epoch === epoch) + 1;
-    if (arrivals.slice(end).some((each) => each.epoch < epoch && model.wrote(each))) {
+    const later = arrivals.slice(end).filter((each) => each.epoch < epoch && model.wrote(each));
+    if (later.length > 0 && later.every((each) => model.forgottenAt(each).includes(epoch))) {
       const others = arrivals.filter((each) => each.epoch !== epoch);
       return replayInOrder(arrivals.slice(0, end), model) ?? replayInOrder(others, model);
     }

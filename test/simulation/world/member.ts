@@ -15,6 +15,7 @@ import {
 import { createTraceLogger } from "../../../src/simulation/trace-logger.ts";
 import type { CollectionChecks } from "../collections/checks.ts";
 import type { Candidates } from "../invariants/candidates.ts";
+import type { ForgottenLeaders } from "../invariants/forgotten-leaders.ts";
 import type { Proposals } from "../invariants/proposals.ts";
 import type { Parameters } from "../parameters.ts";
 import { memorySettingsOf } from "./memory-limits.ts";
@@ -25,6 +26,7 @@ export interface Surroundings extends GroupWorld {
   readonly proposals: Proposals;
   readonly collections: CollectionChecks;
   readonly candidates: Candidates;
+  readonly forgotten: ForgottenLeaders;
   readonly hasLostFounder: boolean;
   died(member: Member): void;
   logged(event: string, member: Member): void;
@@ -76,7 +78,8 @@ export class Member extends GroupMachine {
       world.logged(event, this);
     });
     return {
-      createEngine(leader) {
+      createEngine: (leader) => {
+        world.forgotten.elected(leader.epoch, this);
         world.proposals.observe(leader);
         return world.collections.createEngine(leader, gate);
       },

@@ -7,6 +7,7 @@ import type { FaultyNetwork } from "../../../src/simulation/faulty-network.ts";
 import type { Machine, NodeMachine } from "../../../src/simulation/machine.ts";
 import { Trace } from "../../../src/simulation/trace.ts";
 import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
+import { ForgottenLeaders } from "../invariants/forgotten-leaders.ts";
 import { OperationLog } from "../invariants/operation-log.ts";
 import type { StateWatch } from "../invariants/state-watch.ts";
 import type { Rule, Violation } from "../invariants/violation.ts";
@@ -29,6 +30,8 @@ export abstract class SimulatedWorld<M extends NodeMachine = NodeMachine> {
   readonly clock = new VirtualClock();
   readonly trace: Trace;
   readonly log = new OperationLog(() => this.clock.nowMs());
+  /** In a cluster, only those of partition 0. */
+  readonly forgotten = new ForgottenLeaders();
   /** Called when a node sends a message, with the slots of the sender and the receiver. */
   readonly listeners: ((message: PeerMessage, from: number, to: number) => void)[] = [];
   /** The total number of steps of all processes. */

@@ -105,7 +105,7 @@ export class World extends SimulatedWorld<Member> {
     this.acknowledgements = new Acknowledgements({ nodes, heldAt, broken });
     this.bounds = new Bounds(parameters, broken);
     this.proposals = new Proposals(broken);
-    this.collections = new CollectionChecks(COLLECTION_KEYS, broken);
+    this.collections = new CollectionChecks(COLLECTION_KEYS, this);
     this.forwarded = new ForwardedClients(this);
     this.candidates = new Candidates(broken);
     this.listeners.push((message, from) => this.candidates.sent(message, from));

@@ -88,7 +88,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     this.keys = spreadKeys(partitions, parameters.clients.keys);
     this.collections = new CollectionChecks(
       COLLECTION_KEYS.map((name) => keyOf(name, 0, partitions)),
-      (rule, message, key) => this.broken(rule, message, key),
+      this,
     );
     this.forwarded = new ForwardedClients(this, (name, at) =>
       keyOf(name, at % partitions, partitions),

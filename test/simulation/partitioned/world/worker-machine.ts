@@ -37,7 +37,8 @@ export class WorkerMachine extends ClusterMachine<WorkerProcess> {
       settings: settingsOf(this, world.parameters),
       heartbeatCallTimeoutMs: world.parameters.calls.heartbeatCallTimeoutMs,
       logger: createTraceLogger(world.trace, process.name),
-      createEngine(leader) {
+      createEngine: (leader) => {
+        if (leader.partition === 0) world.forgotten.elected(leader.epoch, this);
         world.observe(leader);
         return world.collections.createEngine(leader, process.gate);
       },
