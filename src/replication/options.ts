@@ -39,6 +39,7 @@ export interface GroupSettings extends TombstoneSettings {
   readonly thriftAfterTurns?: number;
   /** See RoomOptions. */
   readonly catchUpBytes?: number | undefined;
+  readonly catchUpFits?: boolean | undefined;
 }
 
 export interface NodeSettings extends GroupSettings, MemorySettings, LabSettings {

@@ -1,10 +1,13 @@
 /** Draws the parameters of a run, including whether it starts with a scripted schedule. */
-import { chance, createStream } from "../../src/simulation/draw.ts";
+import { between, chance, createStream, pick } from "../../src/simulation/draw.ts";
+import { drawLoss, withLoss } from "./losses/parameters.ts";
 import { drawFreely, type Parameters, scheduleOf, withMemberChanges } from "./parameters.ts";
 import { SCHEDULES, type Schedule, type ScheduleName } from "./schedules/schedules.ts";
 
 /** The fraction of the runs without a schedule in which the members change. */
 const CHANGING = 0.4;
+/** The fraction of the remaining runs that begin with a loss. */
+const LOSING = 0.3;
 
 /** A well-behaved group, so that a schedule sees only the faults that it injects itself. */
 const FOR_SCHEDULES = {
@@ -27,8 +30,17 @@ export function drawParameters(seed: number, requested?: ScheduleName | "none"):
   const schedule = requested ?? scheduleOf(seed, SCHEDULES);
   if (schedule === undefined || schedule === "none") {
     const random = createStream(seed, "changing members");
-    return chance(random, CHANGING) ? withMemberChanges(drawn, random) : drawn;
+    return chance(random, CHANGING) ? withMemberChanges(drawn, random) : mayLoseWrites(drawn);
   }
   const { needs }: Schedule = SCHEDULES[schedule];
   return { ...drawn, ...FOR_SCHEDULES, ...needs, schedule };
+}
+
+/** In a run with a loss, the group must be able to commit without one of its followers. */
+function mayLoseWrites(drawn: Parameters): Parameters {
+  const random = drawLoss(drawn.seed, LOSING);
+  if (random === undefined) return drawn;
+  const nodes = pick(random, [2, 3, 3, 3, 4, 5]);
+  const writeQuorum = between(random, 0, nodes - 2);
+  return withLoss({ ...drawn, nodes, writeQuorum, oldProtocolNodes: 0 }, random);
 }

@@ -51,6 +51,8 @@ export interface LimitParameters {
   readonly tombstoneMaxAgeMs?: number | undefined;
   readonly tombstoneMaxBytes?: number | undefined;
   readonly catchUpBytes?: number | undefined;
+  /** Keeps the small pages and overlays of `catchUpBytes`, but lifts its limit on memory. */
+  readonly catchUpFits?: boolean | undefined;
 }
 
 /** For runs in which the members change; see members/member-operators.ts. */
@@ -85,6 +87,8 @@ export interface RunParameters<Fault extends string = string> {
   readonly targeting: number;
   /** The scripted schedule that runs before the random faults, or "none". */
   readonly schedule: string;
+  /** Whether a loss beyond the guarantees comes before the random faults; see losses/. */
+  readonly losesWrites?: boolean;
 }
 
 export interface Parameters extends RunParameters<FaultName> {

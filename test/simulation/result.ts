@@ -2,6 +2,7 @@
 
 import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
 import type { TraceLine } from "../../src/simulation/trace.ts";
+import type { CollectionWorld } from "./collections/sites.ts";
 import { findLoss } from "./invariants/final-state.ts";
 import type { Violation } from "./invariants/violation.ts";
 import { formatParameters } from "./parameters.ts";
@@ -34,6 +35,9 @@ export interface RunSums {
   sharedBatches: number;
   /** Runs that ended with other members than they began with. */
   changedGroups: number;
+  /** Elections that may have lost writes, and those of them in the middle of a catch-up. */
+  lossyElections: number;
+  lossyMidway: number;
 }
 
 /** The linearizability checker's step limit per key. */
@@ -41,7 +45,7 @@ const CHECK_STEPS_MAX = 300_000;
 
 /** Builds the result of a finished run. */
 export function resultOf(
-  world: SimulatedWorld,
+  world: CollectionWorld,
   run: Pick<RunSums, "faults" | "undecided"> &
     Partial<Pick<RunSums, "sharedBatches" | "changedGroups">>,
 ): SimulatedRun {
@@ -67,6 +71,8 @@ export function resultOf(
       undecided,
       sharedBatches,
       changedGroups,
+      lossyElections: world.collections.loss.elections,
+      lossyMidway: world.collections.loss.electionsMidway,
     },
   };
 }

@@ -21,6 +21,8 @@ import { FreshReads } from "./fresh-reads.ts";
 import { FullMemory } from "./full-memory.ts";
 import { GroupClients } from "./group-clients.ts";
 import { HotKeyClients } from "./hot-keys/clients.ts";
+import { groupStageOf } from "./losses/group-stage.ts";
+import { playLoss } from "./losses/random-loss.ts";
 import { watchCommittedQuorums } from "./members/committed-quorums.ts";
 import { concludeChanges, haveMembersChanged } from "./members/conclusion.ts";
 import type { Parameters } from "./parameters.ts";
@@ -58,7 +60,8 @@ const CHECK_EVERY_MS = 100;
 export function runSeed(options: RunOptions): RunResult {
   const { seed, keepsTrace = false, sabotage, schedule, change } = options;
   const drawn = drawParameters(seed, schedule);
-  const plain = schedule === undefined ? { schedule: "none", membership: undefined } : {};
+  const plain =
+    schedule === undefined ? { schedule: "none", membership: undefined, losesWrites: false } : {};
   const parameters: Parameters = change === undefined ? drawn : { ...drawn, ...plain, ...change };
   const world = new World({ parameters, keepsTrace, sabotage });
   const clients = new GroupClients(world);
@@ -97,6 +100,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
     const { play } = SCHEDULES[parameters.schedule as ScheduleName];
     new Stage(world, clients, transactions).play(play);
   }
+  playLoss(groupStageOf(world, clients));
   // A schedule goes on until its bug has lost a write, so this check starts only now.
   watchCommittedQuorums(world);
   clients.start();

@@ -30,11 +30,13 @@ export interface RoomOptions {
   readonly stagesOnDisk: boolean;
   /** Overrides all sizes for the simulator, whose states are tiny. */
   readonly catchUpBytes?: number | undefined;
+  /** Makes everything fit although the other sizes are overridden. */
+  readonly catchUpFits?: boolean | undefined;
 }
 
-export function roomOf({ memory, stagesOnDisk, catchUpBytes }: RoomOptions): Room {
+export function roomOf({ memory, stagesOnDisk, catchUpBytes, catchUpFits }: RoomOptions): Room {
   if (catchUpBytes !== undefined) {
-    const fits = (extraBytes: number) => extraBytes <= catchUpBytes;
+    const fits = (extraBytes: number) => catchUpFits === true || extraBytes <= catchUpBytes;
     const [overlayBytes, stagingBytes] = [catchUpBytes / 4, catchUpBytes / 4];
     return { stagesOnDisk, overlayBytes, divergentBytes: catchUpBytes, stagingBytes, fits };
   }

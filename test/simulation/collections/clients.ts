@@ -32,6 +32,10 @@ export class CollectionClients {
     this.#blocked = new (world.parameters.collections.streams ? Consumers : BlockedClients)(world);
   }
 
+  get inFlight(): number {
+    return this.#inFlight;
+  }
+
   start(): void {
     for (let left = this.#world.parameters.collections.clients; left > 0; left--) this.#later();
     this.#blocked.start();

@@ -32,7 +32,8 @@ interface State {
 
 export class History {
   readonly keys: readonly string[];
-  readonly #arrivals: Arrival[] = [];
+  #arrivals: Arrival[] = [];
+  #initial: Keys = {};
   readonly #forgotten: ForgottenLeaders;
 
   constructor(keys: readonly string[], forgotten: ForgottenLeaders) {
@@ -42,6 +43,12 @@ export class History {
 
   get isEmpty(): boolean {
     return this.#arrivals.length === 0;
+  }
+
+  /** Forgets the requests so far. After a loss, the model goes on from this state. */
+  restart(keys: Keys): void {
+    this.#arrivals = [];
+    this.#initial = keys;
   }
 
   /** Intercepts the requests of a new leader. A dead process answers none. */
@@ -79,7 +86,7 @@ export class History {
     const arrivals = this.#arrivals.filter(({ end }) => end !== "refused");
     const last = new Map(arrivals.toSorted((a, b) => a.epoch - b.epoch).map((it) => [it.id, it]));
     return replayInOrder<State, Arrival>(arrivals, {
-      initial: { keys: {}, lost: [], ran: {} },
+      initial: { keys: this.#initial, lost: [], ran: {} },
       statesAfter: (state, it) => statesAfterAttempt(state, it, last.get(it.id) === it),
       forNextLeader: (state) => ({ ...state, lost: [] }),
       wrote: ({ end }) => typeof end === "object" && end.wrote,
@@ -96,7 +103,9 @@ export class History {
   #stateText({ keys, lost, ran }: State): string {
     const texts = this.keys.map((key) => {
       const held = keys[key];
-      const value = held && `${held.type} [${held.items}]${held.hasTtl ? " with a TTL" : ""}`;
+      const group = held?.group ? ` and the group ${JSON.stringify(held.group)}` : "";
+      const value =
+        held && `${held.type} [${held.items}]${group}${held.hasTtl ? " with a TTL" : ""}`;
       return `${key} = ${value ?? "absent"}${lost.includes(key) ? " after a lost write" : ""}`;
     });
     return [...texts, ...Object.entries(ran).map((each) => each.join(" returned "))].join(", ");

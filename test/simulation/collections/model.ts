@@ -1,12 +1,15 @@
 /** What the commands of the collection clients do, written with plain arrays. */
 import type { Operation } from "../../../src/api/operations.ts";
 import type { CollectionType } from "../../../src/base/collection-types.ts";
+import { type ModelGroup, STREAM_COMMANDS } from "./stream-model.ts";
 
 export interface Held {
   readonly type: CollectionType | "string";
   /** A list's elements in order. Otherwise the members, sorted, as `name` or `name=value`. */
   readonly items: readonly string[];
   readonly hasTtl: boolean;
+  /** A stream's consumer group. */
+  readonly group?: ModelGroup | undefined;
 }
 
 /** A command replaces the values that it changes, and never modifies one. */
@@ -31,6 +34,7 @@ export function applyOperation(operation: Operation, keys: Keys): string {
   if (operation.do !== "call") return operation.do === "delete" ? String(held !== undefined) : "";
   const [name = "", , ...args] = operation.args;
   try {
+    if (name in STREAM_COMMANDS) return onStream(keys, key, operation.args);
     return (COMMANDS[name] as Command)(keys, key, args);
   } catch (error) {
     if (error instanceof Failure) return FAILED;
@@ -49,6 +53,24 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     if (items.length === 0) return "*-1";
     resize(keys, key, items.slice(Number(count)));
     return listed(items.slice(0, Number(count)));
+  },
+  RPOP(keys, key, [count]) {
+    const items = itemsOf(keys, key, "list");
+    if (items.length === 0) return "*-1";
+    resize(keys, key, items.slice(0, -Number(count)));
+    return listed(items.slice(-Number(count)).toReversed());
+  },
+  LREM(keys, key, [, element = ""]) {
+    const items = itemsOf(keys, key, "list");
+    const at = items.indexOf(element);
+    if (at >= 0) resize(keys, key, items.toSpliced(at, 1));
+    return `:${Number(at >= 0)}`;
+  },
+  LINSERT(keys, key, [, pivot = "", element = ""]) {
+    const items = itemsOf(keys, key, "list");
+    const at = items.indexOf(pivot);
+    if (at < 0) return items.length === 0 ? ":0" : ":-1";
+    return resize(keys, key, items.toSpliced(at, 0, element));
   },
   RPOPLPUSH(keys, key, [target = ""]) {
     const items = itemsOf(keys, key, "list");
@@ -71,6 +93,11 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     return "+OK";
   },
   LRANGE: (keys, key) => listed(itemsOf(keys, key, "list")),
+  LLEN: sizeOf("list"),
+  SCARD: sizeOf("set"),
+  HLEN: sizeOf("hash"),
+  ZCARD: sizeOf("zset"),
+  ZREM: (keys, key, names) => change(keys, key, { type: "zset", names, added: [] }),
   SADD: (keys, key, names) => change(keys, key, { type: "set", names, added: names }),
   SREM: (keys, key, names) => change(keys, key, { type: "set", names, added: [] }),
   SMEMBERS: (keys, key) => listed(itemsOf(keys, key, "set")),
@@ -102,6 +129,19 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     return `:${Number(keys[key] !== undefined)}`;
   },
 };
+
+function sizeOf(type: Held["type"]): Command {
+  return (keys, key) => `:${itemsOf(keys, key, type).length}`;
+}
+
+/** Unlike other collections, a stream may be empty. */
+function onStream(keys: Keys, key: string, [name = "", ...args]: readonly string[]): string {
+  const { hasTtl = false, group } = keys[key] ?? {};
+  const items = itemsOf(keys, key, "stream");
+  const [reply = FAILED, changed] = STREAM_COMMANDS[name]?.({ items, group }, args) ?? [];
+  if (changed !== undefined) keys[key] = { ...changed, type: "stream", hasTtl };
+  return reply;
+}
 
 /** Runs INCRBY or GET subcommands of this many words each. A string's items are its counters. */
 function counted(keys: Keys, key: string, args: readonly string[], words: number): string {

@@ -9,10 +9,13 @@ import { commandOf } from "../../../src/redis/commands/table.ts";
 import { between, chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
 
 /**
- * Two lists, a set, a hash and a sorted set, until one is renamed or overwritten. The last two are
- * the lists of the blocked clients.
+ * Two lists, a set, a hash and a sorted set, until one is renamed or overwritten. A run with a
+ * loss has three more. The last two are the lists of the blocked clients.
  */
-export const COLLECTION_KEYS = ["jobs", "active", "tags", "fields", "due", "queue", "taken"];
+export function collectionKeysOf({ losesWrites }: { readonly losesWrites?: boolean }): string[] {
+  const more = losesWrites ? ["events", "text", "spare"] : [];
+  return ["jobs", "active", "tags", "fields", "due", ...more, "queue", "taken"];
+}
 
 export interface CollectionParameters {
   /** 0 disables them. */
@@ -56,7 +59,9 @@ const TWO_KEYS = ["RPOPLPUSH", "BRPOPLPUSH", "RENAME", "COPY"];
 const NAMES = ["a", "b", "c", "d", "e", "f".repeat(INLINE_LENGTH + 1)];
 
 /** Counters in a string, in bits. Each spans two chunks, and the last makes the string large. */
-const COUNTERS = [1, 2, 5, CHUNKED_ABOVE / CHUNK_BYTES].map((at) => `${8 * at * CHUNK_BYTES - 24}`);
+export const COUNTERS = [1, 2, 5, CHUNKED_ABOVE / CHUNK_BYTES].map(
+  (at) => `${8 * at * CHUNK_BYTES - 24}`,
+);
 
 /** A Redis command as the port hands it to the engine. */
 export function call(...args: string[]): Operation {

@@ -23,6 +23,10 @@ export function formatSums(sums: RunSums | undefined): string {
   if (sums.changedGroups > 0) {
     parts.push(`${count(sums.changedGroups)} groups changed their members`);
   }
+  if (sums.lossyElections > 0) {
+    const midway = `${count(sums.lossyMidway)} in the middle of a catch-up`;
+    parts.push(`${count(sums.lossyElections)} elections that may lose writes (${midway})`);
+  }
   if (sums.undecided > 0) {
     parts.push(`${count(sums.undecided)} histories too complex to check`);
   }

@@ -1,7 +1,6 @@
 /** Periodic checks that queues stay within their limits and counters never decrease. */
 import type { NodeStatus } from "../../../src/api/status.ts";
 import type { Parameters } from "../parameters.ts";
-import { isUnexpected } from "../rollback/warnings.ts";
 import type { Rule } from "./violation.ts";
 
 /** Values that must not decrease during the lifetime of a process. */
@@ -18,8 +17,13 @@ export class Bounds {
   readonly #queueBytesMax: number;
   readonly #broken: (rule: Rule, message: string) => void;
   readonly #highest = new Map<string, Highest>();
+  readonly #isUnexpected: (warning: string) => boolean;
 
-  constructor(parameters: Parameters, broken: (rule: Rule, message: string) => void) {
+  constructor(
+    parameters: Parameters,
+    broken: (rule: Rule, message: string) => void,
+    isUnexpected: (warning: string) => boolean,
+  ) {
     const { linkQueueBytes, clients, membership } = parameters;
     const nodes = parameters.nodes + (membership?.spares ?? 0);
     // One turn, one catch-up page and some handshakes may exceed the limit.
@@ -27,6 +31,7 @@ export class Bounds {
     const turnBytes = 4 * entryBytes * (clients.keys + clients.count) + 4_000 * nodes;
     this.#queueBytesMax = linkQueueBytes + turnBytes + PINGS_BYTES_MAX;
     this.#broken = broken;
+    this.#isUnexpected = isUnexpected;
   }
 
   /** `name` is the name of the process, which changes each time a node starts. */
@@ -53,7 +58,7 @@ export class Bounds {
       );
     }
     this.#highest.set(name, { promised, epoch, commitWatermark });
-    const warnings = possibleLoss.filter(isUnexpected);
+    const warnings = possibleLoss.filter(this.#isUnexpected);
     if (warnings.length > 0) {
       this.#broken("loss", `${name} warns: ${warnings.join(" ")}`);
     }

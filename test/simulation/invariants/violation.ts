@@ -22,6 +22,7 @@ export const RULES = {
   sum: "a counter includes every acknowledged increment once, and no refused one",
   order: "requests for a hot key or collection take effect exactly, and in order of arrival",
   collection: "a node shows a collection only as a leader had it, and as its metadata describes it",
+  confirmed: "an election that loses writes keeps the confirmed elements, and repeats none",
   orphans: "after the faults heal, all replicas have the same members, and each belongs to a key",
   blocked: "a blocked client is served, and no element is given out twice or taken for nobody",
   pending: "a delivered entry is pending for exactly one consumer until it is acknowledged",

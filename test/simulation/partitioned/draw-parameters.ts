@@ -1,4 +1,5 @@
 /** Draws the parameters of a cluster run, including whether it starts with a scripted schedule. */
+import { drawLoss, withLoss } from "../losses/parameters.ts";
 import { scheduleOf } from "../parameters.ts";
 import { type ClusterParameters, drawFreely } from "./parameters.ts";
 import {
@@ -6,6 +7,9 @@ import {
   type ClusterSchedule,
   type ClusterScheduleName,
 } from "./schedules/schedules.ts";
+
+/** The fraction of the runs in memory that begin with a loss. With disks, a partition stops. */
+const LOSING = 0.35;
 
 /** A well-behaved cluster, so that a schedule sees only the faults that it injects itself. */
 const FOR_SCHEDULES = {
@@ -38,8 +42,18 @@ export function drawClusterParameters(
   const drawn = drawFreely(seed);
   const schedule = requested ?? scheduleOf(seed, CLUSTER_SCHEDULES);
   if (schedule === undefined || schedule === "none") {
-    return drawn;
+    return mayLoseWrites(drawn);
   }
   const { needs } = CLUSTER_SCHEDULES[schedule] as ClusterSchedule;
   return { ...drawn, ...FOR_SCHEDULES, ...needs, schedule };
+}
+
+/** In a run with a loss, a partition must be able to commit without one of its replicas. */
+function mayLoseWrites(drawn: ClusterParameters): ClusterParameters {
+  const random = drawLoss(drawn.seed, LOSING);
+  if (random === undefined || drawn.durable) return drawn;
+  const writeQuorum = Math.min(drawn.writeQuorum, drawn.replicas - 1, drawn.workers - 1);
+  // The collections are larger than in other runs.
+  const rebalanceBytesPerSecond = 30 * drawn.rebalanceBytesPerSecond;
+  return withLoss({ ...drawn, writeQuorum, rebalanceBytesPerSecond, lateWorkers: 0 }, random);
 }

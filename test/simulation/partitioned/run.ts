@@ -7,14 +7,15 @@
  * for its seed.
  */
 
+import { partitionOf } from "../../../src/api/placement.ts";
 import { createStream, pick } from "../../../src/simulation/draw.ts";
 import type { Clients } from "../clients.ts";
 import { CollectionClients } from "../collections/clients.ts";
 import { playLastingFaults } from "../connected/lasting-faults.ts";
 import { drawFirstStart, interruptFirstStart } from "../faults/first-start.ts";
+import { playLoss } from "../losses/random-loss.ts";
 import { judge, resultOf, type SimulatedRun } from "../result.ts";
 import { restoreDisks } from "../rollback/restores.ts";
-import { isUnexpected } from "../rollback/warnings.ts";
 import { ClusterClients } from "./clients.ts";
 import { drawClusterParameters } from "./draw-parameters.ts";
 import { ClusterFaults } from "./faults/faults.ts";
@@ -48,7 +49,9 @@ export function runClusterSeed(options: ClusterRunOptions): SimulatedRun {
   const { seed, keepsTrace = false, schedule, change } = options;
   const drawn = drawClusterParameters(seed, schedule);
   const parameters: ClusterParameters =
-    change === undefined ? drawn : { ...drawn, schedule: schedule ?? "none", ...change };
+    change === undefined
+      ? drawn
+      : { ...drawn, schedule: schedule ?? "none", losesWrites: false, ...change };
   const world = new ClusterWorld({ parameters, keepsTrace });
   const clients = new ClusterClients(world);
   const random = createStream(seed, "woken");
@@ -76,6 +79,16 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
     const { play } = CLUSTER_SCHEDULES[parameters.schedule as ClusterScheduleName];
     new ClusterStage(world, clients).play(play);
   }
+  playLoss({
+    world,
+    clients,
+    plainKeys: world.clientKeys.filter((key) => partitionOf(key, parameters.partitions) === 0),
+    labOf: ({ slot }) => world.machine(slot).process?.worker.node.lab,
+    converge() {
+      recovery.untilWritable();
+      recovery.untilInPlace();
+    },
+  });
   const collections = new CollectionClients(world);
   clients.start();
   collections.start();
@@ -156,7 +169,7 @@ function listenForLoss(world: ClusterWorld): () => void {
   return world.clock.every(LISTEN_EVERY_MS, () => {
     for (const { name, worker } of world.processes) {
       for (const [partition, { possibleLoss }] of worker.node.groups) {
-        const warning = possibleLoss.find(isUnexpected);
+        const warning = possibleLoss.find((it) => world.collections.loss.isUnexpected(it));
         if (warning) world.broken("loss", `${name}, partition ${partition}: ${warning}`);
       }
     }

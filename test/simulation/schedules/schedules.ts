@@ -9,6 +9,7 @@ import * as collections from "./collections.ts";
 import * as elections from "./elections.ts";
 import * as forwarded from "./forwarded.ts";
 import * as gray from "./gray-failures.ts";
+import * as losses from "./losses.ts";
 import * as members from "./members.ts";
 import * as outages from "./outages.ts";
 import * as replicas from "./replicas.ts";
@@ -43,6 +44,8 @@ const LARGE_VALUES = { ...CLIENTS, valueLength: 100_000 };
 const AUTOMATIC = { ...THREE, failoverMs: 2_000 };
 const FIVE_AUTOMATIC = { ...AUTOMATIC, nodes: 5, writeQuorum: 2 };
 const NO_TOMBSTONES = { ...THREE, limits: { tombstoneMaxBytes: 0 } };
+/** Each batch fills a catch-up page. */
+const SMALL_PAGES = { ...THREE, limits: { catchUpBytes: 0, catchUpFits: true } };
 const CHANGING = { ...THREE, membership: { spares: 1, defaultQuorum: false } };
 
 export const SCHEDULES = {
@@ -271,6 +274,8 @@ export const SCHEDULES = {
     needs: THREE,
     play: forwarded.betweenAttempts,
   },
+  "pushes-lost": { finds: "repair-skipped", needs: SMALL_PAGES, play: losses.pushesLost },
+  "removals-lost": { finds: "tombstones-early", needs: SMALL_PAGES, play: losses.removalsLost },
 } as const satisfies Record<string, Schedule>;
 
 export type ScheduleName = keyof typeof SCHEDULES;

@@ -14,6 +14,8 @@ import { CollectionClients } from "../collections/clients.ts";
 import { requestOf } from "../collections/workload.ts";
 import { GroupVictims } from "../faults/group-victims.ts";
 import { Operators } from "../faults/operators.ts";
+import { groupStageOf } from "../losses/group-stage.ts";
+import { Loss } from "../losses/loss.ts";
 import type { TransactionClients } from "../transactions/clients.ts";
 import type { RequestSpec } from "../transactions/workload.ts";
 import { addressOf, type Member } from "../world/member.ts";
@@ -173,6 +175,11 @@ export class Stage extends PlayStage<World, number> {
     const { process } = this.at(slot);
     const site = process && this.world.siteOf(process);
     return new CollectionClients(this.world).ask(site, requestOf(operation));
+  }
+
+  /** Returns the steps of a loss beyond the guarantees. The schedule must play them to the end. */
+  beginLoss(): Loss {
+    return new Loss(groupStageOf(this.world, this.clients));
   }
 
   /** The sequence number of the entry that this node shows for the key, or 0 if there is none. */

@@ -14,12 +14,14 @@ import { compareVersions, formatVersion } from "../../../src/entries/version.ts"
 import { createStream, pick, untilNextMs } from "../../../src/simulation/draw.ts";
 import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
 import { liveOf } from "../../support/live-entries.ts";
-import { COLLECTION_KEYS } from "../collections/workload.ts";
+import { collectionKeysOf } from "../collections/workload.ts";
 import { LEDGER } from "../forwarded/clients.ts";
 import type { World } from "../world/world.ts";
 import type { RequestLog } from "./request-log.ts";
 import { PAIR } from "./requests.ts";
 import { MIXED, SUM } from "./workload.ts";
+
+const COLLECTION_KEYS = collectionKeysOf({ losesWrites: true });
 
 /** How often per second it moves to another node. */
 const MOVES_PER_SECOND = 1;

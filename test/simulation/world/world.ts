@@ -11,7 +11,7 @@ import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts"
 import type { GroupService } from "../../../src/simulation/group-service.ts";
 import { CollectionChecks } from "../collections/checks.ts";
 import type { Site } from "../collections/sites.ts";
-import { COLLECTION_KEYS } from "../collections/workload.ts";
+import { collectionKeysOf } from "../collections/workload.ts";
 import { ForwardedClients } from "../forwarded/clients.ts";
 import { Acknowledgements } from "../invariants/acknowledgements.ts";
 import { Bounds } from "../invariants/bounds.ts";
@@ -103,9 +103,9 @@ export class World extends SimulatedWorld<Member> {
     this.watch = new StateWatch({ nodes, keys: this.keys, log: this.log, broken });
     const heldAt = (slot: number, key: string, sinceMs: number) => this.#heldAt(slot, key, sinceMs);
     this.acknowledgements = new Acknowledgements({ nodes, heldAt, broken });
-    this.bounds = new Bounds(parameters, broken);
+    this.bounds = new Bounds(parameters, broken, (it) => this.collections.loss.isUnexpected(it));
     this.proposals = new Proposals(broken);
-    this.collections = new CollectionChecks(COLLECTION_KEYS, this);
+    this.collections = new CollectionChecks(collectionKeysOf(parameters), this);
     this.forwarded = new ForwardedClients(this);
     this.candidates = new Candidates(broken);
     this.listeners.push((message, from) => this.candidates.sent(message, from));

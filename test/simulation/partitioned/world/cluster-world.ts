@@ -19,7 +19,7 @@ import type { Machine } from "../../../../src/simulation/machine.ts";
 import { removeAnswerOf, type WriteAnswer, writeAnswerOf } from "../../../support/writes.ts";
 import { CollectionChecks } from "../../collections/checks.ts";
 import type { Site } from "../../collections/sites.ts";
-import { COLLECTION_KEYS } from "../../collections/workload.ts";
+import { collectionKeysOf } from "../../collections/workload.ts";
 import { ConnectedClients, drawConnected } from "../../connected/clients.ts";
 import { ForwardedClients } from "../../forwarded/clients.ts";
 import { Changes } from "../../invariants/changes.ts";
@@ -87,7 +87,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     });
     this.keys = spreadKeys(partitions, parameters.clients.keys);
     this.collections = new CollectionChecks(
-      COLLECTION_KEYS.map((name) => keyOf(name, 0, partitions)),
+      collectionKeysOf(parameters).map((name) => keyOf(name, 0, partitions)),
       this,
     );
     this.forwarded = new ForwardedClients(this, (name, at) =>
@@ -166,6 +166,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
       if (group.rolledBack) {
         this.broken("rollback", `${machine.id} believes that it was rolled back`);
       }
+      this.collections.loss.noteWarnings(group);
       if (!group.blank) {
         const { watch, copies } = this.#checkersOf(partition);
         const { copy } = group.record;

@@ -1,0 +1,94 @@
+/** What the checkers know about a loss, and what they check only then. */
+import type { Proposer } from "../../../src/api/proposer.ts";
+import type { Version } from "../../../src/entries/version.ts";
+import type { Group } from "../../../src/replication/group.ts";
+import type { Stored } from "../collections/stored.ts";
+import { isUnexpected } from "../rollback/warnings.ts";
+import type { ConfirmedElements } from "./confirmed-elements.ts";
+
+export class LossChecks {
+  /** How many elections may have lost writes. */
+  elections = 0;
+  /** How many of them used a state that was in the middle of a catch-up. */
+  electionsMidway = 0;
+  /** Undefined unless a loss is being prepared, or the model has yet to restart. */
+  #elements: ConfirmedElements | undefined;
+  /** The highest epoch before the loss, and what the survivors had confirmed. */
+  #struck: { readonly epoch: number; readonly confirmed: Version } | undefined;
+  #isOver = false;
+  #newestElection = 0;
+  /** By process, whether it was in the middle of a catch-up when it last had its old state. */
+  readonly #midway = new Map<string, boolean>();
+  readonly #warnings = new Set<string>();
+  readonly #judged = new Set<string>();
+
+  /** Whether the leaders' states are needed. */
+  get isOpen(): boolean {
+    return this.#elements !== undefined;
+  }
+
+  /** Whether this new leader may have collections that no earlier one had. */
+  mayDiffer({ epoch }: Proposer): boolean {
+    return this.isOpen && epoch > (this.#struck?.epoch ?? epoch);
+  }
+
+  begin(elements: ConfirmedElements): void {
+    this.#elements = elements;
+  }
+
+  strike(epoch: number, confirmed: Version): void {
+    this.#struck = { epoch, confirmed };
+  }
+
+  /** The model has restarted, and judges the contents from now on. */
+  restarted(): void {
+    this.#elements = undefined;
+  }
+
+  /** From now on, each new warning of a possible loss is a violation again. */
+  end(): void {
+    this.#isOver = true;
+  }
+
+  /** Called for each key that a leader has inherited or written. */
+  led({ epoch, sequence }: Proposer, key: string, stored: Stored | undefined): void {
+    if (epoch > (this.#struck?.epoch ?? epoch)) return;
+    this.#elements?.record(key, { epoch, sequence }, stored);
+  }
+
+  /** Called after each step of a node. */
+  stepped(name: string, group: Group): void {
+    if (this.#struck === undefined || this.#isOver) return;
+    this.noteWarnings(group);
+    const { epoch, half, replica, watermark } = group.follower.core.holding;
+    if (epoch <= this.#struck.epoch) this.#midway.set(name, half || replica.newest > watermark);
+    else if (epoch === group.record.forcedEpoch && epoch > this.#newestElection) {
+      this.#newestElection = epoch;
+      this.elections += 1;
+      this.electionsMidway += Number([...this.#midway.values()].includes(true));
+      this.#midway.clear();
+    }
+  }
+
+  /** In a cluster, the failed workers may have had replicas of other partitions too. */
+  noteWarnings(group: Group): void {
+    if (this.#struck === undefined || this.#isOver) return;
+    for (const warning of group.possibleLoss) this.#warnings.add(warning);
+  }
+
+  isUnexpected(warning: string): boolean {
+    return isUnexpected(warning) && !this.#warnings.has(warning);
+  }
+
+  /** Judges the collections that a node shows, if its state comes from a lossy election. */
+  findFault({ record, follower }: Group, shown: readonly Stored[]): string | undefined {
+    const [elements, struck] = [this.#elements, this.#struck];
+    if (elements === undefined || struck === undefined) return undefined;
+    const { forcedEpoch } = record;
+    if (forcedEpoch <= struck.epoch || follower.core.holding.epoch < forcedEpoch) return undefined;
+    const text = shown.map((stored) => stored.text).join();
+    if (this.#judged.has(text)) return undefined;
+    this.#judged.add(text);
+    return elements.findFault(shown, struck.confirmed);
+  }
+}
