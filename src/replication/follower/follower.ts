@@ -35,7 +35,7 @@ import type { Lookup } from "../rollback/missing-writes.ts";
 import { TombstoneDropper } from "../tombstone-dropper.ts";
 import { Changes } from "./changes.ts";
 import { OverlayState } from "./incoming.ts";
-import { KeptRemovals, shouldWait } from "./kept-removals.ts";
+import { KeptRemovals } from "./kept-removals.ts";
 import { OwnState } from "./own-state.ts";
 import { AMPLE_ROOM, type Room } from "./room.ts";
 import { Snapshot } from "./snapshot.ts";
@@ -219,11 +219,14 @@ export class Follower {
     }
     target.commitWatermark = Math.max(target.commitWatermark, commitWatermark);
     // At or below the watermark, a late page could revive a key whose tombstone was dropped.
-    const entries = page.entries.filter(({ sequence }) => sequence > target.watermark.value);
+    const entries = page.entries.filter(
+      ({ sequence }) => sequence > target.watermark.value && sequence <= page.upTo,
+    );
+    this.#removals.expectPage(page);
     if (!this.rebuilding) this.replica.prefetch(entries);
     for (const entry of this.#withoutTail(target, entries)) {
       const mayBypass = bypasses && entry.sequence <= commitWatermark && incoming.mayBypass(entry);
-      if (mayBypass && !shouldWait(entry, this.replica, incoming.replica.bytes)) {
+      if (mayBypass && !this.#removals.shouldWait(entry, this.replica, incoming.replica.bytes)) {
         this.#own.apply(entry);
       } else this.#applyPaged(target, entry);
     }

@@ -7,7 +7,9 @@
  * Like the uncommitted tail, they are neither stored nor acknowledged. This file is pure.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import { chunkSize } from "../../entries/collections/member-chunks.ts";
+import type { CatchUpPage } from "../../api/replica-state.ts";
+import { type Extent, extentsIn } from "../../entries/collections/extents.ts";
+import { chunkOf, chunkSize } from "../../entries/collections/member-chunks.ts";
 import { idOfMember, isMemberKey } from "../../entries/collections/member-entry.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
 import type { Entry } from "../../entries/entry.ts";
@@ -23,10 +25,16 @@ export class KeptRemovals {
   /** The approximate memory; see Replica.bytes. */
   bytes = 0;
   #entries: Entry[] = [];
+  #extents = new Map<string, Extent>();
+
+  /** Call this before the page's entries are offered. */
+  expectPage({ entries, upTo }: CatchUpPage): void {
+    this.#extents = extentsIn(entries, upTo);
+  }
 
   /** Returns false if the entry must be applied now. */
   keep(entry: Entry, replica: Replica): boolean {
-    if (!shouldWait(entry, replica, this.bytes)) return false;
+    if (!this.shouldWait(entry, replica, this.bytes)) return false;
     this.#entries.push(unpacked(entry));
     this.bytes += sizeOf(entry) + ENTRY_BYTES;
     return true;
@@ -39,23 +47,32 @@ export class KeptRemovals {
     this.bytes = this.#entries.reduce((sum, entry) => sum + sizeOf(entry) + ENTRY_BYTES, 0);
     return taken;
   }
+
+  /** Whether an entry of a page is such a removal, and there is room for it. */
+  shouldWait(entry: Entry, replica: Replica, keptBytes: number): boolean {
+    if (keptBytes >= KEPT_BYTES_MAX || replica.collections.members === 0) return false;
+    const current = replica.currentFor(entry);
+    if (current === undefined || isTombstone(current) || INJECTED_BUG === "tombstones-early") {
+      return false;
+    }
+    // Half of the room is reserved for chunks, whose loss would take unrelated elements along.
+    const hasRoom = keptBytes < KEPT_BYTES_MAX / 2;
+    if (hasMetadata(current.type)) {
+      const { id, isPacked } = parseMetadata(current.value as string);
+      return hasRoom && !isPacked && !(hasMetadata(entry.type) && entry.value?.startsWith(id));
+    }
+    if (!isTombstone(entry) || !isMemberKey(entry.key)) return false;
+    const id = idOfMember(entry.key);
+    const isChunk = chunkSize(entry.key) > 0;
+    if (!(hasRoom || isChunk) || !replica.collections.isOwned(id)) return false;
+    // If the leader has no key with this ID, the members may have been copied to another.
+    const extent = this.#extents.get(id);
+    return extent === undefined || (isChunk && reaches(current.value as string, extent));
+  }
 }
 
-/** Whether an entry of a page is such a removal, and there is room for it. */
-export function shouldWait(entry: Entry, replica: Replica, keptBytes: number): boolean {
-  if (keptBytes >= KEPT_BYTES_MAX || replica.collections.members === 0) return false;
-  const current = replica.currentFor(entry);
-  if (current === undefined || isTombstone(current) || INJECTED_BUG === "tombstones-early") {
-    return false;
-  }
-  // Half of the room is reserved for chunks, whose loss would take unrelated elements along.
-  const hasRoom = keptBytes < KEPT_BYTES_MAX / 2;
-  if (hasMetadata(current.type)) {
-    const { id, isPacked } = parseMetadata(current.value as string);
-    return hasRoom && !isPacked && !(hasMetadata(entry.type) && entry.value?.startsWith(id));
-  }
-  if (!isTombstone(entry) || !isMemberKey(entry.key)) return false;
-  return (
-    (hasRoom || chunkSize(entry.key) > 0) && replica.collections.isOwned(idOfMember(entry.key))
-  );
+/** Nothing replaces a chunk whose members have all been popped or trimmed. */
+function reaches(chunk: string, [first, last]: Extent): boolean {
+  const members = chunkOf(chunk).all();
+  return members.some(({ name }) => name >= first && name <= last);
 }

@@ -3,6 +3,7 @@
  * node's rate limit.
  */
 import type { CatchUpPage } from "../../api/replica-state.ts";
+import { withExtents } from "../../entries/collections/extents.ts";
 import { MESSAGE_UNITS_MAX } from "./message-batches.ts";
 import type { Held } from "./progress.ts";
 import type { SendingParts } from "./sender.ts";
@@ -76,11 +77,15 @@ export class PageSender {
       return 0;
     }
     const incarnationRecords = page.last ? host.record.incarnationRecords : [];
+    const entries =
+      page.last || links.builds.featureLevel < 4
+        ? page.entries
+        : withExtents(page.entries, page.upTo, this.#parts.leadership.replica);
     links.peers[follower]?.send({
       type: "page",
       group,
       epoch: leader.epoch,
-      page,
+      page: { ...page, entries },
       incarnationRecords,
     });
     return sizeOf(page);

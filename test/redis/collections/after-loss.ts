@@ -12,7 +12,7 @@ export const KEYS = [..."lxhzus"].flatMap((type) => [`${type}0`, `${type}1`]);
 
 /** Random commands whose elements are all distinct. */
 export class Workload {
-  /** Whether keys may be renamed, deleted or divided, which may cost confirmed elements. */
+  /** Whether keys may be renamed, copied or divided, which may cost confirmed elements. */
   reshapes = true;
   readonly #random: Random;
   #elements = 0;
@@ -59,14 +59,14 @@ export class Workload {
         () => `${this.#pick("LPOP", "RPOP")} ${key} ${this.#pick(1, 5, 70)}`,
         () => times(20, () => `LREM ${key} 1 ${old()}`),
         () => `LSET ${key} ${this.below(200)} e${this.#elements++}`,
-        () => `LTRIM ${key} ${this.#pick(1, 70, this.reshapes ? -100 : 0)} -1`,
+        () => `LTRIM ${key} ${this.reshapes ? this.#pick(1, 70, -100) : 60} -1`,
         () => times(this.reshapes ? 20 : 0, () => `LINSERT ${key} AFTER ${old()} ${this.#fresh()}`),
       ],
       x: [
         adds,
         adds,
         () => `XDEL ${key} ${times(9, id).join(" ")}`,
-        () => `XTRIM ${key} MAXLEN ${this.#pick(100, 200, 400)}`,
+        () => `XTRIM ${key} MAXLEN ${this.reshapes ? "=" : "~"} ${this.#pick(100, 200, 400)}`,
         () => `XGROUP ${this.#pick(`DESTROY ${key} h`, `DELCONSUMER ${key} h a`)}`,
         () => [
           `XGROUP CREATE ${key} ${group} 0 MKSTREAM`,

@@ -1,5 +1,6 @@
 /** A follower wins an election that loses writes, at any moment of its catch-up. */
 import { expect, test } from "bun:test";
+import { withExtents } from "../../../src/entries/collections/extents.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { planRepair } from "../../../src/entries/repair/repair.ts";
 import { Replica } from "../../../src/entries/replica.ts";
@@ -72,8 +73,8 @@ async function pair(confirmed: readonly string[], room = AMPLE_ROOM) {
     follower,
     page(upTo: number, last = false, ofEpoch: number = epoch): void {
       if (from === watermark) follower.ledBy(ofEpoch);
-      const entries = old.leader.replica.above(from, upTo, Number.POSITIVE_INFINITY);
-      const { sequence: needs, commitWatermark } = old.leader;
+      const { sequence: needs, commitWatermark, replica: source } = old.leader;
+      const entries = withExtents(source.above(from, upTo, Number.POSITIVE_INFINITY), upTo, source);
       const page = { entries, from, upTo, needs, last, reset: false, commitWatermark };
       follower.takePage(ofEpoch, page);
       from = upTo;
@@ -146,6 +147,18 @@ test.each([
   expect(await elementsOf(elect().winner.ask, "l0")).toEqual(numbers(1, 500));
 });
 
+test("members and chunks that nothing replaces are removed at once", async () => {
+  const { old, page, elect } = await pair([pushed(1, 640), `SADD u0 ${numbers(1, 99).join(" ")}`]);
+  await old.play(["LPOP l0 200", "RPOP l0 200", "SREM u0 5"]);
+  const between = old.leader.sequence;
+  await old.play(["LPOP l0", "SREM u0 6"]);
+  page(between);
+  const { ask } = elect().winner;
+  // Only the old tail returns, and the chunks in which the pops ended.
+  const expected = [...numbers(193, 448), ...numbers(577, 640)];
+  expect([await elementsOf(ask, "l0"), await ask("SCARD u0")]).toEqual([expected, ":98\r\n"]);
+});
+
 test.each([
   ["the watermark jumps", true, AMPLE_ROOM],
   ["memory is short", false, { ...AMPLE_ROOM, fits: () => false }],
@@ -162,9 +175,11 @@ test.each([
 test("the removals that wait are limited, and leave room for chunks", async () => {
   const members = numbers(1, 60_000).join(" ");
   const { old, follower, page, elect } = await pair([`SADD u0 ${members}`, pushed(1, 500)]);
-  await old.play([`SREM u0 ${members}`, "LREM l0 1 100"]);
+  await old.play(["DEL u0"]);
+  while (old.leader.replica.collections.members > 10) await old.play([]);
+  await old.play(["LREM l0 1 100"]);
   const between = old.leader.sequence;
-  await old.play(["LREM l0 1 101"]);
+  await old.play(["LREM l0 1 101", "SADD u0 new"]);
   page(between);
   expect(follower.replica.collections.members).toBeWithin(30_000, 50_000);
   expect(await elementsOf(elect().winner.ask, "l0")).toEqual(numbers(1, 500));
