@@ -171,7 +171,7 @@ test("a node that has just started waits for the others to flush or find a scrip
     node = nodes.start(follower.env);
     const connect = async () => {
       const early = dial(node);
-      return (await early.ask("PING")) === "+PONG\r\n" && early;
+      return (await early.ask("PING")) === "+PONG\r\n" ? early : undefined;
     };
     using early = await waitUntil(connect, { what: "the Redis port" });
     await early.send(`${line}\r\n`);
