@@ -4,6 +4,7 @@
  */
 import type { CatchUpPage } from "../../api/replica-state.ts";
 import { withExtents } from "../../entries/collections/extents.ts";
+import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import { MESSAGE_UNITS_MAX } from "./message-batches.ts";
 import type { Held } from "./progress.ts";
 import type { SendingParts } from "./sender.ts";
@@ -76,6 +77,7 @@ export class PageSender {
     if (page === undefined) {
       return 0;
     }
+    if (!page.last) this.#sendQuorum(follower, page.upTo);
     const incarnationRecords = page.last ? host.record.incarnationRecords : [];
     const entries =
       page.last || links.builds.featureLevel < 4
@@ -89,6 +91,24 @@ export class PageSender {
       incarnationRecords,
     });
     return sizeOf(page);
+  }
+
+  /**
+   * Sends the quorum entry ahead of the pages that precede it. A follower that gets new entries but
+   * has missed a forced quorum would otherwise take an election that loses writes for a safe one.
+   */
+  #sendQuorum(follower: number, pagedTo: number): void {
+    const { group, leader, leadership, links } = this.#parts;
+    const entry = leadership.replica.get(QUORUM_KEY);
+    if (entry === undefined || entry.sequence <= pagedTo) return;
+    const { epoch, commitWatermark } = leader;
+    links.peers[follower]?.send({
+      type: "entries",
+      group,
+      epoch,
+      commitWatermark,
+      entries: [entry],
+    });
   }
 }
 

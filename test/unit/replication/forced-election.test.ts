@@ -76,3 +76,23 @@ describe("a forced election (N=4, W=2)", () => {
     await group.untilHolds(() => followed.ended);
   });
 });
+
+test("a follower learns of a forced quorum before its catch-up ends", async () => {
+  const group = await startMemoryCluster({ followers: 2, writeQuorum: 1 });
+  const [behind, complete] = [group.follower(0), group.follower(1)];
+  group.stall(0);
+  await group.clock.advance(5_000);
+  for (let key = 0; key < 12; key++)
+    await group.outcome(group.write(`${key}`, "1".repeat(300_000)));
+  group.stall(1);
+  await group.clock.advance(5_000);
+  await group.outcome(group.leader.service.configure({ writeQuorum: 0 }, { force: true }));
+  await group.outcome(group.write("lost", "1"));
+  group.resume(0);
+  await group.untilHolds(() => behind.node.group.replica.keys > 0);
+  group.leader.stop();
+  group.resume(1);
+  expect(behind.node.group.replica.keys).toBeLessThan(12);
+  const refused = await group.outcome(kvErrorOf(() => complete.service.promote({ force: false })));
+  expect(refused).toMatchObject({ code: "unsafe" });
+});
