@@ -18,4 +18,4 @@ for (const size of SIZES) {
   const seconds = Math.round((performance.now() - startedMs) / 1_000);
   process.stdout.write(`| ${Object.values(size).join(" | ")} | ${states} | ${seconds} s |\n`);
 }
-process.stdout.write("Every acknowledged write survived in every state.\n");
+process.stdout.write("No acknowledged write was lost, and no discarded one returned.\n");

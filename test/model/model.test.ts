@@ -1,11 +1,31 @@
 /** The model of the protocol at its smallest sizes. `npm run model` checks larger ones. */
 import { describe, expect, test } from "bun:test";
 import { has } from "../support/needs.ts";
-import { counterexample, SMALLEST, verify } from "./spin.ts";
+import { MISTAKES } from "./mistakes.ts";
+import { counterexample, isFound, MODEL, play, SMALLEST, verify } from "./spin.ts";
+
+/** The smallest size at which a candidate has to doubt a vote. */
+const FOUR_NODES = { N: 4, W: 1, ELECTIONS: 2, WRITES: 1, LOSSES: 1 };
+
+test("every mistake in the model has a run", async () => {
+  const made = (await Bun.file(MODEL).text()).matchAll(/MADE\((?!mistake|witness)(\w+)\)/g);
+  const names = made.map(([, name = ""]) => name.replaceAll("_", "-"));
+  expect(new Set(names)).toEqual(new Set(Object.keys(MISTAKES)));
+});
 
 describe.if(has("spin") && has("gcc"))("the model", () => {
-  test.each([0, 1, 2])("keeps every acknowledged write, with three nodes and W = %d", (W) => {
+  test.each([0, 1, 2])("holds in every state, with three nodes and W = %d", (W) => {
     expect(verify({ ...SMALLEST, W })).toBeGreaterThan(10_000);
+  });
+
+  test("holds in every state with four nodes, but not if no vote is ever in doubt", () => {
+    expect(verify(FOUR_NODES)).toBeGreaterThan(100_000);
+    expect(isFound(FOUR_NODES, "notes-ignored")).toBe(true);
+  });
+
+  test.each(Object.entries(MISTAKES))("fails in the run for %s, only with it", (name, run) => {
+    expect(play(run.size, name, run.steps)).toBe("fails");
+    expect(play(run.size, "none", run.steps)).not.toBe("fails");
   });
 
   test("does not pass if the search was cut short", () => {
@@ -18,6 +38,7 @@ describe.if(has("spin") && has("gcc"))("the model", () => {
     ["no-fence", /leads epoch.*proposes w0.*w0 is acknowledged$/],
     ["most-advanced", /^(?=.*for key 1)(?=.*1 stores)(?=.*2 stores).* votes .*leads epoch \d$/],
     ["blank-votes", /acknowledged.*loses its disk.*leads epoch \d$/],
+    ["merge-all", /^(?!.*acknowledged).*follows.*leads epoch \d$/],
     ["witness", /w0 is acknowledged.*loses its disk.*leads epoch.*w1 is acknowledged$/],
   ])("has a counterexample for %s", (name, reason) => {
     expect(counterexample(SMALLEST, name).join("; ")).toMatch(reason);

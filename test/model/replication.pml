@@ -3,19 +3,25 @@
  * step stands for, and what is left out. Start reading at the end, where the steps are listed.
  *
  * Any enabled step may come next, so a message that is lost or late is a step that is taken never
- * or later. These constants are set with -D, as is each mistake behind an #ifdef:
+ * or later. These constants are set with -D:
  *
- *   N     nodes               ELECTIONS  how many campaigns there are, at most N
- *   W     the write quorum    WRITES     how many writes clients send, at most N
- *   KEYS  keys                LOSSES     how often a disk is lost, at most 2
+ *   N        nodes               ELECTIONS  how many campaigns there are, at most N
+ *   W        the write quorum    WRITES     how many writes clients send, at most N
+ *   KEYS     keys                LOSSES     how often a disk is lost, at most 2
+ *   MISTAKE  the rule to break, or none
  */
 
-#define C (W + 1) /* the nodes that hold an acknowledged write */
-#ifdef R_MINUS_1
-#define R (N - W - 1)
-#else
-#define R (N - W) /* the votes that an election needs */
-#endif
+/* The witness is an assertion that the correct model must fail. mistakes.ts has the others. */
+mtype = {
+  none, witness, c_minus_1, arrival_order, ack_unsynced, no_fence, r_minus_1, blank_votes,
+  most_advanced, merge_all, fetch_unbound, again_unled, again_overtaken, again_c_minus_1,
+  follow_merges, follow_unfenced, follow_unbound, no_notes, notes_unfenced, stale_records,
+  notes_ignored, notes_uncopied, blank_needs_r, vote_unfenced, blank_unrecorded, notes_uninherited
+};
+#define MADE(mistake) (MISTAKE == mistake)
+
+#define C (W + 1)                   /* the nodes that hold an acknowledged write */
+#define R (N - W - MADE(r_minus_1)) /* the votes that an election needs */
 
 /* What a candidate knows about one node. */
 typedef Vote {
@@ -44,6 +50,7 @@ typedef Write {
   unsigned epoch : 3;
   unsigned key : 2;
   unsigned acknowledged : 1;
+  unsigned discarded : 1; /* the leader of a settled later epoch lacks it */
   byte holders /* the set of nodes that the leader knows to have it */
 };
 
@@ -53,6 +60,7 @@ Write write[WRITES];
 byte owner[7] = { N, 0, N, N, N, N, N };
 byte victim[LOSSES + 1]; /* the node of each new incarnation */
 byte writes, losses;     /* how many there have been */
+byte settled = 1;        /* the latest epoch to which C nodes have been synced */
 byte highest;            /* the highest node that has taken a step */
 /* Temporaries, which are not part of the state. */
 hidden byte i, k, count, valid, newest, best, unheard, sawLater, again, fetched, replied;
@@ -70,11 +78,7 @@ hidden byte i, k, count, valid, newest, best, unheard, sawLater, again, fetched,
 #define LED(n) (owner[node[n].synced] == n)
 #define LEADS(n) (LED(n) && ACCEPTS(n, node[n].synced))
 #define CAMPAIGNS(n) (owner[node[n].promised] == n && node[n].synced < node[n].promised)
-#ifdef NO_FENCE
-#define ACCEPTS(n, epoch) true
-#else
-#define ACCEPTS(n, epoch) (epoch >= node[n].promised)
-#endif
+#define ACCEPTS(n, epoch) (epoch >= node[n].promised || MADE(no_fence))
 
 /* The guarantee, which is checked after every step. */
 inline check() {
@@ -83,18 +87,33 @@ inline check() {
     EACH(i, N) {
       /* Each later leader has every acknowledged write, and so has each of its followers. */
       assert(!write[k].acknowledged || node[i].synced <= write[k].epoch || HAS(i, k));
-      count = count + (node[i].synced >= write[k].epoch && HAS(i, k))
+      count = count + (node[i].synced >= write[k].epoch && HAS(i, k));
+      /* Clients may rely on the absence of a discarded write, so it never returns. */
+      assert(!write[k].discarded || node[i].synced < settled ||
+             node[i].data[write[k].key] != VERSION(k))
     }
     /* Nor has an earlier leader erased it everywhere. */
     assert(!write[k].acknowledged || count > 0)
   }
-#ifdef WITNESS
   /* This must fail: a node loses its disk, leads later, and acknowledges a second write. */
-  assert(!(write[0].acknowledged && write[1].acknowledged && write[0].epoch == 1 &&
-           write[1].epoch > 1 && node[owner[write[1].epoch]].incarnation > 0 &&
-           LEADS(owner[write[1].epoch])));
-#endif
+  assert(!(MADE(witness) && write[0].acknowledged && write[1].acknowledged &&
+           write[0].epoch == 1 && write[1].epoch > 1 &&
+           node[owner[write[1].epoch]].incarnation > 0 && LEADS(owner[write[1].epoch])));
   highest = MAX(highest, ME)
+}
+
+/* A leader serves clients once C nodes are synced to it. What it lacks then is discarded. */
+inline settle(leader) {
+  count = 0;
+  EACH(i, N) { count = count + (node[i].synced == node[leader].synced) }
+  if
+  :: count >= C && node[leader].synced > settled ->
+    settled = node[leader].synced;
+    EACH(k, writes) {
+      write[k].discarded = write[k].discarded || (write[k].epoch < settled && !HAS(leader, k))
+    }
+  :: else
+  fi
 }
 
 inline countBits(set) {
@@ -127,7 +146,7 @@ inline confirm(n, w) {
     ADD(write[w].holders, n);
     countBits(write[w].holders);
     if
-    :: count >= C ->
+    :: count >= C - MADE(c_minus_1) ->
       printf("w%d is acknowledged\n", w);
       write[w].acknowledged = true; write[w].holders = 0
     :: else
@@ -141,6 +160,7 @@ inline propose(leader, target) {
   LEADS(leader) && writes < WRITES && target < KEYS && target <= writes ->
   printf("%d proposes w%d for key %d\n", leader, writes, target);
   write[writes].epoch = node[leader].synced; write[writes].key = target;
+  write[writes].discarded = node[leader].synced < settled;
   node[leader].data[target] = VERSION(writes);
   confirm(leader, writes);
   writes++
@@ -148,9 +168,10 @@ inline propose(leader, target) {
 
 /* A follower stores any write of its epoch, in any order, even after the leader is gone. */
 inline store(n, w) {
-  w < writes && write[w].epoch == node[n].synced && ACCEPTS(n, write[w].epoch) && !LED(n) ->
+  w < writes && ACCEPTS(n, write[w].epoch) && !LED(n) &&
+  (write[w].epoch == node[n].synced || (MADE(ack_unsynced) && !EMPTY(n))) ->
   printf("%d stores w%d\n", n, w);
-  node[n].data[write[w].key] = MAX(node[n].data[write[w].key], VERSION(w));
+  if :: !HAS(n, w) || MADE(arrival_order) -> node[n].data[write[w].key] = VERSION(w) :: else fi;
   confirm(n, w)
 }
 
@@ -181,17 +202,19 @@ inline campaign(n, epoch) {
 #define VOTE(n) node[n].votes[i]
 
 inline vote(voter, candidate) {
-  voter != candidate && CAMPAIGNS(candidate) && node[candidate].promised >= node[voter].promised ->
+  voter != candidate && CAMPAIGNS(candidate) &&
+  (node[candidate].promised >= node[voter].promised || MADE(vote_unfenced)) ->
   printf("%d votes for %d\n", voter, candidate);
   if
-  :: EMPTY(candidate) && !EMPTY(voter) -> ADD(node[voter].records, node[candidate].incarnation)
+  :: EMPTY(candidate) && !EMPTY(voter) && !MADE(blank_unrecorded) ->
+    ADD(node[voter].records, node[candidate].incarnation)
   :: else
   fi;
   /* A new record may mean that an earlier voter has forgotten its vote, so it must vote again. */
   unheard = node[voter].records & ~node[candidate].heardOf;
   EACH(i, N) {
     if
-    :: i != candidate && (unheard & ~BIT(VOTE(candidate).incarnation)) ->
+    :: i != candidate && (unheard & ~BIT(VOTE(candidate).incarnation)) && !MADE(notes_ignored) ->
       VOTE(candidate).replied = false
     :: else
     fi
@@ -199,58 +222,60 @@ inline vote(voter, candidate) {
   grantVote(voter, candidate, node[candidate].promised)
 }
 
-#ifdef BLANK_VOTES
-#define COUNTS(vote) (vote.replied)
-#else
-#define COUNTS(vote) (vote.replied && vote.synced > 0)
-#endif
-#define IS_SOURCE(n) (COUNTS(VOTE(n)) && VOTE(n).synced == newest)
+#define COUNTS(vote) (vote.replied && (vote.synced > 0 || MADE(blank_votes)))
+#define IS_SOURCE(n) (COUNTS(VOTE(n)) && (VOTE(n).synced == newest || MADE(merge_all)))
 /* A source sends its entries only while it is still bound by its vote. */
 #define SENDS(n) \
   (node[i].promised == node[n].promised && node[i].incarnation == VOTE(n).incarnation)
 
 inline merge(n) {
-#ifdef MOST_ADVANCED
-  /* Raft's rule: the source with the newest write has everything. */
-  best = 0; count = n;
-  EACH(i, N) {
-    EACH(k, KEYS) {
-      if :: IS_SOURCE(n) && node[i].data[k] > best -> best = node[i].data[k]; count = i :: else fi
+  if
+  :: MADE(most_advanced) ->
+    /* Raft's rule: the source with the newest write has everything. */
+    best = 0; count = n;
+    EACH(i, N) {
+      EACH(k, KEYS) {
+        if :: IS_SOURCE(n) && node[i].data[k] > best -> best = node[i].data[k]; count = i :: else fi
+      }
     }
-  }
-  EACH(k, KEYS) { node[n].data[k] = (best > 0 -> node[count].data[k] : 0) }
-#else
-  EACH(k, KEYS) {
-    best = 0;
-    EACH(i, N) { best = (IS_SOURCE(n) -> MAX(best, node[i].data[k]) : best) }
-    node[n].data[k] = best
-  }
-#endif
+    EACH(k, KEYS) { node[n].data[k] = (best > 0 -> node[count].data[k] : 0) }
+  :: else ->
+    EACH(k, KEYS) {
+      best = 0;
+      EACH(i, N) { best = (IS_SOURCE(n) -> MAX(best, node[i].data[k]) : best) }
+      node[n].data[k] = best
+    }
+  fi
 }
 
 inline lead(n) {
   printf("%d leads epoch %d\n", n, node[n].promised);
   node[n].synced = node[n].promised;
-  node[n].records = node[n].heardOf;
-  enter(n, node[n].promised)
+  if :: !MADE(notes_uninherited) -> node[n].records = node[n].heardOf :: else fi;
+  enter(n, node[n].promised);
+  settle(n)
 }
 
 inline countVotes(n) {
-  count = 0; valid = 0; newest = 0; again = LED(n); fetched = true;
+  CAMPAIGNS(n) ->
+  count = 0; valid = 0; newest = 0; fetched = true;
+  again = LED(n) || (MADE(again_unled) && !EMPTY(n));
   EACH(i, N) {
     count = count + VOTE(n).replied;
     if
     :: COUNTS(VOTE(n)) ->
-      valid++; newest = MAX(newest, VOTE(n).synced); again = again && !VOTE(n).sawLater
+      valid++; newest = MAX(newest, VOTE(n).synced);
+      again = again && (!VOTE(n).sawLater || MADE(again_overtaken))
     :: else
     fi
   }
-  EACH(i, N) { fetched = fetched && (!IS_SOURCE(n) || SENDS(n)) }
+  EACH(i, N) { fetched = fetched && (!IS_SOURCE(n) || SENDS(n) || MADE(fetch_unbound)) }
   if
   /* The last leader keeps its state if no other can have had a write acknowledged since. */
-  :: again && (valid >= C || valid >= R) -> lead(n)
+  :: again && (valid >= C - MADE(again_c_minus_1) || valid >= R) -> lead(n)
   /* An empty candidate admits itself, so it also needs C records, or a reply from every node. */
-  :: !again && valid >= R && fetched && (COUNTS(node[n].votes[n]) || valid >= C || count == N) ->
+  :: !again && valid >= R && fetched &&
+     (COUNTS(node[n].votes[n]) || valid >= C || count == N || MADE(blank_needs_r)) ->
     merge(n); lead(n)
   :: else
   fi
@@ -259,6 +284,7 @@ inline countVotes(n) {
 /* ---- Lost disks, and catching up ---- */
 
 inline loseDisk(n) {
+  !EMPTY(n) && losses < LOSSES ->
   count = 0;
   EACH(i, N) { count = count + EMPTY(i) }
   if
@@ -286,7 +312,7 @@ inline meet(n, leader) {
 
 inline record(n, leader, new) {
   new <= LOSSES && LEADS(leader) && node[leader].recordedBy[new] &&
-  ACCEPTS(n, node[leader].synced) && (!EMPTY(n) || MET(leader, n)) ->
+  (ACCEPTS(n, node[leader].synced) || MADE(notes_unfenced)) && (!EMPTY(n) || MET(leader, n)) ->
   printf("%d is asked by %d to record incarnation %d\n", n, leader, new);
   if
   :: EMPTY(n) -> ADD(node[leader].foundEmpty[new], node[n].incarnation)
@@ -297,15 +323,13 @@ inline record(n, leader, new) {
 }
 
 /* All who recorded incarnation k have also recorded i, and so have replied since i's loss. */
-#ifdef STALE_RECORDS
-#define ASKED_SINCE(leader) true
-#else
-#define ASKED_SINCE(leader) !(node[leader].recordedBy[k] & ~node[leader].recordedBy[i])
-#endif
+#define ASKED_SINCE(leader) \
+  (!(node[leader].recordedBy[k] & ~node[leader].recordedBy[i]) || MADE(stale_records))
 
 /* A node replaces its state with the leader's. An empty one must be admitted first. */
 inline follow(n, leader) {
-  LEADS(leader) && node[n].synced != node[leader].synced && ACCEPTS(n, node[leader].synced) ->
+  LEADS(leader) && node[n].synced != node[leader].synced &&
+  (ACCEPTS(n, node[leader].synced) || MADE(follow_unfenced)) ->
   k = node[n].incarnation;
   countBits(node[leader].recordedBy[k]);
   replied = node[leader].recordedBy[k];
@@ -316,18 +340,25 @@ inline follow(n, leader) {
     fi
   }
   if
-  :: !EMPTY(n) || count >= C || replied == BIT(N) - 1 ->
+  :: !EMPTY(n) || count >= C || replied == BIT(N) - 1 || MADE(no_notes) ->
     printf("%d follows %d\n", n, leader);
-    see(n, node[leader].synced);
+    if :: !MADE(follow_unbound) -> see(n, node[leader].synced) :: else fi;
     node[n].synced = node[leader].synced;
-    node[n].records = node[n].records | node[leader].records;
-    EACH(k, KEYS) { node[n].data[k] = node[leader].data[k] }
+    node[n].records = node[n].records | (MADE(notes_uncopied) -> 0 : node[leader].records);
+    EACH(k, KEYS) {
+      node[n].data[k] = MAX(node[leader].data[k], (MADE(follow_merges) -> node[n].data[k] : 0))
+    }
+    settle(leader)
   :: else
   fi
 }
 
 /* ---- The steps ---- */
 
+#ifdef RUN
+/* Plays one given run, and stops at a step that is not enabled. */
+init { RUN }
+#else
 /* Followers are interchangeable until their first step, so they take it in order. */
 active [N * N] proctype Steps() provided (ME <= highest + 1) {
 end: do
@@ -335,11 +366,17 @@ end: do
   :: d_step { store(ME, ARGUMENT); check() }
   :: d_step { campaign(ME, ARGUMENT + 2); check() }
   :: d_step { vote(ME, ARGUMENT); check() }
-  :: d_step { ARGUMENT == 0 && CAMPAIGNS(ME) -> countVotes(ME); check() }
-  :: d_step { ARGUMENT == 0 && !EMPTY(ME) && losses < LOSSES -> loseDisk(ME); check() }
   :: d_step { meet(ME, ARGUMENT); check() }
   :: d_step { record(ME, ARGUMENT, 1); check() }
   :: d_step { record(ME, ARGUMENT, 2); check() }
   :: d_step { follow(ME, ARGUMENT); check() }
   od
 }
+
+active [N] proctype StepsWithoutArgument() provided (ME <= highest + 1) {
+end: do
+  :: d_step { countVotes(ME); check() }
+  :: d_step { loseDisk(ME); check() }
+  od
+}
+#endif
