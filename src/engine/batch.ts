@@ -10,6 +10,7 @@ import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer, Waiter } from "../api/proposer.ts";
 import { KvError, refusal } from "../base/errors.ts";
 import { madeProgress } from "../base/progress.ts";
+import { chunkSize } from "../entries/collections/member-chunks.ts";
 import { isMemberKey } from "../entries/collections/member-entry.ts";
 import type { Write } from "../entries/entry.ts";
 import type { Waiters } from "./blocking/waiters.ts";
@@ -210,6 +211,10 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (INJECTED_BUG === "record-apart") {
       const at = items.findIndex(({ key }) => isSlotKey(key));
       if (at > 0) this.#leader.propose(items.splice(0, at), new Batch(this.#parts));
+    }
+    if (INJECTED_BUG === "chunk-apart") {
+      const at = items.findIndex(({ key }) => isMemberKey(key) && chunkSize(key) > 0);
+      if (at >= 0) this.#leader.propose(items.splice(at, 1), new Batch(this.#parts));
     }
     this.#sequence = this.#leader.propose(items, this);
     if (INJECTED_BUG === "pop-unconfirmed" && items.some(removesMember)) this.committed(0, 0);

@@ -60,6 +60,8 @@ export interface NodeSettings extends GroupSettings, MemorySettings, LabSettings
   readonly defaultQuorum?: boolean | undefined;
   /** The level of reads that do not specify one; local by default. */
   readonly readLevel?: ReadLevel | undefined;
+  /** How long writes must have been quick before they are shared. The simulator shortens it. */
+  readonly shareAfterMs?: number;
   /** Replaces FEATURE_LEVEL_MAX in tests. */
   readonly featureLevelMax?: number | undefined;
   /** A worker's total rate limit for catching up learners; unlimited by default. */

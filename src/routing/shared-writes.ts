@@ -1,5 +1,6 @@
 /** Forwards the small Redis writes that several clients send in one turn as one transaction. */
 import type { Sender } from "../api/forward-port.ts";
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Operation } from "../api/operations.ts";
 import type { Timing } from "../api/timing.ts";
 import { kindOf, type Transaction, type TransactionAnswer } from "../api/transaction.ts";
@@ -64,9 +65,10 @@ export class SharedWrites {
   }
 
   readonly #flush = (): void => {
-    const nowMs = this.#router.parts.clock.nowMs();
+    const { clock, node } = this.#router.parts;
+    const [nowMs, forMs] = [clock.nowMs(), node.settings.shareAfterMs ?? QUICK.forMs];
     for (const share of this.#shares.splice(0)) {
-      const isQuick = nowMs - (this.#quickSinceMs.get(share.kind) ?? nowMs) >= QUICK.forMs;
+      const isQuick = nowMs - (this.#quickSinceMs.get(share.kind) ?? nowMs) >= forMs;
       if (isQuick && share.members.length > 1) void this.#send(share);
       else for (const { request } of share.members) request.sendAlone(0);
     }
@@ -126,7 +128,8 @@ function isSmall({ conditions, operations, unversioned, once, bytesMax }: Transa
 
 /** Gets the outcome of a lost attempt, or else fails on a precondition without quoting a value. */
 function probeOf(shared: Transaction): Transaction {
-  if (shared.attempt?.doubtMs === undefined) throw refusal("condition_failed", "Send each alone.");
+  const isInDoubt = shared.attempt?.doubtMs !== undefined && INJECTED_BUG !== "probe-skipped";
+  if (!isInDoubt) throw refusal("condition_failed", "Send each alone.");
   const operations = shared.operations.map(({ key }) => ({ do: "watch", key }) as const);
   const key = operations[0]?.key ?? "";
   return { ...shared, operations, conditions: [{ key, version: "", unchangedSince: 0 }] };

@@ -90,6 +90,7 @@ const ENGINE_BUGS = {
 /** Bugs in collections. */
 const COLLECTION_BUGS = {
   "collection-id-reused": "a new collection gets the ID of a deleted one, and with it its members",
+  "chunk-apart": "a chunk of a list or stream is written in another batch than its key",
   "cleaned-early": "the members of a collection are deleted before its deletion is committed",
   "pop-unconfirmed": "a command that removes a member is answered before it is committed",
   "delivery-unconfirmed": "a blocked XREADGROUP is answered before its delivery is committed",
@@ -112,6 +113,8 @@ export const FORWARDING_BUGS = {
   "serial-outdated": "an attempt runs although its slot has the record of a later request",
   "refused-in-doubt": "a client gets an unrecorded refusal after an attempt was lost",
   "slot-freed-in-doubt": "a slot is reused while its request is still being retried",
+  "probe-skipped":
+    "shared writes are sent again alone although their lost attempt may have applied",
 } as const;
 
 /** Bugs that only clients with connections notice. */

@@ -33,6 +33,9 @@ export interface RunSums {
   undecided: number;
   /** Batches that held the acknowledged writes of several requests. */
   sharedBatches: number;
+  /** Forwarded transactions with the writes of several clients, and the probes for lost ones. */
+  sharedWrites: number;
+  probes: number;
   /** Runs that ended with other members than they began with. */
   changedGroups: number;
   /** Elections that may have lost writes, and those of them in the middle of a catch-up. */
@@ -46,10 +49,10 @@ const CHECK_STEPS_MAX = 300_000;
 /** Builds the result of a finished run. */
 export function resultOf(
   world: CollectionWorld,
-  run: Pick<RunSums, "faults" | "undecided"> &
+  run: Pick<RunSums, "faults" | "undecided" | "sharedWrites" | "probes"> &
     Partial<Pick<RunSums, "sharedBatches" | "changedGroups">>,
 ): SimulatedRun {
-  const { faults, undecided, sharedBatches = 0, changedGroups = 0 } = run;
+  const { faults, undecided, sharedWrites, probes, sharedBatches = 0, changedGroups = 0 } = run;
   const { parameters, violation, trace, log, clock, steps } = world;
   const count = (outcome: string) => {
     return log.operations.filter((each) => each.outcome === outcome).length;
@@ -70,6 +73,8 @@ export function resultOf(
       unknown: count("unknown"),
       undecided,
       sharedBatches,
+      sharedWrites,
+      probes,
       changedGroups,
       lossyElections: world.collections.loss.elections,
       lossyMidway: world.collections.loss.electionsMidway,

@@ -70,7 +70,7 @@ export function runSeed(options: RunOptions): RunResult {
   const undecided = simulate({ world, clients, hotKeys, faults });
   const sums = { faults: faults.count, undecided, sharedBatches: hotKeys.sharedBatches };
   const changedGroups = Number(haveMembersChanged(world));
-  const result = resultOf(world, { changedGroups, ...sums });
+  const result = resultOf(world, { changedGroups, ...sums, ...world.forwarded.sums });
   return { ...result, parameters };
 }
 

@@ -3,11 +3,14 @@ import { expect, test } from "bun:test";
 import { SEED } from "../support/seed.ts";
 import { byTier } from "../support/tier.ts";
 import { formatVerdict } from "./command/report.ts";
+import { testSharing } from "./forwarded/sharing-test.ts";
+import type { RunSums } from "./result.ts";
 import { runSeed } from "./run.ts";
 
 const SEEDS_PER_TEST = byTier({ quick: 8, all: 15 });
 const TESTS = byTier({ quick: 1, all: 2 });
 const FIRST_SEEDS = Array.from({ length: TESTS }, (_, at) => SEED + at * SEEDS_PER_TEST);
+const sums: RunSums[] = [];
 
 test.each(FIRST_SEEDS)("groups hold all invariants under random faults, from seed %d", (first) => {
   let sharedBatches = 0;
@@ -15,7 +18,10 @@ test.each(FIRST_SEEDS)("groups hold all invariants under random faults, from see
     const result = runSeed({ seed });
     expect(result.violation === undefined ? "" : formatVerdict(result)).toBe("");
     sharedBatches += result.sums.sharedBatches;
+    sums.push(result.sums);
   }
   // Without shared batches, the checks of hot keys would prove nothing.
   expect(sharedBatches).toBeGreaterThan(0);
 });
+
+testSharing(sums);

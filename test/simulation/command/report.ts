@@ -20,6 +20,9 @@ export function formatSums(sums: RunSums | undefined): string {
   if (sums.sharedBatches > 0) {
     parts.push(`${count(sums.sharedBatches)} shared batches`);
   }
+  if (sums.sharedWrites > 0) {
+    parts.push(`${count(sums.sharedWrites)} shared transactions with ${count(sums.probes)} probes`);
+  }
   if (sums.changedGroups > 0) {
     parts.push(`${count(sums.changedGroups)} groups changed their members`);
   }

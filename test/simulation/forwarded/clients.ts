@@ -2,6 +2,7 @@
  * Clients that send each write once, to any node. Only that node's own retries can repeat it. They
  * also break call links, which other faults rarely do during a call.
  */
+import type { Engine } from "../../../src/api/engine.ts";
 import type { Writes } from "../../../src/api/service.ts";
 import {
   type Once,
@@ -27,6 +28,10 @@ import { KINDS, type Kind, Ledger, type LedgerRequest, outcomeOf } from "./ledge
 export const LEDGER = "tl";
 /** The time limit for each final read. */
 const PROGRESS_MS = 60_000;
+/** How much likelier a link is to break during shared writes, so that probes are common. */
+const SHARED_BREAKS = 3;
+/** These have no precondition. A `renew` that aborts gets its whole transaction refused. */
+const SHARED_KINDS: readonly Kind[] = ["append", "append", "try-lock", "renew"];
 
 interface ForwardingWorld extends SimulatedWorld {
   /** The forwarding service of the process that runs in this slot. */
@@ -35,12 +40,16 @@ interface ForwardingWorld extends SimulatedWorld {
 
 export class ForwardedClients {
   readonly keys: readonly string[];
+  /** How many transactions of shared writes, and how many probes, have reached a leader. */
+  readonly sums = { sharedWrites: 0, probes: 0 };
   readonly #world: ForwardingWorld;
   readonly #random: Random;
   /** With two, a slot is reused for requests that do not wait for each other. */
   readonly #ledgers: readonly [Ledger, Ledger];
   #working = true;
   #inFlight = 0;
+  /** The slots that were sent writes in one turn, and have received no reply since. */
+  readonly #sharing = new Set<number>();
   /** Set while it sends requests that start in one turn, so that they may be shared. */
   #turn: (PromiseWithResolvers<void> & { left: number }) | undefined;
 
@@ -56,12 +65,15 @@ export class ForwardedClients {
 
   start(): void {
     const { parameters, listeners, clock, network } = this.#world;
-    const { clients, breakShare } = parameters.forwarded;
+    const { clients, breakShare, turnsPerSecond } = parameters.forwarded;
     const random = this.#random;
     if (clients === 0) return;
     for (let left = clients; left > 0; left--) this.#later();
+    if (turnsPerSecond > 0) this.#turnLater();
     listeners.push(({ type }, from, to) => {
-      if (type !== "calls" || !this.#working || !chance(random, breakShare)) return;
+      if (type !== "calls" || !this.#working) return;
+      const follows = this.#sharing.delete(to) || this.#sharing.has(from);
+      if (!chance(random, breakShare * (follows ? SHARED_BREAKS : 1))) return;
       const route = chance(random, 0.5) ? { from, to } : { from: to, to: from };
       clock.after(logUniform(random, 1, 1_000), network.breakCalls(route));
     });
@@ -69,6 +81,24 @@ export class ForwardedClients {
 
   stop(): void {
     this.#working = false;
+  }
+
+  /** Counts the shared writes of all clients at this engine. */
+  observe(engine: Engine): Engine {
+    const execute = engine.execute.bind(engine);
+    engine.execute = (transaction, timing, recovery) => {
+      const { shared, conditions } = transaction;
+      if (shared) this.sums[conditions.length > 0 ? "probes" : "sharedWrites"] += 1;
+      return execute(transaction, timing, recovery);
+    };
+    return engine;
+  }
+
+  /** Sends requests in one turn for a schedule. */
+  askTogether(slot: number, kinds: readonly Kind[]): LedgerRequest[] {
+    const requests = kinds.map((kind) => this.#ledgers[0].create(kind, true));
+    this.#sendTogether(slot, requests);
+    return requests;
   }
 
   /** Sends one request for a schedule. */
@@ -120,18 +150,42 @@ export class ForwardedClients {
       if (!this.#working) return;
       const { slot } = pick(random, machines);
       let open = between(random, 1, 3);
-      const isTurn = open === 3 && parameters.forwarded.clients === 3;
-      if (isTurn) this.#turn = { left: open, ...Promise.withResolvers<void>() };
       for (let left = open; left > 0; left--) {
-        const ledger = pick(random, this.#ledgers);
-        const kind = isTurn && left > 1 ? "append" : pick(random, KINDS);
-        const request = ledger.create(kind, isTurn || chance(random, 0.6));
+        const request = pick(random, this.#ledgers).create(
+          pick(random, KINDS),
+          chance(random, 0.6),
+        );
         const idempotencyKey = `${request.name}-${request.transaction.operations.at(-1)?.key}`;
-        const once = left === 2 && !isTurn ? { idempotencyKey, fingerprint: "" } : undefined;
+        const once = left === 2 ? { idempotencyKey, fingerprint: "" } : undefined;
         this.#send(slot, request, once, () => --open === 0 && this.#later());
       }
-      this.#turn = undefined;
     });
+  }
+
+  /** These do not wait for earlier replies, or a run with many faults would have hardly any. */
+  #turnLater(): void {
+    const random = this.#random;
+    const { clock, parameters, machines } = this.#world;
+    clock.after(untilNextMs(random, parameters.forwarded.turnsPerSecond), () => {
+      if (!this.#working) return;
+      const { slot } = pick(random, machines);
+      const common = pick(random, SHARED_KINDS);
+      const requests = Array.from({ length: between(random, 2, 3) }, () =>
+        pick(random, this.#ledgers).create(
+          chance(random, 0.8) ? common : pick(random, KINDS),
+          true,
+        ),
+      );
+      this.#sharing.add(slot);
+      this.#sendTogether(slot, requests);
+      this.#turnLater();
+    });
+  }
+
+  #sendTogether(slot: number, requests: readonly LedgerRequest[]): void {
+    this.#turn = { left: requests.length, ...Promise.withResolvers<void>() };
+    for (const request of requests) this.#send(slot, request);
+    this.#turn = undefined;
   }
 
   #send(slot: number, request: LedgerRequest, once?: Once, done?: () => void): void {

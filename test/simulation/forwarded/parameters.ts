@@ -8,6 +8,10 @@ export interface ForwardedParameters {
   readonly thinkMs: number;
   /** The probability that a call link breaks while a message is in flight on it. */
   readonly breakShare: number;
+  /** How often several more writes start in one turn, so that they may be shared. */
+  readonly turnsPerSecond: number;
+  /** Replaces the nodes' 250 ms, which faults rarely leave. With 0, slow writes are shared too. */
+  readonly shareAfterMs: number;
 }
 
 export function drawForwarded(seed: number): ForwardedParameters {
@@ -16,5 +20,7 @@ export function drawForwarded(seed: number): ForwardedParameters {
     clients: chance(random, 0.6) ? 0 : between(random, 1, 3),
     thinkMs: logUniform(random, 30, 300),
     breakShare: pick(random, [0, 0.05, 0.2]),
+    turnsPerSecond: pick(random, [0, 4, 4, 10, 10]),
+    shareAfterMs: pick(random, [0, 10, 0, 0, 0]),
   };
 }

@@ -61,7 +61,7 @@ export function runClusterSeed(options: ClusterRunOptions): SimulatedRun {
     clients.ask({ client, slot, kind: "read", key: pick(random, world.keys.client) });
   });
   const undecided = simulate({ world, clients, faults });
-  return resultOf(world, { faults: faults.count, undecided });
+  return resultOf(world, { faults: faults.count, undecided, ...world.forwarded.sums });
 }
 
 /** Returns the number of histories that the checker could not decide. */

@@ -3,18 +3,24 @@ import { expect, test } from "bun:test";
 import { SEED } from "../../support/seed.ts";
 import { byTier } from "../../support/tier.ts";
 import { formatVerdict } from "../command/report.ts";
+import { testSharing } from "../forwarded/sharing-test.ts";
+import type { RunSums } from "../result.ts";
 import { runClusterSeed } from "./run.ts";
 
 const SEEDS_PER_TEST = byTier({ quick: 5, all: 8 });
 const TESTS = byTier({ quick: 1, all: 4 });
 const FIRSTS = Array.from({ length: TESTS }, (_, at) => SEED + at * SEEDS_PER_TEST);
+const sums: RunSums[] = [];
 
 test.each(FIRSTS)("clusters hold all invariants under random faults, from seed %d", (first) => {
   for (let seed = first; seed < first + SEEDS_PER_TEST; seed++) {
     const result = runClusterSeed({ seed });
     expect(result.violation === undefined ? "" : formatVerdict(result)).toBe("");
+    sums.push(result.sums);
   }
 });
+
+testSharing(sums);
 
 test("a cluster run is deterministic, and differs between seeds", () => {
   const seeds = [1, 2, 3].slice(0, byTier({ quick: 2, all: 3 }));

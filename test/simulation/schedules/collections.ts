@@ -91,6 +91,21 @@ export function cleanupOvertakes(stage: Stage): void {
   }
 }
 
+/** Each push fills a chunk. The leader crashes when the first batch of the last has arrived. */
+export function chunkLeftBehind(stage: Stage): void {
+  const pushFive = (round: number) =>
+    stage.command(0, call("RPUSH", JOBS, ...[..."abcde"].map((it) => `${it}${round}`.padEnd(240))));
+  stage.until("the push is acknowledged", pushFive(0));
+  stage.until("the push is acknowledged", pushFive(1));
+  stage.pass(20);
+  const newest = (slot: number) => stage.at(slot).process?.node.group.replica.newest ?? 0;
+  const before = newest(0);
+  stage.delayWrites(0, 0, 400);
+  pushFive(2);
+  stage.until("a follower has a batch", () => Math.max(newest(1), newest(2)) > before);
+  failOver(stage, 1, 2);
+}
+
 /** Node 2 catches up in two pages. A push has its element in the first, and its key in the last. */
 export function halfACommand(stage: Stage): void {
   push(stage, "a");

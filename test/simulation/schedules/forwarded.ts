@@ -78,6 +78,28 @@ export function betweenAttempts(stage: Stage): void {
   stage.expectReply(stage.forward(1, "append"));
 }
 
+/** Two writes are shared, and their reply is lost. The probe must fetch it. */
+export function sharedReplyLost(stage: Stage): void {
+  stage.onceSent("calls", 0, 1, () => stage.breakCalls(1, 0));
+  shareAndProbe(stage);
+}
+
+/** The probe overtakes the shared writes, which arrive after each has been sent alone. */
+export function sharedOvertaken(stage: Stage): void {
+  let deliver = () => {};
+  stage.onceSent("calls", 1, 0, () => {
+    deliver = stage.breakCalls(1, 0);
+  });
+  shareAndProbe(stage);
+  deliver();
+  stage.pass(50);
+}
+
+function shareAndProbe(stage: Stage): void {
+  const { forwarded } = stage.world;
+  for (const request of forwarded.askTogether(1, ["append", "append"])) stage.expectReply(request);
+}
+
 function loseReplyAndCrash(stage: Stage) {
   const request = stage.forward(1, "append");
   let hasReplied = false;

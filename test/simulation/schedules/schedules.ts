@@ -46,6 +46,10 @@ const FIVE_AUTOMATIC = { ...AUTOMATIC, nodes: 5, writeQuorum: 2 };
 const NO_TOMBSTONES = { ...THREE, limits: { tombstoneMaxBytes: 0 } };
 /** Each batch fills a catch-up page. */
 const SMALL_PAGES = { ...THREE, limits: { catchUpBytes: 0, catchUpFits: true } };
+const SHARING = {
+  ...THREE,
+  forwarded: { clients: 2, thinkMs: 100, breakShare: 0.05, turnsPerSecond: 4, shareAfterMs: 0 },
+};
 const CHANGING = { ...THREE, membership: { spares: 1, defaultQuorum: false } };
 
 export const SCHEDULES = {
@@ -276,6 +280,9 @@ export const SCHEDULES = {
   },
   "pushes-lost": { finds: "repair-skipped", needs: SMALL_PAGES, play: losses.pushesLost },
   "removals-lost": { finds: "tombstones-early", needs: SMALL_PAGES, play: losses.removalsLost },
+  "shared-reply-lost": { finds: "probe-skipped", needs: SHARING, play: forwarded.sharedReplyLost },
+  "shared-overtaken": { finds: undefined, needs: SHARING, play: forwarded.sharedOvertaken },
+  "chunk-left-behind": { finds: "chunk-apart", needs: THREE, play: collections.chunkLeftBehind },
 } as const satisfies Record<string, Schedule>;
 
 export type ScheduleName = keyof typeof SCHEDULES;

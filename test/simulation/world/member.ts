@@ -14,6 +14,7 @@ import {
 } from "../../../src/simulation/group-machine.ts";
 import { createTraceLogger } from "../../../src/simulation/trace-logger.ts";
 import type { CollectionChecks } from "../collections/checks.ts";
+import type { ForwardedClients } from "../forwarded/clients.ts";
 import type { Candidates } from "../invariants/candidates.ts";
 import type { ForgottenLeaders } from "../invariants/forgotten-leaders.ts";
 import type { Proposals } from "../invariants/proposals.ts";
@@ -25,6 +26,7 @@ export interface Surroundings extends GroupWorld {
   readonly parameters: Parameters;
   readonly proposals: Proposals;
   readonly collections: CollectionChecks;
+  readonly forwarded: ForwardedClients;
   readonly candidates: Candidates;
   readonly forgotten: ForgottenLeaders;
   readonly hasLostFounder: boolean;
@@ -81,7 +83,7 @@ export class Member extends GroupMachine {
       createEngine: (leader) => {
         world.forgotten.elected(leader.epoch, this);
         world.proposals.observe(leader);
-        return world.collections.createEngine(leader, gate);
+        return world.forwarded.observe(world.collections.createEngine(leader, gate));
       },
       settings: settingsOf(world, this),
       logger,
@@ -125,6 +127,7 @@ function settingsOf(world: Surroundings, { slot, address }: Member): NodeSetting
     pendingBytes,
     ...parameters.limits,
     thriftAfterTurns: 0,
+    shareAfterMs: parameters.forwarded.shareAfterMs,
     ...memorySettingsOf(parameters, slot),
     failoverMs,
   };

@@ -6,6 +6,7 @@ import type { Transaction, TransactionAnswer } from "../../../../src/api/transac
 import type { ClusterProcess, WorkerWorld } from "../../../../src/simulation/cluster-machine.ts";
 import type { NodeMachine } from "../../../../src/simulation/machine.ts";
 import type { CollectionChecks } from "../../collections/checks.ts";
+import type { ForwardedClients } from "../../forwarded/clients.ts";
 import type { ForgottenLeaders } from "../../invariants/forgotten-leaders.ts";
 import type { DroppedReplicas } from "../invariants/dropped-replicas.ts";
 import type { ClusterParameters } from "../parameters.ts";
@@ -24,6 +25,7 @@ export interface Surroundings extends WorkerWorld<WorkerProcess> {
   readonly parameters: ClusterParameters;
   readonly collections: CollectionChecks;
   readonly forgotten: ForgottenLeaders;
+  readonly forwarded: ForwardedClients;
   readonly machines: readonly WorkerSite[];
   observe(leader: Proposer): void;
   died(machine: WorkerSite): void;

@@ -40,7 +40,7 @@ export class WorkerMachine extends ClusterMachine<WorkerProcess> {
       createEngine: (leader) => {
         if (leader.partition === 0) world.forgotten.elected(leader.epoch, this);
         world.observe(leader);
-        return world.collections.createEngine(leader, process.gate);
+        return world.forwarded.observe(world.collections.createEngine(leader, process.gate));
       },
       forward: (node) => createForwardPort(world, process, node),
       createCallee: () => createCallee(world, process),
@@ -70,6 +70,7 @@ function settingsOf(machine: WorkerMachine, parameters: ClusterParameters): Work
     linkQueueBytes,
     pendingBytes,
     ...parameters.limits,
+    shareAfterMs: parameters.forwarded.shareAfterMs,
     heartbeatIntervalMs: calls.heartbeatIntervalMs,
     rebalanceBytesPerSecond: parameters.rebalanceBytesPerSecond,
   };
