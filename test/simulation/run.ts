@@ -65,7 +65,7 @@ export function runSeed(options: RunOptions): RunResult {
   const parameters: Parameters = change === undefined ? drawn : { ...drawn, ...plain, ...change };
   const world = new World({ parameters, keepsTrace, sabotage });
   const clients = new GroupClients(world);
-  const faults = new GroupFaults(world);
+  const faults = new GroupFaults(world, clients);
   const hotKeys = new HotKeyClients(world);
   const undecided = simulate({ world, clients, hotKeys, faults });
   const sums = { faults: faults.count, undecided, sharedBatches: hotKeys.sharedBatches };

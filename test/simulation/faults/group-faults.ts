@@ -2,6 +2,7 @@
 
 import { routesBetween } from "../../../src/simulation/cuts.ts";
 import { createStream, logUniform } from "../../../src/simulation/draw.ts";
+import type { Clients } from "../clients.ts";
 import { stepWallClock, switchOff } from "../downtime/outage.ts";
 import { Interruptions } from "../members/interruptions.ts";
 import { MemberOperators } from "../members/member-operators.ts";
@@ -9,6 +10,7 @@ import { isKnownRollback } from "../rollback/known-rollback.ts";
 import type { Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 import { narrowed } from "./cut-patterns.ts";
+import { FailoverWithGaps } from "./failover-with-gaps.ts";
 import { Faults } from "./faults.ts";
 import { GroupVictims } from "./group-victims.ts";
 import type { FaultName } from "./names.ts";
@@ -39,9 +41,10 @@ export class GroupFaults extends Faults<Member> {
   protected readonly actions: Record<FaultName, () => void>;
   readonly #world: World;
   readonly #scenarios: Scenarios;
+  readonly #gaps: FailoverWithGaps;
   readonly #interruptions: Interruptions;
 
-  constructor(world: World) {
+  constructor(world: World, clients: Clients) {
     const random = createStream(world.parameters.seed, "misfortunes");
     const victims = new GroupVictims(world, random);
     super({ world, random, victims, downMsMax: 4_000 }, TARGETING);
@@ -50,6 +53,7 @@ export class GroupFaults extends Faults<Member> {
     const parts: ScenarioParts = { world, random, victims, operators, injector };
     this.#world = world;
     this.#scenarios = new Scenarios(parts);
+    this.#gaps = new FailoverWithGaps(parts, clients);
     this.memberOperators = new MemberOperators(parts);
     this.#interruptions = new Interruptions(parts, this.memberOperators);
     this.actions = this.#createActions(parts);
@@ -79,6 +83,7 @@ export class GroupFaults extends Faults<Member> {
       lostVote: () => this.#scenarios.loseVote(),
       isolateLeader: () => this.#scenarios.isolateLeader(),
       laggingFailover: () => this.#scenarios.laggingFailover(),
+      failoverWithGaps: () => this.#gaps.start(),
       slowLeader: () => this.#scenarios.slowLeader(),
       wrongAddress: () => this.#scenarios.wrongAddress(),
       changeQuorum: () => operators.changeQuorum(),

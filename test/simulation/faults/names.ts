@@ -50,6 +50,8 @@ export const FAULTS = {
   laggingFailover: { perSecond: 0.5 },
   slowLeader: { perSecond: 0.3, needsDisk: true },
   wrongAddress: { perSecond: 1 },
+  /** See failover-with-gaps.ts. */
+  failoverWithGaps: { perSecond: 3 },
   changeQuorum: { perSecond: 1 },
   changeDelay: { perSecond: 0.5 },
   /** Some routes drop large messages but deliver small ones. */

@@ -6,6 +6,8 @@ import { afterAll, expect, test } from "bun:test";
 import { BugSearch } from "../command/table.ts";
 import { QUICKLY_FOUND } from "./quickly-found.ts";
 
+/** These have a schedule too, but random runs must also keep reaching their situations. */
+const ALSO_SCRIPTED = ["most-advanced", "probe-skipped", "chunk-apart"] as const;
 const SEEDS_MAX = 300;
 /** The searches share the runs without a bug, so the first slow one takes longest. */
 const SEARCH_MS_MAX = 900_000;
@@ -13,7 +15,7 @@ const SEARCH_MS_MAX = 900_000;
 const search = new BugSearch({ workers: 1, partitioned: false });
 afterAll(() => search[Symbol.dispose]());
 
-test.each(QUICKLY_FOUND)(
+test.each([...QUICKLY_FOUND, ...ALSO_SCRIPTED])(
   "the simulator detects %s",
   async (bug) => {
     let seed = 1;
