@@ -9,6 +9,7 @@ import { SLICE_MS } from "../../scheduling/time-slice.ts";
 import { REMOVALS } from "../commands/removals.ts";
 import { commandOf } from "../commands/table.ts";
 import { BudgetExceeded, type Script } from "../lua/run.ts";
+import { runningMs } from "../lua/running-time.ts";
 import { hasFlag } from "../lua/shebang.ts";
 import { prefixOf } from "../pubsub/channels.ts";
 import { errorReply, failsOneCommand } from "../resp/errors.ts";
@@ -63,7 +64,7 @@ function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): In
 function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interpreted {
   const { scripts } = parts.server;
   const script = find(call.script as CalledScript, scripts);
-  const startedAtMs = performance.now();
+  const startedAtMs = runningMs();
   // The scripts of one MULTI share the budget, because nothing can run between them.
   const tally = view.work.scriptTally();
   const deadlineMs = startedAtMs + scripts.parts.scriptTimeoutMs - tally.spentMs;
@@ -84,7 +85,7 @@ function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interp
       ? scripts.stopped(script, error.budget, host.allowanceMs)
       : error;
   } finally {
-    tally.spentMs += performance.now() - startedAtMs - host.allowanceMs;
+    tally.spentMs += runningMs() - startedAtMs - host.allowanceMs;
   }
 }
 

@@ -13,6 +13,7 @@ import { REMOVALS } from "../commands/removals.ts";
 import { type InScript, runsInScripts, SCRIPT_COMMANDS } from "../commands/script-commands.ts";
 import { findCommand } from "../commands/table.ts";
 import { BudgetExceeded, type Script, type ScriptHost } from "../lua/run.ts";
+import { runningMs } from "../lua/running-time.ts";
 import { prefixOf, SHARD_MARK } from "../pubsub/channels.ts";
 import type { ChannelKind } from "../pubsub/envelope.ts";
 import { errorReply, failsOneCommand } from "../resp/errors.ts";
@@ -133,7 +134,7 @@ export class ScriptSession implements InScript, ScriptHost {
   }
 
   checkTime(reservedMs = 0): void {
-    const overMs = performance.now() + reservedMs - this.#run.deadlineMs;
+    const overMs = runningMs() + reservedMs - this.#run.deadlineMs;
     const lateMs = overMs - this.allowanceMs;
     if (lateMs > 0 && overMs > this.extend(lateMs)) throw new BudgetExceeded("time");
   }

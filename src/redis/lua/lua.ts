@@ -5,6 +5,7 @@ import { checkMemory } from "../../base/progress.ts";
 import { Interpreter } from "./interpreter.ts";
 import { HostFailure } from "./redis-library.ts";
 import { BudgetExceeded, type Run, type Script } from "./run.ts";
+import { runningMs } from "./running-time.ts";
 
 /** WebAssembly memory never shrinks, so an interpreter that has grown beyond this is dropped. */
 export const MAX_IDLE_BYTES = 32 * 1024 * 1024;
@@ -56,9 +57,9 @@ export class Lua {
     try {
       if (interpreter === undefined) {
         // The time to start an interpreter is not the script's.
-        untilMs -= performance.now();
+        untilMs -= runningMs();
         interpreter = new Interpreter(this.#memoryBytes);
-        untilMs += performance.now();
+        untilMs += runningMs();
       }
       const result = work(interpreter, untilMs);
       if (interpreter.sizeBytes <= MAX_IDLE_BYTES) this.#interpreter = interpreter;

@@ -22,6 +22,7 @@ import {
 import { OUT_OF_STACK } from "./metering.ts";
 import { adapter } from "./rewrite.ts";
 import { BudgetExceeded } from "./run.ts";
+import { runningMs } from "./running-time.ts";
 import { luaModule } from "./wasm-file.ts";
 
 /** A function that Lua can call. It takes the calling thread and returns the number of results. */
@@ -61,7 +62,7 @@ function compiledModules() {
   return modules;
 }
 
-/** A late script gets this much more time, so that a stall of the process fails no short one. */
+/** A late script gets this much more, because a pause of a virtual machine may count as running. */
 const GRACE_MS = 10;
 
 /** A Lua state with the standard libraries. It can reach nothing but the functions pushed here. */
@@ -134,7 +135,7 @@ export class Machine {
   checkDeadline(): void {
     // A script always ends, so running one counts as progress. These calls may be far apart.
     madeProgress(16);
-    const nowMs = performance.now();
+    const nowMs = runningMs();
     const overMs = nowMs - this.#deadlineMs;
     if (overMs < this.#extendedMs) return;
     this.#extendedMs = this.#extend?.(overMs - this.#extendedMs) ?? 0;

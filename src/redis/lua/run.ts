@@ -27,7 +27,7 @@ export interface Run {
   readonly args: readonly string[];
   /** The client's protocol. */
   readonly protocol: 2 | 3;
-  /** When the script is stopped, on the clock of `performance.now()`. */
+  /** When the script is stopped, on the clock of running-time.ts. */
   readonly deadlineMs: number;
   readonly host: ScriptHost;
 }

@@ -10,6 +10,7 @@ import { type ShareSettings, sharesOf } from "../../memory/shares.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { Lua } from "../lua/lua.ts";
 import { BudgetExceeded, type Script } from "../lua/run.ts";
+import { runningMs } from "../lua/running-time.ts";
 import { ScriptCache } from "./cache.ts";
 
 export interface ScriptsParts extends ShareSettings {
@@ -38,7 +39,7 @@ export class Scripts {
   compile(script: Script): string | undefined {
     const startedAtMs = performance.now();
     try {
-      return this.lua.compile(script, startedAtMs + this.parts.scriptTimeoutMs);
+      return this.lua.compile(script, runningMs() + this.parts.scriptTimeoutMs);
     } catch (error) {
       throw error instanceof BudgetExceeded ? this.stopped(script, error.budget) : error;
     } finally {

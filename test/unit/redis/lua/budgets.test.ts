@@ -5,6 +5,7 @@ import {
 } from "../../../../src/redis/lua/interpreter.ts";
 import { Lua, MAX_IDLE_BYTES } from "../../../../src/redis/lua/lua.ts";
 import { BudgetExceeded } from "../../../../src/redis/lua/run.ts";
+import { runningMs } from "../../../../src/redis/lua/running-time.ts";
 import { FULL_SUITE } from "../../../support/tier.ts";
 import { MIB, OK_HOST, run, scriptOf } from "./scripts.ts";
 
@@ -47,7 +48,7 @@ describe("the time budget stops", () => {
       "error(setmetatable({}, {__newindex = function() repeat until false end}))",
     ],
   ])("%s", (_, source) => {
-    const work = () => run(lua, source, { deadlineMs: performance.now() + 20 });
+    const work = () => run(lua, source, { deadlineMs: runningMs() + 20 });
     expect(budgetThatStops(lua, work)).toBe("time");
   });
 
@@ -60,6 +61,16 @@ describe("the time budget stops", () => {
     const source = "local t = {} for i = 1, 40 do t = {t, t} end return t";
     expect(budgetThatStops(lua, () => run(lua, source, { deadlineMs: 0 }))).toBe("time");
   });
+});
+
+test("time in which the thread does not run counts toward no budget", () => {
+  const lua = new Lua({ memoryBytes: 4 * MIB });
+  const call = () => {
+    Bun.sleepSync(60);
+    return "+OK\r\n";
+  };
+  const options = { deadlineMs: runningMs() + 50, host: { ...OK_HOST, call } };
+  expect(run(lua, "for i = 1, 3 do redis.call('PING') end return 1", options)).toBe(":1\r\n");
 });
 
 describe("the memory budget stops", () => {

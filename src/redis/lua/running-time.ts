@@ -1,0 +1,18 @@
+/** The clock of the scripts' budgets. It stands still while the thread is paused or gets no CPU. */
+
+/** Asking the system takes as long as a command of a script, so the wall clock fills in this much. */
+const SAMPLE_EVERY_MS = 1;
+
+let sampledAtMs = Number.NEGATIVE_INFINITY;
+let cpuMs = 0;
+
+/** How long this thread has run. A reading may be ahead by up to SAMPLE_EVERY_MS. */
+export function runningMs(): number {
+  const nowMs = performance.now();
+  if (nowMs - sampledAtMs > SAMPLE_EVERY_MS) {
+    const { user, system } = process.threadCpuUsage();
+    sampledAtMs = nowMs;
+    cpuMs = (user + system) / 1_000;
+  }
+  return cpuMs + (nowMs - sampledAtMs);
+}
