@@ -4,7 +4,7 @@ import { isChunkKey } from "./chunks.ts";
 import { idOfMember, isMemberKey } from "./collections/member-entry.ts";
 import type { Entry } from "./entry.ts";
 import { isInternal } from "./internal-keys.ts";
-import { type ReadEntry, readEntry } from "./reading.ts";
+import { asInitial, type ReadEntry, readEntry } from "./reading.ts";
 import type { Replica } from "./replica.ts";
 
 const PAGE_BUDGET = 64 * 1024;
@@ -28,7 +28,7 @@ export function* walkForBackup(
   const forgottenAtStart = replica.removals.floor;
   for (const entry of replica.all()) {
     const shown = entry.value === undefined ? undefined : read(entry);
-    yield shown?.ttlMs === 0 ? undefined : shown;
+    yield shown?.ttlMs === 0 ? undefined : shown && asInitial(shown);
   }
   for (;;) {
     if (replica.removals.floor > Math.max(position, forgottenAtStart)) {

@@ -1,7 +1,8 @@
 /** Entries as clients read them: with the version that they know, and a TTL for the expiry time. */
+import { chunkSize } from "./collections/member-chunks.ts";
 import { type Entry, versionOf, type WalkedEntry } from "./entry.ts";
 import { isInternal } from "./internal-keys.ts";
-import type { Value } from "./value.ts";
+import { isCollection, type Value } from "./value.ts";
 import type { Version } from "./version.ts";
 
 export interface ReadEntry extends Value, Version {
@@ -10,6 +11,14 @@ export interface ReadEntry extends Value, Version {
   readonly ttlMs?: number | undefined;
   /** The size of the stored value, if a listing left it out. */
   readonly valueBytes?: number | undefined;
+  /** Set if a backup can't have received an earlier state of the members in this entry. */
+  readonly isInitial?: true;
+}
+
+/** Sets `isInitial` where it matters: for the chunks of lists and streams, and for their ends. */
+export function asInitial(entry: ReadEntry): ReadEntry {
+  const hasPart = isCollection(entry.type) || chunkSize(entry.key) > 0;
+  return hasPart ? { ...entry, isInitial: true } : entry;
 }
 
 /**

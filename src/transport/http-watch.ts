@@ -88,9 +88,9 @@ function readEvent(line: string): ReplicaEvent {
 function readItem(text: string): ReadEntry {
   const members = memberTexts(text);
   const type = members.get("metadataOf");
-  return type === undefined
-    ? readEntry(members)
-    : { ...readEntry(members), type: JSON.parse(type) };
+  const stored = readEntry(members);
+  const entry = type === undefined ? stored : { ...stored, type: JSON.parse(type) };
+  return members.has("initial") ? { ...entry, isInitial: true } : entry;
 }
 
 /** Awaits the promise, and closes the connection if that takes longer than the limit. */

@@ -9,7 +9,7 @@ import { chunkedBytes } from "../entries/chunks.ts";
 import type { Entry } from "../entries/entry.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import { Quota } from "../entries/quota.ts";
-import type { ReadEntry } from "../entries/reading.ts";
+import { asInitial, type ReadEntry } from "../entries/reading.ts";
 import type { Replica } from "../entries/replica.ts";
 import { DroppedDeletes } from "./dropped-deletes.ts";
 import { EventWaiter } from "./event-waiter.ts";
@@ -106,6 +106,8 @@ export class GroupWatch implements Watch {
   readonly #quota = new Quota();
   /** The feed's position at the first scan. What lies beyond it was written since. */
   #firstEnd: number | undefined;
+  /** A backup that began with nothing gets only one state of each key up to this position. */
+  #initialUpTo = 0;
 
   /** Throws `invalid_request` for a malformed token. */
   constructor(feed: Feed, options: WatchOptions) {
@@ -217,6 +219,7 @@ export class GroupWatch implements Watch {
   /** Switches back to scanning, because the feed was interrupted. */
   scanAgain(): void {
     this.dropped?.abandon();
+    this.#initialUpTo = 0;
     this.#leaveLive();
     // The chunks that its unread events need may be gone.
     if (this.#unread !== undefined) this.#waiting = [this.#reset()];
@@ -271,6 +274,7 @@ export class GroupWatch implements Watch {
     const isFirst = this.#position === 0;
     if (isFirst) {
       this.#begunAt = feed.forgotten;
+      if (this.dropped !== undefined) this.#initialUpTo = feed.position;
     }
     const page = feed.scan(this.#position, this);
     if (page === undefined) {
@@ -365,7 +369,13 @@ export class GroupWatch implements Watch {
   #eventsOf(token: string, changes: readonly (readonly Entry[])[]): WatchEvent[] {
     return changes
       .filter((entries) => entries.length > 0)
-      .map((entries) => ({ type: "changes", token, entries: this.#feed.read(entries) }));
+      .map((entries) => ({ type: "changes", token, entries: this.#read(entries) }));
+  }
+
+  #read(entries: readonly Entry[]): ReadEntry[] {
+    const read = this.#feed.read(entries);
+    const isInitial = entries.every(({ sequence }) => sequence <= this.#initialUpTo);
+    return isInitial ? read.map(asInitial) : read;
   }
 
   #reset(): WatchEvent {

@@ -38,10 +38,18 @@ export function keyLine(entry: ReadEntry, partition: number | undefined, sinceMs
   return `{${name},${type === undefined ? field.replace(/[\r\n]+/g, " ") : field}${ends}}`;
 }
 
-/** Beyond this many, every part counts as written before. */
+/** Beyond this many, every part that changes during the backup counts as written before. */
 const PARTS_KNOWN_MAX = 50_000;
 /** The part that the metadata of a list or stream holds. No chunk has this name. */
 const ENDS = "ends";
+
+interface Part {
+  /** How each of its lines begins. */
+  readonly head: string;
+  readonly type: CollectionType;
+  readonly part: string;
+  readonly isInitial: true | undefined;
+}
 
 /** Writes the members of one backup. */
 export class MemberLines {
@@ -49,13 +57,13 @@ export class MemberLines {
   readonly #parts = new Set<string>();
 
   /** The lines for the entry of a member or a chunk. */
-  ofEntry({ key, value }: ReadEntry, partition: number | undefined): string[] {
+  ofEntry({ key, value, isInitial }: ReadEntry, partition: number | undefined): string[] {
     const id = idOfMember(key);
     const [type, head] = [typeOfId(id), `{"in":${idText(id, partition)}`];
     const size = chunkSize(key);
     if (size > 0) {
       const part = `${btoa(shortNameIn(key).slice(0, -1))}.${size}`;
-      return this.#ofPart(head, type, part, value ?? "");
+      return this.#ofPart({ head, type, part, isInitial }, value ?? "");
     }
     if (value === undefined) {
       // The key of a group record holds its whole name.
@@ -67,23 +75,24 @@ export class MemberLines {
 
   /** The lines of the members that this key's entry holds itself. */
   ofKey(entry: ReadEntry, partition: number | undefined): string[] {
-    const { type, value } = entry;
+    const { type, value, isInitial } = entry;
     if (!isCollection(type) || value === undefined) return [];
     const { extra, isPacked, ends } = parseMetadata(value);
     const head = `{"in":${ownIdText(entry, partition)}`;
-    if (ends !== undefined) return this.#ofPart(head, type, ENDS, ends.head + ends.tail);
+    if (ends) return this.#ofPart({ head, type, part: ENDS, isInitial }, ends.head + ends.tail);
     return isPacked ? packedToJson(type, extra, true).map((it) => `${head},"member":${it}}`) : [];
   }
 
-  #ofPart(head: string, type: CollectionType, part: string, packed: string): string[] {
+  #ofPart({ head, type, part, isInitial }: Part, packed: string): string[] {
     const lines = packedToJson(type, packed, true).map(
       (member) => `${head},"part":"${part}","member":${member}}`,
     );
     const parts = this.#parts;
-    if (parts.size === PARTS_KNOWN_MAX || parts.has(head + part)) {
+    const isFull = parts.size === PARTS_KNOWN_MAX;
+    if (!isInitial && (isFull || parts.has(head + part))) {
       return [`${head},"replaces":"${part}"}`, ...lines];
     }
-    if (lines.length > 0) parts.add(head + part);
+    if (lines.length > 0 && !isFull) parts.add(head + part);
     return lines;
   }
 }

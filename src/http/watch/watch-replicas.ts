@@ -74,10 +74,11 @@ function eventText(event: ReplicaEvent, isBackup: boolean): string {
   const items = entries.map((entry) => {
     const { ttlMs, type } = entry;
     const ttlText = ttlMs === undefined ? "" : `,"ttl":"${Math.ceil(ttlMs)}ms"`;
+    const more = entry.isInitial ? `${ttlText},"initial":true` : ttlText;
     // Workers exchange stored keys, whose escapes JSON preserves.
     const keyText = `"key":${JSON.stringify(entry.key)}`;
-    if (!isBackup || !isCollection(type)) return changeText(entry, ttlText, keyText);
-    return changeText({ ...entry, type: "bytes" }, `${ttlText},"metadataOf":"${type}"`, keyText);
+    if (!isBackup || !isCollection(type)) return changeText(entry, more, keyText);
+    return changeText({ ...entry, type: "bytes" }, `${more},"metadataOf":"${type}"`, keyText);
   });
   return `${JSON.stringify(about).slice(0, -1)},"items":[${items.join(",")}]}\n`;
 }
