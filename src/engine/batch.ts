@@ -31,8 +31,9 @@ import { type Interpreter, type OpenBatch, View } from "./view.ts";
 const BYTES_MAX = 1024 * 1024;
 /** The work counted on top of the values, for each key that a request writes and at least once. */
 const KEY_BYTES = 1024;
-/** The same for each member that it reads. */
+/** The same for each member that it reads, and for each that it only passes over. */
 const READ_BYTES = 64;
+const EXAMINED_BYTES = 8;
 /** Fewer writes are too far apart in an index to gain from sorting. */
 const SORTED_ABOVE = 512;
 
@@ -190,10 +191,11 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     }
     request.timing?.startQuorum(this.#leader);
     this.#participants.push({ request, wrote, error });
-    const { touchedBytes, writtenBytes, membersRead } = view.work;
+    const { touchedBytes, writtenBytes, membersRead, membersExamined } = view.work;
     const bytes =
       Math.max(touchedBytes, writtenBytes) +
       READ_BYTES * membersRead +
+      EXAMINED_BYTES * membersExamined +
       KEY_BYTES * (view.writes.items.length || 1);
     const isLast = request.versioned && INJECTED_BUG !== "version-shared";
     this.#bytes += isLast ? Number.POSITIVE_INFINITY : bytes;

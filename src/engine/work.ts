@@ -25,6 +25,7 @@ const LIMITS = {
   },
   members: { max: 1_000_000, old: 50_000, does: "writes", of: "members", advice: "split it" },
   keys: { max: 1_000_000, old: 100_000, does: "writes", of: "keys", advice: "split it" },
+  passes: { max: 200_000_000, old: 250_000, does: "examines", of: "members", advice: "split it" },
   scans: { max: 2 ** 31, old: 2 ** 27, does: "examines", of: "bytes", advice: "split it" },
 } as const;
 
@@ -34,6 +35,10 @@ const WRITTEN_BYTES_MAX = 88 * 1024 ** 2;
 const FRAMING_BYTES = 24;
 /** The memory of a member that a command holds, and of an entry until it is sent and stored. */
 const MEMORY = { perRead: 160, perMember: 1_024, perKey: 640, perWrittenByte: 3 };
+/** What a lookup counts toward the members that are examined. Each member of a chunk counts 1. */
+export const LOOKUP_COST = 4;
+/** About the size of a member's key. */
+const MEMBER_KEY_BYTES = 48;
 /** Memory is checked after this many steps. */
 const STEPS = 256;
 /** Limits the digits that one request adds. `1e4000` is short to send but long to add. */
@@ -44,6 +49,9 @@ export class ScriptTally {
   /** The distinct keys and members, after the first few steps. */
   keys = 0;
   members = 0;
+  /** What the distinct searches have examined: all of them, and the longest. */
+  examined = 0;
+  longestSearch = 0;
   /** How long they have run, beyond the time that they were granted. */
   spentMs = 0;
   earnedMs = 0;
@@ -58,6 +66,8 @@ export class Work {
   membersRead = 0;
   /** How many of those the current command may still hold. */
   membersHeld = 0;
+  /** Those that were only passed over. They take time, but no memory. */
+  membersExamined = 0;
   readonly #source: ReadSource;
   #membersWritten = 0;
   #keysWritten = 0;
@@ -165,6 +175,42 @@ export class Work {
     if (this.#step() && name !== undefined) this.#see("members", id, name);
   }
 
+  /** Counts members that a search has passed over. `cost` is higher if they took longer. */
+  examined(count: number, cost = count): void {
+    this.membersExamined += this.mayBeLong ? cost : count;
+    this.#check("passes", this.membersExamined);
+    madeProgress(Math.ceil(cost / 64));
+  }
+
+  /** Ends a search that began at this `membersExamined`. Repeating it earns a script nothing. */
+  searched(search: string, examinedBefore: number): void {
+    const tally = this.#scripts;
+    if (tally === undefined || this.membersExamined <= 8 * STEPS) return;
+    this.#seen ??= SeenSet.take();
+    if (!this.#seen.add("?", search)) return;
+    const examined = this.membersExamined - examinedBefore;
+    tally.examined += examined;
+    tally.longestSearch = Math.max(tally.longestSearch, examined);
+  }
+
+  /**
+   * Runs a search whose lookups count as examined. Only the results count as read, and only if the
+   * reply has them, which `bytesOf` then measures.
+   */
+  passing<Found>(args: readonly string[], find: () => Found[], bytesOf?: (one: Found) => number) {
+    const { membersRead, membersExamined } = this;
+    const found = this.unheld(find);
+    const kept = bytesOf === undefined ? 0 : found.length;
+    const passed = Math.max(0, this.membersRead - membersRead - kept);
+    this.membersRead -= passed;
+    this.membersHeld += kept;
+    this.examined(passed, LOOKUP_COST * passed);
+    this.searched(args.join(" "), membersExamined);
+    if (bytesOf !== undefined) for (const one of found) this.touched(bytesOf(one));
+    this.checkTouched();
+    return found;
+  }
+
   /** Counts bytes of a string that take time to examine, but no memory. */
   scanned(bytes: number): void {
     this.#scannedBytes += bytes;
@@ -184,12 +230,32 @@ export class Work {
     this.#step();
   }
 
-  checkMemory(furtherReads = 0): void {
-    const bytes =
+  /** How many more entries of members may be removed within this share of the limits. */
+  removalsLeft(share = 1): number {
+    const max = LIMITS.members[this.mayBeLong ? "max" : "old"];
+    const freeBytes = share * (this.#source.workBytesMax ?? Infinity) - this.#memoryBytes(0);
+    const inMemory = freeBytes / (MEMORY.perMember + MEMORY.perWrittenByte * MEMBER_KEY_BYTES);
+    return Math.floor(Math.min(share * max - this.#membersWritten, inMemory));
+  }
+
+  /** Whether this many members may be read and written again, with room to spare. */
+  canCopy(count: number, bytes: number): boolean {
+    const isReadable = 2 * (this.#touchedBytes + bytes) <= this.#touchedBytesMax;
+    const writes = count + (MEMORY.perWrittenByte * bytes) / MEMORY.perMember;
+    return isReadable && writes <= this.removalsLeft(1 / 2);
+  }
+
+  #memoryBytes(furtherReads: number): number {
+    return (
       MEMORY.perRead * (this.membersHeld + furtherReads) +
       MEMORY.perMember * this.#membersChanged +
       MEMORY.perKey * this.#keysWritten +
-      MEMORY.perWrittenByte * this.writtenBytes;
+      MEMORY.perWrittenByte * this.writtenBytes
+    );
+  }
+
+  checkMemory(furtherReads = 0): void {
+    const bytes = this.#memoryBytes(furtherReads);
     const bytesMax = this.#source.workBytesMax ?? Number.POSITIVE_INFINITY;
     if (bytes <= bytesMax) return;
     throw refusal(

@@ -54,11 +54,11 @@ export class MemberOrder extends PendingOrder<CollectionMember> {
     return this.#index.memberAt(this.#lastRead, values);
   }
 
-  /** Whether the element of a list with this rank has this value. It copies nothing. */
-  hasValueAt(rank: number, value: string): boolean {
+  /** See CollectionIndex. It copies nothing. */
+  mismatchAt(rank: number, value: string): number {
     const found = this.find(rank);
-    if (typeof found !== "number") return found.value === value;
-    return this.#index.hasValueAt(this.#start + found, value);
+    if (typeof found !== "number") return Number(found.value !== value);
+    return this.#index.mismatchAt(this.#start + found, value);
   }
 
   apply({ sortKey, member }: MemberChange): void {

@@ -174,12 +174,32 @@ export class ChunkedMembers {
     this.#shrink(ranks.length);
   }
 
-  /** The most members from the start, up to `count`, that make up whole parts. */
-  inWholeParts(count: number): number {
+  /**
+   * Removes whole parts from the start, with up to `count` members and within this share of the
+   * request's limits. It returns the number of members, which count as no reads.
+   */
+  dropParts(count: number, share: number): number {
+    const { work } = this.#view;
     const inEntries = this.size - this.#head.size - this.#tail.size;
     // XADD asks for each entry, and the average chunk answers most calls without the index.
+    if (count < this.#head.size) return 0;
     if (this.#head.size === 0 && count * this.#entries.size < inEntries) return 0;
-    return count >= this.count() ? this.size : this.#locate(count).start;
+    const size = this.count();
+    while (this.size > 0 && work.removalsLeft(share) > 0) {
+      const { part, end } = this.#locate(0);
+      if (size - this.size + end > count) break;
+      if (part.chunk === undefined) this.#entries.delete(part.name);
+      else {
+        const bytes = part.chunk
+          .all()
+          .reduce((sum, it) => sum + it.name.length + it.value.length, 0);
+        this.#entries.bytes = Math.max(0, this.#entries.bytes - bytes);
+        work.removedPacked();
+        this.#replace(part, []);
+      }
+      this.#shrink(end);
+    }
+    return size - this.size;
   }
 
   rank(position: string): number {
@@ -202,9 +222,13 @@ export class ChunkedMembers {
 
   /** Returns 0 if this member has the value, and otherwise how many a search can pass. */
   passed(rank: number, value: string, from: End): number {
+    // A chunk of one member looks like a single one here, but it can't have a long value.
+    if (this.#isSingleAt(rank) && !isShort(value)) {
+      return this.#entries.passed(rank - this.#head.size, value);
+    }
     const { part, start, end } = this.#locate(rank);
-    if (part.chunk === undefined) return Number(!this.#entries.order.hasValueAt(part.index, value));
-    if (part.chunk.text.includes(value)) return Number(part.chunk.at(rank - start).value !== value);
+    if (part.chunk === undefined) return this.#entries.passed(part.index, value);
+    if (!part.chunk.lacks(value)) return Number(part.chunk.at(rank - start).value !== value);
     return from === "first" ? end - rank : rank - start + 1;
   }
 

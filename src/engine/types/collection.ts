@@ -33,6 +33,7 @@ import {
 import { PackedMembers, type PackedOrder } from "../../entries/collections/packed-members.ts";
 import { type View, wrongType } from "../view.ts";
 import { ChunkedMembers } from "./chunked-members.ts";
+import { COPIED_ABOVE, copiesRest, type Rest } from "./copy-rest.ts";
 import { SeparateMembers } from "./separate-members.ts";
 
 /** A page of a scan. `cursor` is 0 on the last one. */
@@ -100,10 +101,6 @@ export class Collection {
 
   protected get chunks(): ChunkedMembers | undefined {
     return this.#members instanceof ChunkedMembers ? this.#members : undefined;
-  }
-
-  protected get isPacked(): boolean {
-    return this.#members instanceof PackedMembers;
   }
 
   /** What the type keeps in the metadata. Setting it creates an absent stream. */
@@ -192,6 +189,13 @@ export class Collection {
     return this.held(this.#members.at(rank, values));
   }
 
+  /** See ChunkedMembers. */
+  protected passed(rank: number, value: string, from: End): number {
+    const members = this.#members;
+    if (members instanceof PackedMembers) return Number(members.at(rank).value !== value);
+    return members.passed(rank, value, from);
+  }
+
   protected held(member: CollectionMember): CollectionMember {
     this.view.work.membersHeld += 1;
     this.view.countRead(this.#id, member);
@@ -219,19 +223,36 @@ export class Collection {
   /** Removes the members of `slice(start, end)`, or if that is less work, copies the others. */
   deleteSlice(start: number, end: number, records = 0): void {
     const { length } = this;
-    if (end - start <= COPIED_ABOVE || end - start <= (length + records) / 2) {
-      this.deleteAt(range(start, end));
-    } else this.replace([...this.slice(0, start), ...this.slice(end, length)]);
+    const [before, after] = [[0, start] as const, [end, length] as const];
+    if (this.copies({ ranks: [before, after], records })) {
+      this.replace([...this.slice(0, start), ...this.slice(end, length)]);
+    } else this.deleteAt(range(start, end));
   }
 
   /** Like `deleteSlice`, for the members on both sides of this slice. */
   keepSlice(start: number, end: number): void {
     const { length } = this;
-    if (length - (end - start) > Math.max(COPIED_ABOVE, length / 2)) {
+    if (this.copies({ ranks: [[start, end]], records: 0 })) {
       this.replace(this.slice(start, end));
-      return;
+    } else this.deleteAt([...range(0, start), ...range(end, length)]);
+  }
+
+  protected copies(rest: Rest, isExact = true): boolean {
+    return copiesRest(this.view.work, this.#members, rest, isExact);
+  }
+
+  /** Removes up to `count` members from the start, as `dropParts` does, and returns how many. */
+  protected dropFirst(count: number, share: number): number {
+    const { chunks } = this;
+    const { work } = this.view;
+    if (chunks === undefined) {
+      const ranks = range(0, Math.min(count, work.removalsLeft(share)));
+      this.deleteAt(ranks);
+      return ranks.length;
     }
-    this.deleteAt([...range(0, start), ...range(end, length)]);
+    const dropped = work.unheld(() => chunks.dropParts(count, share), Infinity);
+    if (dropped > 0) this.#save();
+    return dropped;
   }
 
   /** Removes up to `count` members at one end, and returns them from that end inward. */
@@ -358,7 +379,5 @@ export function range(start: number, end: number): number[] {
 
 /** It stays empty, because the first member creates another form. */
 const ABSENT = new PackedMembers("");
-/** Removing up to this many members one by one is quick enough. */
-const COPIED_ABOVE = 64;
 /** A pop copies the remaining members only above this, because they take room from its reply. */
 const TAKEN_SINGLY_MAX = 10_000;

@@ -4,13 +4,10 @@
  */
 
 import type { CollectionType } from "../../base/collection-types.ts";
-import {
-  type CollectionMember,
-  type End,
-  prefixOf,
-} from "../../entries/collections/member-entry.ts";
+import type { CollectionMember, End } from "../../entries/collections/member-entry.ts";
 import { fromSortable, toSortable } from "../../entries/collections/sortable.ts";
 import type { View } from "../view.ts";
+import { LOOKUP_COST } from "../work.ts";
 import { Collection } from "./collection.ts";
 
 export class List extends Collection {
@@ -48,24 +45,24 @@ export class List extends Collection {
   /** Yields the ranks of the elements with this value, among `searched` from one end. */
   *ranksOf(value: string, from: End, searched = Number.POSITIVE_INFINITY): Generator<number> {
     const { length } = this;
-    const steps = Math.min(length, searched);
-    for (let step = 0; step < steps; step++) {
-      step = this.#search(value, from, step, steps);
-      if (step < steps) yield from === "first" ? step : length - 1 - step;
+    const { work } = this.view;
+    const [steps, examinedBefore] = [Math.min(length, searched), work.membersExamined];
+    try {
+      for (let step = 0; step < steps; step++) {
+        step = this.#search(value, from, step, steps);
+        if (step < steps) yield from === "first" ? step : length - 1 - step;
+      }
+    } finally {
+      work.searched(`${this.id} ${length} ${from} ${value}`, examinedBefore);
     }
   }
 
   /** Returns the first step at which it finds the value, or `end`. A generator would be slower. */
   #search(value: string, from: End, start: number, end: number): number {
-    const { chunks, length } = this;
-    const order = chunks || this.isPacked ? undefined : this.view.orderOf(prefixOf(this.id));
+    const { length } = this;
     for (let step = start; step < end; ) {
-      const rank = from === "first" ? step : length - 1 - step;
-      const passed =
-        chunks?.passed(rank, value, from) ??
-        Number(!(order?.hasValueAt(rank, value) ?? this.at(rank).value === value));
-      for (let at = 0; at < (passed || 1); at++)
-        this.view.work.readMember(this.id, from === "first" ? rank + at : rank - at);
+      const passed = this.passed(from === "first" ? step : length - 1 - step, value, from);
+      this.view.work.examined(passed || 1, Math.max(passed, LOOKUP_COST));
       if (passed === 0) return step;
       step += passed;
     }

@@ -18,6 +18,9 @@ import {
 import { MEMBER_BYTES } from "../../entries/collections/metadata.ts";
 import type { View } from "../view.ts";
 
+/** Comparing this many bytes takes about as long as passing over an element. */
+const BYTES_PER_EXAMINED = 64;
+
 export class SeparateMembers {
   size: number;
   bytes: number;
@@ -98,6 +101,14 @@ export class SeparateMembers {
 
   at(rank: number, values: boolean): CollectionMember {
     return this.order.at(rank, values);
+  }
+
+  /** Like ChunkedMembers.passed. Long elements that are nearly equal count as several. */
+  passed(rank: number, value: string): number {
+    const compared = this.order.mismatchAt(rank, value);
+    if (compared > BYTES_PER_EXAMINED)
+      this.#view.work.examined(0, Math.floor(compared / BYTES_PER_EXAMINED));
+    return Math.sign(compared);
   }
 
   #record(key: string, place: CollectionMember, member: CollectionMember | undefined): void {

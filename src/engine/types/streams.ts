@@ -24,6 +24,9 @@ import { Collection, range } from "./collection.ts";
 /** Which entries a trim keeps: the newest so many, or those from an ID on. */
 export type Retention = { readonly maxLength: number } | { readonly minId: StreamId };
 
+/** A trim with `~` copies the remaining entries only if it removes more than this. */
+const DROPPED_MAX = 10_000;
+
 export class Stream extends Collection {
   #history: StreamHistory | undefined;
 
@@ -158,17 +161,23 @@ export class Stream extends Collection {
     return excess;
   }
 
-  /** Like `trim`, but removes at most `limit` entries, and only whole chunks. */
-  trimPartly(retention: Retention, limit: number): number {
-    const { chunks } = this;
-    const isByLength = chunks !== undefined && "maxLength" in retention;
-    const most = Math.min(
-      limit,
-      isByLength ? this.size - retention.maxLength : this.#excess(retention),
-    );
-    const count = most <= 0 ? 0 : (chunks?.inWholeParts(most) ?? most);
-    if (count > 0) this.deleteAt(range(0, count));
-    return count;
+  /**
+   * Like `trim`, but removes at most `limit` entries, and leaves the last chunk that is due in part.
+   * It stops at this share of the request's limits, where a refusal would let the stream grow.
+   */
+  trimPartly(retention: Retention, limit: number, share = 1): number {
+    const isByLength = this.chunks !== undefined && "maxLength" in retention;
+    const due = isByLength ? this.size - retention.maxLength : this.#excess(retention);
+    if (due <= 0) return 0;
+    if (due <= limit && due > DROPPED_MAX) {
+      const rest = { ranks: [[due, this.length] as const], records: this.#records?.size ?? 0 };
+      if (this.copies(rest, false)) return this.trim(retention);
+    }
+    const count = this.dropFirst(Math.min(due, limit), share);
+    if (count === 0 || due < limit || this.view.work.removalsLeft(share) <= 0) return count;
+    // Redis's chunks have 100 entries, so it removes all of a round limit.
+    this.deleteAt(range(0, limit - count));
+    return limit;
   }
 
   #excess(retention: Retention): number {

@@ -97,6 +97,11 @@ export class PackedMembers {
     return { name, value: this.text.slice(this.#valueStart, this.#end) };
   }
 
+  /** Whether no member has this value. It is much quicker than a walk, but may miss that. */
+  lacks(value: string): boolean {
+    return !this.text.includes(lengthOf(value) + value);
+  }
+
   all(): CollectionMember[] {
     const members: CollectionMember[] = [];
     for (this.#rewind(); this.#next(); ) members.push(this.at(this.#rank));

@@ -119,15 +119,17 @@ export class CollectionIndex {
     return memberOf(key, stored as string);
   }
 
-  /** Whether the member with this rank stores exactly this byte string. */
-  hasValueAt(rank: number, value: string): boolean {
+  /** Returns 0 if this member stores this byte string, and otherwise how many bytes it compared. */
+  mismatchAt(rank: number, value: string): number {
     const { bytes, bodyStart, bodyEnd } = this.#records.body(this.#members.ordered().at(rank));
     const start = valueStartAt(bytes, bodyStart);
-    if (bodyEnd - start !== value.length) return false;
-    // The IDs of jobs often differ only at their end.
-    let at = value.length - 1;
-    while (at >= 0 && bytes[start + at] === value.charCodeAt(at)) at--;
-    return at < 0;
+    if (bodyEnd - start !== value.length) return 1;
+    // Jobs often differ only in an ID, at their start or at their end.
+    for (let low = 0, high = value.length - 1; low <= high; low++, high--) {
+      if (bytes[start + high] !== value.charCodeAt(high)) return 2 * low + 1;
+      if (bytes[start + low] !== value.charCodeAt(low)) return 2 * low + 2;
+    }
+    return 0;
   }
 
   /** The lowest ID from this one on that has members. */

@@ -117,7 +117,10 @@ function position(args: Args, session: Session, view: View): Reply {
     .ranksOf(args[2] ?? "", rank < 0 ? "last" : "first", searched || length)
     .drop(Math.min(Math.abs(rank) - 1, length))
     .take(count === undefined ? 1 : Math.min(count || length, length));
-  const found = [...matches].map(integer);
+  const found = Array.from(matches, (index) => {
+    view.work.readMember(list.id, index);
+    return integer(index);
+  });
   return count === undefined ? (found[0] ?? nil(session.protocol)) : array(found);
 }
 

@@ -165,3 +165,7 @@ export function randomMembers(
     return collection.at(rank, values);
   });
 }
+
+export function lengthOf({ length }: { readonly length: number }): number {
+  return length;
+}

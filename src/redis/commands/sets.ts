@@ -12,6 +12,7 @@ import {
   allOf,
   bulkOrNil,
   deleting,
+  lengthOf,
   listOf,
   nameOf,
   randomMembers,
@@ -63,16 +64,21 @@ function setOf(names: readonly string[], { protocol }: Session): Reply {
 }
 
 function combining(combine: Combine): Command {
-  function evaluate([, ...keys]: Args, session: Session, view: View): Reply {
-    return setOf(combine(keys.map((key) => open(key, session, view))), session);
+  function evaluate(args: Args, session: Session, view: View): Reply {
+    const sets = args.slice(1).map((key) => open(key, session, view));
+    return setOf(
+      view.work.passing(args, () => combine(sets), lengthOf),
+      session,
+    );
   }
   return reads(-2, evaluate, ALL_KEYS);
 }
 
 function storing(combine: Combine, event: EventType): Command {
-  function evaluate([, to, ...from]: Args, session: Session, view: View): Reply {
-    const names = combine(from.map((key) => open(key, session, view)));
-    const key = toKey(to, session);
+  function evaluate(args: Args, session: Session, view: View): Reply {
+    const sets = args.slice(2).map((key) => open(key, session, view));
+    const names = view.work.passing(args, () => combine(sets), lengthOf);
+    const key = toKey(args[1], session);
     if (view.has(key)) view.delete(key);
     new MemberSet(view, key).replace(names.map((name) => ({ name, value: "" })));
     return integer(names.length);
@@ -113,7 +119,7 @@ function move([, from, to, name = ""]: Args, session: Session, view: View): Repl
 function countCommon(args: Args, session: Session, view: View): Reply {
   const { keys, limit } = commonOptions(args);
   const sets = keys.map((key) => open(key, session, view));
-  return integer(intersection(sets, limit).length);
+  return integer(view.work.passing(args, () => intersection(sets, limit)).length);
 }
 
 function commonOptions(args: Args): { keys: Args; limit: number } {

@@ -40,12 +40,19 @@ function listing(combine: Combine, allowed: readonly Option[], reply = inOrder):
   function evaluate(args: Args, session: Session, view: View): Reply {
     const operands = inputKeys(args, 1, session).map((key) => openOperand(view, key));
     const options = parseOptions(args.slice(2 + operands.length), operands.length, allowed);
-    return reply(combine(operands, options, options.limit), session, options.withScores);
+    const find = () => combine(operands, options, options.limit);
+    const found = view.work.passing(args, find, reply === inOrder ? bytesOf : undefined);
+    return reply(found, session, options.withScores);
   }
   return reads(-3, evaluate, {
     keys: [0, 0, 0],
     keysUsed: (args, session) => inputKeys(args, 1, session),
   });
+}
+
+/** A score is stored in eight bytes. */
+function bytesOf({ member }: Scored): number {
+  return member.length + 8;
 }
 
 function inOrder(members: Scored[], session: Session, withScores: boolean): Reply {
@@ -56,7 +63,8 @@ function storing(combine: Combine, allowed: readonly Option[], event: EventType)
   function evaluate(args: Args, session: Session, view: View): Reply {
     const operands = inputKeys(args, 2, session).map((key) => openOperand(view, key));
     const options = parseOptions(args.slice(3 + operands.length), operands.length, allowed);
-    return store(toKey(args[1], session), combine(operands, options, options.limit), view);
+    const found = view.work.passing(args, () => combine(operands, options, options.limit), bytesOf);
+    return store(toKey(args[1], session), found, view);
   }
   return writes(-4, stores(event), evaluate, {
     keysUsed: (args, session) => [toKey(args[1], session), ...inputKeys(args, 2, session)],

@@ -15,6 +15,7 @@ import { array, echoed, integer, nil, type Reply, ReplyError } from "../resp/rep
 import type { Commands, Session } from "../session/client.ts";
 import { toInteger } from "./arguments.ts";
 import { OWN_EVENTS } from "./events.ts";
+import { lengthOf } from "./members.ts";
 import { reads, writes } from "./shapes.ts";
 import { noKeyOrGroup, toName } from "./stream-groups.ts";
 import { entriesOf, toEnd, toStart } from "./stream-reads.ts";
@@ -59,6 +60,10 @@ function summary(group: ConsumerGroup, { protocol }: Session): Reply {
 }
 
 function list(args: Args, session: Session, view: View): Reply {
+  return array(view.work.passing(args, () => rowsOf(args, session, view), lengthOf));
+}
+
+function rowsOf(args: Args, session: Session, view: View): Reply[] {
   if (args.length < 6 || args.length > 9) throw syntaxError();
   const hasIdle = args[3]?.toUpperCase() === "IDLE";
   const idleMsMin = hasIdle ? toInteger(args[4]) : 0;
@@ -79,7 +84,7 @@ function list(args: Args, session: Session, view: View): Reply {
     view.work.touched(row.length);
     view.work.checkTouched();
   }
-  return array(rows);
+  return rows;
 }
 
 interface Claim {

@@ -18,11 +18,10 @@ import { toInteger, toKey, toValue } from "./arguments.ts";
 import { changes, notify, OWN_EVENTS } from "./events.ts";
 import { writes } from "./shapes.ts";
 
-/**
- * How many entries a trim with `~` removes at most. A script may add many entries, and must stay
- * within the limit on written members even if the stream is far too long.
- */
-const TRIMMED_MAX = { xadd: 100, xtrim: 10_000 } as const;
+/** How many entries a trim with `~` removes at most without LIMIT, as in Redis. */
+const DEFAULT_LIMIT = 10_000;
+/** A trim leaves the rest of its request's limits to the other commands of a script or MULTI. */
+const SHARE = { xadd: 1 / 2, xtrim: 0.99 } as const;
 
 export const STREAMS: Commands = {
   xadd: writes(-5, OWN_EVENTS, add),
@@ -104,7 +103,7 @@ interface TrimOptions {
 }
 
 /** Parses what follows the key. The options of XADD end at its ID. */
-function parseOptions(args: Args, command: keyof typeof TRIMMED_MAX) {
+function parseOptions(args: Args, command: keyof typeof SHARE) {
   const options: TrimOptions = {};
   let wanted: WantedId | undefined;
   let [at, creates] = [2, true];
@@ -144,7 +143,7 @@ function toSize(option: string, arg: string | undefined): number {
 /** The function returns how many entries it has removed. */
 function toTrim(
   { retention, isApproximate, limit }: TrimOptions,
-  command: keyof typeof TRIMMED_MAX,
+  command: keyof typeof SHARE,
 ): (stream: Stream) => number {
   if (retention === undefined) {
     if (limit) throw misuse("LIMIT cannot be used without specifying a trimming strategy");
@@ -155,8 +154,8 @@ function toTrim(
   }
   if (retention === undefined) return () => 0;
   if (!isApproximate) return (stream) => stream.trim(retention);
-  const most = limit === undefined ? TRIMMED_MAX[command] : limit || Infinity;
-  return (stream) => stream.trimPartly(retention, Math.min(most, TRIMMED_MAX.xtrim));
+  const most = (limit ?? DEFAULT_LIMIT) || Infinity;
+  return (stream) => stream.trimPartly(retention, most, SHARE[command]);
 }
 
 function misuse(problem: string): ReplyError {

@@ -65,17 +65,31 @@ test("a generated ID has the time of day, and never goes back with the clock", a
   expect(replies).toEqual([OK, bulk(`${ahead}-18446744073709551615`), bulk(`${ahead + 1}-0`)]);
 });
 
-test("a trim with ~ removes whole chunks up to its limit, and never too many entries", async () => {
-  await wire.pipelined(times(300, (at) => `XADD long ${at + 1} f v`));
-  const replies = await wire.oneByOne([
-    "XADD long MAXLEN ~ 10 301 f v",
-    "XLEN long",
+test("a trim with ~ removes as much as in Redis, and never too many entries", async () => {
+  const fill = "for id = 1, 45000 do redis.call('xadd', 'long', id, 'f', 'v') end";
+  await wire.ask(["EVAL", fill, "0"]);
+  const lengths: number[] = [];
+  for (const line of [
     "XTRIM long MINID ~ 200 LIMIT 7",
+    "XTRIM long MINID ~ 200 LIMIT 100",
     "XTRIM long MINID ~ 200",
+    "XADD long MAXLEN ~ 10 45001 f v",
+    "XTRIM long MAXLEN ~ 10",
+    "XTRIM long MAXLEN ~ 10 LIMIT 12000",
     "XTRIM long MAXLEN ~ 10 LIMIT 0",
-    "XLEN long",
-  ]);
-  expect(replies).toEqual([bulk("301-0"), ":237\r\n", ":0\r\n", ":128\r\n", ":64\r\n", ":45\r\n"]);
+  ]) {
+    await wire.ask(line);
+    lengths.push(Number((await wire.ask("XLEN long")).slice(1)));
+  }
+  expect(lengths).toEqual([45_000, 44_900, 44_808, 34_809, 24_809, 12_809, 10]);
+});
+
+test("one MULTI or script removes 300 of 20,000 elements", async () => {
+  await wire.ask(["RPUSH", "waiting", ...times(20_000, (at) => `job-${at}`)]);
+  await wire.pipelined(["MULTI", ...times(300, (at) => `LREM waiting 0 job-${50 * at}`), "EXEC"]);
+  const script = "for at = 1, 300 do redis.call('lrem', 'waiting', 0, 'job-' .. 50 * at + 1) end";
+  const replies = await wire.oneByOne([["EVAL", script, "0"], "LLEN waiting"]);
+  expect(replies).toEqual(["$-1\r\n", ":19400\r\n"]);
 });
 
 test("a trim with ~ is exact for entries that are too large for chunks", async () => {

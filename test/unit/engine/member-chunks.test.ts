@@ -1,12 +1,20 @@
 /** Lists and streams in chunks. The comparison with Redis covers their commands. */
 import { expect, test } from "bun:test";
+import { isReplacingLine } from "../../../src/api/backup.ts";
 import { List } from "../../../src/engine/types/lists.ts";
 import { Stream } from "../../../src/engine/types/streams.ts";
+import { walkForBackup } from "../../../src/entries/backup-walk.ts";
+import { isMemberKey } from "../../../src/entries/collections/member-entry.ts";
 import { toSortable } from "../../../src/entries/collections/sortable.ts";
+import { EVERY_DATABASE } from "../../../src/entries/internal-keys.ts";
+import type { ReadEntry } from "../../../src/entries/reading.ts";
+import { MemberLines } from "../../../src/http/kv/backup-lines.ts";
 import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
+import { Feed } from "../../../src/watching/feed.ts";
 import { times } from "../../redis/wire.ts";
 import { SEED } from "../../support/seed.ts";
+import { TurnClock } from "../../support/turn-clock.ts";
 import { ViewLeader } from "./view-leader.ts";
 
 test("ranks agree with an array across blocks of the index, from old entries on", async () => {
@@ -76,4 +84,65 @@ test("approximate trimming keeps the wanted entries, and less than a chunk more"
     });
   }
   expect([Math.min(...sizes.slice(100)), Math.max(...sizes)]).toEqual([100, 163]);
+});
+
+test.each([
+  ["chunks", 3, "v", 20_000],
+  ["single entries", 3, "v".repeat(300), 1_000],
+  ["entries of feature level 2", 2, "v", 1_000],
+])("a trim of %s without a limit stops where memory ends", async (_, level, value, length) => {
+  const leader = new ViewLeader();
+  leader.featureLevel = level;
+  const onStream = (work: (stream: Stream) => void) =>
+    leader.run("s", (view) => work(new Stream(view, "s")));
+  await onStream((stream) => {
+    for (let ms = 1; ms <= length; ms++) {
+      stream.append({ id: { ms: `${ms}`, sequence: "0" }, fields: ["f", value] });
+    }
+  });
+  Object.assign(leader, { workBytesMax: 100_000 });
+  const retention = { maxLength: length / 2 };
+  await expect(onStream((stream) => stream.trim(retention))).rejects.toThrow("raise MAX_MEMORY");
+  const counts: number[] = [];
+  while (counts.at(-1) !== 0) {
+    await onStream((stream) => counts.push(stream.trimPartly(retention, Infinity, 0.99)));
+  }
+  const removed = counts.reduce((sum, count) => sum + count);
+  expect(counts.length).toBeWithin(3, 9);
+  expect(removed).toBeWithin(length / 2 - 63, length / 2 + 1);
+  await onStream((stream) => expect(stream.firstId?.ms).toBe(`${removed + 1}`));
+});
+
+test("a backup of over 50,000 parts replaces only those that change during it", async () => {
+  const leader = new ViewLeader();
+  const onList = (work: (list: List) => void) =>
+    leader.run("l", (view) => work(new List(view, "l")));
+  await onList((list) => list.push("last", times(300, String)));
+  await onList((list) => list.take("first", 130));
+  const { replica, epoch } = leader;
+  const lines = new MemberLines();
+  const stream = { key: "s", type: "stream", epoch, sequence: 1 } as const;
+  await leader.run("s", (view) => {
+    new Stream(view, "s").append({ id: { ms: "1", sequence: "0" }, fields: ["f", "v"] });
+  });
+  for (let partition = 1; partition <= 50_000; partition++) {
+    lines.ofKey({ ...stream, value: replica.get("s")?.value }, partition);
+  }
+  const replaced = (entries: readonly ReadEntry[]) =>
+    entries
+      .flatMap((entry) => lines[isMemberKey(entry.key) ? "ofEntry" : "ofKey"](entry, 0))
+      .filter(isReplacingLine).length;
+  const read = <T>(entries: Iterable<T>) => [...entries];
+  const source = { replica, epoch, committed: 0, compactedTo: 0, historyId: "life", read };
+  source.committed = leader.commitWatermark;
+  const feed = new Feed(source, new TurnClock().scheduler);
+  const watch = feed.watch({ prefix: EVERY_DATABASE, after: undefined });
+  const next = async () =>
+    (await watch.next()).flatMap((it) => ("entries" in it ? it.entries : []));
+  const [first, local] = [await next(), [...walkForBackup(replica, () => 0)].filter((it) => !!it)];
+  expect([first.length > 2, replaced(first), replaced(local)]).toEqual([true, 0, 0]);
+  await onList((list) => list.pop("last"));
+  source.committed = leader.commitWatermark;
+  feed.turn();
+  expect(replaced(await next())).toBe(1);
 });

@@ -1,6 +1,7 @@
 /** The limits of one request, and the time that a script earns. */
 import { expect, test } from "bun:test";
 import { List } from "../../../src/engine/types/lists.ts";
+import { intersection, MemberSet } from "../../../src/engine/types/sets.ts";
 import { NO_INTERPRETER, View } from "../../../src/engine/view.ts";
 import { Work } from "../../../src/engine/work.ts";
 import { takeAllowanceMs } from "../../../src/redis/interpreter/allowance.ts";
@@ -36,6 +37,55 @@ test("a request that does not fit in memory applies nothing, but a search needs 
   await expect(onList((list) => list.push("last", ELEMENTS))).rejects.toThrow("raise MAX_MEMORY");
   await expect(onList((list) => list.slice())).rejects.toThrow("raise MAX_MEMORY");
   await onList((list) => expect([...list.ranksOf("7", "last"), list.length]).toEqual([7, 4_000]));
+});
+
+test.each([
+  ["in chunks", "", 20_000],
+  ["single", "x".repeat(300), 1_000],
+])("elements %s that a search passes count as examined, not as read", async (_, pad, length) => {
+  const leader = new ViewLeader();
+  const elements = times(length, (at) => `${at}${pad}`);
+  await leader.run("list", (view) => new List(view, "list").push("last", elements));
+  const view = new View(leader);
+  const search = () => [...new List(view, "list").ranksOf(`7${pad}`, "last")];
+  expect([search(), view.work.membersRead]).toEqual([[7], 0]);
+  expect(view.work.membersExamined).toBeWithin(length, 5 * length);
+  view.work.examined(200_000_000 - view.work.membersExamined);
+  expect(search).toThrow(/examines at least 200,0.* the limit is 200,000,000/);
+});
+
+test("an intersection reads only what it returns", async () => {
+  const leader = new ViewLeader();
+  await leader.run("a", (view) => {
+    for (const name of ELEMENTS) new MemberSet(view, "a").add(name);
+    for (const name of ELEMENTS) new MemberSet(view, "b").add(name.replace(/^\d\d+/, "b$&"));
+  });
+  const view = new View(leader);
+  const find = () => intersection(["a", "b"].map((key) => new MemberSet(view, key)));
+  expect(view.work.passing([], find, ({ length }) => length)).toHaveLength(10);
+  expect(view.work).toMatchObject({ membersRead: 10, touchedBytes: 10 });
+});
+
+test("a script earns time for each different search of one list", async () => {
+  const leader = new ViewLeader();
+  await leader.run("list", (view) => new List(view, "list").push("last", ELEMENTS));
+  const view = new View(leader);
+  view.work.scriptTally();
+  const earned = ["3999", "3998", "3997", "3998"].map((value) => {
+    const [_found] = new List(view, "list").ranksOf(value, "first");
+    return takeAllowanceMs(view, 500, 0) > 5;
+  });
+  expect(earned).toEqual([true, true, true, false]);
+});
+
+test("a trim removes members if the fewer others are too large to copy", async () => {
+  const leader = new ViewLeader();
+  const large = times(100, () => "x".repeat(10_000));
+  const elements = [...ELEMENTS.slice(0, 200), ...large];
+  await leader.run("list", (view) => new List(view, "list").push("last", elements));
+  Object.assign(leader, { workBytesMax: 1_000_000 });
+  await leader.run("list", (view) => new List(view, "list").keepSlice(200, 300));
+  expect(new List(new View(leader), "list").length).toBe(100);
 });
 
 test("a request that does not fit in a frame is not proposed", async () => {
