@@ -18,8 +18,9 @@ export type Protocol = typeof PROTOCOL | typeof OLD_PROTOCOL;
  *   2  release 0.4: node file 5, receipts of blocking pops, binary keys, `inspect`, packed
  *      collections, consumer groups and keyspace notifications
  *   3  release 0.5: node file 6, and in calls, a partition and the fields of a `load`
+ *   4  release 0.6: node file 7, and large strings in one chunk
  */
-export const FEATURE_LEVEL_MAX = 3;
+export const FEATURE_LEVEL_MAX = 4;
 
 /** Why a dialed link closes if the peer's machine is up, but nothing listens on the port. */
 export const REFUSED = "the connection was refused; start the node, or check the address";

@@ -25,7 +25,7 @@ export function movedRecord(value: Moved): RecordChange {
 
 /**
  * A release that lacks the level would admit workers that the others reject, so it must refuse the
- * file. Levels 1 to 3 have the file versions 3 to 5. In etcd, a standby of release 0.3 takes any
+ * file. Levels 1 to 4 have the file versions 3 to 6. In etcd, a standby of release 0.3 takes any
  * level for 1. That is safe, because the workers keep their own level.
  */
 export function levelRecord(featureLevel: number): RecordChange {

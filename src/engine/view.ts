@@ -207,13 +207,21 @@ export class View {
   bytesOf(item: Item): Bytes {
     const chunks = item.type === "chunks" ? new Chunks(item.value, this.chunks) : undefined;
     if (chunks === undefined && item.valueBytes === undefined) return bytesOf(item);
-    const stored = chunks ?? this.storedBytes(item.key);
+    const stored = chunks ? this.#bytesIn(chunks) : this.storedBytes(item.key);
     if ((chunks ?? item).type !== undefined || sliceOf(stored, 0, 1) !== '"') return stored;
     if (stored.length <= CHUNKED_ABOVE) return bytesOf(this.get(item.key) ?? {});
     // The chunks of JSON never change, so the first one stands for all.
     const key = chunks === undefined ? item.key : chunkKey(chunks.id, 0);
     const divide = () => piecesOf(sliceOf(stored, 0, stored.length));
     return contentsOf(stored, this.#source.replica.piecesOf(key, divide));
+  }
+
+  /** Reading a part of an undivided string must not copy its chunk. */
+  #bytesIn(chunks: Chunks): Bytes {
+    if (chunks.chunkBytes === CHUNK_BYTES) return chunks;
+    const key = chunkKey(chunks.id, 0);
+    const { value = "", valueBytes } = this.outlineMember(key) ?? {};
+    return valueBytes === undefined ? value.padEnd(chunks.length, "\0") : this.storedBytes(key);
   }
 
   /** The value that the replica has for this key, which must exist. */
@@ -314,7 +322,8 @@ export class View {
 
   /** A chunk counts once, however often a request changes it, as the string of `edit` does. */
   putChunk(key: string, value: string): void {
-    if (this.#write({ key, value, type: "bytes" })) this.work.writtenBytes += CHUNK_BYTES;
+    const isNew = this.#write({ key, value, type: "bytes" });
+    if (isNew) this.work.writtenBytes += Math.max(CHUNK_BYTES, value.length);
     this.work.stored();
     madeProgress();
   }

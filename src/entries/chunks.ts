@@ -3,7 +3,8 @@
  * the type `chunks`, and each chunk is a member whose name is its index. That needs feature
  * level 3. See "Large strings" in engine/collections/DESIGN.md.
  *
- * The metadata counts the chunks and their bytes, and names the type of the whole value.
+ * The metadata counts the chunks and their bytes, and names the type of the whole value. From level
+ * 4 on, a string that has only got a new TTL or name is *undivided*: it has a single chunk.
  */
 import { refusal } from "../base/errors.ts";
 import { fromByteString } from "../base/utf8.ts";
@@ -37,8 +38,13 @@ export function isChunkKey(key: string): boolean {
   return isMemberKey(key) && key[KIND_AT] === CHUNKS_CODE;
 }
 
-export function chunksMetadata(id: string, bytes: number, type: Value["type"]): string {
-  return formatMetadata({ id, size: Math.ceil(bytes / CHUNK_BYTES), bytes, extra: type ?? "" });
+export function chunksMetadata(
+  id: string,
+  bytes: number,
+  type: Value["type"],
+  chunkBytes = CHUNK_BYTES,
+): string {
+  return formatMetadata({ id, size: Math.ceil(bytes / chunkBytes), bytes, extra: type ?? "" });
 }
 
 /** The stored bytes of a string in chunks. JSON text is UTF-8. Do not keep it across a write. */
@@ -46,6 +52,8 @@ export class Chunks implements Sliced {
   readonly id: string;
   readonly length: number;
   readonly type: Value["type"];
+  /** CHUNK_BYTES, or the length of an undivided string. */
+  readonly chunkBytes: number;
   /** Whether a chunk was missing, as after an election that lost writes. It reads as zeros. */
   isDamaged = false;
   readonly #source: ChunkSource;
@@ -53,20 +61,22 @@ export class Chunks implements Sliced {
   #last: { readonly start: number; readonly chunk: string | undefined } | undefined;
 
   constructor(metadata: string, source: ChunkSource) {
-    const { id, bytes, extra } = parseMetadata(metadata);
+    const { id, size, bytes, extra } = parseMetadata(metadata);
     this.id = id;
     this.length = bytes;
     this.type = typeIn(extra);
+    this.chunkBytes = size === 1 ? bytes : CHUNK_BYTES;
     this.#source = source;
   }
 
   slice(from: number, to: number): string {
+    const { chunkBytes } = this;
     const parts: string[] = [];
     for (let at = from; at < Math.min(to, this.length); ) {
-      const start = at - (at % CHUNK_BYTES);
-      const end = Math.min(to, this.length, start + CHUNK_BYTES);
+      const start = at - (at % chunkBytes);
+      const end = Math.min(to, this.length, start + chunkBytes);
       if (this.#last?.start !== start) {
-        const key = chunkKey(this.id, start / CHUNK_BYTES);
+        const key = chunkKey(this.id, start / chunkBytes);
         this.#last = { start, chunk: this.#source.get(key)?.value };
       }
       const { chunk } = this.#last;

@@ -81,6 +81,7 @@ const MIGRATIONS: readonly string[] = [
    ) STRICT;`,
   "",
   "",
+  "",
 ];
 
 /** The first version of a node's file whose log and table hold bodies (see src/entries/body.ts). */
@@ -89,7 +90,7 @@ export const BODY_VERSION = 4;
 /** The version of a node's file from this feature level on, which older releases refuse to open. */
 export function fileVersionOf(featureLevel: number): number {
   if (featureLevel < 2) return BODY_VERSION;
-  return featureLevel < 3 ? 5 : 6;
+  return Math.min(featureLevel + 3, MIGRATIONS.length);
 }
 
 /** The schema of a node's file. */
@@ -116,6 +117,7 @@ export const CONTROLLER_SCHEMA: Schema = {
        checksum INTEGER NOT NULL,
        PRIMARY KEY (kind, id)
      ) STRICT, WITHOUT ROWID;`,
+    "",
     "",
     "",
     "",

@@ -34,7 +34,7 @@ export class StringValue {
       this.bytes = edited;
       return;
     }
-    // A JSON string in chunks is written again too, without its quotes and escapes.
+    // An undivided string is written again too, and a JSON string, without quotes and escapes.
     const [id, first, last] =
       old instanceof Chunks
         ? [old.id, Math.min(offset, old.length), offset + patch.length]
@@ -69,15 +69,19 @@ function wholeOf(view: View, item: Item): Item {
   return item.valueBytes === undefined ? item : (view.get(item.key) as Item);
 }
 
-/** Divides a large value of the replica into chunks, and returns their metadata. */
+/**
+ * Moves a large value of the replica out of its key's entry, and returns the metadata. One chunk
+ * costs no more than the SET did, and a change of a part can still divide it.
+ */
 function inChunks(view: View, item: Item): PresentValue | undefined {
   const { valueBytes = 0 } = item;
   if (!isChunked(view, valueBytes)) return undefined;
   const [id, stored] = [newId(view), view.storedBytes(item.key)];
-  for (let at = 0; at < valueBytes; at += CHUNK_BYTES) {
-    view.putChunk(chunkKey(id, at / CHUNK_BYTES), sliceOf(stored, at, at + CHUNK_BYTES));
+  const chunkBytes = view.featureLevel >= 4 ? valueBytes : CHUNK_BYTES;
+  for (let at = 0; at < valueBytes; at += chunkBytes) {
+    view.putChunk(chunkKey(id, at / chunkBytes), sliceOf(stored, at, at + chunkBytes));
   }
-  return { value: chunksMetadata(id, valueBytes, item.type), type: "chunks" };
+  return { value: chunksMetadata(id, valueBytes, item.type, chunkBytes), type: "chunks" };
 }
 
 function isChunked(view: View, bytes: number): boolean {

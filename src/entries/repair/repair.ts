@@ -4,7 +4,7 @@
  */
 import { type CollectionType, hasIds, hasPositions } from "../../base/collection-types.ts";
 import { madeProgress } from "../../base/progress.ts";
-import { CHUNK_BYTES, Chunks, chunkKey } from "../chunks.ts";
+import { Chunks, chunkKey } from "../chunks.ts";
 import { idOfMember, isMemberKey, prefixOf } from "../collections/member-entry.ts";
 import { formatMetadata, type Metadata, parseMetadata } from "../collections/metadata.ts";
 import type { Entry, Write } from "../entry.ts";
@@ -100,10 +100,11 @@ function repairString(draft: Draft, metadata: Metadata): Metadata | undefined {
   }
   // Neither zeros alone nor JSON with a hole is a value that anybody has written.
   if (found === 0 || (found < size && chunks.type === undefined)) return undefined;
-  for (let at = 0; at < bytes; at += CHUNK_BYTES) {
+  const { chunkBytes } = chunks;
+  for (let at = 0; at < bytes; at += chunkBytes) {
     madeProgress();
-    const key = chunkKey(id, at / CHUNK_BYTES);
-    const chunk = chunks.slice(at, at + CHUNK_BYTES);
+    const key = chunkKey(id, at / chunkBytes);
+    const chunk = chunks.slice(at, at + chunkBytes);
     if (chunk !== draft.replica.get(key)?.value) put(draft, key, chunk);
   }
   return metadata;

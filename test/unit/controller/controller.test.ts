@@ -476,7 +476,7 @@ describe("the feature level", () => {
     expect(await world.sendHeartbeat(w2, { instance: "" })).toMatchObject({ upgraded: true });
     store.close();
     using file = new Database(join(directory, "kvnode.db"));
-    expect(versionOf(file)).toBe(5);
+    expect(versionOf(file)).toBe(6);
   });
 
   test("waits for workers that are stopping, or unheard since a restart", async () => {

@@ -2,12 +2,14 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { toByteString } from "../../../src/base/utf8.ts";
-import { StringValue } from "../../../src/engine/types/strings.ts";
-import { CHUNK_BYTES, chunkKey } from "../../../src/entries/chunks.ts";
+import { putAgain, StringValue } from "../../../src/engine/types/strings.ts";
+import { type Item, View } from "../../../src/engine/view.ts";
+import { CHUNK_BYTES, chunkKey, isChunkKey } from "../../../src/entries/chunks.ts";
 import { parseMetadata } from "../../../src/entries/collections/metadata.ts";
 import { EVERY_DATABASE } from "../../../src/entries/internal-keys.ts";
 import { contentsOf, piecesOf } from "../../../src/entries/json-string.ts";
-import { bytesOf } from "../../../src/entries/value.ts";
+import { planRepair } from "../../../src/entries/repair/repair.ts";
+import { bytesOf, sliceOf } from "../../../src/entries/value.ts";
 import { lineOf } from "../../../src/replication/rollback/missing-writes.ts";
 import { Feed } from "../../../src/watching/feed.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
@@ -39,13 +41,38 @@ test("a full group converts a string and changes it, but does not extend it", as
 });
 
 test.each([
+  [3, SIZE / CHUNK_BYTES + 1],
+  [4, 1],
+])(
+  "at level %d, the first new TTL or name writes %d chunks, and no later one any",
+  async (level, count) => {
+    const { leader, change } = leaderWith("a");
+    leader.featureLevel = level;
+    const written = () => leader.batches.at(-1)?.filter(({ key }) => isChunkKey(key)).length;
+    const read = (view: View) => sliceOf(new StringValue(view, "a").bytes, 1_022, 1_026);
+    await leader.run("a", (view) => {
+      putAgain(view, view.outline("a") as Item, { key: "a" });
+      expect(read(view)).toBe("xxxx");
+    });
+    expect(written()).toBe(count);
+    await leader.finish(leader.redis(RENEW));
+    expect([written(), read(new View(leader))]).toEqual([0, "xxxx"]);
+    expect(new View(leader).get("a")?.value).toBe(TEXT);
+    expect(planRepair(leader.replica, 0).writes).toEqual([]);
+    await change("a", "ab");
+    expect([written(), read(new View(leader))]).toEqual([SIZE / CHUNK_BYTES, "xabx"]);
+  },
+);
+
+test.each([
   ["is forwarded", (doubtMs?: number) => ({ attempt: { slot: "node:0", serial: 1, doubtMs } })],
   ["has an idempotency key", () => ({ once: { idempotencyKey: "id", fingerprint: "" } })],
 ])("a renewal that %s records no value, and a retry gets it from the key", async (_, fieldsOf) => {
   const { leader, change } = leaderWith("a");
   const send = (doubtMs?: number) => leader.finish(leader.http(RENEW, fieldsOf(doubtMs)));
   const { results } = await send();
-  expect(leader.batches.at(-1)?.filter(({ value = "" }) => value.length > CHUNK_BYTES)).toEqual([]);
+  const large = leader.batches.at(-1)?.filter(({ value = "" }) => value.length > CHUNK_BYTES);
+  expect(large?.map(({ key }) => isChunkKey(key))).toEqual([true]);
   expect([results[0]?.value, (await send(0)).results]).toEqual([TEXT, results]);
   await change("a", "other");
   expect((await send(0)).results).toEqual([{ ...results[0]!, value: undefined }]);
@@ -99,6 +126,7 @@ test("a backup joins one string at a time, as it was when the last page was made
 
 test("a lost write is saved as its value, and as a string if JSON has lost a chunk", async () => {
   const { leader } = leaderWith("a");
+  leader.featureLevel = 3;
   await leader.finish(leader.redis(RENEW));
   const { replica } = leader;
   const entry = replica.get("a")!;
