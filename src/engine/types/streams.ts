@@ -162,7 +162,7 @@ export class Stream extends Collection {
   }
 
   /**
-   * Like `trim`, but removes at most `limit` entries, and leaves the last chunk that is due in part.
+   * Like `trim`, but removes at most `limit` entries, and keeps a chunk that is only partly due.
    * It stops at this share of the request's limits, where a refusal would let the stream grow.
    */
   trimPartly(retention: Retention, limit: number, share = 1): number {

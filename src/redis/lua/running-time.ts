@@ -1,6 +1,6 @@
 /** The clock of the scripts' budgets. It stands still while the thread is paused or gets no CPU. */
 
-/** Asking the system takes as long as a command of a script, so the wall clock fills in this much. */
+/** Asking the system takes as long as a short command, so the wall clock is used in between. */
 const SAMPLE_EVERY_MS = 1;
 
 let sampledAtMs = Number.NEGATIVE_INFINITY;
