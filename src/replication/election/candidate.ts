@@ -403,9 +403,10 @@ export class Candidate {
       }
       decision = voteCount.decide({ force: true });
     }
-    if (decision.step !== "wait") {
-      this.#beginFetching(decision);
-    }
+    if (decision.step === "wait") return;
+    // A forced election had no quorum, so enough votes may still miss its leader's writes.
+    const newest = decision.step === "merge" ? decision.epoch : this.#state.voteState.synced;
+    if (!(mayWait && this.#preVote.knowsForcedAfter(newest))) this.#beginFetching(decision);
   }
 
   // Step 4: fetch the entries that the voters have and this node lacks.

@@ -78,6 +78,12 @@ export class PreVote {
     this.#deferral = new Deferral({ ...options, onPreferred });
   }
 
+  /** Whether a member that replied has the state of a forced election after this epoch. */
+  knowsForcedAfter(epoch: number): boolean {
+    const states = [...this.#answers.values()].map(({ voteState }) => voteState);
+    return states.some(({ synced, forcedEpoch = 0 }) => Math.min(synced, forcedEpoch) > epoch);
+  }
+
   /** The highest epoch in which a member has voted; 0 if none has replied. */
   get promised(): number {
     return maxOf(

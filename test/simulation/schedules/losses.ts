@@ -49,3 +49,18 @@ export function removalsLost(stage: Stage): void {
     Array.from({ length: 8 }, (_, at) => call("LREM", JOBS, "1", elementOf(4 * at + offset)));
   promoteMidway(stage, [...removals(5), ...removals(6)]);
 }
+
+/** The old leader is promoted again. Its own vote is enough, but the forced leader has writes. */
+export function oldLeaderPromoted(stage: Stage): void {
+  const loss = stage.beginLoss();
+  loss.isolate([stage.at(1)]);
+  loss.strike();
+  loss.elect(stage.at(1), true);
+  stage.until("the write is acknowledged", stage.ask(1, "write", "k0"));
+  stage.start(0);
+  stage.promote(0);
+  stage.until("0 leads", () => stage.isFollowed(0, [1]));
+  loss.recover();
+  loss.restartModel([call("LLEN", JOBS)]);
+  loss.end();
+}

@@ -280,6 +280,11 @@ export const SCHEDULES = {
   },
   "pushes-lost": { finds: "repair-skipped", needs: SMALL_PAGES, play: losses.pushesLost },
   "removals-lost": { finds: "tombstones-early", needs: SMALL_PAGES, play: losses.removalsLost },
+  "old-leader-promoted": {
+    finds: undefined,
+    needs: { ...ASYNCHRONOUS, nodes: 2 },
+    play: losses.oldLeaderPromoted,
+  },
   "shared-reply-lost": { finds: "probe-skipped", needs: SHARING, play: forwarded.sharedReplyLost },
   "shared-overtaken": { finds: undefined, needs: SHARING, play: forwarded.sharedOvertaken },
   "chunk-left-behind": { finds: "chunk-apart", needs: THREE, play: collections.chunkLeftBehind },
