@@ -37,11 +37,9 @@ class RandomLoss {
     if (chance(random, 0.5)) this.#writeOutOfOrder();
     const victims = loss.strike();
     this.#elect(pick(random, laggards), victims);
-    const leader = loss.groupOf(loss.leader)?.leader;
     // A leader that has a quorum may serve clients before the other nodes return.
-    const hasCommitted = () => leader !== undefined && leader.commitWatermark >= leader.sequence;
     if (chance(random, 0.3)) this.#replaceWinner(victims);
-    else if (world.runUntil(hasCommitted, logUniform(random, 1, 1_000))) this.#serve();
+    else if (world.runUntil(() => this.#hasQuorum(), logUniform(random, 1, 1_000))) this.#serve();
     loss.recover();
     this.#serve();
     loss.end();
@@ -117,6 +115,13 @@ class RandomLoss {
     if (!this.#loss.elect(candidate, durable || !returnsFirst)) this.#loss.elect(laggard, true);
   }
 
+  #hasQuorum(): boolean {
+    const { leader, quorum } = this.#loss.groupOf(this.#loss.leader) ?? {};
+    if (leader === undefined || leader.commitWatermark < leader.sequence) return false;
+    const synced = leader.followerSlots.filter(({ index }) => leader.followerView(index).synced);
+    return synced.length >= (quorum?.writes ?? 0);
+  }
+
   /** An ordinary election follows, often before the winner has committed anything. */
   #replaceWinner(victims: readonly NodeMachine[]): void {
     const [world, random] = [this.#world, this.#random];
@@ -124,7 +129,12 @@ class RandomLoss {
     world.clock.advanceNow(logUniform(random, 0.01, 20));
     if (winner?.disk !== undefined && chance(random, 0.6)) restart(winner);
     for (const victim of victims.filter(({ process }) => !process)) victim.start();
+    const areEmpty = victims.every(({ disk }) => disk?.blank);
     this.#stage.promote?.(pick(random, victims), false);
+    if (winner === undefined || !areEmpty) return;
+    // Until the empty disks have data, no election is safe.
+    world.clock.advanceNow(STEP_MS);
+    this.#loss.elect(winner, true);
   }
 
   /** Reads everything, and then goes on writing. The model judges every reply. */
