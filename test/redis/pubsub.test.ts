@@ -125,6 +125,18 @@ test("a subscriber that does not read is disconnected, and the others lose nothi
   await first.untilPrinted("subscriber.dropped");
 });
 
+test("the subscriptions of a client that does not read still take effect", async () => {
+  const [, node] = places.group;
+  using deaf = await subscribed(node, "UNSUBSCRIBE");
+  using wire = dial(node);
+  deaf.socket.pause();
+  // The confirmations exceed the buffers of the OS.
+  const name = "c".repeat(1_000);
+  const task = `SUBSCRIBE ${name}\r\nUNSUBSCRIBE ${name}\r\n`;
+  await deaf.send(`${task.repeat(8_000)}SUBSCRIBE last\r\n`);
+  await waitUntil(async () => (await wire.ask("PUBLISH last m")) === ":1\r\n");
+});
+
 test("messages keep flowing while the leader is down and after it is replaced", async () => {
   const findLeader = async () => {
     const roles = await Promise.all(places.group.map((node) => nodes.ask(node, "GET /status")));

@@ -85,7 +85,7 @@ function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
     run(args, client) {
       const { mailbox } = client.toSubscriber();
       const slice = client.server.clock.scheduler.slice();
-      return inSlices(confirmations(args, client), (reply) => mailbox.add(reply), slice);
+      return inSlices(confirmations(args, client), (reply) => mailbox.confirm(reply), slice);
     },
     async runInMulti(args, client) {
       // An AUTH earlier in the transaction may have changed the token.

@@ -172,7 +172,10 @@ export class Connection {
 
   openMailbox(): Mailbox {
     const { client } = this;
-    const receives = () => client.subscriber?.count !== 0 || client.server.monitors.has(client);
+    const receives = () =>
+      client.subscriber?.count !== 0 ||
+      client.server.monitors.has(client) ||
+      client.command?.typed.endsWith("UNSUBSCRIBE") === true;
     const mailbox = new Mailbox({
       socket: this,
       earlier: this.#outbox,

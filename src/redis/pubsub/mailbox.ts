@@ -33,6 +33,7 @@ export interface Ledger {
   /** The mailboxes that have unsent messages. */
   readonly waiting: Set<Mailbox>;
   flushSoon(mailbox: Mailbox): void;
+  limit(): void;
 }
 
 export interface MailboxOptions {
@@ -42,7 +43,7 @@ export interface MailboxOptions {
   readonly earlier: Output;
   readonly ledger: Ledger;
   readonly address: string;
-  /** Whether more messages may come, so that commands can't wait until all have been sent. */
+  /** Whether more messages or confirmations may come, so that commands can't wait until all have been sent. */
   isListening(): boolean;
 }
 
@@ -97,6 +98,15 @@ export class Mailbox implements Output {
     ledger.budget.usedBytes +=
       REFERENCE_BYTES + (frame.holders++ === 0 ? FRAME_BYTES + frame.messageBytes : 0);
     if (!this.isDue) ledger.flushSoon(this);
+  }
+
+  /**
+   * Queues the reply to a SUBSCRIBE or UNSUBSCRIBE like a message, so that it holds up no command.
+   * Celery subscribes for each task that it sends, and reads only if it needs a result.
+   */
+  confirm(reply: Reply): void {
+    this.push(new Frame(typeof reply === "string" ? Buffer.from(reply) : reply, true));
+    this.#ledger.limit();
   }
 
   /** Keeps new messages back until the next reply, which confirms their subscription. */
