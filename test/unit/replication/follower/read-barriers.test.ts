@@ -123,13 +123,17 @@ test("reads that wait for a silent leader are served locally once it counts as l
 /** Freezes all nodes, so that each finds its timers overdue. */
 const pause = (group: MemoryCluster, ms: number) => group.clock.skip(ms);
 
+/** Unlike a cut, this reaches a follower whose traffic is stalled. */
+const reset = (group: MemoryCluster) =>
+  group.follower(0).node.group.follower.leadership?.link.close("reset");
+
 test.each<[string, (group: MemoryCluster) => unknown]>([
-  ["its link was reset", (group) => group.cut(0)],
+  ["its link was reset", reset],
   ...[1_200, 60_000].map((ms): [string, (group: MemoryCluster) => void] => [
     `its link was closed during a pause of ${ms} ms`,
     (group) => {
       pause(group, ms);
-      group.cut(0);
+      reset(group);
     },
   ]),
   [
