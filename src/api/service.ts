@@ -313,7 +313,7 @@ export interface RedisCounts {
 /**
  * - `fresh`: a local read sees everything that a read at the leader would have seen.
  * - `behind`: this node has a leader but lags behind it, so the read must go to the leader.
- * - `unknown`: this node has waited in vain for a leader, or its leader is too old to answer read barriers.
+ * - `unknown`: this node has waited in vain for a leader, or has one too old for read barriers.
  */
 export type Freshness = "fresh" | "behind" | "unknown";
 
