@@ -15,6 +15,8 @@ export const TOPICS = [
   "discovery",
   "clients",
   "keyspace",
+  // From feature level 4 on:
+  "cursor",
 ] as const;
 
 export type Topic = (typeof TOPICS)[number];

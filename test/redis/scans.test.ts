@@ -1,8 +1,9 @@
 /** Expensive scans leave room for heartbeats and other clients. */
 import { expect, test } from "bun:test";
+import { Cursors } from "../../src/redis/session/cursors.ts";
 import { byTier } from "../support/tier.ts";
 import { dial, redisNodes } from "./nodes.ts";
-import { OK, times } from "./wire.ts";
+import { bulk, OK, times } from "./wire.ts";
 
 const { nodes } = redisNodes();
 const WORST_PATTERN = `*${"a".repeat(500)}b`;
@@ -28,6 +29,29 @@ test("other clients are served between the commands of a pipeline of scans", asy
   const distinct = new Set(await replies);
   expect(distinct).toContain("*0\r\n");
   expect(distinct.size).toBeGreaterThan(5);
+});
+
+test("a scan continues at another node", async () => {
+  const { leader, follower } = await nodes.pair();
+  using here = dial(leader);
+  using there = dial(follower);
+  await here.ask(["MSET", ...["a", "b\xff", "c"].flatMap((key) => [key, "1"])]);
+  const cursorOf = (reply: string) => reply.split("\r\n")[2];
+  const cursor = cursorOf(await here.ask("SCAN 0 COUNT 2"));
+  expect(await there.ask(`SCAN ${cursor}`)).toBe(`*2\r\n${bulk("0")}*1\r\n${bulk("c")}`);
+  expect(await there.ask("SCAN 1")).toStartWith("-ERR invalid cursor");
+});
+
+test("a long scan does not evict the cursor of a slow one", () => {
+  const cursors = new Cursors();
+  const slow = cursors.after("slow");
+  const fast = times(40_000, (page) => {
+    const cursor = cursors.after(`${page}`);
+    cursors.keyOf(cursor);
+    return cursor;
+  });
+  expect([slow, fast.at(-2)].map((cursor = 0) => cursors.keyOf(cursor))).toEqual(["slow", "39998"]);
+  expect(() => cursors.keyOf(fast[0] as number)).toThrow("invalid cursor");
 });
 
 test("a scan of a small set continues after the set has grown", async () => {

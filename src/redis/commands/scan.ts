@@ -64,7 +64,7 @@ async function scan(args: Args, client: Client, rewind?: Rewind): Promise<Reply>
   const cursor = toCursor(args[1]);
   const { pattern, limit, type } = scanOptionsOf(args.slice(2), "keys");
   const { cursors } = client.server;
-  const after = cursors.keyOf(cursor, client.token?.prefix);
+  const after = await cursors.find(cursor, client.token?.prefix);
   const found = new KeyArray();
   const next = await walk(client, { pattern, after, limit, rewind, type }, (page) =>
     found.add(page),

@@ -47,7 +47,7 @@ export class RedisListener {
   constructor(options: RedisListenerOptions) {
     const { certificates } = options;
     this.#options = options;
-    this.#server = { ...options, cursors: new Cursors(), monitors: new Set() };
+    this.#server = { ...options, cursors: new Cursors(options.peers), monitors: new Set() };
     serveClientList(this.#server);
     this.#listeners = new Listeners(this.#listen(certificates.server, false));
     certificates.onRenewal((tls) => {
