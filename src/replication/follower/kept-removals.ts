@@ -8,11 +8,11 @@
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { CatchUpPage } from "../../api/replica-state.ts";
-import { type Extent, extentsIn } from "../../entries/collections/extents.ts";
 import { chunkOf, chunkSize } from "../../entries/collections/member-chunks.ts";
 import { idOfMember, isMemberKey } from "../../entries/collections/member-entry.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
 import type { Entry } from "../../entries/entry.ts";
+import { type Extent, extentsIn } from "../../entries/extents.ts";
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import { isTombstone, sizeOf, unpacked } from "../../entries/packed-entry.ts";
 import type { Replica } from "../../entries/replica.ts";

@@ -3,7 +3,7 @@
  * node's rate limit.
  */
 import type { CatchUpPage } from "../../api/replica-state.ts";
-import { withExtents } from "../../entries/collections/extents.ts";
+import { withExtents } from "../../entries/extents.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import { MESSAGE_UNITS_MAX } from "./message-batches.ts";
 import type { Held } from "./progress.ts";

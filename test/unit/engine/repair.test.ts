@@ -1,7 +1,7 @@
 /** A follower wins an election that loses writes, at any moment of its catch-up. */
 import { expect, test } from "bun:test";
-import { withExtents } from "../../../src/entries/collections/extents.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
+import { withExtents } from "../../../src/entries/extents.ts";
 import { planRepair } from "../../../src/entries/repair/repair.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";

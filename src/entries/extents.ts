@@ -3,16 +3,16 @@
  * catch-up page ends with the extents of the collections whose members it deletes. They have the
  * form of entries above the page's range, and are never applied.
  */
-import { hasIds, hasPositions } from "../../base/collection-types.ts";
-import type { Entry } from "../entry.ts";
-import type { Replica } from "../replica.ts";
-import { AFTER_ALL } from "../store/collection-index.ts";
-import { isCollection } from "../value.ts";
-import { GROUP_MARK } from "./group-records.ts";
-import { chunkOf, membersIn } from "./member-chunks.ts";
-import { idOfMember, isMemberKey, prefixOf } from "./member-entry.ts";
-import { parseMetadata } from "./metadata.ts";
-import { areJoinedFields, joinFields, splitFields } from "./stream-entry.ts";
+import { hasIds, hasPositions } from "../base/collection-types.ts";
+import { GROUP_MARK } from "./collections/group-records.ts";
+import { chunkOf, membersIn } from "./collections/member-chunks.ts";
+import { idOfMember, isMemberKey, prefixOf } from "./collections/member-entry.ts";
+import { parseMetadata } from "./collections/metadata.ts";
+import { areJoinedFields, joinFields, splitFields } from "./collections/stream-entry.ts";
+import type { Entry } from "./entry.ts";
+import type { Replica } from "./replica.ts";
+import { AFTER_ALL } from "./store/collection-index.ts";
+import { isCollection } from "./value.ts";
 
 /** Both names are empty unless it is a list or stream with members. */
 export type Extent = readonly [first: string, last: string];
