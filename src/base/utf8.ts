@@ -20,6 +20,11 @@ export function createTextBytes(size: number): TextBytes {
   return Buffer.allocUnsafeSlow(size) as TextBytes;
 }
 
+/** The start of this buffer, without a copy. */
+export function textBytesIn(buffer: ArrayBufferLike, length: number): TextBytes {
+  return Buffer.from(buffer, 0, length) as TextBytes;
+}
+
 export function utf8Length(text: string): number {
   return Buffer.byteLength(text);
 }

@@ -20,6 +20,8 @@ import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 const CHECKED_AT_ONCE = 2_000;
 const DELETED_AT_ONCE = 2_000;
 const NEXT_AFTER_MS = 2;
+/** A step starts early once the replica has grown by this much, which may all be orphans. */
+const EARLY_ABOVE_BYTES = 512 * 1024;
 /** Beyond this many suspects, all IDs are checked again instead. */
 const SUSPECTS_MAX = 50_000;
 /** The quota for a request with more writes than this would make a step too long. */
@@ -45,6 +47,8 @@ export class Cleanup {
   readonly #debtors = new Set<string>();
   /** All values that have counted toward the debt, and so do not count toward the quota. */
   #exempt = 0;
+  /** The replica's size at the last step. */
+  #bytes = 0;
   #cancelNext: Cancel | undefined;
 
   constructor(leader: Proposer) {
@@ -53,6 +57,7 @@ export class Cleanup {
   }
 
   readonly suspect = (id: string): void => {
+    if (this.#leader.replica.bytes > this.#bytes + EARLY_ABOVE_BYTES) this.#stepSoon();
     if (this.#suspects.push(id) <= SUSPECTS_MAX) return;
     this.#suspects = [];
     this.#sweepsAgain = true;
@@ -85,13 +90,18 @@ export class Cleanup {
       if (leader.refusal !== undefined) return;
       if (isSettled) this.#deleteOwed(owed);
     }
+    this.#bytes = leader.replica.bytes;
     const isDone = this.#sweepFrom === undefined && !this.#sweepsAgain;
     if (isDone && this.#orphans.length + this.#suspects.length === 0) {
       this.#repay(this.#debt);
       return;
     }
     this.#quotas.deleted.carryOver();
-    this.#cancelNext ??= leader.after(NEXT_AFTER_MS, () => {
+    this.#stepSoon();
+  }
+
+  #stepSoon(): void {
+    this.#cancelNext ??= this.#leader.after(NEXT_AFTER_MS, () => {
       this.#cancelNext = undefined;
       this.step();
     });

@@ -76,7 +76,9 @@ function wholeOf(view: View, item: Item): Item {
 function inChunks(view: View, item: Item): PresentValue | undefined {
   const { valueBytes = 0 } = item;
   if (!isChunked(view, valueBytes)) return undefined;
-  const [id, stored] = [newId(view), view.storedBytes(item.key)];
+  // GETEX has read the value already. Only JSON is not a byte string.
+  const stored = item.type === undefined ? view.storedBytes(item.key) : wholeOf(view, item).value;
+  const id = newId(view);
   const chunkBytes = view.featureLevel >= 4 ? valueBytes : CHUNK_BYTES;
   for (let at = 0; at < valueBytes; at += chunkBytes) {
     view.putChunk(chunkKey(id, at / chunkBytes), sliceOf(stored, at, at + chunkBytes));

@@ -6,6 +6,7 @@
  * it. Segment sizes grow with the store, so a store with a few keys takes a few kilobytes.
  */
 import { createTextBytes, type TextBytes } from "../../base/utf8.ts";
+import { releaseLargeBuffer, takeLargeBuffer } from "./large-buffers.ts";
 import { ALIGNMENT } from "./places.ts";
 
 const SMALLEST = 1_024;
@@ -172,13 +173,13 @@ export class Segments {
     if (segment.capacity === LARGEST && this.#spares.length < SPARES) {
       segment.used = 0;
       this.#spares.push(segment);
-    }
+    } else if (segment.capacity > LARGEST_SHARED) releaseLargeBuffer(segment.bytes);
   }
 }
 
 function createSegment(size: number): Segment {
   const capacity = Math.ceil(size / ALIGNMENT) * ALIGNMENT;
-  const bytes = createTextBytes(capacity);
+  const bytes = capacity > LARGEST_SHARED ? takeLargeBuffer(capacity) : createTextBytes(capacity);
   const { buffer } = bytes;
   return {
     bytes,
