@@ -46,7 +46,7 @@ const DECIMAL_DIGITS_MAX = 1_000_000;
 
 /** What the scripts of a request have found and earned; see redis/interpreter/allowance.ts. */
 export class ScriptTally {
-  /** The distinct keys and members, after the first few steps. */
+  /** The distinct keys and members, after the first few steps. Arguments count as members. */
   keys = 0;
   members = 0;
   /** What the distinct searches have examined: all of them, and the longest. */

@@ -73,6 +73,14 @@ describe("in a group", () => {
     expect(await wire.ask(run(script))).toBe(":2\r\n");
   });
 
+  test("a script gets time for its arguments, although it finds none of them", async () => {
+    using wire = dial(leader);
+    const script = `local function now() local t = redis.call('time') return t[1] + t[2] / 1e6 end
+      local start = now()
+      while now() < start + 1 do redis.call('exists', ARGV[1]) end`;
+    expect(await wire.ask(["EVAL", script, "0", ...times(50_000, String)])).toBe("$-1\r\n");
+  });
+
   test("a stopped script fails its whole MULTI, but only itself in a pipeline", async () => {
     using wire = dial(follower);
     const lines = ["INCR before", run("string.rep('x', 2e9)"), "INCR after"];

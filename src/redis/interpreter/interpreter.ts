@@ -67,6 +67,8 @@ function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interp
   const startedAtMs = runningMs();
   // The scripts of one MULTI share the budget, because nothing can run between them.
   const tally = view.work.scriptTally();
+  // A script may look up each argument and find nothing, which earns no time by itself.
+  tally.members += call.args.length;
   const deadlineMs = startedAtMs + scripts.parts.scriptTimeoutMs - tally.spentMs;
   const host = new ScriptSession({ call, view, script, deadlineMs }, parts);
   if (hasFlag(script.source, "allow-oom")) view.work.startRemoval();
