@@ -43,7 +43,7 @@ export interface MailboxOptions {
   readonly earlier: Output;
   readonly ledger: Ledger;
   readonly address: string;
-  /** Whether more messages or confirmations may come, so that commands can't wait until all have been sent. */
+  /** Whether more messages or confirmations may come, so that commands can't wait for them. */
   isListening(): boolean;
 }
 
