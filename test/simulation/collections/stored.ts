@@ -87,10 +87,12 @@ export function findMalformed(stored: Stored, all: readonly Stored[]): string | 
   return members.length === 0 ? "is empty" : undefined;
 }
 
-function hasItsChunks({ metadata: { bytes }, members, entries }: Stored): boolean {
+/** A string whose name or TTL has changed may be in one chunk of any size. */
+function hasItsChunks({ metadata: { size, bytes }, members, entries }: Stored): boolean {
+  const chunkBytes = size === 1 ? bytes : CHUNK_BYTES;
   const isWhole = ({ value }: CollectionMember, at: number) =>
-    value.length === Math.min(CHUNK_BYTES, bytes - at * CHUNK_BYTES);
-  return entries.length === Math.ceil(bytes / CHUNK_BYTES) && members.every(isWhole);
+    value.length === Math.min(chunkBytes, bytes - at * chunkBytes);
+  return entries.length === size && size * chunkBytes >= bytes && members.every(isWhole);
 }
 
 function matchesMetadata({ metadata, members, records, entries }: Stored): boolean {
