@@ -11,6 +11,7 @@ import type { Proposer, Waiter } from "../api/proposer.ts";
 import { KvError, refusal } from "../base/errors.ts";
 import { madeProgress } from "../base/progress.ts";
 import { chunkSize } from "../entries/collections/member-chunks.ts";
+import { CHUNKED_ABOVE } from "../entries/chunks.ts";
 import { isMemberKey } from "../entries/collections/member-entry.ts";
 import type { Write } from "../entries/entry.ts";
 import type { Waiters } from "./blocking/waiters.ts";
@@ -270,7 +271,9 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (refused !== undefined) throw refused;
     if (leader.featureLevel < 2) checkOldKeys(view.writes.items.map(({ key }) => key));
     if (leader.featureLevel < 1) checkOldFeatures(view.writes.items);
-    if (!request.isPlain()) {
+    // Finding out whether a large value is plain reads all of it, and only level 0 needs to know.
+    const isLarge = leader.featureLevel > 0 && view.work.writtenBytes > CHUNKED_ABOVE;
+    if (isLarge || !request.isPlain()) {
       leader.checkUpgraded(this.#parts.clock.exists);
       this.#isPlain = false;
       this.#needsClock ||= !this.#parts.clock.isCommitted(view.clockMs);
