@@ -52,7 +52,12 @@ export class GroupState {
   readonly #keeper: RecordKeeper;
   #leader: GroupLeader | undefined;
   #follower: GroupFollower;
-  #afterwards: (() => void)[] = [];
+  readonly #afterwards: (() => void)[] = [];
+  /**
+   * How many of them have their changes in the journal. A failed transaction is retried on a timer,
+   * and may succeed before the changes of the current turn have joined it.
+   */
+  #journaled = 0;
   readonly sightings = new Sightings();
   readonly roster: Roster = new Roster(this);
   readonly losses = new PossibleLosses();
@@ -355,16 +360,17 @@ export class GroupState {
       this.schedule();
     }
     this.#keeper.describe(this.holding);
+    this.#journaled = this.#afterwards.length;
     return this.#keeper.take(this.options.group, this.options.clock);
   }
 
   /** Runs the callbacks that were waiting for the changes to be stored. */
   persisted(): void {
-    const afterwards = this.#afterwards;
-    if (afterwards.length === 0) {
+    if (this.#journaled === 0) {
       return;
     }
-    this.#afterwards = [];
+    const afterwards = this.#afterwards.splice(0, this.#journaled);
+    this.#journaled = 0;
     for (const call of afterwards) {
       call();
     }

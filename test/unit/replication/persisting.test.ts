@@ -81,6 +81,17 @@ const lead = (epoch: number, groupId = "A"): PeerMessage => ({
   forcedEpoch: 0,
   identity: { groupId, members: MEMBERS, firstQuorum: 1 },
 });
+const requestVote = (epoch: number): PeerMessage => ({
+  type: "requestVote",
+  ...scope(epoch),
+  slot: 1,
+  copy: 0,
+  number: 1,
+  candidate: 0,
+  incarnation: "one",
+  blank: false,
+  identity: { groupId: "A", members: MEMBERS, firstQuorum: 1 },
+});
 const firstPage = (epoch: number): PeerMessage => ({
   type: "page",
   ...scope(epoch),
@@ -144,6 +155,28 @@ describe("a follower", () => {
     open(again, lead(1));
     await clock.advance(1);
     expect(again.sent.at(-1)).toMatchObject({ type: "state", voteState: { watermark: 1 } });
+  });
+
+  test("sends no vote with the retry of a transaction that lacks it", async () => {
+    const { clock, storage, open } = openFollower();
+    const events = open(new RecordingLink(), lead(1), firstPage(1));
+    await clock.runUntilIdle();
+    let promised = 1;
+    const link = new RecordingLink();
+    const promisedAtVote: number[] = [];
+    link.onSend = ({ type }) => type === "vote" && promisedAtVote.push(promised);
+    // The request arrives in the turn of the retry, and before it.
+    clock.after(500, () => open(link, requestVote(2)));
+    storage.commit = () => {
+      throw new StorageError("the disk is full");
+    };
+    events.message(entries(1, 1));
+    await clock.advance(499);
+    storage.commit = (changes) => {
+      promised = changes.findLast(({ record }) => record)?.record?.promised ?? promised;
+    };
+    await clock.advance(1);
+    expect(promisedAtVote).toEqual([2]);
   });
 
   test("fences a leader from an older epoch, and keeps following the newer one", async () => {
