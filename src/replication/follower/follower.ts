@@ -199,7 +199,8 @@ export class Follower {
       return;
     }
     if (needsSnapshot(target, page)) {
-      this.#beginSnapshot(epoch, page);
+      // The snapshot that is loading is all that this follower can vote with, so it must not go.
+      if (!this.loading) this.#beginSnapshot(epoch, page);
       this.#restarted = true;
       return;
     }
@@ -334,6 +335,7 @@ export class Follower {
 
   /** Returns true once after catch-up has turned into a snapshot, which the leader must be told. */
   takeRestarted(): boolean {
+    if (this.loading) return false;
     const restarted = this.#restarted;
     this.#restarted = false;
     return restarted;

@@ -35,12 +35,15 @@ export class SnapshotLoader {
   }
 
   persisted(): void {
-    const { loading } = this.#state.follower.core;
+    const { core, leadership } = this.#state.follower;
+    const { loading } = core;
     if (loading && this.#phase === "idle") {
       this.#phase = "reading";
       this.#start();
     } else if (!loading && this.#phase === "reading") {
       this.#phase = "idle";
+      // The leader waits for a page that was ignored, and starts over on a new link.
+      if (core.takeRestarted()) leadership?.link.close("this node needs another snapshot");
       const requests = [...this.#waiting.values()].flatMap((kinds) => [...kinds.values()]);
       this.#waiting.clear();
       for (const handle of requests) {

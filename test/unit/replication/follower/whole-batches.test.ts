@@ -111,6 +111,25 @@ describe("uncommitted entries of a page", () => {
   });
 });
 
+test("a follower that becomes stale again while it loads a snapshot first completes that", () => {
+  const follower = createFollower({ ...AMPLE_ROOM, stagesOnDisk: true, fits: () => false });
+  const all = page(batch("ab", 3), { from: 0, upTo: 3, last: true, horizon: 2 });
+  follower.takePage(1, { ...all, from: 1 });
+  expect(follower.takeRestarted()).toBe(true);
+  follower.takePage(1, all);
+  follower.takePage(1, page(batch("a", 9), { from: 3, upTo: 9, horizon: 8 }));
+  // Its old state has left memory, so it must neither vote nor report its state yet.
+  expect(follower.loading).toBe(true);
+  expect(follower.takeRestarted()).toBe(false);
+  for (const entry of all.entries) {
+    follower.takeLoaded(entry);
+  }
+  follower.loaded();
+  follower.takeChange();
+  expect(votesWith(follower)).toBe("a3 b3");
+  expect(follower.takeRestarted()).toBe(true);
+});
+
 test("a jump that an earlier catch-up left waiting does not show the pages of the next", () => {
   const follower = createFollower();
   follower.takePage(1, page(batch("c", 2), { from: 1, upTo: 2, last: true, needs: 3 }));
