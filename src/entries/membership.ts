@@ -122,6 +122,7 @@ export function isMembership(value: unknown): value is Membership {
     isListOf(members, isMember) &&
     members.length <= MEMBERS_MAX &&
     new Set(members.map(({ slot }: GroupMember) => slot)).size === members.length &&
+    members.every(({ slot }: GroupMember) => slot < rest.nextSlot) &&
     members.some(isVoter)
   );
 }

@@ -46,6 +46,7 @@ import { moveMembers } from "./members.ts";
 import type { Roster } from "./membership/roster.ts";
 import type { Sightings } from "./membership/sightings.ts";
 import type { GroupOptions } from "./options.ts";
+import { isPlausible } from "./plausible.ts";
 import { awaitedEntry, wholeEntries, wholeEntry } from "./shown-strings.ts";
 
 export class Group implements Participant {
@@ -432,6 +433,7 @@ export class Group implements Participant {
 
   /** Handles a message from a leader or candidate, on a link that the sender opened. */
   message(link: Link, address: string, message: DialerMessage): void {
+    if (!isPlausible(message)) return;
     // If the replica numbers differ, the sender or this node has an outdated assignment.
     if ("copy" in message) {
       const handle = () => this.message(link, address, message);

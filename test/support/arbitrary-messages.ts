@@ -62,7 +62,7 @@ const slots = fc.array(fc.nat(9), { maxLength: 4 });
 const membership = fc.option(
   fc.record({
     revision: fc.nat(9),
-    nextSlot: fc.nat(9),
+    nextSlot: fc.integer({ min: 5, max: 9 }),
     defaultQuorum: fc.boolean(),
     members: fc
       .array(fc.record({ address: name, name, role: roles }), { maxLength: 4 })

@@ -17,6 +17,7 @@ import { PeerLinks } from "../../links/peer-links.ts";
 import type { Leadership } from "../follower/group-follower.ts";
 import { givesWay } from "../founding.ts";
 import { REMOVED } from "../membership/roster.ts";
+import { isPlausible } from "../plausible.ts";
 import { ROLLED_BACK, revealsRollback } from "../rollback/rollback-check.ts";
 import { see } from "../votes.ts";
 import { assignedCampaign, automaticCampaign, campaignAmong } from "./campaign.ts";
@@ -376,6 +377,7 @@ export class Roles {
         peerUp: (index) => active()?.peerUp(index),
         peerDown: (index) => active()?.peerDown(index),
         peerMessage: (index, message) => {
+          if (!isPlausible(message)) return;
           this.#learnLevel(message);
           this.checkForRollback(message);
           active()?.message(index, message);

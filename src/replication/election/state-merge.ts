@@ -211,12 +211,12 @@ export class StateMerge {
 
   /** Returns the new leader's state. Call it once nothing is left to fetch. */
   finish(): Inherited {
-    const { commitWatermark, own } = this.#options;
+    const { commitWatermark, own, sequence: reported } = this.#options;
     if (own !== undefined && !this.keepsOwn && INJECTED_BUG !== "stale-excluded") {
       pushAll(this.#collected, own.replica.above(this.#above, UNBOUNDED, UNBOUNDED));
     }
     const fetched = this.#collected.filter((entry) => this.#replica.apply(entry));
-    const newest = Math.max(this.#options.sequence, this.#replica.newest, this.#above);
+    const newest = Math.max(reported, commitWatermark, this.#replica.newest, this.#above);
     if (!this.keepsOwn) {
       this.#replica.removals.keys.raise(newest);
     }

@@ -176,7 +176,10 @@ export class GroupLeader {
   /** Ends a temporary quorum, if there is one. It resolves and rejects like `changeQuorum`. */
   async revertQuorum(): Promise<void> {
     const { revert } = this.quorum;
-    if (revert !== undefined) await this.#askQuorum({ ...revert, force: false });
+    if (revert === undefined) return;
+    // The entry may come from another leader, whose number is not checked on arrival.
+    const voters = this.#leader.followers.filter(({ learner }) => !learner).length;
+    await this.#askQuorum({ ...revert, target: Math.min(revert.target, voters), force: false });
   }
 
   #askQuorum(wanted: WantedQuorum): Promise<void> {

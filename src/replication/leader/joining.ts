@@ -200,9 +200,8 @@ export class Joining {
       peer.reject("its kvnode version is too old to store this group's data; upgrade it");
       return false;
     }
-    const claimed =
-      voteState.synced === leader.epoch ? voteState.watermark : (building?.watermark ?? 0);
-    if (Math.max(claimed, building?.pagedTo ?? 0) > leader.sequence) {
+    const claimed = voteState.synced === leader.epoch ? voteState.watermark : 0;
+    if (Math.max(claimed, building?.watermark ?? 0, building?.pagedTo ?? 0) > leader.sequence) {
       peer?.reject("it reports more entries of this epoch than the leader has written");
       return false;
     }
