@@ -45,7 +45,7 @@ const PURE_REPLICATION =
   "clock/reports|membership/(steps|sightings)|" +
   "follower/(follower|before|changes|incoming|own-state|room|snapshot|sorted-staging)|" +
   "follower/(watermark|uncommitted-tail|kept-removals)|founding|holding|votes|" +
-  "tombstone-(dropper|limits)|" +
+  "tombstone-(dropper|limits)|assert-rule|" +
   "rollback/(positions|history|missing-writes)|" +
   "election/(preference|vote-count|state-merge))\\.ts$";
 

@@ -19,6 +19,7 @@ import { randomId } from "../base/random.ts";
 import { clientKey, databaseOf } from "../entries/databases.ts";
 import { QUORUM_KEY, type QuorumState, quorumOf, stableQuorum } from "../entries/quorum-entry.ts";
 import type { Replica } from "../entries/replica.ts";
+import { assertRule } from "./assert-rule.ts";
 import { ClockKeeper } from "./clock/clock-keeper.ts";
 import type { Shown } from "./follower/before.ts";
 import { GroupFollower } from "./follower/group-follower.ts";
@@ -105,6 +106,11 @@ export class GroupState {
   }
 
   startLeading(leader: GroupLeader): void {
+    const { epoch } = leader;
+    const { led, synced } = this.record;
+    assertRule(this.#leader === undefined, "a leader steps down before it leads again");
+    assertRule(this.storedPromise === epoch, "a new leader has stored its vote, and no later one");
+    assertRule(led === epoch && synced === epoch, "a new leader has the state of its own epoch");
     this.#leader = leader;
     this.roster.led(undefined);
   }
@@ -185,6 +191,7 @@ export class GroupState {
 
   /** Makes this follower an empty node with a new incarnation. Its entries stay where they are. */
   markRolledBack(): void {
+    assertRule(this.#leader === undefined, "a leader that was rolled back steps down");
     const { epoch: synced, replica, watermark, commitWatermark } = this.holding;
     const nothing = { watermark: 0, commitWatermark: 0 };
     this.stage(this.#follower.core.takeChange());
@@ -205,6 +212,7 @@ export class GroupState {
   /** Makes this follower, which has no entries, an empty node. It still keeps its vote. */
   leaveGroup(): void {
     const { promised, before } = this.record;
+    assertRule(this.replica.newest === 0, "only a node without entries leaves its group");
     this.resetFollower({ epoch: 0, replica: this.replica, watermark: 0, commitWatermark: 0 });
     this.update({ ...blankRecord(randomId(this.options.random)), promised, before });
     this.schedule();
@@ -280,6 +288,11 @@ export class GroupState {
   /** See Acknowledgement. */
   get storedCommit(): number {
     return this.options.durable ? this.#keeper.storedCommit : this.#follower.core.commitWatermark;
+  }
+
+  /** The highest epoch in the last record that went to the journal. */
+  get storedPromise(): number {
+    return this.#keeper.storedPromise;
   }
 
   /** Adds a change to this turn's storage transaction. */
@@ -361,6 +374,9 @@ export class GroupState {
     }
     this.#keeper.describe(this.holding);
     this.#journaled = this.#afterwards.length;
+    const { promised } = this.#keeper;
+    const epoch = (this.#leader ?? this.#follower.leadership)?.epoch ?? promised;
+    assertRule(epoch >= promised, "a node neither leads nor follows in an epoch below its vote");
     return this.#keeper.take(this.options.group, this.options.clock);
   }
 

@@ -13,6 +13,7 @@ import { pushAll } from "../base/arrays.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Network } from "../links/network.ts";
 import type { Logger } from "../logging/log.ts";
+import { assertRule } from "./assert-rule.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
 
 const RETRY_AFTER_MS = 500;
@@ -164,6 +165,7 @@ export class Journal {
   }
 
   #notify(): void {
+    assertRule(this.#backlog.length === 0, "a node replies only after its changes are stored");
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#together(() => {

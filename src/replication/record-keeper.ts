@@ -10,6 +10,7 @@ import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Change, GroupChange } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
 import { isMetadata } from "../entries/group-metadata.ts";
+import { assertRule } from "./assert-rule.ts";
 import type { Holding } from "./holding.ts";
 import type { Lineage } from "./rollback/history.ts";
 import { see } from "./votes.ts";
@@ -22,6 +23,8 @@ const NO_CHANGES: readonly GroupChange[] = [];
 export class RecordKeeper {
   /** The commit watermark in the last record that `take` has returned. */
   storedCommit: number;
+  /** The highest epoch in that record. */
+  storedPromise: number;
   /** The record's two watermarks change in every turn, so they are kept in the fields below. */
   #record: GroupRecord;
   #watermark: number;
@@ -44,6 +47,7 @@ export class RecordKeeper {
     this.#watermark = record.watermark;
     this.#commitWatermark = record.commitWatermark;
     this.storedCommit = record.commitWatermark;
+    this.storedPromise = record.promised;
   }
 
   /** Stores the watermarks with this turn if they are due, even if nothing else has changed. */
@@ -61,9 +65,17 @@ export class RecordKeeper {
     return this.#record;
   }
 
+  /** Like `record.promised`, without building a record. */
+  get promised(): number {
+    return this.#record.promised;
+  }
+
   /** Replaces the record. If it is a different object, it is stored with this turn. */
   update(record: GroupRecord): void {
     if (record !== this.#record) {
+      assertRule(record.promised >= this.promised, "a node never takes back a vote");
+      const isSameNode = record.incarnation === this.#record.incarnation;
+      assertRule(isSameNode || record.synced === 0, "a new incarnation starts empty");
       this.#record = record;
       this.#watermark = record.watermark;
       this.#commitWatermark = record.commitWatermark;
@@ -81,6 +93,8 @@ export class RecordKeeper {
   describe(holding: Holding): void {
     const { epoch, watermark, commitWatermark, half = false } = holding;
     const { horizon } = holding.replica;
+    assertRule(epoch >= this.#record.synced, "no state replaces one of a later epoch");
+    assertRule(commitWatermark <= watermark, "the commit watermark never passes the watermark");
     if ((this.#record.horizon ?? 0) !== horizon) {
       this.update({ ...this.#record, horizon });
     }
@@ -140,6 +154,7 @@ export class RecordKeeper {
       this.storedCommit = this.#commitWatermark;
       const reading = this.#readClock();
       const record = stored(this.record);
+      this.storedPromise = record.promised;
       changes.push({ group, record: reading ? { ...record, clock: reading } : record });
     }
     return changes;

@@ -8,6 +8,7 @@ import type { AnswerMessage } from "../../api/messages.ts";
 import type { Downtime } from "../../api/proposer.ts";
 import { maxOf } from "../../base/arrays.ts";
 import type { GroupMetadata } from "../../entries/group-metadata.ts";
+import { assertRule } from "../assert-rule.ts";
 import type { ClockKeeper } from "./clock-keeper.ts";
 import type { ClockHost } from "./host.ts";
 import { agreedTime, later, originOf } from "./reports.ts";
@@ -33,6 +34,8 @@ export class LeaderClock implements Downtime {
   /** The metadata that the leader inherited, while it waits for reports. */
   #inherited: GroupMetadata | undefined;
   #deadlineMs: number | undefined;
+  /** Whether this leader has stored its clock. */
+  #fixed = false;
 
   constructor(host: Host) {
     this.#host = host;
@@ -97,6 +100,7 @@ export class LeaderClock implements Downtime {
     const host = this.#host;
     const { clock, builds } = host.options;
     if (this.#inherited !== undefined) this.#giveUp();
+    this.#fixed = true;
     if (builds.featureLevel < 1) return {};
     const times = this.#reports(this.#others.values()).map(({ timeOfDayMs }) => timeOfDayMs);
     const now = { clockMs: host.clock.read(), members: this.#members };
@@ -109,6 +113,8 @@ export class LeaderClock implements Downtime {
     const reports = this.#reports([...this.#others.values(), ...(this.#own ? [this.#own] : [])]);
     const agreedMs = agreedTime(reports, { ...this.#inherited, members: this.#members });
     if (agreedMs === undefined) return false;
+    assertRule(!this.#fixed, "the group clock never jumps after its leader has stored it");
+    assertRule(reports.length > 1 || this.#members <= 1, "one wall clock never decides the time");
     const clockMs = clock.read();
     const downtimeMs = Math.max(0, Math.floor(agreedMs - clockMs));
     const largestMs = Math.round(maxOf(reports.map((report) => report.clockMs)) - clockMs);

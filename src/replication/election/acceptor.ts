@@ -20,6 +20,7 @@ import type {
 import { generationOf } from "../../entries/epoch.ts";
 import { isRemoved } from "../../entries/membership.ts";
 import type { Link } from "../../links/network.ts";
+import { assertRule } from "../assert-rule.ts";
 import type { FlowMessage } from "../follower/group-follower.ts";
 import { inPlace, ownSlot } from "../members.ts";
 import { forkOf } from "../rollback/history.ts";
@@ -174,6 +175,7 @@ export class Acceptor {
     state.afterwards(() => {
       if (!this.#fences(link, epoch)) {
         const { group, builds } = state.options;
+        assertRule(state.storedPromise === epoch, "a vote is stored before it is sent");
         // A vote shows only level 1, by its clock. The candidate must know any higher one.
         if (builds.featureLevel > 1) this.#sendState(link, 0);
         const clock = state.clock.report();

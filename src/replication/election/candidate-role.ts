@@ -6,6 +6,7 @@
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { refusal } from "../../base/errors.ts";
 import { generationOf } from "../../entries/epoch.ts";
+import { assertRule } from "../assert-rule.ts";
 import { LeaderClock } from "../clock/leader-clock.ts";
 import { REMOVED } from "../membership/roster.ts";
 import { type Campaign, newGroup } from "./campaign.ts";
@@ -165,6 +166,7 @@ export class CandidateRole {
   #bootstrapGroup(): void {
     const state = this.#state;
     const { record, replica } = state;
+    assertRule(state.kept.epoch === 0, "only a node without data creates a group");
     const created = newGroup(state);
     if (created === undefined) {
       return;

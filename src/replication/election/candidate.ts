@@ -21,9 +21,11 @@ import type {
 import { withKeptData } from "../../api/replica-state.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
+import { invariant } from "../../base/invariant.ts";
 import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/epoch.ts";
 import type { Member } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
+import { assertRule } from "../assert-rule.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
 import { isSuspect } from "../rollback/rollback-check.ts";
 import { grantVote } from "../votes.ts";
@@ -312,9 +314,7 @@ export class Candidate {
     this.#epoch = epoch;
     this.#voteCount = undefined;
     const promised = grantVote(state.record, { epoch });
-    if (promised === undefined) {
-      return;
-    }
+    invariant(promised !== undefined, "a candidate's epoch is not below any that it has seen");
     state.follower.unfollow();
     state.update(promised);
     state.afterwards(() => {
@@ -349,6 +349,7 @@ export class Candidate {
     if (this.#voteCount === undefined || identity === undefined || !peer?.connected) {
       return;
     }
+    assertRule(this.#state.storedPromise >= this.#epoch, "a candidate stores its own vote first");
     peer.send({
       type: "requestVote",
       group: this.#state.options.group,

@@ -38,6 +38,7 @@ export interface GroupView extends RollbackView, ClockHost {
 
 /** Takes part in the order of a turn: change, store, and only then reply. */
 interface TurnHost extends GroupView {
+  readonly storedPromise: number;
   update(record: GroupRecord): void;
   schedule(): void;
   afterwards(call: () => void): void;

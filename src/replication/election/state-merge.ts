@@ -23,6 +23,7 @@ import { isInternal } from "../../entries/internal-keys.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import { planRepair, type Repair } from "../../entries/repair/repair.ts";
 import { Replica } from "../../entries/replica.ts";
+import { assertRule } from "../assert-rule.ts";
 import type { Holding } from "../holding.ts";
 import { forkOf, historyAfter } from "../rollback/history.ts";
 import type { ElectionDecision } from "./vote-count.ts";
@@ -212,6 +213,7 @@ export class StateMerge {
   /** Returns the new leader's state. Call it once nothing is left to fetch. */
   finish(): Inherited {
     const { commitWatermark, own, sequence: reported } = this.#options;
+    assertRule(this.#left.length === 0, "a candidate fetches from every source before it leads");
     if (own !== undefined && !this.keepsOwn && INJECTED_BUG !== "stale-excluded") {
       pushAll(this.#collected, own.replica.above(this.#above, UNBOUNDED, UNBOUNDED));
     }
@@ -230,8 +232,11 @@ export class StateMerge {
     );
     const entries = [...renamed, ...repairs];
     for (const entry of entries) {
-      this.#replica.apply(entry);
+      const isNewer = this.#replica.apply(entry);
+      assertRule(isNewer || entry.sequence >= first, "an entry's new version is above its old one");
     }
+    const left = this.#replica.firstAbove(commitWatermark, newest);
+    assertRule(left === undefined, "every uncommitted entry gets a version in the new epoch");
     const sequence = entries.at(-1)?.sequence ?? newest;
     return {
       replica: this.#replica,

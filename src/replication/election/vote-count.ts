@@ -34,6 +34,7 @@ import { maxOf, minOf } from "../../base/arrays.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { type Membership, votersOf } from "../../entries/membership.ts";
 import { type QuorumState, stableQuorum } from "../../entries/quorum-entry.ts";
+import { assertRule } from "../assert-rule.ts";
 import { isUnused } from "../founding.ts";
 import { compareProgress } from "../rollback/positions.ts";
 import { newestIncarnationRecords } from "../votes.ts";
@@ -216,6 +217,9 @@ export class VoteCount {
       counted.delete(options.without);
     }
     const answers = [...counted.values()];
+    const voters = new Set(answers.map(({ incarnation }) => incarnation));
+    assertRule(voters.size === answers.length, "no incarnation votes twice");
+    assertRule(!answers.some(({ blank }) => blank), "the vote of an empty node does not count");
     const epoch = maxOf(
       answers.map((answer) => answer.synced),
       0,
@@ -254,6 +258,7 @@ export class VoteCount {
     if (sources.length === 0 || (mayLoseWrites && !proceeds)) {
       return this.#wait(short ?? { needed: 1, counted: [] });
     }
+    assertSources(sources, counted);
     return {
       step: "merge",
       epoch: maxOf(sources.map(([, answer]) => answer.synced)),
@@ -362,10 +367,13 @@ export class VoteCount {
     const recordsNeeded =
       this.#own.blank && this.#missing().length > 0 && INJECTED_BUG !== "blank-votes";
     const together = Math.max(votes, copies);
+    const forAgain = Math.min(lessForAgain(copies), votes);
+    assertRule(votes + copies > slots.length, "the voters include a holder of every write");
+    assertRule(forAgain + together > slots.length, "a leader's re-election meets every successor");
     return {
       counted: slots.filter((slot) => counted.has(slot)),
       needed: recordsNeeded ? together : votes,
-      forAgain: Math.min(lessForAgain(copies), votes),
+      forAgain,
       together,
       present: slots.filter((slot) => slot === this.#slot || this.#received.has(slot)).length,
     };
@@ -473,6 +481,15 @@ function chooseSources(
     return newest.filter(([, answer]) => answer.sequence === sequence).slice(0, 1);
   }
   return newest;
+}
+
+function assertSources(sources: readonly Source[], counted: ReadonlyMap<number, VoteState>): void {
+  const epoch = minOf(sources.map(([, { synced }]) => synced));
+  const merged = new Map(sources);
+  for (const [slot, { synced }] of [...counted, ...sources]) {
+    assertRule(synced <= epoch, "only the states of the newest epoch are merged");
+    assertRule(synced < epoch || merged.has(slot), "every voter of the newest epoch is merged");
+  }
 }
 
 /** Adds the rolled-back members that are ahead of all valid sources. The newest epoch wins. */

@@ -30,6 +30,7 @@ import type {
 import type { Change } from "../../api/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
+import { assertRule } from "../assert-rule.ts";
 import type { Holding } from "../holding.ts";
 import type { Lookup } from "../rollback/missing-writes.ts";
 import { TombstoneDropper } from "../tombstone-dropper.ts";
@@ -226,6 +227,8 @@ export class Follower {
     this.#removals.expectPage(page);
     if (!this.rebuilding) this.replica.prefetch(entries);
     for (const entry of this.#withoutTail(target, entries)) {
+      const isSafe = entry.sequence <= target.commitWatermark || !this.#votesWith(target);
+      assertRule(isSafe, "no uncommitted entry of a page enters the state that votes");
       const mayBypass = bypasses && entry.sequence <= commitWatermark && incoming.mayBypass(entry);
       if (mayBypass && !this.#removals.shouldWait(entry, this.replica, incoming.replica.bytes)) {
         this.#own.apply(entry);
@@ -292,7 +295,7 @@ export class Follower {
       // A view's watermark may be lower still; see before.ts.
       const stableWatermark = Math.min(heartbeat.stableWatermark, this.#own.shownUpTo);
       this.#dropper.allow({ ...heartbeat, stableWatermark });
-      this.#changes.forget(this.#dropper.drop(this.replica));
+      this.#dropTombstones();
     } else {
       this.#advance(target);
     }
@@ -354,7 +357,7 @@ export class Follower {
       this.#changeOver(this.#incoming);
       this.#ackDue = true;
     }
-    this.#changes.forget(this.#dropper.drop(this.replica));
+    this.#dropTombstones();
     return this.#changes.take();
   }
 
@@ -371,10 +374,15 @@ export class Follower {
     if (!synced) {
       return { synced, watermark, pagedTo, above: [], round: this.#round };
     }
+    assertRule(target === this.#own.target, "only the state that votes acknowledges writes");
     const named = this.#above;
     this.#above = [];
     const above = named.length === 0 ? named : named.filter((sequence) => sequence > watermark);
     return { synced, watermark, pagedTo, above, round: this.#round, storedCommit };
+  }
+
+  #dropTombstones(): void {
+    this.#changes.forget(this.#dropper.drop(this.replica, this.#own.target.watermark.value));
   }
 
   #beginSnapshot(epoch: number, { needs }: CatchUpPage): void {
@@ -458,6 +466,8 @@ export class Follower {
         this.#applyTail(target, jump.to);
         if (target === this.#own.target) this.#applyRemovals(jump.to);
         target.watermark.raiseTo(jump.to);
+        const { value } = target.watermark;
+        assertRule(value >= jump.needs, "the watermark jumps only over writes that have arrived");
         target.jump = undefined;
         // Another catch-up may have begun while this jump waited.
         target.jumped = target.pagedTo <= target.watermark.value;
@@ -489,6 +499,7 @@ export class Follower {
   }
 
   #changeOver(incoming: Snapshot | OverlayState): void {
+    assertRule(incoming.complete || this.loading, "only a complete state replaces the old one");
     if (incoming instanceof Snapshot) {
       this.#own.adopt(incoming);
     } else {

@@ -8,6 +8,7 @@ import type { Entry } from "../../entries/entry.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
+import { assertRule } from "../assert-rule.ts";
 import type { Holding } from "../holding.ts";
 import { Before, type Shown } from "./before.ts";
 import type { Changes } from "./changes.ts";
@@ -116,6 +117,8 @@ export class OwnState {
   }
 
   caughtUp(): void {
+    const { pagedTo, watermark } = this.target;
+    assertRule(pagedTo <= watermark.value, "clients see a catch-up only when it is complete");
     this.endView();
     this.showsHalf = false;
   }
@@ -166,6 +169,7 @@ export class OwnState {
     if (INJECTED_BUG !== "horizon-forgotten") {
       target.replica.raiseHorizon(horizon);
     }
+    assertRule(target.replica.horizon >= horizon, "a new state inherits its leader's horizon");
     this.compactedTo = 0;
     this.endView();
     // Another catch-up may have begun while a snapshot was loading.

@@ -13,6 +13,7 @@ import type { BarrierMessage } from "../../api/messages.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
 import type { BarrierReader, Freshness } from "../../api/service.ts";
 import type { Link } from "../../links/network.ts";
+import { assertRule } from "../assert-rule.ts";
 import type { Leadership } from "./group-follower.ts";
 import type { FollowerHost } from "./host.ts";
 import { LeaderWait } from "./leader-wait.ts";
@@ -172,6 +173,8 @@ export class ReadBarriers {
   }
 
   #serve({ answer, readers }: Barrier): void {
+    const isShown = (answer?.sequence ?? Infinity) <= this.#state.follower.core.view.shownUpTo;
+    assertRule(isShown, "a fresh read sees every write up to its barrier");
     this.#reached = answer;
     this.#serving = true;
     tell(readers, "fresh");

@@ -9,6 +9,7 @@
 import type { Entry } from "../../entries/entry.ts";
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import { sizeOf, unpacked } from "../../entries/packed-entry.ts";
+import { assertRule } from "../assert-rule.ts";
 
 export class UncommittedTail {
   /** The approximate memory; see Replica.bytes. */
@@ -20,6 +21,7 @@ export class UncommittedTail {
   /** Keeps these entries of one page, which must be above everything that was taken. */
   keep(entries: readonly Entry[]): void {
     for (const [sequence, batch] of Map.groupBy(entries, (entry) => entry.sequence)) {
+      assertRule(sequence > this.#takenTo, "no entry waits for a commit that it has missed");
       // Pages are repeated after a reconnect. A later copy of a batch can only have fewer keys.
       const known = this.#batches.get(sequence) ?? [];
       if (batch.length > known.length) {

@@ -14,6 +14,7 @@ import type { Entry, Write } from "../../entries/entry.ts";
 import { isStable } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { LongWork } from "../../scheduling/long-work.ts";
+import { assertRule } from "../assert-rule.ts";
 import { GroupMemory } from "./group-memory.ts";
 import { Handover } from "./handover.ts";
 import { type IndeterminateReason, indeterminate } from "./indeterminate.ts";
@@ -193,6 +194,7 @@ export class Clients implements Proposer {
     for (const write of writes) {
       if (write.waiter !== undefined) {
         this.#writes -= 1;
+        assertRule(this.#writes >= 0, "the outcome of a write is reported once");
         write.waiter.committed(write.acks, write.required);
       }
       this.reads.committed(write.sequence);

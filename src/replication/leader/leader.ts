@@ -34,6 +34,7 @@ import {
   stableQuorum,
 } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
+import { assertRule } from "../assert-rule.ts";
 import {
   FOLLOWERS_MAX,
   type OutgoingVoters,
@@ -85,17 +86,20 @@ export class Leader<Waiter> {
   #outgoing: OutgoingVoters | undefined;
 
   constructor(options: LeaderOptions) {
+    const { sequence, inherited, replica } = options;
+    assertRule(replica.newest <= sequence, "a new leader reuses no sequence number");
+    assertRule(inherited >= 0 && inherited <= sequence, "only numbers in use are committed");
     this.epoch = options.epoch;
-    this.#replica = options.replica;
-    this.#sequence = options.sequence;
+    this.#replica = replica;
+    this.#sequence = sequence;
     this.#pageBudget = options.pageBudget;
     this.#quorum = options.quorum;
-    this.#quorumSequence = options.replica.get(QUORUM_KEY)?.sequence ?? 0;
+    this.#quorumSequence = replica.get(QUORUM_KEY)?.sequence ?? 0;
     this.#assumed = options.quorum.writes;
     this.assigned = options.assigned ?? false;
     const { followerCount: length } = options;
     this.#followers = Array.from({ length }, (_, lane) => new Progress({ learner: false, lane }));
-    this.#pending = this.#inherit(options.sequence - options.inherited, options.sequence);
+    this.#pending = this.#inherit(sequence - inherited, sequence);
   }
 
   /** The other members in order, followed by the learners. Indexes never change. */
@@ -301,9 +305,10 @@ export class Leader<Waiter> {
       return [];
     }
     const counted = progress.acknowledge(ack);
-    return counted === undefined
-      ? []
-      : this.#pending.acknowledged(progress.lane, counted, ack.watermark, ack.above);
+    if (counted === undefined) return [];
+    assertRule(progress.synced, "only a synced follower's acknowledgement counts");
+    assertRule(!progress.learner || progress.outgoing, "a learner's acknowledgement never counts");
+    return this.#pending.acknowledged(progress.lane, counted, ack.watermark, ack.above);
   }
 
   /** Returns the index at which this incarnation last replied, or -1. */
@@ -331,6 +336,7 @@ export class Leader<Waiter> {
   joined(follower: number, held: Held): void {
     const progress = this.#progress(follower);
     progress.join(held, this.#sequence);
+    assertRule(progress.watermark <= this.#sequence, "no follower is ahead of its leader");
     if (!progress.synced && progress.lane >= 0) {
       this.#pending.forget(progress.lane);
     }
@@ -380,6 +386,7 @@ export class Leader<Waiter> {
     const newest = entries[entries.length - 1]?.sequence ?? until;
     const last = this.#replica.firstAbove(newest, until) === undefined;
     const upTo = last ? until : newest;
+    assertRule(from <= upTo && upTo <= this.#sequence, "a page covers only numbers in use");
     progress.pageSent(upTo);
     const { horizon } = this.#replica;
     const { commitWatermark } = this;
@@ -478,6 +485,8 @@ export class Leader<Waiter> {
   }
 
   #acceptEntry(quorum: QuorumState, nowMs: number): Entry {
+    assertRule(quorum.elections <= quorum.writes, "elections assume no more than writes need");
+    assertRule(quorum.writes >= this.#assumed, "writes need what any candidate may assume");
     this.#quorum = quorum;
     const value = quorumToValue(quorum);
     const entry = this.accept([{ key: QUORUM_KEY, value }], nowMs)[0] as Entry;

@@ -12,8 +12,10 @@ import {
   votersOf,
 } from "../../entries/membership.ts";
 import { isStable } from "../../entries/quorum-entry.ts";
+import { assertRule } from "../assert-rule.ts";
 import * as refusals from "../membership/refusals.ts";
 import {
+  assertStep,
   type Configuration,
   completed,
   founders,
@@ -195,8 +197,9 @@ export class MemberChanges {
   }
 
   #beginJoint(current: Configuration, member: GroupMember): void {
-    const { leader, links, host, logger } = this.#parts;
+    const { leader, leadership, links, host, logger } = this.#parts;
     const { slot, address, role } = member;
+    assertRule(slot !== leadership.slot, "a leader stays among the new voters");
     const incarnation = leader.followers[links.indexOf(slot)]?.incarnation ?? "";
     // A learner rejoins without a record after it has lost its data, and may have voted before.
     const own = role === "joining" ? [{ slot, incarnation, epoch: leader.epoch, sequence: 0 }] : [];
@@ -241,6 +244,7 @@ export class MemberChanges {
 
   #propose({ membership, ...quorum }: Configuration): number {
     const { leader, links, leadership, hello, sender, clock } = this.#parts;
+    assertStep(this.#current.membership, membership, leader);
     const members = membership.members.map((member) => {
       const seen = member.slot === leadership.slot ? hello : links.at(member.slot)?.peer;
       return { ...member, name: seen?.node ?? member.name };

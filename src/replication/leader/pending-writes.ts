@@ -12,6 +12,7 @@
  * scanned only when a follower is lost or returns empty.
  */
 import { LargestItem } from "../../memory/largest-item.ts";
+import { assertRule } from "../assert-rule.ts";
 import { SequenceWindow } from "./sequence-window.ts";
 
 /**
@@ -255,6 +256,9 @@ export class PendingWrites<Waiter> {
     }
     const outgoing = this.#outgoing;
     if (outgoing === undefined || countBits(write.holders & outgoing.voters) >= outgoing.required) {
+      const holders = countBits(write.holders & this.#voters);
+      assertRule(holders >= write.required, "a write commits only when enough voters hold it");
+      assertRule(write.sequence <= this.#persistedUpTo, "a leader commits only what it has stored");
       this.#writes.delete(write.sequence);
       this.bytes -= write.bytes;
       if (write.sequence === this.largest.position) this.largest.clear();

@@ -7,6 +7,7 @@ import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { KvError } from "../../base/errors.ts";
 import { joined } from "../../entries/chunks.ts";
 import type { Entry } from "../../entries/entry.ts";
+import { assertRule } from "../assert-rule.ts";
 import { tooFewCanConfirm } from "./refusals.ts";
 import type { SendingParts } from "./sender.ts";
 
@@ -51,6 +52,7 @@ export class Reads {
       const waits = this.#commits.get(entry.sequence) ?? [];
       this.#commits.set(entry.sequence, waits);
       await enlist(waits, deadlineMs);
+      assertRule(leader.isCommitted(entry.sequence), "a linearizable read sees only commits");
     }
     return entry;
   }
@@ -92,6 +94,7 @@ export class Reads {
       throw tooFewCanConfirm({ leader, links }, required);
     }
     const round = sender.requestHeartbeat();
+    assertRule(round > sender.lastRound, "a read waits for a heartbeat that is sent after it");
     let last = this.#rounds[this.#rounds.length - 1];
     if (last?.round !== round) {
       last = { round, waits: [] };

@@ -17,6 +17,7 @@ import { pushAll } from "../../base/arrays.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
+import { assertRule } from "../assert-rule.ts";
 import { LagClock } from "./lag.ts";
 import type { LeaderParts } from "./leadership.ts";
 import { sizeOfAll, split } from "./message-batches.ts";
@@ -185,6 +186,7 @@ export class Sender {
     const { group, leader } = this.#parts;
     const { epoch, sequence, commitWatermark } = leader;
     const { stableWatermark, raisesHorizon } = this.purge;
+    assertRule(stableWatermark <= commitWatermark, "only committed tombstones are dropped");
     const watermarks = { sequence, commitWatermark, stableWatermark, raisesHorizon };
     return { type: "heartbeat", group, epoch, ...watermarks, round };
   }
@@ -201,13 +203,16 @@ export class Sender {
 
   /** Sends this turn's entries and returns the changes to store, if any. */
   endTurn(): Pick<GroupChange, "entries" | "forgotten"> | undefined {
+    const { leader, leadership } = this.#parts;
     const entries = this.#entries;
-    const forgotten = this.purge.dropper.drop(this.#parts.leadership.replica);
+    const forgotten = this.purge.dropper.drop(leadership.replica, this.givenOut);
     this.#entries = [];
     if (this.purge.dropper.busy) {
       this.#parts.host.schedule();
     }
     const last = entries[entries.length - 1];
+    const upTo = last?.sequence ?? this.givenOut;
+    assertRule(upTo === leader.sequence, "each write is sent and stored in its turn");
     if (last !== undefined) {
       this.#sendEntries(entries);
       this.givenOut = last.sequence;
@@ -218,7 +223,9 @@ export class Sender {
   /** Sends one turn's entries, now or slightly later, to every follower that can take them. */
   #sendEntries(entries: readonly Entry[]): void {
     const { leader, clock } = this.#parts;
-    this.#commitWatermark = leader.commitWatermark;
+    const { commitWatermark } = leader;
+    assertRule(commitWatermark >= this.#commitWatermark, "the commit watermark never decreases");
+    this.#commitWatermark = commitWatermark;
     let waitMs = 0;
     if (this.#maySpare(entries)) {
       const turn = { entries, units: sizeOfAll(entries), nowMs: clock.nowMs() };

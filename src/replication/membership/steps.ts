@@ -13,6 +13,7 @@ import {
   votersOf,
 } from "../../entries/membership.ts";
 import { type QuorumState, stableQuorum } from "../../entries/quorum-entry.ts";
+import { assertRule } from "../assert-rule.ts";
 import { newestIncarnationRecords } from "../votes.ts";
 
 /** How many former addresses and names are remembered. */
@@ -92,6 +93,23 @@ export function completed(
 /** Whether only `completed` remains to be done. */
 export function isAlmostDone(membership: Membership): boolean {
   return membership.outgoing !== undefined || changingMember(membership)?.role === "removing";
+}
+
+/** Checks a step against the rules of DESIGN.md. `leader` tells how far the last entry has come. */
+export function assertStep(
+  from: Membership,
+  to: Membership,
+  leader: { readonly quorumCommitted: boolean; readonly quorumHeld: boolean },
+): void {
+  const changed = new Set(votersOf(from)).symmetricDifference(new Set(votersOf(to))).size;
+  const [wasJoint, isJoint] = [from.outgoing !== undefined, to.outgoing !== undefined];
+  assertRule(to.revision === from.revision + 1, "each change of members has the next revision");
+  assertRule(to.nextSlot >= from.nextSlot, "a slot is never reused");
+  const entersJoint = isJoint && !wasJoint;
+  assertRule(changed === Number(entersJoint), "each joint configuration changes one voter");
+  assertRule(wasJoint === isJoint || leader.quorumCommitted, "a step waits for the previous one");
+  const isSafe = !wasJoint || isJoint || leader.quorumHeld;
+  assertRule(isSafe, "a joint configuration ends only when the new voters hold every write");
 }
 
 function revised(from: Configuration, change: Partial<Membership>): Configuration {

@@ -153,7 +153,7 @@ test("the purge of tombstones gains on a steady writer", () => {
       for (const value of ["1", undefined]) leader.propose([{ key, value }], undefined);
     }
     dropper.allow({ stableWatermark: leader.sequence });
-    dropper.drop(leader.replica);
+    dropper.drop(leader.replica, leader.replica.newest);
   }
   expect(leader.replica.tombstones).toBe(0);
 });
