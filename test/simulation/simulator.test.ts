@@ -110,7 +110,7 @@ describe("a run", () => {
 
 test("a search does not count a seed that also fails without the injected bug", async () => {
   using workers = new Workers({ size: 1 });
-  const bug = "round-split";
+  const bug = "gap-unannounced";
   const run: PoolOptions["run"] = (seed, bug) =>
     workers.run({ seed, bug, partitioned: false, usesSchedules: false });
   const search = { bug, run, seed: 1, runs: 1_000, minutes: Infinity, workers: 1 } as const;
