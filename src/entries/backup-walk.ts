@@ -25,13 +25,13 @@ export function* walkForBackup(
     return isData ? readEntry(entry, clockMs) : undefined;
   };
   let position = replica.newest;
-  const forgottenAtStart = replica.removals.floor;
+  const forgottenAtStart = replica.removals.ownedFloor;
   for (const entry of replica.all()) {
     const shown = entry.value === undefined ? undefined : read(entry);
     yield shown?.ttlMs === 0 ? undefined : shown && asInitial(shown);
   }
   for (;;) {
-    if (replica.removals.floor > Math.max(position, forgottenAtStart)) {
+    if (replica.removals.ownedFloor > Math.max(position, forgottenAtStart)) {
       throw refusal("overloaded", "Too many keys were deleted during the backup; start it again.");
     }
     const page = replica.above(position, Number.POSITIVE_INFINITY, PAGE_BUDGET);

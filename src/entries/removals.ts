@@ -2,7 +2,7 @@
  * The most recent deletes whose tombstones were dropped. Replicas no longer need them, but a
  * watcher that was briefly disconnected does.
  */
-import { isMemberKey } from "./collections/member-entry.ts";
+import { idOfMember, isMemberKey } from "./collections/member-entry.ts";
 import type { Entry } from "./entry.ts";
 import { isInternal } from "./internal-keys.ts";
 
@@ -15,7 +15,20 @@ const DROPPED = 1_000;
 export class RemovalHistory {
   readonly keys = new Removals();
   /** Separate, so that a busy queue does not make watchers of keys start again. */
-  readonly #members = new Removals();
+  readonly #members: Removals;
+  #ownedFloor = 0;
+
+  /** `isOwned` says whether a key still holds the collection with this ID. */
+  constructor(isOwned: (id: string) => boolean) {
+    this.#members = new Removals(({ key, sequence }) => {
+      if (isOwned(idOfMember(key))) this.#ownedFloor = sequence;
+    });
+  }
+
+  /** Like `floor`, without the members of deleted collections, whose cleanup no reader needs. */
+  get ownedFloor(): number {
+    return Math.max(this.keys.floor, this.#ownedFloor);
+  }
 
   /** Like `keys.floor`, including the deletes of members. */
   get floor(): number {
@@ -41,6 +54,11 @@ class Removals {
   #entries: Entry[] = [];
   #units = 0;
   #floor = 0;
+  readonly #onForgotten: ((tombstone: Entry) => void) | undefined;
+
+  constructor(onForgotten?: (tombstone: Entry) => void) {
+    this.#onForgotten = onForgotten;
+  }
 
   /** Deletes up to this sequence number may be missing. Later ones are here or have a tombstone. */
   get floor(): number {
@@ -57,9 +75,10 @@ class Removals {
     this.#entries.push(tombstone);
     this.#units += tombstone.key.length;
     while (this.#entries.length > KEPT + DROPPED || this.#units > KEPT_UNITS) {
-      for (const { key, sequence } of this.#entries.splice(0, DROPPED)) {
-        this.#units -= key.length;
-        this.raise(sequence);
+      for (const forgotten of this.#entries.splice(0, DROPPED)) {
+        this.#units -= forgotten.key.length;
+        this.raise(forgotten.sequence);
+        this.#onForgotten?.(forgotten);
       }
     }
   }

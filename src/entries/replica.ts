@@ -38,7 +38,7 @@ export interface ListOptions extends KeyRange {
 }
 
 export class Replica {
-  readonly removals = new RemovalHistory();
+  readonly removals = new RemovalHistory((id) => this.collections.isOwned(id));
   readonly #buffer = new WriteBuffer();
   readonly #load = new BulkLoad();
   #horizon = 0;

@@ -114,3 +114,13 @@ test("a backup without a leader fails if deletes were forgotten while it was rea
   store.remove(11_999);
   expect(() => [...walk]).toThrow("deleted during the backup");
 });
+
+test("a backup without a leader does not fail because a deleted collection is cleaned up", () => {
+  const store = new Store(12_000);
+  store.commit({ key: "set", value: undefined });
+  const walk = walkForBackup(store.replica, () => 0);
+  walk.next();
+  for (let at = 0; at < 12_000; at++) store.commit({ key: keyOf(at), value: undefined });
+  store.replica.dropTombstones(store.committed, false, Number.POSITIVE_INFINITY);
+  expect([...walk].filter((entry) => entry?.value !== undefined)).toEqual([]);
+});
