@@ -33,6 +33,8 @@ export class LossWorkload {
   /** How many elements fill a chunk. */
   readonly #perChunk: number;
   readonly #wholeShare: number;
+  /** In such a run, the confirmed elements survive, and many chunks change more than once. */
+  readonly #sparesEnds: boolean;
   #unique = 0;
 
   constructor(random: Random, keys: readonly string[]) {
@@ -47,6 +49,7 @@ export class LossWorkload {
       [0, 64],
     ]);
     this.#wholeShare = pick(random, [0, 0, 0.05, 0.2]);
+    this.#sparesEnds = chance(random, 0.4);
   }
 
   /** The requests that create the collections. */
@@ -131,16 +134,20 @@ export class LossWorkload {
     const random = this.#random;
     const any = () => pick(random, members).value;
     const count = () => `${this.#some()}`;
+    const inside: Choices = [
+      () => call("LREM", key, "1", any()),
+      () => call("LREM", key, "1", any()),
+      () => call("LINSERT", key, "BEFORE", any(), this.#element()),
+      () => call("LSET", key, `${between(random, 0, members.length - 1)}`, this.#element()),
+    ];
+    if (this.#sparesEnds) return inside;
     return [
+      ...inside,
       () => this.#push(key),
       () => this.#push(key),
       () => call("LPUSH", key, ...this.#elements(this.#some())),
       () => call("LPOP", key, count()),
       () => call("RPOP", key, count()),
-      () => call("LREM", key, "1", any()),
-      () => call("LREM", key, "1", any()),
-      () => call("LINSERT", key, "BEFORE", any(), this.#element()),
-      () => call("LSET", key, `${between(random, 0, members.length - 1)}`, this.#element()),
       () => call("LTRIM", key, `-${Math.max(1, members.length - this.#some())}`, "-1"),
     ];
   }
@@ -153,13 +160,16 @@ export class LossWorkload {
     const anyOf = (ids: string[]) => (ids.length === 0 ? "1-0" : pick(random, ids));
     const kept = () => `${Math.max(1, members.length - this.#some())}`;
     const adds = () => Array.from({ length: this.#some() }, () => this.#add(key));
+    const ids = members.map(({ name }) => formatId(idOfName(name)));
+    const remove = () => call("XDEL", key, anyOf(ids));
+    if (this.#sparesEnds && chance(random, 0.7)) return [remove];
     const judged: Choices = [
       adds,
       adds,
       () => this.#readGroup(key, between(random, 1, 4)),
       () => (records.length === 0 ? this.#createGroup(key) : this.#readGroup(key, this.#some())),
       () => call("XACK", key, GROUP, anyOf(pending)),
-      () => call("XDEL", key, anyOf(members.map(({ name }) => formatId(idOfName(name))))),
+      remove,
       () => call("XTRIM", key, "MAXLEN", kept()),
     ];
     if (this.isJudged) return judged;
