@@ -139,7 +139,8 @@ const COLLECTIONS: Sample = {
     await STRINGS.store(at, name);
     const key = (kind: string) => keyOf(name, kind);
     using wire = new Wire(at.redisPort ?? 0);
-    const replies = await wire.oneByOne([
+    // Sent one by one, the 300 entries of the stream would take most of an upgrade's time.
+    const replies = await wire.pipelined([
       ["HSET", key("hash"), "a", TEXT, "b", BYTES.toString("latin1"), "gone", "1"],
       `HDEL ${key("hash")} gone`,
       `EXPIRE ${key("hash")} 3600`,
@@ -241,13 +242,13 @@ const CHUNKS: Sample = {
     await CONSUMER_GROUPS.store(at, name);
     const key = (kind: string) => keyOf(name, kind);
     using wire = new Wire(at.redisPort ?? 0);
-    const replies = await wire.oneByOne([
+    const replies = await wire.pipelined([
       ["RPUSH", key("backlog"), ...MEMBERS],
       `LPOP ${key("backlog")} 70`,
       `RPOP ${key("backlog")} 70`,
       `LREM ${key("backlog")} 1 m150`,
       `LINSERT ${key("backlog")} BEFORE m140 inserted`,
-      ["EVAL", "for n = 1, 300 do redis.call('xadd', KEYS[1], n, 'n', n) end", "1", key("events")],
+      ...times(300, (index) => `XADD ${key("events")} ${index + 1} n ${index + 1}`),
       `XTRIM ${key("events")} MINID 100`,
       `XDEL ${key("events")} 200`,
       ["SET", key("page"), LARGE],
