@@ -13,8 +13,8 @@ const REPORTS = join("dist", "reports");
 const SLOWEST_SHOWN = 10;
 
 /**
- * Most test code runs too briefly to repay its optimization. Higher thresholds
- * save an eighth of the CPU time. Real nodes do not inherit these.
+ * Most test code runs too briefly to repay its optimization, and so do the nodes that it starts.
+ * Higher thresholds save an eighth of the CPU time. The long tier keeps the defaults.
  */
 const LATE_JIT = {
   BUN_JSC_thresholdForOptimizeSoon: "10000",

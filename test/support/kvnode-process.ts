@@ -15,6 +15,11 @@ export const KVNODE_COMMAND: readonly string[] = process.env.KVNODE_BINARY
   ? [resolve(process.env.KVNODE_BINARY)]
   : [process.execPath, resolve(ROOT, "src/main.ts")];
 
+/** A parallel run delays the optimizing compilers, to save CPU time. See scripts/tests.mjs. */
+const JIT_THRESHOLDS = Object.fromEntries(
+  Object.entries(process.env).filter(([name]) => name.startsWith("BUN_JSC_threshold")),
+);
+
 export interface Launch {
   /** Runs another command instead of the kvnode under test. */
   readonly command?: readonly string[];
@@ -58,9 +63,10 @@ export async function endProcesses(): Promise<void> {
 
 /** Starts `kvnode ARGS…` and returns at once. */
 export function startKvnode(args: readonly string[], launch: Launch = {}): KvnodeProcess {
+  const { PATH = "", HOME = "" } = process.env;
   const child = Bun.spawn([...(launch.command ?? KVNODE_COMMAND), ...args], {
     cwd: launch.cwd ?? ROOT,
-    env: { PATH: process.env.PATH ?? "", HOME: process.env.HOME ?? "", ...launch.env },
+    env: { ...JIT_THRESHOLDS, PATH, HOME, ...launch.env },
     stdin: launch.stdin === undefined ? "ignore" : new Blob([launch.stdin]),
     stdout: "pipe",
     stderr: "pipe",
