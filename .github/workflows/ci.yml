@@ -113,7 +113,7 @@ jobs:
   model:
     if: github.ref_type == 'tag' || !contains(fromJSON('["push", "pull_request"]'), github.event_name)
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7

@@ -1,4 +1,4 @@
-/** `npm run model`: checks the model at each size, and prints the table of DESIGN.md. */
+/** `npm run model`: checks the model at each size, and prints its states and time. */
 import { type Size, verify } from "./spin.ts";
 
 const SIZES: readonly Size[] = [

@@ -11,7 +11,7 @@ export const SMALLEST: Size = { N: 3, W: 1, ELECTIONS: 2, WRITES: 2, LOSSES: 1 }
 
 export const MODEL = join(import.meta.dir, "replication.pml");
 
-const MEMORY_MIB = 8_192;
+const MEMORY_MIB = 12_288;
 /** Far above the longest run, which has about 50 steps. */
 const DEPTH = 200;
 /** A counterexample is looked for among the runs with fewer steps. */
