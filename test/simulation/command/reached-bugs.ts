@@ -12,8 +12,8 @@ declare global {
 const HOOK = /\bINJECTED_BUG(?=\s+[!=]==\s+("[a-z0-9-]+"))/g;
 const IMPORT = /^import [^;]*;/gm;
 const SRC = Bun.fileURLToPath(new URL("../../../src/", import.meta.url));
-/** The nodes' code, except for the two files that define the bugs. */
-const SOURCES = new RegExp(`^${RegExp.escape(SRC)}(?!.*injected-bug).*\\.ts$`);
+/** The nodes' code, except for the definitions of the bugs and the switch for assertions. */
+const SOURCES = new RegExp(`^${RegExp.escape(SRC)}(?!.*(injected-bug|assert-rule)).*\\.ts$`);
 
 globalThis.reachedBugs = new Set();
 
