@@ -1,6 +1,7 @@
 /** Leader changes under random schedules. election-world.ts lists the checks. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect, onTestFinished, test } from "bun:test";
 import fc from "fast-check";
+import { injectBug } from "../../../../src/api/injected-bug.ts";
 import { cases, FULL_SUITE } from "../../../support/tier.ts";
 import { ElectionWorld, type Sabotage } from "./election-world.ts";
 
@@ -212,6 +213,10 @@ describe("the checks detect", () => {
   ];
 
   test.if(FULL_SUITE).each(faults)("%s", (_, check, sabotage) => {
+    // Any bug switches the assertions off, which would otherwise fire before the checks. This one
+    // is in the engine, which does not run here.
+    injectBug("clock-old");
+    onTestFinished(() => injectBug(undefined));
     const { result } = explore(3_000, sabotage, { seed: 7, endOnFailure: true });
     const error = result.errorInstance;
     expect(error).toBeInstanceOf(Error);
