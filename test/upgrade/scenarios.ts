@@ -5,17 +5,19 @@ import { clusterOf, failoverGroupOf, groupOf, type Release } from "./deployments
 import { promote, RollingUpgrade, UPGRADE_MS } from "./rolling-upgrade.ts";
 import { SAMPLES } from "./samples.ts";
 
-export function testUpgradesFrom(old: Release): void {
+/** `leftOut` is for a release whose slowest upgrade is in a file of the long tier. */
+export function testUpgradesFrom(old: Release, leftOut?: "cluster"): void {
   test.each([
     ["a group", "on disk", "leader last", groupOf, undefined],
     ["a group with automatic failover", "in memory", "leader first", failoverGroupOf, promote],
-    ["a partitioned cluster", "on disk", "leader first", clusterOf, undefined],
   ] as const)(
     "%s %s is upgraded node by node, %s",
     (...[, kind, order, fleetOf, whileMixed]) =>
       new RollingUpgrade(fleetOf(kind), old).run(order, whileMixed),
     UPGRADE_MS,
   );
+
+  if (leftOut === undefined) testClusterUpgradeFrom(old);
 
   test.each([
     ["a group", failoverGroupOf],
@@ -30,4 +32,12 @@ export function testUpgradesFrom(old: Release): void {
     await fleet.startAll(KVNODE_COMMAND);
     for (const place of fleet.writable) await SAMPLES[old.version].check(place, "stored", place);
   });
+}
+
+export function testClusterUpgradeFrom(old: Release): void {
+  test(
+    "a partitioned cluster on disk is upgraded node by node, leader first",
+    () => new RollingUpgrade(clusterOf("on disk"), old).run("leader first"),
+    UPGRADE_MS,
+  );
 }
