@@ -162,7 +162,7 @@ function resultText(operation: Operation, { results }: TransactionAnswer, at: nu
   if (operation.do !== "call") return operation.do === "delete" ? `${results[at]?.existed}` : "";
   const reply = results[at]?.value ?? "";
   const line = reply.replace(/\$\d+\r\n/g, "").replaceAll("\r\n", " ");
-  return reply.startsWith("-") ? FAILED : line.trimEnd();
+  return reply.startsWith("-") ? FAILED : line.slice(0, -1);
 }
 
 function describe({ epoch, operations, end }: Arrival): string {
