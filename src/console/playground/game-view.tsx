@@ -1,11 +1,10 @@
 /** Free play, a challenge or a story. */
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import type { Control } from "../../playground/challenges.ts";
-import { type Findings, LIGHTS, type LightName } from "../../playground/lights.ts";
+import type { LightName } from "../../playground/lights.ts";
 import { fragmentOf, movesUpTo } from "../../playground/link.ts";
-import { Button } from "../parts/controls.tsx";
-import { Card } from "../parts/layout.tsx";
 import { ChallengeCard } from "./challenge-card.tsx";
+import { LightsCard } from "./lights-card.tsx";
 import { PlayerContext } from "./move-button.tsx";
 import { MovesCard } from "./moves-card.tsx";
 import type { Player } from "./player.ts";
@@ -48,7 +47,7 @@ export function GameView({ player }: { readonly player: Player }) {
         {!challenge && !story && <Welcome player={player} />}
         <Stage player={player} isSteerable={position.isTakenOver} broken={shown} seeks={chosen} />
         {position.isTakenOver && <MovesCard world={world} has={has} />}
-        <Lights findings={findings} show={(light) => choose({ light })} />
+        <LightsCard findings={findings} show={(light) => choose({ light })} />
         {!challenge && !story && <SettingsCard player={player} />}
       </div>
     </PlayerContext.Provider>
@@ -70,35 +69,4 @@ function useUpdates(player: Player): void {
     const timer = setTimeout(() => history.replaceState(null, "", linkTo(player)), URL_AFTER_MS);
     return () => clearTimeout(timer);
   }, [change]);
-}
-
-const MARKS = { holds: ["✓", "good"], open: ["…", "held"], broken: ["✗", "bad"] } as const;
-
-function Lights({ findings, show }: { readonly findings: Findings; show(light: LightName): void }) {
-  return (
-    <Card title="Guarantees so far" class="lights">
-      <ul aria-live="polite">
-        {(Object.keys(LIGHTS) as LightName[]).map((light) => {
-          const [title, meaning] = LIGHTS[light];
-          const { state = "holds", sentence = meaning, proof = [] } = findings[light] ?? {};
-          return (
-            <li key={light} class={`is-${state}`}>
-              <span class={`tone-${MARKS[state][1]}`} role="img" aria-label={state}>
-                {MARKS[state][0]}
-              </span>
-              <p>
-                <strong>{title}</strong>
-                {sentence}{" "}
-                {proof.length > 0 && (
-                  <Button small label={`Show where: ${title}`} onClick={() => show(light)}>
-                    Show where
-                  </Button>
-                )}
-              </p>
-            </li>
-          );
-        })}
-      </ul>
-    </Card>
-  );
 }

@@ -2,12 +2,12 @@
 import { useEffect, useState } from "preact/hooks";
 import { CHALLENGES } from "../../playground/challenges.ts";
 import { BadLink, gameOf, OPENING } from "../../playground/link.ts";
-import { STORIES } from "../../playground/stories/stories.ts";
 import { Button } from "../parts/controls.tsx";
 import { Card } from "../parts/layout.tsx";
 import { ExperimentView } from "./experiment/experiment-view.tsx";
 import { GameView, linkTo } from "./game-view.tsx";
 import { Player } from "./player.ts";
+import { StoryList } from "./story-list.tsx";
 
 const TABS = {
   play: "Free play",
@@ -83,15 +83,7 @@ export function Page() {
             ])}
           />
         )}
-        {!player &&
-          tab === "stories" &&
-          [...Map.groupBy(STORIES, ({ topic }) => topic)].map(([topic, stories]) => (
-            <Shelf
-              key={topic}
-              title={topic}
-              items={stories.map(({ name, title, about }) => [`story=${name}`, title, about])}
-            />
-          ))}
+        {!player && tab === "stories" && <StoryList />}
         {tab === "experiment" && <ExperimentView />}
       </main>
     </>

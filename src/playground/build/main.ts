@@ -14,6 +14,7 @@ const STYLES = [
   "write-trace",
   "playground",
   "experiment",
+  "stories",
 ];
 
 const read = (path: string) => Bun.file(join(CONSOLE, path)).text();

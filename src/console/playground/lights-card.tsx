@@ -1,0 +1,42 @@
+/** The guarantees, each with its verdict so far. */
+import { type Findings, LIGHTS, type LightName } from "../../playground/lights.ts";
+import { Button } from "../parts/controls.tsx";
+import { Card } from "../parts/layout.tsx";
+
+const MARKS = { holds: ["✓", "good"], open: ["…", "held"], broken: ["✗", "bad"] } as const;
+
+interface LightsProps {
+  readonly findings: Findings;
+  /** The lights to show. All of them by default. */
+  readonly lights?: readonly LightName[] | undefined;
+  show(light: LightName): void;
+}
+
+export function LightsCard({ findings, lights, show }: LightsProps) {
+  return (
+    <Card title="Guarantees so far" class="lights">
+      <ul aria-live="polite">
+        {(lights ?? (Object.keys(LIGHTS) as LightName[])).map((light) => {
+          const [title, meaning] = LIGHTS[light];
+          const { state = "holds", sentence = meaning, proof = [] } = findings[light] ?? {};
+          return (
+            <li key={light} class={`is-${state}`}>
+              <span class={`tone-${MARKS[state][1]}`} role="img" aria-label={state}>
+                {MARKS[state][0]}
+              </span>
+              <p>
+                <strong>{title}</strong>
+                {sentence}{" "}
+                {proof.length > 0 && (
+                  <Button small label={`Show where: ${title}`} onClick={() => show(light)}>
+                    Show where
+                  </Button>
+                )}
+              </p>
+            </li>
+          );
+        })}
+      </ul>
+    </Card>
+  );
+}
