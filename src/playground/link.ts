@@ -1,6 +1,7 @@
 /** A game, and its form as the fragment of a URL. */
 import type { InjectedBug } from "../api/injected-bug.ts";
-import { CHALLENGES, type Challenge } from "./challenges.ts";
+import type { Challenge } from "./challenges/challenge.ts";
+import { CHALLENGES } from "./challenges/course.ts";
 import { isMove, movesOf } from "./moves.ts";
 import { MOVES_MAX } from "./session.ts";
 import { type Settings, THREE } from "./steered-world.ts";
@@ -39,11 +40,7 @@ export const BUGS: readonly InjectedBug[] = [
 export function fragmentOf({ challenge, story, settings, moves, checksum }: Game): string {
   const { nodes, writeQuorum, hasDelay = false, hasFailover = false, bug = "none" } = settings;
   const free = `nodes=${nodes}&quorum=${writeQuorum}&delay=${+hasDelay}&failover=${+hasFailover}`;
-  const scene = challenge
-    ? `challenge=${CHALLENGES.indexOf(challenge) + 1}`
-    : story
-      ? `story=${story.name}`
-      : free;
+  const scene = challenge ? `challenge=${challenge.number}` : story ? `story=${story.name}` : free;
   // The moves come last, so that the checksum reveals a link that was cut short.
   return `#${scene}&bug=${bug}&check=${checksum}&moves=${moves.join(";").replaceAll(" ", "+")}`;
 }
@@ -53,11 +50,13 @@ export function gameOf(fragment: string): Game {
   if (fragment.length > LENGTH_MAX) throw new BadLink(tooLong);
   if (!fragment.includes("=")) return stepOfStory(fragment);
   const fields = new URLSearchParams(fragment.slice(1));
-  const field = <T>(name: string, choices: readonly T[], textOf: (it: T, at: number) => string) =>
+  const field = <T>(name: string, choices: readonly T[], textOf: (it: T) => string) =>
     fields.has(name)
-      ? (choices.find((it, at) => textOf(it, at) === fields.get(name)) ?? damaged())
+      ? (choices.find((it) => textOf(it) === fields.get(name)) ?? damaged())
       : undefined;
-  const challenge = field("challenge", CHALLENGES, (_, at) => `${at + 1}`);
+  // Challenge 4 has become a repair of challenge 3.
+  if (fields.get("challenge") === "4") fields.set("challenge", "3");
+  const challenge = field("challenge", CHALLENGES, ({ number }) => `${number}`);
   const story = challenge ? undefined : field("story", STORIES, ({ name }) => name);
   const fixed = (challenge ?? story)?.settings;
   const nodes = field("nodes", [3, 6], String) ?? 3;
@@ -69,7 +68,7 @@ export function gameOf(fragment: string): Game {
   };
   const bug =
     field("bug", ["none" as const, ...(fixed ? [fixed.bug] : BUGS)], String) ?? fixed?.bug;
-  const moves = movesOf(fields.get("moves") ?? "");
+  const moves = movesOf(fields.get("moves") ?? challenge?.opening ?? "");
   if (moves.length > MOVES_MAX) throw new BadLink(tooLong);
   if (!moves.every(isMove)) damaged();
   const checksum = fields.get("check") ?? undefined;

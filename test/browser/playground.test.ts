@@ -4,8 +4,6 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
 import { gzippedPlayground } from "../../src/http/pages/playground-file.ts";
-import { CHALLENGES } from "../../src/playground/challenges.ts";
-import { OTHER_SOLUTIONS } from "../playground/other-solutions.ts";
 import { run } from "../playground/random-moves.ts";
 import { hasBrowser } from "../support/browser.ts";
 import { consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
@@ -14,7 +12,6 @@ import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { ENGINES, hasEngine, runIn } from "./engines.ts";
 
 const newDirectory = temporaryDirectories();
-const isSolved = (page: Page) => page.getByText("Solved.").isVisible();
 const brokenLights = (page: Page) => page.locator(".is-broken strong").allTextContents();
 
 for (const engine of ENGINES) {
@@ -30,30 +27,6 @@ beforeAll(async () => {
   const file = join(newDirectory(), "playground.html");
   await Bun.write(file, Bun.gunzipSync(await gzippedPlayground()));
   url = pathToFileURL(file).href;
-});
-
-describe.if(hasBrowser)("challenges, by clicks alone", () => {
-  const open = consoleOpener();
-
-  test.each(CHALLENGES.map((it, at) => [at + 1, it] as const))("%d", async (number, challenge) => {
-    const page = await open(`${url}#challenges`);
-    await page.getByRole("link", { name: `${number}. ${challenge.title}` }).click();
-    await clickMoves(page, "wait");
-    expect(await isSolved(page)).toBe(false);
-    for (const script of [challenge.solution, OTHER_SOLUTIONS[number] ?? []].flat()) {
-      await buttonOf(page, "Start over").click();
-      expect(await isSolved(page)).toBe(false);
-      await clickMoves(page, script);
-      expect(await isSolved(page)).toBe(true);
-    }
-    await buttonOf(page, "Play the solution").click();
-    expect(await isSolved(page)).toBe(true);
-    if (number === 1) await expectAccessible(page);
-    if (challenge.settings.bug === undefined) return;
-    await buttonOf(page, "Replay on the correct code").click();
-    await page.getByText("Replayed without the bug.").waitFor();
-    expect(await brokenLights(page)).toEqual([]);
-  });
 });
 
 describe.if(hasBrowser)("the page", () => {

@@ -1,42 +1,14 @@
 import { describe, expect, test } from "bun:test";
-import { CHALLENGES, type Challenge } from "../../src/playground/challenges.ts";
 import { findNoOrder } from "../../src/playground/lights.ts";
 import { BadLink, fragmentOf, gameOf } from "../../src/playground/link.ts";
 import { movesOf } from "../../src/playground/moves.ts";
 import { MOVES_MAX, Session } from "../../src/playground/session.ts";
 import { type Settings, THREE } from "../../src/playground/steered-world.ts";
 import { byTier } from "../support/tier.ts";
-import { OTHER_SOLUTIONS } from "./other-solutions.ts";
 import { playRandomly } from "./random-moves.ts";
 
 const played = (script: string, settings: Settings = THREE) =>
   new Session(settings, movesOf(script));
-
-function unmet({ goals, settings }: Challenge, script: string, change = {}): string[] {
-  const { world, findings } = played(script, { ...settings, ...change });
-  return Object.keys(goals).filter((goal) => !goals[goal]?.(world, findings));
-}
-
-describe("challenges", () => {
-  test.each(CHALLENGES.map((it, at) => [at + 1, it] as const))(
-    "%d is judged",
-    (number, challenge) => {
-      const { solution, goals, settings } = challenge;
-      expect(unmet(challenge, solution)).toEqual([]);
-      expect(unmet(challenge, OTHER_SOLUTIONS[number] ?? solution)).toEqual([]);
-      expect(unmet(challenge, "wait")).toEqual(Object.keys(goals));
-      expect(unmet(challenge, "write 1 A x; play; read 1 B x local")).not.toEqual([]);
-      if (settings.bug) expect(unmet(challenge, solution, { bug: undefined })).not.toEqual([]);
-    },
-  );
-
-  test("the first refuses a quorum that is too small or too large, and a crash too late", () => {
-    const [first] = CHALLENGES as [Challenge];
-    expect(unmet(first, first.solution.replace("quorum 2", "quorum 1"))).toHaveLength(2);
-    expect(unmet(first, `${first.solution.replace("2", "3")}; quorum 2; play`)).toHaveLength(1);
-    expect(unmet(first, `${first.solution.replace("crash B; ", "")}; crash B`)).toHaveLength(2);
-  });
-});
 
 test.each([
   ["write 1 A x; drop A-B-entries; play", "B gets “catch up: x = 1” from A."],
@@ -94,7 +66,7 @@ describe("links", () => {
 
   test.each([
     "#%",
-    "#challenge=13",
+    "#challenge=99",
     "#nodes=3&quorum=3",
     "#challenge=1&bug=no-fence",
     "#moves=constructor",

@@ -1,7 +1,8 @@
 /** A challenge's task, the state of its goals, and what it teaches. */
 import { useEffect, useRef } from "preact/hooks";
 import { count } from "../../base/words.ts";
-import { CHALLENGES, type Challenge } from "../../playground/challenges.ts";
+import type { Challenge } from "../../playground/challenges/challenge.ts";
+import { CHALLENGES, openingOf } from "../../playground/challenges/course.ts";
 import type { Findings } from "../../playground/lights.ts";
 import { movesOf } from "../../playground/moves.ts";
 import { Button } from "../parts/controls.tsx";
@@ -19,12 +20,12 @@ export function ChallengeCard({ player, challenge, findings }: ChallengeProps) {
   const { world } = player.session;
   const goals = Object.entries(challenge.goals).map(([text, goal]) => ({
     text,
-    isMet: goal(world, findings),
+    isMet: goal(world, findings, player.session.moves),
   }));
   const isSolved = goals.every(({ isMet }) => isMet);
   const isCorrected = world.settings.bug !== settings.bug;
   const solve = () => {
-    player.replay([], settings);
+    player.replay(openingOf(challenge), settings);
     player.perform(movesOf(solution));
   };
   return (
@@ -52,7 +53,7 @@ export function ChallengeCard({ player, challenge, findings }: ChallengeProps) {
         </details>
       )}
       <div class="buttons">
-        <Button small onClick={() => player.replay([], settings)}>
+        <Button small onClick={() => player.replay(openingOf(challenge), settings)}>
           Start over
         </Button>
         <Button small onClick={solve}>
@@ -65,7 +66,7 @@ export function ChallengeCard({ player, challenge, findings }: ChallengeProps) {
 
 function Ending({ player, challenge }: Omit<ChallengeProps, "findings">) {
   const { world, moves } = player.session;
-  const next = CHALLENGES.indexOf(challenge) + 2;
+  const next = CHALLENGES[CHALLENGES.indexOf(challenge) + 1];
   const skipped = world.timeline.events.filter(({ kind }) => kind === "skipped").length;
   const isCorrected = world.settings.bug !== challenge.settings.bug;
   const note = useRef<HTMLDivElement>(null);
@@ -89,8 +90,8 @@ function Ending({ player, challenge }: Omit<ChallengeProps, "findings">) {
         <Button look="strong" onClick={correct}>
           Replay on the correct code
         </Button>
-      ) : next <= CHALLENGES.length ? (
-        <a href={`#challenge=${next}`}>Next challenge →</a>
+      ) : next ? (
+        <a href={`#challenge=${next.number}`}>Next challenge →</a>
       ) : (
         <a href="#stories">More bugs are in the stories →</a>
       )}

@@ -1,6 +1,6 @@
 /** Free play, a challenge or a story. */
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
-import type { Control } from "../../playground/challenges.ts";
+import type { Control } from "../../playground/challenges/challenge.ts";
 import type { LightName } from "../../playground/lights.ts";
 import { fragmentOf, movesUpTo } from "../../playground/link.ts";
 import { ChallengeCard } from "./challenge-card.tsx";

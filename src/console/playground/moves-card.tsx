@@ -1,7 +1,7 @@
 /** The requests and faults that the learner can choose from. */
 import { useState } from "preact/hooks";
 import { count } from "../../base/words.ts";
-import type { Control } from "../../playground/challenges.ts";
+import type { Control } from "../../playground/challenges/challenge.ts";
 import type { SteeredWorld } from "../../playground/steered-world.ts";
 import { Card } from "../parts/layout.tsx";
 import { conditionOf } from "./diagram.tsx";

@@ -1,6 +1,6 @@
 /** The playground's frame. The URL's fragment says what it shows. */
 import { useEffect, useState } from "preact/hooks";
-import { CHALLENGES } from "../../playground/challenges.ts";
+import { CHALLENGES } from "../../playground/challenges/course.ts";
 import { BadLink, gameOf, OPENING } from "../../playground/link.ts";
 import { Button } from "../parts/controls.tsx";
 import { Card } from "../parts/layout.tsx";
@@ -75,9 +75,9 @@ export function Page() {
         {player && <GameView key={player} player={player} />}
         {!player && tab === "challenges" && (
           <Shelf
-            title="Twelve challenges"
-            items={CHALLENGES.map(({ title, task }, at) => [
-              `challenge=${at + 1}`,
+            title="Challenges"
+            items={CHALLENGES.map(({ number, title, task }, at) => [
+              `challenge=${number}`,
               `${at + 1}. ${title}`,
               task,
             ])}

@@ -1,0 +1,184 @@
+/** The chapter on what an OK promises, and what a timeout does not. */
+import { movesOf } from "../moves.ts";
+import { Session } from "../session.ts";
+import { type SteeredWorld, THREE } from "../steered-world.ts";
+import type { Challenge, Chapter } from "./challenge.ts";
+import { acknowledged, breaks, CALM_LATENCY, harmTo, LOSS, quorumOf, replacing } from "./parts.ts";
+
+const QUORUM_ZERO: Challenge = {
+  number: 7,
+  title: "Lose a write at quorum 0",
+  task: "With a quorum of 0, the leader says OK without waiting. Lose a write that got its OK.",
+  terms: { force: "With force, a follower becomes leader even if it may lack writes." },
+  settings: { ...THREE, writeQuorum: 0 },
+  controls: ["write", "crash", "force"],
+  lights: ["kept"],
+  goals: LOSS,
+  hint: "Write x, and crash A before a copy arrives. Then force B to lead, and press Play.",
+  solution: "write 1 A x; crash A; force B; play",
+  lesson: "With asynchronous replication, a new leader lacks what only the old one had.",
+  section: "chapter 5, Handling Node Outages",
+  repair: {
+    question: "How can an OK survive the crash of the leader?",
+    harm: harmTo("kept"),
+    choices: [
+      {
+        label: "Restart the old leader afterward",
+        effect: "It returns as a follower, and discards what the new leader does not have.",
+        rewrite: (moves) => [...moves, "restart A", "play"],
+      },
+      quorumOf(
+        1,
+        "The OK waits for a second copy. A write may still be lost, but not after an OK.",
+      ),
+    ],
+    measures: CALM_LATENCY,
+  },
+};
+
+const TWO_DISKS: Challenge = {
+  number: 1,
+  title: "Find the fastest safe quorum",
+  task:
+    "The quorum is 1, and D is down for maintenance. Show that two broken disks are enough to " +
+    "lose a write that got its OK.",
+  settings: { ...THREE, nodes: 4 },
+  opening: "crash D; write 1 A x",
+  controls: ["erase"],
+  lights: ["kept"],
+  goals: {
+    "The write gets its OK": acknowledged,
+    "You erase only two disks, and no copy is left": (world, findings, moves) =>
+      breaks("kept")(world, findings, moves) &&
+      new Set(moves.filter((move) => move.startsWith("erase"))).size <= 2,
+  },
+  hint: "Hold the message to C, and press Play. Then erase the two disks that have x.",
+  solution: "hold A-C-entries; play; erase A; erase B",
+  lesson: "At quorum k, an OK means k + 1 copies, so the write survives the loss of k disks.",
+  section: "chapter 5, Synchronous Versus Asynchronous Replication",
+  repair: {
+    question: "Which quorum survives two broken disks, and still takes writes while D is down?",
+    harm: (world, findings, moves) =>
+      world.history.operations.some(({ outcome }) => outcome === "refused")
+        ? "The leader refused the write, because too few followers are running."
+        : harmTo("kept")(world, findings, moves),
+    choices: [
+      quorumOf(0, "An OK now means one copy."),
+      quorumOf(2, "An OK now means three copies. Until it has them, the leader promises nothing."),
+      quorumOf(3, "An OK now means four copies, so one follower that is down stops all writes."),
+    ],
+    measures: CALM_LATENCY,
+  },
+};
+
+const timedOut = ({ history }: SteeredWorld) =>
+  history.operations.find(({ kind, outcome }) => kind === "write" && outcome === "unknown");
+
+/** Inserts a move where the write has just timed out. */
+const afterTimeout = (move: string) => (moves: readonly string[]) => {
+  const session = new Session(THREE);
+  const last = moves.findIndex((it) => {
+    session.make(it);
+    return timedOut(session.world);
+  });
+  return moves.toSpliced(last + 1, 0, move);
+};
+
+const TIMEOUT: Challenge = {
+  number: 6,
+  title: "Make a timed-out write take effect",
+  task: "Let the write of client 1 time out. Then show client 2 that it has happened all the same.",
+  terms: {
+    timeout: "After a timeout of about 2 s, the leader stops waiting for the quorum.",
+    linearizable: "A linearizable read returns the latest value, which a quorum has confirmed.",
+  },
+  settings: THREE,
+  opening: "write 1 A x",
+  controls: ["read"],
+  reader: "2",
+  lights: [],
+  goals: {
+    "The write times out": (world) => timedOut(world) !== undefined,
+    "Then a read at a follower finds it": (world) =>
+      world.history.succeeded("read").some(({ node, value, invokedAt }) => {
+        return node !== "A" && value && invokedAt > (timedOut(world)?.returnedAt ?? invokedAt);
+      }),
+  },
+  hint: "Hold both messages, and press Wait until the leader gives up. Then deliver one.",
+  solution:
+    "hold A-B-entries; hold A-C-entries; wait; wait; wait; deliver A-B-entries; read 2 B x local",
+  lesson: "A timeout does not mean no; it means that the client cannot know.",
+  section: "chapter 8, Unreliable Networks",
+  repair: {
+    question: "After the timeout, how can client 1 find out what became of its write?",
+    harm: ({ history }) => {
+      const check = history.succeeded("read").find(({ client }) => client === "1");
+      if (check === undefined) return "Client 1 still does not know that x = 1 was stored.";
+      return check.value
+        ? undefined
+        : `Client 1 read “no x” at ${check.node}, but x = 1 is stored.`;
+    },
+    choices: [
+      {
+        label: "Read x at follower C",
+        effect: "A follower cannot tell a write that failed from one that is still on its way.",
+        rewrite: afterTimeout("read 1 C x local"),
+      },
+      quorumOf(2, "A larger quorum makes a timeout more likely, and says no more about it."),
+      {
+        label: "Send a linearizable read to the leader",
+        effect: "The leader answers only when a quorum has the write, so the answer is final.",
+        rewrite: afterTimeout("read 1 A x linearizable"),
+      },
+    ],
+  },
+};
+
+const TOMBSTONE: Challenge = {
+  number: 12,
+  title: "Bring a deleted key back",
+  task:
+    "About once a second, the nodes discard old tombstones. This code has a bug: it does not " +
+    "wait until every follower has them. Make a deleted key survive.",
+  terms: { tombstone: "A tombstone is the marker that a delete leaves in place of the value." },
+  settings: { ...THREE, bug: "tombstone-at-quorum" },
+  opening: "write 1 A x; play",
+  controls: ["delete", "crash"],
+  lights: ["converges"],
+  goals: {
+    "A delete gets its OK": ({ history }) => history.succeeded("delete").some((it) => it.version),
+    "A follower catches up, and still has x": breaks("converges"),
+  },
+  hint: "Crash C, delete x, and press Wait until the tombstones are gone. Restart C, and Play.",
+  solution: "crash C; delete 1 A x; play; wait; restart C; play",
+  lesson: "A tombstone must stay until every follower has it, or the delete is forgotten.",
+  section: "chapter 5, Merging concurrently written values",
+  repair: {
+    question: "How can a delete reach a follower that was away?",
+    harm: harmTo("converges"),
+    choices: [
+      {
+        label: "Give the follower more time",
+        effect: "Time does not help: no node remembers that there is anything to tell it.",
+        rewrite: (moves) => [...moves, ...movesOf("wait; wait")],
+      },
+      {
+        label: "Run the correct code",
+        effect: "Tombstones now stay, and take up space, for as long as a follower is away.",
+        settings: { bug: undefined },
+      },
+      {
+        label: "Send each delete twice",
+        effect: "The second delete finds no x at the leader, so it changes nothing.",
+        rewrite: replacing(/^delete .*/, "$&; $&"),
+      },
+    ],
+  },
+};
+
+export const DURABILITY: Chapter = {
+  name: "durability",
+  title: "Durability",
+  about: "The client got its OK. What is that worth when nodes fail?",
+  challenges: [QUORUM_ZERO, TWO_DISKS, TIMEOUT, TOMBSTONE],
+};

@@ -1,0 +1,138 @@
+/** The chapter on what readers see while followers are behind. */
+import { THREE } from "../steered-world.ts";
+import type { Challenge, Chapter } from "./challenge.ts";
+import {
+  acknowledged,
+  breaks,
+  harmTo,
+  quorumOf,
+  READ_MY_VERSION,
+  readsInTurn,
+  replacing,
+  WAIT_BEFORE_READING,
+} from "./parts.ts";
+
+const OWN_WRITE: Challenge = {
+  number: 2,
+  title: "Miss your own write",
+  task: "Client 1 has just written x = 1. Keep that write from one follower, and read x there.",
+  terms: {
+    leader: "The leader takes every write.",
+    follower: "A follower gets a copy a little later.",
+  },
+  settings: THREE,
+  opening: "write 1 A x",
+  controls: ["read"],
+  lights: ["ownWrites"],
+  goals: { "The write gets its OK": acknowledged, "Then a read misses it": breaks("ownWrites") },
+  hint: "Hold the message to C, press Play, and read x at C.",
+  solution: "hold A-C-entries; play; read 1 C x local",
+  lesson: "An OK does not mean that every follower has the write.",
+  section: "chapter 5, Reading Your Own Writes",
+  repair: {
+    question: "How can a client always see its own write?",
+    harm: harmTo("ownWrites"),
+    choices: [
+      WAIT_BEFORE_READING,
+      READ_MY_VERSION,
+      {
+        label: "Read at the leader",
+        effect: "The leader has every write, but the followers no longer take reads off it.",
+        rewrite: replacing(/^read 1 ./, "read 1 A"),
+      },
+    ],
+    measures: {
+      "Reads that the leader serves": ({ history }) =>
+        `${history.succeeded("read").filter(({ node }) => node === "A").length}`,
+    },
+  },
+};
+
+const BACKWARD: Challenge = {
+  number: 3,
+  title: "Make time run backward",
+  task: "Client 2 reads at the followers. Let it see x = 1, and afterward no x.",
+  terms: { quorum: "The quorum is how many followers must confirm a write before its OK." },
+  settings: THREE,
+  opening: "write 1 A x",
+  controls: ["read"],
+  reader: "2",
+  lights: ["monotonic"],
+  goals: {
+    "A read at one follower finds x": ({ history }) =>
+      history.succeeded("read").some(({ node, value }) => node !== "A" && value !== undefined),
+    "Then a read at the other finds no x": readsInTurn(
+      (first, second) => first.node !== "A" && !!first.value && !second.value,
+    ),
+  },
+  hint: "Deliver the write to only one follower. Read there first, and then at the other.",
+  solution: "deliver A-B-entries; read 2 B x local; read 2 C x local",
+  lesson: "Followers lag by different amounts, so a client that switches can go back in time.",
+  section: "chapter 5, Monotonic Reads",
+  repair: {
+    question: "How can a reader never go back in time?",
+    harm: harmTo("monotonic"),
+    choices: [
+      {
+        label: "Always read at follower C",
+        effect: "One node never goes back. But it may be far behind, and it may fail.",
+        rewrite: replacing(/^read 2 ./, "read 2 C"),
+      },
+      quorumOf(2, "A quorum delays only the writer's OK. The copies still arrive one by one."),
+      READ_MY_VERSION,
+    ],
+  },
+};
+
+const ANSWER_FIRST: Challenge = {
+  number: 5,
+  title: "See an answer before its question",
+  task:
+    "Client 1 has written a question, x, and then its answer, y. Each travels on its own. Let " +
+    "client 2 find only the answer at a follower.",
+  settings: THREE,
+  opening: "write 1 A x; write 1 A y",
+  controls: ["read", "key"],
+  keys: ["x", "y"],
+  reader: "2",
+  lights: ["prefix"],
+  goals: {
+    "A read at a follower finds y": ({ history }) =>
+      history
+        .succeeded("read")
+        .some(({ node, key, value }) => node !== "A" && key === "y" && value),
+    "Then a read at the same node finds no x": readsInTurn(
+      (first, second) =>
+        first.node === second.node &&
+        first.key === "y" &&
+        !!first.value &&
+        second.key === "x" &&
+        !second.value,
+    ),
+  },
+  hint: "Deliver y to C, so that it overtakes x. At C, read y and then x.",
+  solution: "deliver A-C-entries-2; read 2 C y local; read 2 C x local",
+  lesson: "Writes that travel separately can arrive in any order, so an effect can come first.",
+  section: "chapter 5, Consistent Prefix Reads",
+  repair: {
+    question: "How can a reader who sees the answer always see the question?",
+    harm: harmTo("prefix"),
+    choices: [
+      quorumOf(2, "A quorum says how many followers confirm a write, not in which order."),
+      WAIT_BEFORE_READING,
+      {
+        label: "Read only at the leader",
+        effect: "The leader applies writes in their order, but it now serves every read.",
+        rewrite: replacing(/^read 2 ./, "read 2 A"),
+      },
+      READ_MY_VERSION,
+    ],
+  },
+};
+
+export const LAG: Chapter = {
+  name: "lag",
+  title: "Lag",
+  about: "Copies arrive late. What can a reader see in the meantime?",
+  challenges: [OWN_WRITE, BACKWARD, ANSWER_FIRST],
+};

@@ -1,0 +1,76 @@
+/** The goals, repairs and measures that several challenges share. */
+import type { ClientOperation } from "../history.ts";
+import type { LightName } from "../lights.ts";
+import { movesOf } from "../moves.ts";
+import { Session } from "../session.ts";
+import type { SteeredWorld } from "../steered-world.ts";
+import type { Choice, Goal, Look } from "./challenge.ts";
+
+/** The light's reason, if it is broken. */
+export const harmTo =
+  (light: LightName): Look<string | undefined> =>
+  (_, findings) =>
+    findings[light]?.state === "broken" ? findings[light].sentence : undefined;
+
+export const breaks =
+  (light: LightName): Goal =>
+  (_, findings) =>
+    findings[light]?.state === "broken";
+
+export const acknowledged: Goal = ({ history }) => history.succeeded("write").length > 0;
+
+export const LOSS = {
+  "A write gets its OK": acknowledged,
+  "A new leader does not have it": breaks("kept"),
+};
+
+/** Whether a read, and one that began after it had returned, pass the test. */
+export const readsInTurn =
+  (test: (first: ClientOperation, second: ClientOperation) => boolean): Goal =>
+  ({ history }) => {
+    const reads = history.succeeded("read");
+    return reads.some((one) => reads.some((it) => one.returnedAt < it.invokedAt && test(one, it)));
+  };
+
+/** Rewrites each move that matches. The replacement may be several moves. */
+export const replacing = (pattern: RegExp, script: string) => (moves: readonly string[]) =>
+  moves.flatMap((move) => movesOf(move.replace(pattern, script)));
+
+export const quorumOf = (writeQuorum: number, effect: string): Choice => ({
+  label: `Set the quorum to ${writeQuorum}`,
+  effect,
+  settings: { writeQuorum },
+});
+
+export const READ_MY_VERSION: Choice = {
+  label: "Let each read name the newest version that its client has seen",
+  effect: "The node waits until it has that version. It knows nothing of what other clients saw.",
+  rewrite: replacing(/local$/, "atleast"),
+};
+
+export const WAIT_BEFORE_READING: Choice = {
+  label: "Wait a second before each read",
+  effect: "No wait is long enough, because a network can delay a message for any time.",
+  rewrite: replacing(/^read .*/, "wait; $&"),
+};
+
+/** From the request until the reply. Undefined without a reply. */
+export function latencyMsOf({ timeline }: SteeredWorld, { request, client }: ClientOperation) {
+  const events = timeline.events.filter((it) => "message" in it && it.message.request === request);
+  const reply = events.find((it) => it.kind === "arrived" && it.message.to === client);
+  return reply && Math.round(reply.atMs - (events[0]?.atMs ?? 0));
+}
+
+const CALM_WRITES = 5;
+
+/** An attack distorts the latency of its writes, so this measures others in a run of their own. */
+export const CALM_LATENCY = {
+  "A write without faults, on average": ({ settings }: SteeredWorld) => {
+    const { world } = new Session(settings, movesOf("write 1 A x; play;".repeat(CALM_WRITES)));
+    const sumMs = world.history.operations.reduce(
+      (ms, it) => ms + (latencyMsOf(world, it) ?? 0),
+      0,
+    );
+    return `${Math.round(sumMs / CALM_WRITES)} ms`;
+  },
+};
