@@ -7,6 +7,7 @@ import {
   type Program,
   type SimulatedProcess,
 } from "../simulation/group-machine.ts";
+import type { Process } from "../simulation/machine.ts";
 
 export const LETTERS = [..."ABCDEF"];
 
@@ -16,7 +17,7 @@ export interface MemberSettings extends Partial<NodeSettings> {
 }
 
 export interface MemberWorld extends GroupWorld, Pick<Program, "createEngine"> {
-  delayLineOf?(process: SimulatedProcess): CreateDelayLine;
+  delayLineOf?(process: Process): CreateDelayLine;
 }
 
 export const NODE_DEFAULTS = {

@@ -1,6 +1,7 @@
 /** The learner's moves. Each is a line of words, such as `write 1 A x` or `hold A-B-entries-1`. */
 
 import { read, write } from "./clients.ts";
+import { CLUSTER_MOVES } from "./cluster-moves.ts";
 import type { Level } from "./history.ts";
 import {
   type Act,
@@ -23,12 +24,10 @@ import { type Lane, nameOf } from "./timeline.ts";
 import type { Flight } from "./traffic.ts";
 
 const MOVES = {
-  write: move(TARGET, (world, [client, node, key]) => write(world, { client, node, key }, "write")),
-  delete: move(TARGET, (world, [client, node, key]) =>
-    write(world, { client, node, key }, "delete"),
-  ),
-  read: move(`${TARGET} (local|atleast|linearizable)`, (world, [client, node, key, level]) =>
-    read(world, { client, node, key }, level as Level),
+  write: move(TARGET, (world, words) => write(world, targetOf(world, words), "write")),
+  delete: move(TARGET, (world, words) => write(world, targetOf(world, words), "delete")),
+  read: move(`${TARGET} (local|atleast|linearizable)`, (world, words) =>
+    read(world, targetOf(world, words), words[3] as Level),
   ),
   deliver: move(MESSAGE, (world, [id]) => {
     const flight = flightOf(world, id);
@@ -66,35 +65,36 @@ const MOVES = {
     world.crash(lane);
     world.nodeAt(lane)?.loseDisk();
   }),
-  freeze: move(NODE, (world, [lane]) => {
+  freeze: move(MACHINE, (world, [lane]) => {
     runningProcessOf(world, lane).gate.stop();
-    world.timeline.note(`${lane} freezes.`, "bad");
+    world.timeline.note(`${nameOf(lane)} freezes.`, "bad");
   }),
-  resume: move(NODE, (world, [lane]) => {
+  resume: move(MACHINE, (world, [lane]) => {
     const { gate } = processOf(world, lane);
     need(gate.frozen, `${lane} is not frozen`);
-    world.timeline.note(`${lane} resumes.`);
+    world.timeline.note(`${nameOf(lane)} resumes.`);
     gate.resume();
   }),
-  isolate: move(NODE, (world, [lane]) => {
-    world.timeline.note(`${lane} is cut off from the other nodes.`, "bad");
+  isolate: move(MACHINE, (world, [lane]) => {
+    world.timeline.note(`${nameOf(lane)} is cut off from the other nodes.`, "bad");
     for (const other of world.lanes) setCut(world, lane, other, true);
   }),
-  reconnect: move(NODE, (world, [lane]) => {
+  reconnect: move(MACHINE, (world, [lane]) => {
     world.timeline.note(`The links of ${lane} work again.`);
     for (const other of world.lanes) setCut(world, lane, other, false);
   }),
-  cut: move(`${NODE} ${NODE}`, (world, [one, other]) => {
+  cut: move(`${MACHINE} ${MACHINE}`, (world, [one, other]) => {
     world.timeline.note(`The link between ${one} and ${other} is cut.`, "bad");
     setCut(world, one, other, true);
   }),
-  mend: move(`${NODE} ${NODE}`, (world, [one, other]) => {
+  mend: move(`${MACHINE} ${MACHINE}`, (world, [one, other]) => {
     world.timeline.note(`The link between ${one} and ${other} works again.`);
     setCut(world, one, other, false);
   }),
   promote: move(NODE, (world, [lane]) => promote(world, lane, false)),
   force: move(NODE, (world, [lane]) => promote(world, lane, true)),
   quorum: move("[0-5]", (world, [count]) => {
+    need(world.cluster === undefined, "a cluster keeps the quorum that it was created with");
     const lane = world.leaders[0]?.lane;
     need(lane !== undefined, "only a leader can change the quorum");
     const change = () => world.serviceAt(lane).configure({ writeQuorum: +count });
@@ -104,7 +104,7 @@ const MOVES = {
   clients: move("on|off", (world, [state]) => (world.stopsClients = state === "on")),
 };
 
-const ALL_MOVES = { ...MOVES, ...STORY_MOVES };
+const ALL_MOVES = { ...MOVES, ...CLUSTER_MOVES, ...STORY_MOVES };
 
 export type MoveName = keyof typeof ALL_MOVES;
 
@@ -134,8 +134,14 @@ export function makeMove(world: SteeredWorld, text: string): Iterable<void> {
   const named = words.flatMap((word) => (/^[A-Z]+$/.test(word) ? [...word] : []));
   const stranger = named.find((lane) => !world.lanes.includes(lane));
   need(stranger === undefined, `there is no node ${stranger}`);
+  const spare = named.find((lane) => world.isSpare(lane));
+  need(spare === undefined || nameOfMove(text) === "add", `${spare} has not been added yet`);
   const steps = ALL_MOVES[nameOfMove(text)].act(world, words);
   return steps instanceof Iterator ? steps : [];
+}
+
+function targetOf(world: SteeredWorld, [client, node, letter]: Parameters<Act>[1]) {
+  return { client, node, key: world.keyOf(letter) };
 }
 
 function flightOf({ traffic }: SteeredWorld, id: string): Flight {
@@ -149,6 +155,7 @@ function setHeld(flight: Flight, isHeld: boolean): void {
 }
 
 function promote(world: SteeredWorld, lane: Lane, force: boolean): void {
+  need(world.cluster === undefined, "in a cluster, the controller chooses the leaders");
   need(world.groupAt(lane)?.leader === undefined, `${lane} leads already`);
   const what = force ? "become leader by force" : "become leader";
   operate(world, lane, what, () => world.serviceAt(lane).promote({ force }));

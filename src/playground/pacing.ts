@@ -1,4 +1,5 @@
 /** The moves that let time pass. They stop early, so that no timeout surprises the learner. */
+import { isSettling } from "./cluster-moves.ts";
 import { type SteeredWorld, TIME_MS_MAX } from "./steered-world.ts";
 import type { Flight } from "./traffic.ts";
 
@@ -13,6 +14,7 @@ export function isBusy(world: SteeredWorld): boolean {
   const held = traffic.flights.filter(({ isHeld }) => isHeld);
   if (held.length === 0 && history.pending.length > 0) return true;
   if (held.some(({ id }) => !/entries|acknowledge|request-|reply/.test(id))) return false;
+  if (world.cluster) return isSettling(world, world.cluster);
   const running = lanes.filter((lane) => world.isRunning(lane));
   const leaders = world.leaders.filter(({ lane }) => running.includes(lane));
   const reachedBy = (one: string) => running.filter((it) => it !== one && !world.isCut(one, it));

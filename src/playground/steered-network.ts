@@ -1,15 +1,16 @@
 /** The simulator's network, with each packet handed to `Traffic` instead of to a random timer. */
 
 import type { PeerMessage } from "../api/messages.ts";
+import type { Group } from "../replication/group.ts";
 import type { CreateDelayLine } from "../replication/options.ts";
 import { createStream } from "../simulation/draw.ts";
 import type { LinkEnd, Packet, Wire } from "../simulation/faulty-link.ts";
 import { FaultyNetwork } from "../simulation/faulty-network.ts";
-import type { SimulatedProcess } from "../simulation/group-machine.ts";
+import type { Process } from "../simulation/machine.ts";
 import type { VirtualClock } from "../simulation/virtual-clock.ts";
 import type { History } from "./history.ts";
 import type { NodeState } from "./node-state.ts";
-import { Phrasebook, routine } from "./phrasebook.ts";
+import { isClientKey, Phrasebook, routine } from "./phrasebook.ts";
 import type { Lane, Words } from "./timeline.ts";
 import type { Flight, Leg, Traffic } from "./traffic.ts";
 
@@ -32,12 +33,17 @@ interface NetworkParts {
   readonly lanes: readonly Lane[];
   /** Records a node's state, so that a change appears before the message that reports it. */
   look(lane: Lane): void;
+  readonly isPartitioned: boolean;
+  partitionOf(key: string): number;
+  watches(partition: number): boolean;
+  groupAt(lane: Lane, key: string): Group | undefined;
 }
 
 export class SteeredNetwork extends FaultyNetwork {
   readonly #parts: NetworkParts;
-  readonly #phrasebook = new Phrasebook();
-  /** By route, the wire on which a leader last announced itself. Its writes take the same. */
+  /** By partition. */
+  readonly #phrasebooks: Phrasebook[] = [];
+  /** By route and partition, the wire on which a leader last announced itself, for its writes. */
   readonly #leading = new Map<string, Wire>();
   /** The ends of dropped connections. A frozen node closes its end only when it resumes. */
   readonly #broken = new WeakSet<LinkEnd>();
@@ -71,7 +77,7 @@ export class SteeredNetwork extends FaultyNetwork {
     const [from, to] = [this.#laneOf(wire.from), this.#laneOf(wire.to)];
     const frame = packet.kind === "frame" ? this.#message : undefined;
     const leg = this.#legOn(wire);
-    if (frame?.type === "lead") this.#leading.set(from + to, wire);
+    if (frame?.type === "lead") this.#leading.set(from + to + frame.group, wire);
     if (frame?.type === "entries" && this.#leaving !== undefined) {
       traffic.flights.push(Object.assign(this.#leaving, { leg, frame }));
       traffic.rush(this.#leaving);
@@ -85,7 +91,7 @@ export class SteeredNetwork extends FaultyNetwork {
   }
 
   /** Shows each write in this leader's simulated delay as a message that can be held alone. */
-  delayLineOf(process: SimulatedProcess): CreateDelayLine {
+  delayLineOf(process: Process): CreateDelayLine {
     const { traffic, clock, lanes } = this.#parts;
     const from = lanes[process.slot] as Lane;
     return (deliver) => {
@@ -94,8 +100,16 @@ export class SteeredNetwork extends FaultyNetwork {
         clear: () => (isCleared = true),
         hold: (deadlineMs, write) => {
           const { entries, lane } = write;
-          const to = process.node.group.links?.peers[lane.follower]?.peer?.node ?? "";
-          const wire = this.#leading.get(from + to);
+          const key = entries.find((it) => isClientKey(it.key))?.key ?? "";
+          if (key === "" && this.#parts.isPartitioned) {
+            // Nothing tells which partition a node's own write is in, and nobody will hold it.
+            const leftMs = deadlineMs - process.clock.nowMs();
+            return void process.clock.after(leftMs, () => isCleared || deliver([write]));
+          }
+          const partition = this.#parts.partitionOf(key);
+          const follower = this.#parts.groupAt(from, key)?.links?.peers[lane.follower];
+          const to = follower?.peer?.node.charAt(0) ?? "";
+          const wire = this.#leading.get(from + to + partition);
           if (wire === undefined) return;
           const onWire = this.#legOn(wire);
           const leg: Leg = {
@@ -111,7 +125,7 @@ export class SteeredNetwork extends FaultyNetwork {
               this.#leaving = undefined;
             },
           };
-          const words = this.#phrasebook.wordsOfWrite(entries, from, to);
+          const words = this.#phrasebookOf(partition).wordsOfWrite(entries, from, to);
           const frame = { type: "entries", entries };
           const flight = traffic.send("entries", { ...words, from, to, frame, leg });
         },
@@ -119,7 +133,14 @@ export class SteeredNetwork extends FaultyNetwork {
     };
   }
 
+  #phrasebookOf(partition: number): Phrasebook {
+    this.#phrasebooks[partition] ??= new Phrasebook();
+    return this.#phrasebooks[partition];
+  }
+
   #wordsOf(frame: PeerMessage, { from, to }: Wire): Words {
+    const partition = "group" in frame ? frame.group : 0;
+    if ("group" in frame && !this.#parts.watches(partition)) return routine(frame.type);
     if (frame.type !== "calls" || frame.bytes.length === 0) {
       const { history, states } = this.#parts;
       const mayServe = (node: Lane) =>
@@ -127,7 +148,7 @@ export class SteeredNetwork extends FaultyNetwork {
       const isReading = history.pending.some(
         (it) => it.level === "linearizable" && mayServe(it.node),
       );
-      const words = this.#phrasebook.wordsOf(
+      const words = this.#phrasebookOf(partition).wordsOf(
         frame,
         this.#laneOf(from),
         this.#laneOf(to),
@@ -141,6 +162,9 @@ export class SteeredNetwork extends FaultyNetwork {
     }
     // Calls and replies have the same type, but the caller speaks first.
     if (!this.#callers.has(to)) this.#callers.add(from);
+    if (this.#parts.isPartitioned && this.#parts.history.pending.length === 0) {
+      return routine("for other clients");
+    }
     return { text: this.#callers.has(from) ? "do this for my client" : "my reply", tone: "plain" };
   }
 

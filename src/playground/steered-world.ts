@@ -1,19 +1,20 @@
 /** A simulated group or cluster in which time passes, and messages arrive, only on request. */
 
 import type { InjectedBug } from "../api/injected-bug.ts";
+import { partitionIn } from "../api/placement.ts";
 import type { Proposer } from "../api/proposer.ts";
 import type { KvService } from "../api/service.ts";
 import { createEngine } from "../engine/engine.ts";
 import { QUORUM_KEY, quorumOf } from "../entries/quorum-entry.ts";
 import type { Group } from "../replication/group.ts";
-import type { SimulatedProcess } from "../simulation/group-machine.ts";
 import type { Machine, NodeMachine, Process } from "../simulation/machine.ts";
 import { Trace } from "../simulation/trace.ts";
 import { VirtualClock } from "../simulation/virtual-clock.ts";
-import { SteeredCluster } from "./cluster.ts";
+import { type ClusterSettings, SteeredCluster } from "./cluster.ts";
 import { History } from "./history.ts";
 import { LETTERS, PlaygroundMember } from "./member.ts";
 import { changesOf, emptyState, type NodeState, nextState } from "./node-state.ts";
+import { populate } from "./population.ts";
 import { SteeredNetwork } from "./steered-network.ts";
 import { CONTROLLER, type Lane, Timeline } from "./timeline.ts";
 import { type Flight, Traffic } from "./traffic.ts";
@@ -30,10 +31,10 @@ export interface Settings {
   /** The lab's simulated delay, with which writes can overtake each other. */
   readonly hasDelay?: boolean;
   readonly hasFailover?: boolean;
-  /** How many of the nodes start outside the group. */
+  /** How many of the nodes start outside the group, or as workers that are not started. */
   readonly spares?: number;
-  /** Makes the nodes the workers of a cluster with one partition. */
-  readonly cluster?: { readonly replicas: number };
+  /** Makes the nodes the workers of a cluster. */
+  readonly cluster?: ClusterSettings;
   readonly bug?: InjectedBug | undefined;
 }
 
@@ -54,6 +55,8 @@ export class SteeredWorld {
   readonly states = new Map<Lane, NodeState>();
   /** The links that are cut, such as `A B`, each with the function that mends it. */
   readonly cuts = new Map<string, () => void>();
+  /** The spare workers that have been started. */
+  readonly added = new Set<Lane>();
   /** The exceptions that have ended a node, as they would end a real one. */
   readonly errors: unknown[] = [];
   /** The nodes that were down when the last leader was elected, and the quorum then. */
@@ -63,7 +66,10 @@ export class SteeredWorld {
   /** Called when the nodes have finished reacting to something visible. */
   settled = () => {};
   readonly cluster: SteeredCluster | undefined;
+  /** Whether it is a cluster with more than one partition. */
+  readonly isPartitioned: boolean;
   readonly #members: readonly PlaygroundMember[];
+  readonly #partitionsOfKeys = new Map<string, number>();
   #settledNews = 0;
 
   constructor(settings: Settings) {
@@ -77,13 +83,19 @@ export class SteeredWorld {
     };
     this.settings = settings;
     this.lanes = LETTERS.slice(0, nodes).concat(cluster ? CONTROLLER : []);
+    this.isPartitioned = (cluster?.partitions ?? 1) > 1;
     this.network = new SteeredNetwork(this);
-    this.cluster = cluster && new SteeredCluster(this, { nodes, writeQuorum, ...cluster });
+    this.cluster = cluster && new SteeredCluster(this, { ...ofMembers, spares }, cluster);
     this.#members = cluster
       ? []
       : this.lanes.map((_, slot) => new PlaygroundMember(this, slot, ofMembers));
-    for (const lane of this.lanes.toReversed()) this.machine(lane).start();
-    this.run(FORMING_MS);
+    for (const lane of this.lanes.toReversed()) {
+      if (this.isSpare(lane)) this.states.set(lane, emptyState(lane));
+      else this.machine(lane).start();
+    }
+    this.run(FORMING_MS / 2);
+    if (this.isPartitioned) populate(this);
+    this.run(FORMING_MS / 2);
     this.timeline.events.length = 0;
     this.traffic.restartCount();
   }
@@ -92,13 +104,45 @@ export class SteeredWorld {
     return this.clock.nowMs() - FORMING_MS;
   }
 
-  /** The nodes that act as leader, the latest first. */
+  /** The nodes that act as leader of any partition, the latest first. */
   get leaders() {
-    const leaders = this.lanes.flatMap((lane) => {
-      const leader = this.groupAt(lane)?.leader;
-      return leader ? { lane, leader } : [];
-    });
+    const leaders = this.lanes.flatMap((lane) =>
+      [...this.groupsAt(lane)].flatMap(([partition, { leader }]) =>
+        leader ? { lane, partition, leader } : [],
+      ),
+    );
     return leaders.sort((one, other) => other.leader.epoch - one.leader.epoch);
+  }
+
+  leadersOf(key: string) {
+    return this.leaders.filter(({ partition }) => partition === this.partitionOf(key));
+  }
+
+  /** The key that a letter in a move stands for. */
+  keyOf(letter: string): string {
+    return this.settings.cluster?.hasTag ? `{x}${letter}` : letter;
+  }
+
+  /** A group has only partition 0. */
+  partitionOf(key: string): number {
+    const identity = {
+      partitions: this.settings.cluster?.partitions ?? 1,
+      hashTags: true,
+    } as const;
+    return this.#partitionsOfKeys.getOrInsertComputed(key, () => partitionIn(identity, key));
+  }
+
+  /** Of several partitions, the diagram shows only those with a key that a client has used. */
+  watches(partition: number): boolean {
+    const { keys } = this.history;
+    return !this.isPartitioned || keys.values().some((key) => this.partitionOf(key) === partition);
+  }
+
+  /** Whether it is a worker that has not been added yet. */
+  isSpare(lane: Lane): boolean {
+    const { cluster, nodes, spares = 0 } = this.settings;
+    const isLate = cluster !== undefined && LETTERS.indexOf(lane) >= nodes - spares;
+    return isLate && !this.added.has(lane);
   }
 
   machine(lane: Lane): Machine {
@@ -110,11 +154,16 @@ export class SteeredWorld {
     return (this.cluster?.workers ?? this.#members)[this.lanes.indexOf(lane)];
   }
 
-  groupAt(lane: Lane): Group | undefined {
+  /** The replicas of a node that is alive, by partition. */
+  groupsAt(lane: Lane): ReadonlyMap<number, Group> {
     const slot = this.lanes.indexOf(lane);
-    return (
-      this.cluster?.workerAt(slot)?.node.groups.get(0) ?? this.#members[slot]?.process?.node.group
-    );
+    const node = this.cluster?.workerAt(slot)?.node ?? this.#members[slot]?.process?.node;
+    return node?.groups ?? new Map();
+  }
+
+  /** Its replica of this key's partition. */
+  groupAt(lane: Lane, key = "x"): Group | undefined {
+    return this.groupsAt(lane).get(this.partitionOf(key));
   }
 
   /** By default, as in production, a follower forwards writes only with automatic failover. */
@@ -188,7 +237,7 @@ export class SteeredWorld {
     return createEngine(leader);
   }
 
-  delayLineOf(process: SimulatedProcess) {
+  delayLineOf(process: Process) {
     return this.network.delayLineOf(process);
   }
 

@@ -1,8 +1,9 @@
 /** The moves that only stories make. The page has no controls for them, but links replay them. */
+import { addWorker } from "./cluster-moves.ts";
 import { MACHINE, MESSAGE, move, NODE, need, operate, setCut, TARGET } from "./move-parts.ts";
 import type { SteeredWorld } from "./steered-world.ts";
 import { append, readInBatch, writeAll, writeUnless } from "./story-requests.ts";
-import { CONTROLLER, type Lane, nameOf } from "./timeline.ts";
+import { type Lane, nameOf } from "./timeline.ts";
 
 /** A value of this length fills a page of a catch-up. */
 const PAGE_LENGTH = 256 * 1024;
@@ -38,10 +39,10 @@ export const STORY_MOVES = {
     timeline.note(`The hostname of ${lane} now points to ${to}.`, lane === to ? "plain" : "bad");
     network.names.misroute(`http://${lane}`, `http://${to}`);
   }),
-  add: move(NODE, (world, [lane]) => changeMembers(world, "add", lane)),
+  add: move(NODE, (world, [lane]) =>
+    world.cluster ? addWorker(world, lane) : changeMembers(world, "add", lane),
+  ),
   remove: move(NODE, (world, [lane]) => changeMembers(world, "remove", lane)),
-  drain: move(NODE, (world, [lane]) => drain(world, lane, true)),
-  undrain: move(NODE, (world, [lane]) => drain(world, lane, false)),
   /** Unlike `play` and `until`, these two go on while the nodes only wait for a timer. */
   pass: move(`\\d{1,4}${STEPS}`, (world, [ms, steps]) => pass(world, +ms).take(+steps || Infinity)),
   await: move(MESSAGE + STEPS, (world, [id, steps]) => {
@@ -72,17 +73,10 @@ function setFull(world: SteeredWorld, lane: Lane, full: boolean): void {
 }
 
 function changeMembers(world: SteeredWorld, verb: "add" | "remove", member: Lane): void {
+  need(world.cluster === undefined, "the controller chooses the members");
   const lane = world.leaders[0]?.lane;
   need(lane !== undefined, "only a leader can change the members");
   const { members } = world.serviceAt(lane, false);
-  need(members !== undefined, "the controller chooses the members");
-  const change = async () => members[verb](`http://${member}`, { readOnly: false });
+  const change = async () => members?.[verb](`http://${member}`, { readOnly: false });
   operate(world, lane, `${verb} ${member}`, change);
-}
-
-function drain(world: SteeredWorld, lane: Lane, isDraining: boolean): void {
-  const { cluster } = world;
-  need(cluster !== undefined, "a group has no controller");
-  const what = `${isDraining ? "drain" : "stop draining"} ${lane}`;
-  operate(world, CONTROLLER, what, () => cluster.drain(lane, isDraining));
 }

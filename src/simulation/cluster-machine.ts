@@ -27,7 +27,10 @@ export interface WorkerWorld<P = ClusterProcess> extends MachineWorld {
 
 /** The parts of a worker that do not come from its machine. */
 export interface WorkerProgram
-  extends Pick<WorkerParts, "settings" | "logger" | "createEngine" | "forward"> {
+  extends Pick<
+    WorkerParts,
+    "settings" | "logger" | "createEngine" | "createDelayLine" | "forward"
+  > {
   readonly heartbeatCallTimeoutMs: number;
   createCallee(): Callee;
 }
