@@ -103,6 +103,7 @@ export const LISTED = {
 /** Files of the other tiers that `npm run test:long` runs too, with more tests or more cases. */
 export const EXTENDED = [
   "test/model/model.test.ts",
+  "test/playground/lights.test.ts",
   "test/playground/session.test.ts",
   "test/playground/stories.test.ts",
   "test/process/max-memory.test.ts",

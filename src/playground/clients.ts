@@ -23,6 +23,8 @@ const REASONS: Partial<Record<ErrorCode, string>> = {
   quorum_timeout: "timed out",
   quorum_unreachable: "followers lost",
   leader_changed: "no longer leader",
+  many_partitions: "keys in two partitions",
+  leader_unreachable: "no leader in reach",
 };
 
 export type Target = Pick<ClientOperation, "client" | "node" | "key">;
@@ -53,20 +55,24 @@ export function write(world: SteeredWorld, target: Target, kind: "write" | "dele
   send(world, { ...target, parts: [{ kind, key, value }], text, perform });
 }
 
-export function okOf({ history }: SteeredWorld, frame: TransactionAnswer): Reply {
+export function okOf(world: SteeredWorld, frame: TransactionAnswer): Reply {
+  const key = frame.results[0]?.key ?? "";
   const version = frame.version ?? undefined;
   const what = version
-    ? `version ${history.numberOf(version)}`
-    : `there was no ${frame.results[0]?.key}`;
+    ? `version ${world.history.numberOf(version, world.partitionOf(key))}`
+    : `there was no ${key}`;
   const resultOf = ({ kind }: Part) => (kind === "read" ? {} : { version });
   return { text: `OK, ${what}`, tone: "good", frame, resultOf };
 }
 
-/** At the level `atleast`, the client passes the newest version that it has written or read. */
+/** At the level `atleast`, the client passes the newest version that it has of the partition. */
 export function read(world: SteeredWorld, target: Target, level: Level): void {
   const { history } = world;
   const { key, client } = target;
-  const seen = history.operations.flatMap((it) => (it.client === client && it.version) || []);
+  const partition = world.partitionOf(key);
+  const seen = history.operations
+    .filter((it) => it.client === client && world.partitionOf(it.key) === partition)
+    .flatMap((it) => it.version ?? []);
   const newest = level === "atleast" ? seen.sort(compareVersions).at(-1) : undefined;
   const perform = async (service: KvService): Promise<Reply> => {
     if (newest) await service.holds(key, { ...newest, epoch: generationOf(newest.epoch) });
@@ -83,7 +89,7 @@ export function read(world: SteeredWorld, target: Target, level: Level): void {
     };
   };
   const how = level === "linearizable" ? ", linearizable" : "";
-  const text = `read ${key}${newest ? `, version ≥ ${history.numberOf(newest)}` : how}`;
+  const text = `read ${key}${newest ? `, version ≥ ${history.numberOf(newest, partition)}` : how}`;
   send(world, { ...target, parts: [{ kind: "read", key, level }], text, perform });
 }
 
@@ -133,8 +139,9 @@ export function send(world: SteeredWorld, { text, perform, client, node, parts }
     carry(client, words, () => end(resultOf));
   };
   const serve = () => {
-    operation.atDeposedLeader =
-      (world.groupAt(node)?.leader?.epoch ?? history.epoch) < history.epoch;
+    const latest = history.epochs[world.partitionOf(operation.key)] ?? 0;
+    const epoch = world.groupAt(node, operation.key)?.leader?.epoch ?? latest;
+    operation.atDeposedLeader = epoch < latest;
     perform(world.serviceAt(node)).then(reply, (error) => {
       if (error instanceof KvError) reply(replyOf(error));
       else world.unexpectedError(node, error);

@@ -7,6 +7,9 @@ import type { Lane } from "./timeline.ts";
 
 export type Level = "local" | "atleast" | "linearizable";
 
+/** What an append adds to a value. Every other write is a number. */
+export const APPENDED = "a";
+
 /** Times are stamps of `History`, which also order what happens at the same simulated time. */
 export interface ClientOperation {
   /** Shared by the operations of one batch. */
@@ -16,7 +19,7 @@ export interface ClientOperation {
   readonly kind: "write" | "delete" | "read";
   readonly level?: Level;
   readonly key: string;
-  /** What was written or read. No two writes of a key have the same value. */
+  /** What was written or read. No two writes of a key have the same value. See `APPENDED`. */
   value?: string | undefined;
   readonly invokedAt: number;
   /** Infinity until the client has a reply or gives up. */
@@ -30,6 +33,8 @@ export interface ClientOperation {
 
 /** A write or delete that a leader has applied, whether or not it was committed. */
 export interface Applied extends Version {
+  /** Versions of different partitions cannot be compared. */
+  readonly partition: number;
   readonly key: string;
   readonly value: string | undefined;
   readonly at: number;
@@ -39,9 +44,14 @@ export class History {
   readonly operations: ClientOperation[] = [];
   readonly applied: Applied[] = [];
   readonly keys = new Set<string>();
-  /** The epoch of the latest leader. */
-  epoch = 0;
+  /** For each partition, the epoch of its latest leader. */
+  readonly epochs: number[] = [];
   #stamps = 0;
+
+  /** Of a group, which has one partition. */
+  get epoch(): number {
+    return this.epochs[0] ?? 0;
+  }
 
   get pending(): ClientOperation[] {
     return this.operations.filter(({ outcome }) => outcome === undefined);
@@ -53,13 +63,14 @@ export class History {
 
   /** Call it for each new leader. */
   observe(leader: Proposer): void {
-    const { epoch } = leader;
+    const { epoch, partition = 0 } = leader;
     const propose = leader.propose.bind(leader);
-    this.epoch = Math.max(this.epoch, epoch);
+    this.epochs[partition] = Math.max(this.epochs[partition] ?? 0, epoch);
     leader.propose = (writes, waiter) => {
       const sequence = propose(writes, waiter);
       for (const { key, value } of writes) {
-        if (isClientKey(key)) this.applied.push({ key, value, epoch, sequence, at: this.stamp() });
+        if (!isClientKey(key)) continue;
+        this.applied.push({ key, value, partition, epoch, sequence, at: this.stamp() });
       }
       return sequence;
     };
@@ -67,7 +78,7 @@ export class History {
 
   /** The writes that can explain this value, oldest first. An absent key may have several. */
   sourcesOf(key: string, value: string | undefined, before = Number.POSITIVE_INFINITY): Applied[] {
-    const initial = { key, value: undefined, epoch: 0, sequence: 0, at: 0 };
+    const initial = { key, value: undefined, partition: -1, epoch: 0, sequence: 0, at: 0 };
     return [initial, ...this.applied]
       .filter((it) => it.key === key && it.value === value && it.at < before)
       .sort(compareVersions);
@@ -78,9 +89,10 @@ export class History {
     return `${this.operations.filter((it) => it.kind === "write" && it.key === key).length + 1}`;
   }
 
-  /** Numbers versions 1, 2, 3 …, leaving out the nodes' own writes. */
-  numberOf(version: Version): number {
-    return this.applied.filter((write) => compareVersions(write, version) <= 0).length;
+  /** Numbers the versions of a partition 1, 2, 3 …, leaving out the nodes' own writes. */
+  numberOf(version: Version, partition = 0): number {
+    const writes = this.applied.filter((write) => write.partition === partition);
+    return writes.filter((write) => compareVersions(write, version) <= 0).length;
   }
 
   succeeded(...kinds: ClientOperation["kind"][]): ClientOperation[] {

@@ -4,17 +4,17 @@
  */
 import { compareVersions, type Version } from "../entries/version.ts";
 import { checkLinearizable } from "../lab/linearizability/check.ts";
-import type { ClientOperation, History } from "./history.ts";
+import { APPENDED, type Applied, type ClientOperation, type History } from "./history.ts";
 import { describeValue } from "./phrasebook.ts";
 import type { SteeredWorld } from "./steered-world.ts";
 
 export const LIGHTS = {
   kept: ["Acknowledged writes are kept", "A write that got an OK is never lost."],
   ownWrites: ["Read your writes", "A client sees its own writes."],
-  monotonic: ["Monotonic reads", "A client never sees an older value than before."],
-  prefix: ["Consistent prefix", "A client that sees a write also sees the earlier ones."],
-  linearizable: ["Linearizability", "To all clients, there seems to be only one copy."],
-  converges: ["Convergence", "Nodes that have caught up have the same data."],
+  monotonic: ["Monotonic reads", "A client never sees time go backward."],
+  prefix: ["Consistent prefix", "Writes are seen in their order."],
+  linearizable: ["Linearizability", "All clients seem to share one copy."],
+  converges: ["Convergence", "Nodes that have caught up agree."],
 } as const;
 
 export type LightName = keyof typeof LIGHTS;
@@ -24,12 +24,15 @@ export interface Finding {
   readonly state: "broken" | "open";
   readonly sentence: string;
   readonly proof: readonly ClientOperation[];
+  /** Why the history is linearizable nevertheless, although that is the stronger guarantee. */
+  readonly excuse?: string;
 }
 
 /** A guarantee without a finding holds. */
 export type Findings = Readonly<Record<LightName, Finding | undefined>>;
 
 const CHECK_STEPS_MAX = 5_000;
+const APPENDED_ONCE = new RegExp(`^\\d*${APPENDED}$`);
 
 const broken = (sentence: string, ...proof: ClientOperation[]): Finding => ({
   state: "broken",
@@ -38,23 +41,54 @@ const broken = (sentence: string, ...proof: ClientOperation[]): Finding => ({
 });
 const open = (sentence: string): Finding => ({ state: "open", sentence, proof: [] });
 const seen = ({ key, value, node }: ClientOperation) => `“${describeValue(key, value)}” at ${node}`;
-const written = ({ key, value }: ClientOperation) =>
-  value === undefined ? `the delete of ${key}` : describeValue(key, value);
+const written = ({ key, value }: ClientOperation) => {
+  if (value === APPENDED) return `the append to ${key}`;
+  return value === undefined ? `the delete of ${key}` : describeValue(key, value);
+};
 
 /** `lost` is the first result of `findLostWrite`, because a later write can hide a loss. */
 export function judge(world: SteeredWorld, lost: Finding | undefined): Findings {
-  return {
+  const { history } = world;
+  const findings: Record<LightName, Finding | undefined> = {
     kept: lost ?? findErasedWrite(world),
-    ...judgeEachClient(world.history),
-    linearizable: findNoOrder(world.history.operations),
+    ...judgeEachClient(history),
+    linearizable: findNoOrder(history.operations),
     converges: findDivergence(world),
   };
+  for (const light of findings.linearizable ? [] : (Object.keys(LIGHTS) as LightName[])) {
+    const finding = findings[light];
+    if (finding?.state !== "broken") continue;
+    findings[light] = { ...finding, excuse: excuseOf(light, finding.proof[1], history) };
+  }
+  return findings;
+}
+
+/**
+ * The other lights know the leaders' order of writes, and the nodes' data. Linearizability knows
+ * only what clients saw, and may place a write anywhere between its request and its OK.
+ */
+function excuseOf(light: LightName, read: ClientOperation | undefined, history: History): string {
+  if (read === undefined) return "it judges only what clients read, and no read proves this yet.";
+  const endOf = (it: ClientOperation) => (it.outcome === "ok" ? it.returnedAt : Number.MAX_VALUE);
+  const writes = history.operations
+    .filter((it) => it.key === read.key && it.kind !== "read" && it.outcome !== "refused")
+    .filter((it) => it.invokedAt < read.returnedAt)
+    .sort((one, other) => endOf(other) - endOf(one));
+  const source = writes.find((it) => it.value === read.value);
+  const missed = writes.find((it) => it.value !== read.value) as ClientOperation;
+  if (source === undefined || (light === "prefix" && endOf(missed) > read.invokedAt)) {
+    return `${written(missed)} had no OK when the read began, so it may count as coming later.`;
+  }
+  return source.outcome === "ok"
+    ? `${written(source)} overlapped another write, so it may count as the later one.`
+    : `${written(source)} has no OK, so it may count as taking effect late.`;
 }
 
 /** Every leader must have the writes that were acknowledged in its epoch and before. */
-export function findLostWrite({ history, leaders }: SteeredWorld): Finding | undefined {
+export function findLostWrite(world: SteeredWorld): Finding | undefined {
+  const { history } = world;
   for (const write of latestAcknowledged(history)) {
-    for (const { lane, leader } of leaders) {
+    for (const { lane, leader } of world.leadersOf(write.key)) {
       const value = leader.replica.get(write.key)?.value;
       if (leader.epoch < (write.version as Version).epoch || keeps(history, write, value)) continue;
       const has = `the leader ${lane} had ${describeValue(write.key, value)}`;
@@ -69,8 +103,10 @@ export function findLostWrite({ history, leaders }: SteeredWorld): Finding | und
 
 function findErasedWrite(world: SteeredWorld): Finding | undefined {
   const { history, lanes } = world;
+  const storedAt = (lane: string, key: string) =>
+    world.nodeAt(lane)?.disk?.read(key, world.partitionOf(key))?.value;
   const write = latestAcknowledged(history).find((it) =>
-    lanes.every((lane) => !keeps(history, it, world.nodeAt(lane)?.disk?.read(it.key)?.value)),
+    lanes.every((lane) => !keeps(history, it, storedAt(lane, it.key))),
   );
   return (
     write &&
@@ -88,7 +124,7 @@ function latestAcknowledged(history: History): ClientOperation[] {
 /** Whether this value comes from the write, or from one that has replaced it. */
 function keeps(history: History, write: ClientOperation, value: string | undefined): boolean {
   const replaces = (it: Version & { at: number }) =>
-    it.at > write.invokedAt && compareVersions(it, write.version as Version) > 0;
+    it.at > write.invokedAt && compareVersions(it, write.version as Version) >= 0;
   return value === write.value || history.sourcesOf(write.key, value).some(replaces);
 }
 
@@ -99,9 +135,28 @@ function judgeEachClient(history: History): Pick<Findings, "ownWrites" | "monoto
   const facts = history.succeeded("read", "write", "delete").map((operation) => {
     const { key, value, version, returnedAt } = operation;
     const sources = history.sourcesOf(key, value, returnedAt);
-    const named = version && sources.find((it) => compareVersions(it, version) === 0);
+    const named = history.applied.find(
+      (it) => version && it.key === key && compareVersions(it, version) === 0,
+    );
     return { operation, oldest: named ?? sources[0], newest: named ?? sources.at(-1) };
   });
+  const isAcknowledged = (write: Applied, before = Number.POSITIVE_INFINITY) =>
+    facts.some(
+      ({ oldest, operation }) =>
+        oldest === write && operation.kind !== "read" && operation.returnedAt < before,
+    );
+  const precedes = (one: Applied, other: Applied) => {
+    if (one.partition === other.partition) {
+      // A write of an earlier leader counts only if it came first and was acknowledged.
+      const counts = one.epoch === other.epoch || (one.at < other.at && isAcknowledged(one));
+      return counts && compareVersions(one, other) <= 0;
+    }
+    // Partitions share no order, so only an OK before the other's request shows which came first.
+    const request = history.operations.find(
+      (it) => it.kind !== "read" && it.key === other.key && it.value === other.value,
+    );
+    return other.at > 0 && isAcknowledged(one, request?.invokedAt ?? 0);
+  };
   for (const { operation: read, newest } of facts) {
     if (read.kind !== "read" || newest === undefined) continue;
     const who = `Client ${read.client}`;
@@ -124,11 +179,7 @@ function judgeEachClient(history: History): Pick<Findings, "ownWrites" | "monoto
           read,
         );
       } else if (before.kind === "read" && before.key !== read.key && prefix === undefined) {
-        // A write of an earlier leader is part of the order only if it was acknowledged.
-        const counts = (it: Version) =>
-          it.epoch === oldest.epoch ||
-          facts.some((fact) => fact.oldest === it && fact.operation.kind !== "read");
-        if (!missed.some((it) => compareVersions(it, oldest) <= 0 && counts(it))) continue;
+        if (!missed.some((it) => precedes(it, oldest))) continue;
         const order = `although ${read.key} had changed before ${before.key}, or with it`;
         prefix = broken(
           `${who} read ${seen(before)}, and then ${seen(read)}, ${order}.`,
@@ -143,8 +194,14 @@ function judgeEachClient(history: History): Pick<Findings, "ownWrites" | "monoto
 
 /** Local reads count too, although kvnode promises this only for reads that ask for it. */
 export function findNoOrder(operations: readonly ClientOperation[]): Finding | undefined {
+  // An append writes whatever it finds, with one more letter. Only a read tells what that was.
+  const resultOf = ({ key }: ClientOperation) =>
+    operations.find(
+      (it) => it.kind === "read" && it.key === key && APPENDED_ONCE.test(`${it.value}`),
+    );
   const history = operations.map((it) => ({
     ...it,
+    value: it.kind === "write" && it.value === APPENDED ? (resultOf(it) ?? it).value : it.value,
     client: Number(it.client),
     invokedAtMs: it.invokedAt,
     returnedAtMs: it.outcome && it.returnedAt,
@@ -164,16 +221,16 @@ export function findNoOrder(operations: readonly ClientOperation[]): Finding | u
 
 function findDivergence(world: SteeredWorld): Finding | undefined {
   const { history, states, cluster } = world;
-  // Only some lanes of a cluster are meant to have the data.
-  const lanes = world.lanes.filter((lane) => !cluster || world.groupAt(lane));
   let finding: Finding | undefined;
   for (const key of history.keys) {
+    // Only some workers of a cluster are meant to have the key.
+    const lanes = world.lanes.filter((lane) => !cluster || world.groupAt(lane, key));
     const valueAt = (lane: string) => states.get(lane)?.values[key];
     if (new Set(lanes.map(valueAt)).size === 1) continue;
     finding ??= open(`The nodes still differ on ${key}.`);
-    for (const { lane: leading, leader } of world.leaders) {
+    for (const { lane: leading, leader } of world.leadersOf(key)) {
       const stray = lanes.find((lane) => {
-        const group = world.groupAt(lane);
+        const group = world.groupAt(lane, key);
         const follows = group?.role === "follower" && group.record.synced === leader.epoch;
         const hasAll = follows && group.follower.core.view.shownUpTo >= leader.sequence;
         return (

@@ -3,6 +3,7 @@ import type { KvService } from "../api/service.ts";
 import { transactionOf } from "../api/transaction.ts";
 import { KvError } from "../base/errors.ts";
 import { okOf, type Part, type Reply, send, type Target } from "./clients.ts";
+import { APPENDED } from "./history.ts";
 import { need } from "./move-parts.ts";
 import { describeValue } from "./phrasebook.ts";
 import type { SteeredWorld } from "./steered-world.ts";
@@ -13,7 +14,7 @@ function putOf({ history }: SteeredWorld, key: string, length = 0) {
 
 /** Each letter of the target's key is a key. Values are padded to `length`. */
 export function writeAll(world: SteeredWorld, target: Target, length = 0): void {
-  const parts = [...new Set(target.key)].map((key) => putOf(world, key, length));
+  const parts = [...new Set(target.key)].map((it) => putOf(world, world.keyOf(it), length));
   const values = parts.map(({ key, value }) => describeValue(key, value)).join(", ");
   const asked = { conditions: [], operations: parts };
   const perform = async (service: KvService) => okOf(world, await service.execute(asked));
@@ -39,7 +40,7 @@ export function writeUnless(world: SteeredWorld, target: Target, key: string): v
     const frame = error.details;
     // The error has the value without its padding.
     const isNamed = (it: Pick<Part, "key" | "value">) =>
-      it.key === key && Number(it.value) === Number(frame.value);
+      it.key === key && it.value?.trim() === String(frame.value).trim();
     const value = world.history.applied.find(isNamed)?.value;
     const resultOf: Reply["resultOf"] = (it) =>
       it.kind === "read" ? { value } : { outcome: "refused" };
@@ -51,11 +52,18 @@ export function writeUnless(world: SteeredWorld, target: Target, key: string): v
   send(world, { ...target, parts: [put, { kind: "read", key }], text, perform });
 }
 
-/** A follower forwards it. The key must be new, so that the checkers can treat it as a write. */
+/** A follower forwards it. It must be the key's first write, so that no key has two appends. */
 export function append(world: SteeredWorld, target: Target): void {
   const { key, node } = target;
   need(world.history.nextValueOf(key) === "1", `${key} has been written already`);
-  const asked = transactionOf({ do: "append", key, value: "1", bytesMax: 100 });
+  const asked = transactionOf({
+    do: "append",
+    key,
+    value: APPENDED,
+    type: "string",
+    bytesMax: 100,
+  });
   const perform = async () => okOf(world, await world.serviceAt(node, true).execute(asked));
-  send(world, { ...target, parts: [putOf(world, key)], text: `append 1 to ${key}`, perform });
+  const parts = [{ kind: "write", key, value: APPENDED } as const];
+  send(world, { ...target, parts, text: `append “${APPENDED}” to ${key}`, perform });
 }

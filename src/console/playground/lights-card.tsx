@@ -13,12 +13,16 @@ interface LightsProps {
 }
 
 export function LightsCard({ findings, lights, show }: LightsProps) {
+  const shown = lights ?? (Object.keys(LIGHTS) as LightName[]);
+  const excuse = shown.map((light) => findings[light]?.excuse).findLast(Boolean);
+  if (shown.length === 0) return null;
   return (
     <Card title="Guarantees so far" class="lights">
       <ul aria-live="polite">
-        {(lights ?? (Object.keys(LIGHTS) as LightName[])).map((light) => {
+        {shown.map((light) => {
           const [title, meaning] = LIGHTS[light];
-          const { state = "holds", sentence = meaning, proof = [] } = findings[light] ?? {};
+          const holds = light === "linearizable" && excuse ? `Still holds: ${excuse}` : meaning;
+          const { state = "holds", sentence = holds, proof = [] } = findings[light] ?? {};
           return (
             <li key={light} class={`is-${state}`}>
               <span class={`tone-${MARKS[state][1]}`} role="img" aria-label={state}>
