@@ -1,6 +1,7 @@
 /** A story's captions, and the buttons that step through it. */
 import { movesUpTo } from "../../playground/link.ts";
 import type { Story } from "../../playground/stories/stories.ts";
+import { termsOf } from "../../playground/stories/terms.ts";
 import { Button } from "../parts/controls.tsx";
 import { Card } from "../parts/layout.tsx";
 import { Choice } from "./moves-card.tsx";
@@ -64,14 +65,14 @@ export function StoryCard({ player, story, step, isTakenOver, harm, go }: StoryP
             <Button disabled={step === 0} onClick={() => back(step - 1)}>
               Back
             </Button>
-            {!settings.cluster && <Button onClick={() => go(step, true)}>Take over</Button>}
+            <Button onClick={() => go(step, true)}>Take over</Button>
           </div>
           <div role="status">
             {caption && (
-              <p>
-                <strong>
-                  {step} of {steps.length}.
-                </strong>{" "}
+              <p class="caption">
+                <small>
+                  Step {step} of {steps.length}
+                </small>
                 {caption}
               </p>
             )}
@@ -80,6 +81,11 @@ export function StoryCard({ player, story, step, isTakenOver, harm, go }: StoryP
                 <strong>The bug:</strong> {slip}
               </p>
             )}
+            {termsOf(story, step).map((sentence) => (
+              <p key={sentence} class="definition">
+                {sentence}
+              </p>
+            ))}
             {isOver && !player.isPlaying && (
               <p class={bug ? "note note-failed" : "note"}>{bug ? harm : takeaway}</p>
             )}

@@ -7,6 +7,8 @@ export interface Script {
   readonly about: string;
   readonly takeaway: string;
   readonly settings: Settings;
-  /** The caption says what is done, so that it is true with and without the bug. */
-  readonly steps: readonly (readonly [caption: string, moves: string, slip?: string])[];
+  readonly steps: readonly Step[];
 }
+
+/** One idea, which fits in the diagram. The caption is true with and without the bug. */
+export type Step = readonly [caption: string, moves: string, slip?: string];

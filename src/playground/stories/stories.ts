@@ -12,10 +12,21 @@ export interface Story extends Script {
   readonly topic: string;
 }
 
+/** The stories to read first, in that order. The others are advanced. */
+export const FIRST_STORIES = [
+  ...TEXTBOOK.map(({ name }) => name),
+  "own-promise-alone",
+  "unfenced-leader",
+  "read-of-the-deposed",
+  "forgotten-tombstone",
+  "applied-twice",
+  "takes-over-in-the-middle",
+];
+
 export const STORIES: readonly Story[] = Object.entries({
-  "From the textbook": TEXTBOOK,
+  "From the book": TEXTBOOK,
   Elections: ELECTIONS,
   "Replicas and catch-up": REPLICAS,
   Transactions: TRANSACTIONS,
-  "Partitioned clusters": CLUSTERS,
+  Partitions: CLUSTERS,
 }).flatMap(([topic, scripts]) => scripts.map((script) => ({ ...script, topic })));

@@ -6,28 +6,24 @@ export const TEXTBOOK: readonly Script[] = [
   {
     name: "replication-lag",
     title: "Replication lag",
-    about:
-      "A write is acknowledged as soon as one follower has it. The other follower receives it a " +
-      "little later. Until then, the two return different values.",
-    takeaway:
-      "The replicas agree again once no write is in flight. This is eventual consistency, and it " +
-      "gives no guarantee of how soon that happens.",
+    about: "Two followers are asked for the same key, and give different answers.",
+    takeaway: "The nodes agree again once no write is in flight. This is eventual consistency.",
     settings: THREE,
     steps: [
-      ["A write is slow on its way to C.", "write 1 A x; hold A-C-entries; play"],
+      [
+        "B gets x = 1, but the write is slow on its way to C.",
+        "write 1 A x; hold A-C-entries; play",
+      ],
       ["Another client reads at both followers.", "read 2 C x local; read 2 B x local"],
-      ["The write reaches C, which is read again.", "deliver A-C-entries; play; read 2 C x local"],
+      ["C gets x = 1, and is read again.", "deliver A-C-entries; play; read 2 C x local"],
     ],
   },
   {
     name: "own-writes",
     title: "Reading your own writes",
-    about:
-      "A client writes a value, then reads from a follower that does not have it yet, so the " +
-      "write seems to be lost. The client then asks for a value at least as new as its own write.",
+    about: "A client writes a value, reads it back, and finds nothing.",
     takeaway:
-      "Every write returns its version. When a read passes that version as ?atleast=, the " +
-      "follower waits until it has the write.",
+      "Every OK has a version. A read can ask for at least that version, and then waits for it.",
     settings: THREE,
     steps: [
       ["A write gets its OK before it reaches C.", "write 1 A x; hold A-C-entries; play"],
@@ -39,12 +35,9 @@ export const TEXTBOOK: readonly Script[] = [
   {
     name: "monotonic-reads",
     title: "Monotonic reads",
-    about:
-      "A client reads from one follower, then from another that lags behind. For this client, " +
-      "time goes backward.",
+    about: "A client reads twice, and time seems to go backward.",
     takeaway:
-      "To avoid this, always read from the same node, or pass the last version you saw as " +
-      "?atleast=.",
+      "To avoid this, always read at the same node, or ask for at least the last version seen.",
     settings: THREE,
     steps: [
       ["All nodes get x = 1.", "write 1 A x; play"],
@@ -56,17 +49,14 @@ export const TEXTBOOK: readonly Script[] = [
   },
   {
     name: "quorum-of-none",
-    title: "Asynchronous: a failover loses a write",
-    about:
-      "With a write quorum of 0, a write is acknowledged before any follower has it. That is " +
-      "fast, but here the leader crashes right afterward.",
-    takeaway:
-      "With a quorum of 0, an acknowledged write is only as safe as a single node. With a quorum " +
-      "of 1, it would not have been acknowledged until a follower had it too.",
+    title: "A fast OK, and a lost write",
+    about: "With a quorum of 0, the leader says OK without waiting. Then it crashes.",
+    takeaway: "With a quorum of 1, the OK would have waited until a follower had the write too.",
     settings: { ...THREE, writeQuorum: 0 },
     steps: [
       ["A says OK while the write is still on its way.", "write 1 A x"],
-      ["A crashes, and B is promoted by force.", "crash A; force B; play"],
+      ["A crashes. B has no x, and neither has C.", "crash A"],
+      ["B is elected by force, although it may lack writes.", "force B; play"],
       ["The client reads at B.", "read 1 B x local"],
     ],
   },

@@ -5,12 +5,9 @@ import type { Script } from "./script.ts";
 export const TRANSACTIONS: readonly Script[] = [
   {
     name: "decided-too-early",
-    title: "A precondition sees an uncommitted write",
-    about:
-      "A client writes one key only if another key does not exist. The leader has just accepted " +
-      "a write to that other key, but no follower has it yet. If the leader rejects the request " +
-      "and then crashes, it has revealed a write that never committed.",
-    takeaway: "A leader reports a precondition's result only after what it checked has committed.",
+    title: "A condition sees an unconfirmed write",
+    about: "A client asks whether a key exists, just after the leader has accepted a write to it.",
+    takeaway: "A leader answers only after a quorum has confirmed what it checked.",
     settings: { ...THREE, bug: "decided-on-uncommitted" },
     steps: [
       ["A accepts x = 1, which is delayed.", "write 1 A x; hold A-B-entries; hold A-C-entries"],
@@ -19,18 +16,16 @@ export const TRANSACTIONS: readonly Script[] = [
         "unless x 2 A y; pass 50",
         "A reveals a write that no other node has.",
       ],
-      ["A crashes, and B is elected.", "crash A; promote B; play"],
+      ["A crashes.", "crash A"],
+      ["B is elected.", "promote B; play"],
       ["Client 2 reads x at B.", "read 2 B x local"],
     ],
   },
   {
     name: "read-too-early",
-    title: "A batch reads an uncommitted write",
-    about:
-      "A client reads a key in a batch, just after the leader has accepted a write to it. If the " +
-      "leader responds before that write is replicated and then crashes, the client has seen a " +
-      "value that never committed.",
-    takeaway: "A batch returns only after everything it read has committed.",
+    title: "A batch reads an unconfirmed write",
+    about: "A batch reads a value that only the leader has. Then the leader crashes.",
+    takeaway: "A batch returns only after a quorum has confirmed everything that it read.",
     settings: { ...THREE, bug: "read-in-batch" },
     steps: [
       ["A accepts x = 1, which is delayed.", "write 1 A x; hold A-B-entries; hold A-C-entries"],
@@ -39,28 +34,30 @@ export const TRANSACTIONS: readonly Script[] = [
         "get 2 A x; pass 100",
         "A returns a write that no other node has.",
       ],
-      ["A crashes, and B is elected.", "crash A; promote B; play"],
+      ["A crashes.", "crash A"],
+      ["B is elected.", "promote B; play"],
       ["Client 2 reads x at B.", "read 2 B x local"],
     ],
   },
   {
     name: "applied-twice",
     title: "A retry is applied twice",
-    about:
-      "A follower forwards an append to the leader, which replicates it and crashes before its " +
-      "reply arrives. The follower cannot know the outcome, so it retries at the next leader. If " +
-      "that leader does not recognize the request, it appends a second time.",
+    about: "A reply is lost, so the request is sent again. Does it run again?",
     takeaway:
-      "A forwarded write stores its reply in the same batch, so any leader that has the write " +
-      "answers a retry with that reply.",
+      "A forwarded write is stored with its reply, so the next leader can recognize a retry.",
     settings: { nodes: 3, writeQuorum: 1, bug: "record-ignored" },
     steps: [
-      ["B forwards an append, and A replicates it.", "append 1 B x; until A-B-calls"],
-      ["A's reply is lost, and A crashes.", "drop A-B-calls; crash A"],
       [
-        "C is elected, and B retries there.",
-        "promote C; play",
-        "C runs the retry without looking for a record of the first attempt.",
+        "The client asks B to append “a” to x. B forwards that to A.",
+        "append 1 B x; until A-B-calls",
+      ],
+      ["A's reply is lost, and A crashes.", "drop A-B-calls; crash A"],
+      ["C is elected.", "promote C; until C-B-lead"],
+      ["B follows C, and sends the request again.", "until B-C-calls"],
+      [
+        "C answers the retry.",
+        "play",
+        "C does not look for a record of the first attempt, and appends again. C has x = aa.",
       ],
       ["The client reads at C.", "read 1 C x local"],
     ],
@@ -68,17 +65,17 @@ export const TRANSACTIONS: readonly Script[] = [
   {
     name: "half-a-batch",
     title: "Half a batch",
-    about:
-      "Three keys are written in one batch, and one of them is overwritten later. C was cut off " +
-      "and catches up in two pages, with the overwritten key in the second. If it serves the " +
-      "first page right away, a reader sees only part of the batch.",
-    takeaway: "A follower exposes the data from a catch-up only when all of it has arrived.",
+    about: "Three keys are written in one batch, but reach a follower in two pages.",
+    takeaway: "A follower shows the data of a catch-up only when all of it has arrived.",
     settings: { nodes: 3, writeQuorum: 1, bug: "shown-half-way" },
     steps: [
       ["C is cut off, and the clients' messages are slow.", "isolate C; reset A C; clients on"],
-      ["A batch commits. Its OK is delayed.", "batch 1 A xyz; until A-1-reply; hold A-1-reply"],
+      [
+        "A batch writes x, y and z. Its OK is delayed.",
+        "batch 1 A xyz; until A-1-reply; hold A-1-reply",
+      ],
       ["C also misses a large value.", "large 2 A w; play"],
-      ["z = 2 commits. Its OK is delayed too.", "write 1 A z; until A-1-reply-2; hold A-1-reply-2"],
+      ["B gets z = 2. That OK is delayed too.", "write 1 A z; until A-1-reply-2; hold A-1-reply-2"],
       [
         "C returns, and gets the first page.",
         "reconnect C; await A-C-page; deliver A-C-page",
