@@ -45,14 +45,15 @@ function drain(world: SteeredWorld, lane: Lane, isDraining: boolean): void {
 function sendCrowd(world: SteeredWorld, kind: Crowd["kind"]): void {
   const { cluster, timeline } = world;
   need(cluster !== undefined && world.isPartitioned, "there are no partitions here");
-  const crowd: Crowd = { kind, workers: runningWorkers(world), writes: [] };
-  need(crowd.workers.length > 0, "no worker is running");
+  need(runningWorkers(world).length > 0, "no worker is running");
+  const leaders = new Set(world.leaders.map(({ lane }) => lane)).size;
+  const crowd: Crowd = { kind, leaders, writes: [] };
   timeline.note(`A crowd sends ${CROWD_SIZE} writes to ${TARGETS[kind]}.`);
   cluster.crowds.push(crowd);
   writeThrough(world, CROWDS[kind], CROWD_SIZE);
   world.run(1_000);
   const { lane, count } = busiestOf(crowd);
-  timeline.note(count ? `The busiest worker, ${lane}, applied ${count}.` : "None was applied.");
+  timeline.note(count ? `The busiest worker, ${lane}, leads ${count}.` : "None was applied.");
 }
 
 /** Whether links are about to return, or the controller to notice or to change something. */

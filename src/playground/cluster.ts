@@ -60,6 +60,8 @@ export class SteeredCluster {
   readonly partitions: number;
   /** The controller's latest decisions, by partition. They outlast its crash. */
   readonly assignments: Assignment[] = [];
+  /** By partition, the worker that led it at the start. */
+  readonly firstLeaders: string[] = [];
   /** What the controller last thought of each worker that it knows. */
   readonly statuses = new Map<Lane, "up" | "draining" | "down">();
   /** The crowds of writers so far. */
@@ -129,6 +131,7 @@ export class SteeredCluster {
       const last = this.assignments[partition];
       if (assignment === undefined || assignment === last) continue;
       this.assignments[partition] = assignment;
+      this.firstLeaders[partition] ??= assignment.primary;
       const name = `P${partition}`;
       const leader = laneOf(assignment.primary);
       if (assignment.primary !== last?.primary) {
@@ -199,8 +202,12 @@ class SteeredHeartbeats extends Calls {
   protected override respond(from: Host, to: Host, result: Returned<unknown>, arrive: () => void) {
     const { clock, network, traffic } = this.#world;
     const all = result.kind === "answer" ? (result.answer as HeartbeatAnswer).assignments : [];
-    const frame = all.filter(({ partition }) => this.#world.watches(partition));
-    const prefix = (it: Assignment) => (this.#world.isPartitioned ? `P${it.partition}, ` : "");
+    const { isPartitioned } = this.#world;
+    // All workers get every assignment, but it is the leader that acts on it.
+    const matters = ({ partition, primary }: Assignment) =>
+      !isPartitioned || (this.#world.watches(partition) && primary === IDS[to.slot]);
+    const frame = all.filter(matters);
+    const prefix = (it: Assignment) => (isPartitioned ? `P${it.partition}, ` : "");
     const text = frame.map((it) => prefix(it) + describeAssignment(it)).join(". ");
     if (!text || this.#lastHeard.get(to) === text) return super.respond(from, to, result, arrive);
     let isDropped = false;

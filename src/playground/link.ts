@@ -2,6 +2,7 @@
 import type { InjectedBug } from "../api/injected-bug.ts";
 import type { Challenge } from "./challenges/challenge.ts";
 import { CHALLENGES } from "./challenges/course.ts";
+import { CLUSTER } from "./cluster.ts";
 import { isMove, movesOf } from "./moves.ts";
 import { MOVES_MAX } from "./session.ts";
 import { type Settings, THREE } from "./steered-world.ts";
@@ -39,7 +40,8 @@ export const BUGS: readonly InjectedBug[] = [
 
 export function fragmentOf({ challenge, story, settings, moves, checksum }: Game): string {
   const { nodes, writeQuorum, hasDelay = false, hasFailover = false, bug = "none" } = settings;
-  const free = `nodes=${nodes}&quorum=${writeQuorum}&delay=${+hasDelay}&failover=${+hasFailover}`;
+  const group = `nodes=${nodes}&quorum=${writeQuorum}&delay=${+hasDelay}&failover=${+hasFailover}`;
+  const free = settings.cluster ? `partitions=${settings.cluster.partitions}` : group;
   const scene = challenge ? `challenge=${challenge.number}` : story ? `story=${story.name}` : free;
   // The moves come last, so that the checksum reveals a link that was cut short.
   return `#${scene}&bug=${bug}&check=${checksum}&moves=${moves.join(";").replaceAll(" ", "+")}`;
@@ -58,7 +60,8 @@ export function gameOf(fragment: string): Game {
   if (fields.get("challenge") === "4") fields.set("challenge", "3");
   const challenge = field("challenge", CHALLENGES, ({ number }) => `${number}`);
   const story = challenge ? undefined : field("story", STORIES, ({ name }) => name);
-  const fixed = (challenge ?? story)?.settings;
+  const cluster = field<Settings>("partitions", [CLUSTER], (it) => `${it.cluster?.partitions}`);
+  const fixed = (challenge ?? story)?.settings ?? cluster;
   const nodes = field("nodes", [3, 6], String) ?? 3;
   const settings = fixed ?? {
     nodes,

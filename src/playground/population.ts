@@ -18,8 +18,8 @@ export const CROWDS = { even: POPULATION, hot: [HOT_KEY], split: SPLIT_KEYS };
 
 export interface Crowd {
   readonly kind: keyof typeof CROWDS;
-  /** The workers that it could use. */
-  readonly workers: readonly Lane[];
+  /** How many workers led a partition when it began. */
+  readonly leaders: number;
   /** Where each of its writes was applied. */
   readonly writes: { readonly lane: Lane; readonly partition: number }[];
 }
@@ -59,9 +59,9 @@ export function countLoad(leader: Proposer, lane: Lane, crowds: readonly Crowd[]
 }
 
 /** The worker that applied the most writes of this crowd. */
-export function busiestOf({ writes }: Crowd): { lane: Lane; count: number } {
+export function busiestOf(crowd: Crowd | undefined): { lane: Lane; count: number } {
   const loads = LETTERS.map((lane) => {
-    return { lane, count: writes.filter((it) => it.lane === lane).length };
+    return { lane, count: crowd?.writes.filter((it) => it.lane === lane).length ?? 0 };
   });
   return loads.reduce((most, it) => (it.count > most.count ? it : most));
 }

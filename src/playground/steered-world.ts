@@ -55,6 +55,8 @@ export class SteeredWorld {
   readonly states = new Map<Lane, NodeState>();
   /** The links that are cut, such as `A B`, each with the function that mends it. */
   readonly cuts = new Map<string, () => void>();
+  /** The stamp of each node's last crash. */
+  readonly crashedAt = new Map<Lane, number>();
   /** The spare workers that have been started. */
   readonly added = new Set<Lane>();
   /** The exceptions that have ended a node, as they would end a real one. */
@@ -222,6 +224,7 @@ export class SteeredWorld {
 
   crash(lane: Lane): void {
     this.machine(lane).kill("process");
+    this.crashedAt.set(lane, this.history.stamp());
     this.look(lane);
   }
 

@@ -1,9 +1,310 @@
 /** The chapter on a cluster whose keys are divided among workers. */
-import type { Chapter } from "./challenge.ts";
+import { CLUSTER, laneOf } from "../cluster.ts";
+import { movedKeys } from "../cluster-map.ts";
+import type { ClientOperation } from "../history.ts";
+import { busiestOf, CROWD_SIZE, CROWDS, POPULATION, runningWorkers } from "../population.ts";
+import type { SteeredWorld } from "../steered-world.ts";
+import { CONTROLLER, type Lane } from "../timeline.ts";
+import type { Challenge, Chapter, Goal } from "./challenge.ts";
+import { CALM_LATENCY, readsInTurn, replacing } from "./parts.ts";
+
+const FOUR = { ...CLUSTER, nodes: 4, spares: 0 };
+
+/** The quorum is one follower, if there is one. */
+const sized = (partitions: number, replicas: number) => ({
+  writeQuorum: Math.min(1, replicas - 1),
+  cluster: { partitions, replicas },
+});
+
+const leads = ({ leaders }: SteeredWorld, lane: Lane) => leaders.some((it) => it.lane === lane);
+const idleOf = (world: SteeredWorld) => runningWorkers(world).find((it) => !leads(world, it));
+const ofAll = (count = 0) => `${count} of ${POPULATION.length}`;
+
+/** The requests that other workers have got since this node crashed, if it is still down. */
+function sentWithout(world: SteeredWorld, lane: Lane): ClientOperation[] {
+  const since = world.isRunning(lane) ? undefined : world.crashedAt.get(lane);
+  return world.history.operations.filter(
+    (it) => since !== undefined && it.invokedAt > since && !hasLostItsNode(world, it),
+  );
+}
+
+/** Such a request fails for a reason that has nothing to do with partitions. */
+function hasLostItsNode(world: SteeredWorld, { node, invokedAt }: ClientOperation): boolean {
+  const crashedAt = world.crashedAt.get(node) ?? 0;
+  return !world.isRunning(node) || crashedAt > invokedAt;
+}
+
+const hasFailed = ({ outcome }: ClientOperation) => outcome !== undefined && outcome !== "ok";
+/** The worker that the controller has chosen to lead the partition of x. */
+const ownerOfX = (world: SteeredWorld) =>
+  laneOf(world.cluster?.assignments[world.partitionOf("x")]?.primary ?? "");
+
+function harmToX(world: SteeredWorld): string | undefined {
+  const last = world.history.operations.findLast(
+    (it) => it.key === "x" && !hasLostItsNode(world, it),
+  );
+  if (world.leadersOf("x").length === 0) return "The partition of x still has no leader.";
+  return last && hasFailed(last) ? `The ${last.kind} of x at ${last.node} still fails.` : undefined;
+}
+
+const COPIES = {
+  "Replicas on the running workers": (world: SteeredWorld) =>
+    `${runningWorkers(world).reduce((sum, lane) => sum + world.groupsAt(lane).size, 0)}`,
+};
+
+const ADD: Challenge = {
+  number: 13,
+  title: "Add a worker",
+  task: "Four workers store one partition each. Add a fifth, and watch on the map which keys move.",
+  terms: {
+    partition: "A partition is a share of the keys. A key's hash decides which one it is in.",
+    worker: "A worker is a node that stores partitions.",
+    controller: "The controller assigns partitions to workers.",
+  },
+  settings: { ...CLUSTER, ...sized(4, 1) },
+  controls: ["add E"],
+  lights: [],
+  goals: {
+    "Worker E takes over a partition": (world) => leads(world, "E"),
+    "Another worker is left with nothing": (world) => leads(world, "E") && !!idleOf(world),
+  },
+  hint: "Add E, and press Play.",
+  solution: "add E; play",
+  lesson:
+    "Only whole partitions move, so most keys stay. If a key's worker were its hash mod N, the " +
+    "number of workers, most keys would move.",
+  section: "chapter 6, Rebalancing Partitions",
+  repair: {
+    question: "How can all five workers take writes?",
+    harm: (world) => idleOf(world) && `${idleOf(world)} leads no partition, so it takes no writes.`,
+    choices: [
+      {
+        label: "Store each partition on two workers",
+        effect: "Each partition still has one leader, so four partitions have four leaders.",
+        settings: sized(4, 2),
+      },
+      {
+        label: "Start with eight partitions",
+        effect: "With many more partitions than workers, a new one takes a few from the others.",
+        settings: sized(8, 1),
+      },
+    ],
+    measures: {
+      "Keys that moved": (world) => ofAll(movedKeys(world)?.really),
+      "Keys that hash mod N would move": (world) => ofAll(movedKeys(world)?.byModulo),
+      "Replicas to keep track of": COPIES["Replicas on the running workers"],
+    },
+  },
+};
+
+const CRASH: Challenge = {
+  number: 14,
+  title: "Lose a part of the keys",
+  task: "Find x and y on the map. Crash one worker, so that the others can read y, but not x.",
+  terms: { replica: "A replica is one worker's copy of a partition. Here each has only one." },
+  settings: { ...FOUR, ...sized(8, 1) },
+  opening: "write 1 C x; write 1 A y; play",
+  controls: ["read", "key", "crash A", "crash B", "crash C", "crash D"],
+  keys: ["x", "y"],
+  lights: [],
+  goals: {
+    "The worker that has x crashes": (world) => !world.isRunning(ownerOfX(world)),
+    "A read of x at another worker fails": (world) =>
+      sentWithout(world, ownerOfX(world)).some((it) => it.key === "x" && hasFailed(it)),
+    "A read of y still works": (world) =>
+      sentWithout(world, ownerOfX(world)).some(({ key, value }) => key === "y" && !!value),
+  },
+  hint: "Crash C. Read y at A, read x at A, and press Play.",
+  solution: "crash C; read 1 A y local; read 1 A x local; play",
+  lesson:
+    "Partitions limit a failure to some of the keys. Only replicas keep those keys available.",
+  section: "chapter 6, Partitioning and Replication",
+  repair: {
+    question: "How can x outlive that crash?",
+    harm: harmToX,
+    choices: [
+      {
+        label: "Use sixteen partitions",
+        effect: "The partitions are smaller, but each is still on only one worker.",
+        settings: sized(16, 1),
+      },
+      {
+        label: "Keep three replicas of each partition",
+        effect: "The controller makes a follower the leader, and has the lost replicas copied.",
+        settings: sized(8, 3),
+      },
+    ],
+    measures: { ...COPIES, ...CALM_LATENCY },
+  },
+};
+
+const NO_CONTROLLER: Challenge = {
+  number: 15,
+  title: "Stop the controller",
+  task: "Each partition now has three replicas. What works without the controller, and what fails?",
+  terms: { forwards: "A worker forwards a write to the leader of the key's partition." },
+  settings: FOUR,
+  controls: ["write", "crash"],
+  lights: [],
+  goals: {
+    "The controller crashes": (world) => !world.isRunning(CONTROLLER),
+    "A write of x still gets its OK": (world) =>
+      sentWithout(world, CONTROLLER).some(({ outcome }) => outcome === "ok"),
+    "The leader of x crashes, and a write at another worker fails": (world) =>
+      !world.isRunning(CONTROLLER) && sentWithout(world, ownerOfX(world)).some(hasFailed),
+  },
+  hint: "Crash the controller, write x and press Play. Crash C, write x at A and press Play.",
+  solution: "crash K; write 1 A x; play; crash C; write 1 A x; play",
+  lesson: "Workers know the map, so requests need no controller. Only a change of the map does.",
+  section: "chapter 6, Request Routing",
+  repair: {
+    question: "How can that last write succeed?",
+    harm: harmToX,
+    choices: [
+      {
+        label: "Keep four replicas of each partition",
+        effect: "More followers have x, but only the controller can make one of them the leader.",
+        settings: sized(8, 4),
+      },
+      {
+        label: "Restart the controller automatically",
+        effect: "It reloads its map and replaces the leader. Meanwhile, the write waits.",
+        rewrite: (moves) =>
+          replacing(/^crash K/, "$&; restart K")(moves.filter((it) => it !== "restart K")),
+      },
+    ],
+    measures: COPIES,
+  },
+};
+
+const hitsOneOf =
+  (workers: number): Goal =>
+  ({ cluster }) =>
+    !!cluster?.crowds.some((it) => it.leaders === workers && busiestOf(it).count === CROWD_SIZE);
+const hotCrowdOf = ({ cluster }: SteeredWorld) =>
+  cluster?.crowds.findLast(({ kind }) => kind !== "even");
+
+const HOT: Challenge = {
+  number: 16,
+  title: "Meet a hot key",
+  task: "Ann is famous, and a crowd writes to her key. Find out whether a fifth worker helps.",
+  terms: { "hot key": "A hot key gets far more requests than the others." },
+  settings: CLUSTER,
+  controls: ["crowd even", "crowd hot", "add E"],
+  lights: [],
+  goals: {
+    "Of four workers, one leads all writes of a crowd": hitsOneOf(4),
+    "E joins, and takes over partitions": (world) => leads(world, "E"),
+    "Of five workers, one still leads them all": hitsOneOf(5),
+  },
+  hint: "Send the crowd to ann. Add E, press Play, and send it again.",
+  solution: "crowd hot; add E; play; crowd hot",
+  lesson: "A hash spreads keys, not requests. One key has one leader, however large the cluster.",
+  section: "chapter 6, Skewed Workloads and Relieving Hot Spots",
+  repair: {
+    question: "How can no worker lead more than half of these writes?",
+    harm: (world) => {
+      const { lane, count } = busiestOf(hotCrowdOf(world));
+      return count > CROWD_SIZE / 2 ? `${lane} still leads ${count} writes.` : undefined;
+    },
+    choices: [
+      {
+        label: "Use sixteen partitions",
+        effect: "A key is in one partition, however many there are.",
+        settings: sized(16, 3),
+      },
+      {
+        label: "Keep four replicas of each partition",
+        effect: "Followers can serve reads, but every write still goes through the leader.",
+        settings: sized(8, 4),
+      },
+      {
+        label: "Split ann into the keys ann1 to ann8",
+        effect: "Each writer picks one of the keys. A reader must now fetch and combine them all.",
+        rewrite: replacing(/^crowd hot/, "crowd split"),
+      },
+    ],
+    measures: {
+      "Writes at the busiest worker": (world) => `${busiestOf(hotCrowdOf(world)).count}`,
+      "Keys to fetch for one read": (world) => `${CROWDS[hotCrowdOf(world)?.kind ?? "hot"].length}`,
+    },
+  },
+};
+
+const seesAnswerFirst = readsInTurn(
+  (one, next) =>
+    one.node === next.node &&
+    one.key.endsWith("y") &&
+    next.key !== one.key &&
+    !!one.value &&
+    !next.value,
+);
+const TAGGED = { cluster: { ...FOUR.cluster, hasTag: true } };
+const inOneBatch = (moves: readonly string[]) =>
+  replacing(/^write (.*) x/, "batch $1 xy")(moves.filter((it) => !/^write .* y/.test(it)));
+
+const TWO_PARTITIONS: Challenge = {
+  number: 17,
+  title: "Answer first, across partitions",
+  task:
+    "Client 1 has written x, a question. After its OK, write y, the answer, which is in another " +
+    "partition. Let one worker show y, and then no x.",
+  terms: {
+    "hash tag": "With a hash tag, as in {x}y, only the part in braces decides the partition.",
+    batch: "A batch writes several keys in one step.",
+  },
+  settings: FOUR,
+  opening: "write 1 C x",
+  controls: ["write 1 A y", "read", "key"],
+  keys: ["y", "x"],
+  reader: "2",
+  lights: ["prefix"],
+  goals: {
+    "x gets its OK, and then y is written": ({ history: { operations } }) => {
+      const [question, answer] = operations.filter(({ kind }) => kind === "write");
+      return question?.outcome === "ok" && !!answer && question.returnedAt < answer.invokedAt;
+    },
+    "One worker shows y, and then no x": seesAnswerFirst,
+  },
+  hint: "Hold x on its way to A, and press Play. Write y and press Play. At A, read y and then x.",
+  solution: "hold C-A-entries; play; write 1 A y; play; read 2 A y local; read 2 A x local",
+  lesson: "Each partition has its own leader and its own order. There is no order across them.",
+  section: "chapter 5, Consistent Prefix Reads",
+  repair: {
+    question: "How can a worker never show the answer without its question?",
+    harm: (world, findings, moves) => {
+      if (world.history.succeeded("write").length === 0) return "Nothing was written.";
+      const isSeen = seesAnswerFirst(world, findings, moves);
+      return isSeen ? "One worker still shows y, and then no x." : undefined;
+    },
+    choices: [
+      {
+        label: "Write both in one batch",
+        effect: "A batch needs one leader, so kvnode refuses keys of different partitions.",
+        rewrite: inOneBatch,
+      },
+      {
+        label: "Give both the same hash tag",
+        effect: "They share a partition, but separate writes can still overtake each other.",
+        settings: TAGGED,
+      },
+      {
+        label: "Use a hash tag and a batch",
+        effect: "They travel as one message. But keys with one tag can never be spread out.",
+        settings: TAGGED,
+        rewrite: inOneBatch,
+      },
+    ],
+    measures: {
+      "Partitions that share the work": (world) =>
+        `${new Set(world.history.keys.values().map((key) => world.partitionOf(key))).size}`,
+    },
+  },
+};
 
 export const PARTITIONS: Chapter = {
   name: "partitions",
   title: "Partitions",
   about: "The data outgrows one node. Where does each key go?",
-  challenges: [],
+  challenges: [ADD, CRASH, NO_CONTROLLER, HOT, TWO_PARTITIONS],
 };
