@@ -39,7 +39,7 @@ export class Session {
   get checksum(): string {
     const { timeline, history } = this.world;
     const trace = new Trace(() => 0, false);
-    for (const it of timeline.visible())
+    for (const it of timeline.visible().filter(({ kind }) => kind !== "detail"))
       trace.log(it.kind + ("message" in it ? it.message.id : ""));
     for (const { value, outcome } of history.operations) trace.log(`${value?.trim()} ${outcome}`);
     return trace.hash;
@@ -81,6 +81,8 @@ export class Session {
       world.timeline.add({ kind: "skipped", text, tone: "plain" });
     }
     world.run(0, () => true);
+    // A frozen or isolated node takes no step that would show its condition.
+    for (const lane of world.lanes) world.showCondition(lane);
   }
 }
 

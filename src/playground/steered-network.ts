@@ -8,8 +8,8 @@ import type { LinkEnd, Packet, Wire } from "../simulation/faulty-link.ts";
 import { FaultyNetwork } from "../simulation/faulty-network.ts";
 import type { Process } from "../simulation/machine.ts";
 import type { VirtualClock } from "../simulation/virtual-clock.ts";
+import { fateOf, lossOf, type Surroundings } from "./fates.ts";
 import type { History } from "./history.ts";
-import type { NodeState } from "./node-state.ts";
 import { isClientKey, Phrasebook, routine } from "./phrasebook.ts";
 import type { Lane, Words } from "./timeline.ts";
 import type { Flight, Leg, Traffic } from "./traffic.ts";
@@ -24,15 +24,15 @@ export const QUIET = {
   reordering: 0,
 };
 
-interface NetworkParts {
+interface NetworkParts extends Surroundings {
   readonly clock: VirtualClock;
   readonly traffic: Traffic;
   readonly history: History;
-  readonly states: ReadonlyMap<Lane, NodeState>;
   /** By slot. */
   readonly lanes: readonly Lane[];
   /** Records a node's state, so that a change appears before the message that reports it. */
   look(lane: Lane): void;
+  groupsAt(lane: Lane): ReadonlyMap<number, Group>;
   readonly isPartitioned: boolean;
   partitionOf(key: string): number;
   watches(partition: number): boolean;
@@ -50,6 +50,8 @@ export class SteeredNetwork extends FaultyNetwork {
   readonly #callers = new WeakSet<LinkEnd>();
   /** A candidate or a deposed leader repeats itself, and gets the same answers. */
   readonly #lastPolls = new WeakMap<LinkEnd, string>();
+  /** Who got each vote. A node stores only the epoch, which belongs to one candidate. */
+  readonly #ballots = new Map<string, Lane>();
   /** The message that is being transmitted. */
   #message: PeerMessage | undefined;
   /** The write that is leaving the simulated delay. */
@@ -60,6 +62,12 @@ export class SteeredNetwork extends FaultyNetwork {
     const random = createStream(0, "network");
     super({ nodes: lanes.length, clock, random, parameters: QUIET, sent() {} });
     this.#parts = parts;
+    parts.traffic.lossOf = (message) => lossOf(message, parts);
+  }
+
+  /** For whom this replica has voted in the epoch that it has promised. */
+  candidateOf(voter: Lane, { record }: Group): Lane | undefined {
+    return this.#ballots.get(voter + record.incarnation + record.promised);
   }
 
   /** A constant, also because powers and logarithms differ between JavaScript engines. */
@@ -76,7 +84,11 @@ export class SteeredNetwork extends FaultyNetwork {
     const { traffic } = this.#parts;
     const [from, to] = [this.#laneOf(wire.from), this.#laneOf(wire.to)];
     const frame = packet.kind === "frame" ? this.#message : undefined;
-    const leg = this.#legOn(wire);
+    const leg = this.#legOn(wire, frame);
+    if (frame?.type === "requestVote")
+      this.#ballots.set(from + frame.incarnation + frame.epoch, from);
+    if (frame?.type === "vote")
+      this.#ballots.set(from + frame.voteState.incarnation + frame.epoch, to);
     if (frame?.type === "lead") this.#leading.set(from + to + frame.group, wire);
     if (frame?.type === "entries" && this.#leaving !== undefined) {
       traffic.flights.push(Object.assign(this.#leaving, { leg, frame }));
@@ -168,7 +180,7 @@ export class SteeredNetwork extends FaultyNetwork {
     return { text: this.#callers.has(from) ? "do this for my client" : "my reply", tone: "plain" };
   }
 
-  #legOn(wire: Wire): Leg {
+  #legOn(wire: Wire, frame?: PeerMessage): Leg {
     const { from, to } = wire;
     return {
       queue: wire,
@@ -183,6 +195,11 @@ export class SteeredNetwork extends FaultyNetwork {
           this.#broken.add(end);
           end.host.gate.run(() => end.gone("connection reset"));
         }
+      },
+      fate: () => {
+        if (frame === undefined || !("group" in frame) || frame.type === "leave") return undefined;
+        const group = this.#parts.groupsAt(this.#laneOf(to)).get(frame.group);
+        return fateOf(frame, group, this.#parts.settings.bug);
       },
       land: () => this.arrive(wire),
     };

@@ -216,10 +216,22 @@ export class SteeredWorld {
   look(lane: Lane): void {
     const last = this.states.get(lane) ?? emptyState(lane);
     const state: NodeState = this.machine(lane).process
-      ? nextState(last, this.groupAt(lane), this.history.keys)
+      ? nextState(last, this)
       : { ...last, role: "crashed" };
     this.states.set(lane, state);
     for (const change of changesOf(last, state)) this.timeline.add(change);
+    this.showCondition(lane);
+  }
+
+  showCondition(lane: Lane): void {
+    const { role: own } = this.states.get(lane) ?? emptyState(lane);
+    const role = this.machine(lane).process?.gate.frozen
+      ? "frozen"
+      : this.isSpare(lane)
+        ? "spare"
+        : own;
+    const isAlone = this.lanes.every((other) => other === lane || this.isCut(lane, other));
+    this.timeline.setCondition(lane, isAlone ? `${role} isolated` : role);
   }
 
   crash(lane: Lane): void {

@@ -24,20 +24,36 @@ export interface Message extends Words {
   isHeld: boolean;
 }
 
+export interface Fate {
+  /** A receiver that refuses a message tells the sender. */
+  readonly verdict: "lost" | "ignores" | "refuses" | "takes";
+  /** The reason, or what the receiver does with a message that it takes. */
+  readonly why: string;
+}
+
 export type Happening =
-  | { readonly kind: "sent" | "arrived" | "lost"; readonly message: Message }
-  /** A node's role or data has changed. */
-  | ({ readonly kind: "state"; readonly lane: Lane; readonly sentence: string } & Words)
+  | {
+      readonly kind: "sent" | "arrived" | "lost";
+      readonly message: Message;
+      fate?: Fate | undefined;
+    }
+  /** A node has changed. A detail is no step of Play, and no part of a link's checksum. */
+  | ({ readonly kind: "state" | "detail"; readonly lane: Lane; readonly sentence: string } & Words)
   /** A fault, an operator's request, or a move that was impossible. */
   | ({ readonly kind: "note" | "skipped" } & Words);
 
-export type TimelineEvent = Happening & { readonly atMs: number };
+/** By lane, words such as `leader` or `follower isolated`. */
+export type Conditions = Readonly<Record<Lane, string>>;
+
+/** `before` has the nodes' conditions up to this event. */
+export type TimelineEvent = Happening & { readonly atMs: number; readonly before: Conditions };
 
 export class Timeline {
   readonly events: TimelineEvent[] = [];
   showsRoutine = false;
   /** Counts the events that were visible when they happened. */
   news = 0;
+  conditions: Conditions = {};
   readonly #nowMs: () => number;
 
   constructor(nowMs: () => number) {
@@ -45,8 +61,14 @@ export class Timeline {
   }
 
   add(happening: Happening): void {
-    this.events.push({ ...happening, atMs: this.#nowMs() });
+    this.events.push({ ...happening, atMs: this.#nowMs(), before: this.conditions });
+    if (happening.kind === "detail") return;
     if (!("message" in happening) || this.shows(happening.message)) this.news += 1;
+  }
+
+  setCondition(lane: Lane, condition: string): void {
+    if (this.conditions[lane] === condition) return;
+    this.conditions = { ...this.conditions, [lane]: condition };
   }
 
   note(text: string, tone: Tone = "plain"): void {
@@ -72,11 +94,16 @@ export function nameOf(lane: Lane): string {
 }
 
 export function sentenceOf(event: Happening): string {
-  if (!("message" in event)) return event.kind === "state" ? event.sentence : event.text;
+  if (!("message" in event)) return "sentence" in event ? event.sentence : event.text;
   const { from, to, text } = event.message;
   const inSentence = (lane: Lane) =>
     nameOf(lane).replace("Client", "client").replace("Controller", "the controller");
   if (event.kind === "sent") return `${nameOf(from)} sends “${text}” to ${inSentence(to)}.`;
-  if (event.kind === "arrived") return `${nameOf(to)} gets “${text}” from ${inSentence(from)}.`;
-  return `“${text}” never reaches ${inSentence(to)}.`;
+  const what = `“${text}” from ${inSentence(from)}`;
+  const { verdict, why } = event.fate ?? {};
+  if (event.kind === "lost") return `“${text}” to ${inSentence(to)} is lost: ${why}.`;
+  if (verdict === "ignores" || verdict === "refuses") {
+    return `${nameOf(to)} ${verdict} ${what}: ${why}.`;
+  }
+  return `${nameOf(to)} gets ${what}${why ? `, and ${why}` : ""}.`;
 }

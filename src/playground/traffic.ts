@@ -1,6 +1,6 @@
 /** The messages in flight. None arrives until it is landed here. */
 import type { VirtualClock } from "../simulation/virtual-clock.ts";
-import type { Message, Timeline } from "./timeline.ts";
+import type { Fate, Message, Timeline } from "./timeline.ts";
 
 /** The part of its way that a message is on: a connection, or the leader's simulated delay. */
 export interface Leg {
@@ -14,6 +14,8 @@ export interface Leg {
   drop(): void;
   /** Set if `land` only starts its next leg. */
   readonly continues?: boolean;
+  /** What the receiver will make of it, if it arrives now. */
+  fate?(): Fate | undefined;
   land(): void;
 }
 
@@ -26,6 +28,7 @@ export interface Flight extends Message {
 export class Traffic {
   /** In the order in which they began their leg. */
   flights: Flight[] = [];
+  lossOf: ((message: Message) => Fate) | undefined;
   readonly #clock: VirtualClock;
   readonly #timeline: Timeline;
   readonly #ordinals = new Map<string, number>();
@@ -81,17 +84,22 @@ export class Traffic {
   land(flight: Flight): void {
     const { leg } = flight;
     this.#remove(flight);
-    if (!leg.continues) this.#timeline.add({ kind: "arrived", message: flight });
+    if (!leg.continues)
+      this.#timeline.add({ kind: "arrived", message: flight, fate: leg.fate?.() });
     leg.land();
-    if (leg.continues && flight.leg === leg) this.#timeline.add({ kind: "lost", message: flight });
+    if (leg.continues && flight.leg === leg) this.#lose(flight);
   }
 
   /** Removes the messages whose connection has ended. */
   sweep(): void {
     for (const flight of this.flights.filter(({ leg }) => leg.isLost())) {
       this.#remove(flight);
-      this.#timeline.add({ kind: "lost", message: flight });
+      this.#lose(flight);
     }
+  }
+
+  #lose(message: Flight): void {
+    this.#timeline.add({ kind: "lost", message, fate: this.lossOf?.(message) });
   }
 
   #remove(flight: Flight): void {

@@ -5,10 +5,11 @@ import { movesOf } from "../../src/playground/moves.ts";
 export const buttonOf = (page: Page, name: string) =>
   page.getByRole("button", { name, exact: true });
 
+const selectorOf = (move: string) => `[data-move="${move}"], [data-move^="${move}-"]`;
+
 /** Makes these moves by clicking the page's controls. */
 export async function clickMoves(page: Page, script: string): Promise<void> {
-  const controlOf = (move: string) =>
-    page.locator(`[data-move="${move}"], [data-move^="${move}-"]`).first();
+  const controlOf = (move: string) => page.locator(selectorOf(move)).first();
   for (const move of movesOf(script)) {
     const [name, first, , key, level] = move.split(" ");
     if (name === "play") await buttonOf(page, "Play").click();
@@ -19,7 +20,13 @@ export async function clickMoves(page: Page, script: string): Promise<void> {
         const radio = page.locator(`.moves input[value="${choice}"]:not(:checked)`);
         if (await radio.isVisible()) await radio.click();
       }
-      await controlOf(move).click();
+      const control = controlOf(move);
+      const menu = page
+        .locator(".actions", { has: page.locator(selectorOf(move)) })
+        .first()
+        .locator(".more");
+      if (!(await control.isVisible()) && (await menu.isVisible())) await menu.click();
+      await control.click();
     }
   }
 }

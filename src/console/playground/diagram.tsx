@@ -1,18 +1,27 @@
 /** The space-time diagram: one lane for each client and node, with time running downward. */
 import { useLayoutEffect, useState } from "preact/hooks";
-import { describeValue } from "../../playground/phrasebook.ts";
-import type { SteeredWorld } from "../../playground/steered-world.ts";
-import { type Lane, type Message, nameOf, sentenceOf } from "../../playground/timeline.ts";
+import type { Session } from "../../playground/session.ts";
+import { type Lane, type Message, sentenceOf } from "../../playground/timeline.ts";
 import { useSize } from "../parts/layout.tsx";
-import { type Arrow, type Label, LETTER_WIDTH, layOut } from "./diagram-layout.ts";
+import {
+  type Arrow,
+  type Label,
+  LETTER_WIDTH,
+  layOut,
+  placeLanes,
+  stretchesOf,
+} from "./diagram-layout.ts";
+import type { Offers } from "./node-actions.ts";
+import { NodeCard } from "./node-card.tsx";
 
 /** Only what is this close to the visible part is drawn. */
 const OVERSCAN = 400;
+const NODE_WIDTH_MIN = 84;
+const VERDICTS = { lost: "lost", ignores: "ignored", refuses: "refused", takes: "" };
 
 interface DiagramProps {
-  readonly world: SteeredWorld;
-  /** The visible messages in flight, in the order of their numbers. */
-  readonly flights: readonly Message[];
+  readonly session: Session;
+  readonly offers: Offers;
   /** The client requests to highlight. */
   readonly proof: readonly number[];
   /** The diagram scrolls to the proof whenever this changes. */
@@ -20,17 +29,28 @@ interface DiagramProps {
   inspect(message: Message): void;
 }
 
-export function Diagram({ world, flights, proof, seeks, inspect }: DiagramProps) {
+export function Diagram({ session, offers, proof, seeks, inspect }: DiagramProps) {
+  const { world, recentFrom } = session;
+  const { timeline, traffic } = world;
   const [box, width, height] = useSize();
   const [scrollTop, setScrollTop] = useState(0);
-  const lanes = ["1", ...world.lanes, "2"];
-  const xOf = (lane: Lane) => ((lanes.indexOf(lane) + 0.5) * width) / lanes.length;
-  const { labels, arrows, nowY } = layOut(world.timeline.visible(), width);
+  const { lanes, shares, total, xOf } = placeLanes(world, width);
+  const events = timeline.visible();
+  const flights = traffic.flights.filter((flight) => timeline.shows(flight));
+  const { labels, arrows, tops, nowY } = layOut(events, width);
+  const fullHeight = Math.max(nowY + 26, height);
+  const recentY = tops[events.length - timeline.visible(recentFrom).length] ?? nowY;
+  // What the last move has caused appears from top to bottom.
+  const entranceAt = (y: number) =>
+    y > recentY ? { "--turn": (y - recentY) / Math.max(120, nowY - recentY) } : undefined;
+  const moments = events.map(({ before }, at) => [(tops[at] ?? 0) + 12, before] as const);
+  moments.push([fullHeight, timeline.conditions]);
   const proves = ({ request = 0 }: Message) => proof.includes(request);
   const isNear = (top: number, bottom = top) =>
     bottom > scrollTop - OVERSCAN && top < scrollTop + height + OVERSCAN;
   const scrollTo = (top: number) => {
-    box.current?.scrollTo({ top });
+    const isFar = Math.abs(top - scrollTop) > OVERSCAN;
+    box.current?.scrollTo({ top, behavior: isFar ? "instant" : "auto" });
     setScrollTop(box.current?.scrollTop ?? 0);
   };
   useLayoutEffect(() => {
@@ -39,13 +59,13 @@ export function Diagram({ world, flights, proof, seeks, inspect }: DiagramProps)
     scrollTo(first.startY - 40);
     box.current?.parentElement?.scrollIntoView({ block: "nearest" });
   }, [seeks]);
-  useLayoutEffect(() => scrollTo(nowY), [nowY, height]);
-  const fullHeight = Math.max(nowY + 22, height);
+  useLayoutEffect(() => scrollTo(fullHeight - height), [nowY, height]);
+  const columns = shares.map((share) => `minmax(0, ${share * 10}fr)`).join(" ");
   return (
-    <div class="diagram">
-      <div class={lanes.length > 6 ? "lanes many" : "lanes"} style={{ width: `${width}px` }}>
+    <div class="diagram" style={{ "--least": `${total * NODE_WIDTH_MIN}px` }}>
+      <div class="lanes" style={{ width: `${width}px`, gridTemplateColumns: columns }}>
         {lanes.map((lane) => (
-          <LaneHead key={lane} world={world} lane={lane} />
+          <NodeCard key={lane} {...{ world, lane, offers }} />
         ))}
       </div>
       <section
@@ -57,20 +77,28 @@ export function Diagram({ world, flights, proof, seeks, inspect }: DiagramProps)
         onKeyDown={chooseMessage}
         onScroll={(event) => setScrollTop(event.currentTarget.scrollTop)}
       >
+        <div class="recent" style={{ top: `${recentY}px`, height: `${nowY - recentY}px` }} />
+        {lanes.flatMap((lane) =>
+          stretchesOf(lane, moments).map(({ condition, top, bottom }) => (
+            <div
+              key={`${lane} ${top}`}
+              class="lane"
+              data-condition={condition}
+              style={{ left: `${xOf(lane)}px`, top: `${top}px`, height: `${bottom - top}px` }}
+            />
+          )),
+        )}
+        <p class="now" style={{ top: `${nowY}px`, height: `${fullHeight - nowY}px` }}>
+          now, {(world.elapsedMs / 1_000).toFixed(2)} s
+        </p>
         <svg width={width} height={fullHeight} aria-hidden="true">
-          {lanes.map((lane) => (
-            <path key={lane} class="lane" d={`M${xOf(lane)} 0V${fullHeight}`} />
-          ))}
-          <path class="now" d={`M0 ${nowY}H${width}`} />
-          <text class="clock" x={4} y={nowY + 15}>
-            now: {(world.elapsedMs / 1_000).toFixed(2)} s
-          </text>
           {arrows
             .filter(({ startY, endY = nowY }) => isNear(startY, endY))
             .map((arrow) => (
               <Line
                 key={arrow.message.id}
                 {...{ arrow, xOf, nowY, flights }}
+                entrance={entranceAt(arrow.startY)}
                 isProof={proves(arrow.message)}
               />
             ))}
@@ -78,7 +106,11 @@ export function Diagram({ world, flights, proof, seeks, inspect }: DiagramProps)
         {labels
           .filter(({ top }) => isNear(top))
           .map((label) => (
-            <Text key={label.top} {...{ label, xOf, width, proves, inspect }} />
+            <Text
+              key={label.top}
+              {...{ label, xOf, width, proves, inspect }}
+              entrance={entranceAt(label.top)}
+            />
           ))}
         {labels.length === 0 && (
           <p class="blank">Messages appear here as arrows. Time runs downward.</p>
@@ -96,61 +128,53 @@ function chooseMessage({ key, currentTarget }: KeyboardEvent): void {
   if (step !== undefined) (at < 0 ? labels.at(-1) : labels[at + step])?.focus();
 }
 
-export function conditionOf(world: SteeredWorld, lane: Lane): string | undefined {
-  const role = world.states.get(lane)?.role;
-  return role && world.machine(lane).process?.gate.frozen ? "frozen" : role;
-}
-
-function LaneHead({ world, lane }: { readonly world: SteeredWorld; readonly lane: Lane }) {
-  const condition = conditionOf(world, lane);
-  const values = Object.entries(world.states.get(lane)?.values ?? {}).filter(
-    ([, value], _, all) => value || all.length < 3,
-  );
-  const cuts = world.lanes.filter((other) => world.isCut(lane, other));
-  return (
-    <div class={`head is-${condition ?? "client"}`}>
-      <strong>{condition ? lane : nameOf(lane)}</strong>
-      <span>{condition}</span>
-      {cuts.length > 0 && (
-        <span class="tone-bad">
-          {cuts.length === world.lanes.length - 1 ? "isolated" : `no link to ${cuts.join(", ")}`}
-        </span>
-      )}
-      <span class="tone-data">
-        {values
-          .map(([key, value]) => describeValue(key, value).replaceAll(" ", "\u00a0"))
-          .join(", ")}
-      </span>
-    </div>
-  );
-}
-
-interface LineProps extends Pick<DiagramProps, "flights"> {
-  readonly arrow: Arrow;
-  readonly nowY: number;
-  readonly isProof: boolean;
+interface Placed {
+  /** Set if it is new. It delays the animation. */
+  readonly entrance: { "--turn": number } | undefined;
   xOf(lane: Lane): number;
 }
 
-function Line({ arrow, xOf, nowY, flights, isProof }: LineProps) {
-  const { message, startY, endY = nowY, isLost } = arrow;
-  const [startX, laneX] = [xOf(message.from), xOf(message.to)];
+interface LineProps extends Placed {
+  readonly arrow: Arrow;
+  /** The visible messages in flight, in the order of their numbers. */
+  readonly flights: readonly Message[];
+  readonly nowY: number;
+  readonly isProof: boolean;
+}
+
+/** It is drawn from its own origin, so that the style sheet can let it grow from there. */
+function Line({ arrow, xOf, nowY, flights, isProof, entrance }: LineProps) {
+  const { message, startY, endY = nowY, end = message.isHeld ? "held" : "flying" } = arrow;
+  const span = xOf(message.to) - xOf(message.from);
   const at = flights.indexOf(message);
   // A message that has not arrived stops short of its lane, behind the others for that lane.
   const ahead = flights.slice(0, Math.max(0, at)).filter(({ to }) => to === message.to).length;
-  const gap = at < 0 && !isLost ? 0 : Math.min(20 + 19 * ahead, Math.abs(laneX - startX));
-  const endX = laneX - Math.sign(laneX - startX) * gap;
-  const degrees = (Math.atan2(endY - startY, endX - startX) * 180) / Math.PI;
-  const line = `M${startX} ${startY}L${endX} ${endY}`;
+  const gap = at >= 0 ? 36 + 22 * ahead : end === "lost" ? 20 : 3;
+  const [x, y] = [Math.sign(span) * Math.max(0, Math.abs(span) - gap), endY - startY];
+  const tone =
+    { arrived: message.tone, flying: message.tone, held: "held" }[end as string] ?? "bad";
   return (
-    <g class={`arrow tone-${isLost ? "bad" : at >= 0 && message.isHeld ? "held" : message.tone}`}>
-      {isProof && <path class="proof" d={line} />}
-      <path class={gap > 0 ? "unfinished" : undefined} d={line} />
-      <g transform={`translate(${endX} ${endY})`}>
-        {isLost && <path d="M-5 -5L5 5M-5 5L5 -5" />}
-        {gap === 0 && <polygon points="0,0 -9,-4 -9,4" transform={`rotate(${degrees})`} />}
-        {at >= 0 && <circle r={9} onPointerUp={() => showControlsOf(message)} />}
+    <g
+      class={`arrow is-${end} tone-${tone} ${entrance ? "is-new" : ""}`}
+      style={entrance}
+      transform={`translate(${xOf(message.from)} ${startY})`}
+    >
+      {isProof && <path class="proof" d={`M0 0L${x} ${y}`} />}
+      <circle r={3} />
+      <path class="way" d={`M0 0L${x} ${y}`} />
+      <g class="tip" style={{ "--to": `translate(${x}px, ${y}px)` }}>
+        <circle class="packet" r={10} onPointerUp={() => showControlsOf(message)} />
+        {end === "lost" && <path d="M-5 -5L5 5M-5 5L5 -5" />}
+        {end === "rejected" && <path d="M0 -7V7" />}
+        {end === "arrived" && (
+          <polygon points="1,0 -9,-4.5 -9,4.5" style={{ rotate: `${Math.atan2(y, x)}rad` }} />
+        )}
         {at >= 0 && <text y={4}>{at + 1}</text>}
+        {end === "held" && (
+          <text class="caption" y={23}>
+            held
+          </text>
+        )}
       </g>
     </g>
   );
@@ -160,47 +184,49 @@ function showControlsOf({ id }: Message): void {
   document.getElementById(id)?.querySelector<HTMLElement>("[data-move]")?.focus();
 }
 
-interface TextProps extends Pick<DiagramProps, "inspect">, Pick<LineProps, "xOf"> {
+interface TextProps extends Pick<DiagramProps, "inspect">, Placed {
   readonly label: Label;
   readonly width: number;
   proves(message: Message): boolean;
 }
 
-function Text({ label: { event, top }, xOf, width, proves, inspect }: TextProps) {
-  const { text, tone } = "message" in event ? event.message : event;
-  const room = text.length * LETTER_WIDTH + 8;
-  const within = (x: number) => `${Math.max(0, Math.min(x, width - room))}px`;
-  if (event.kind === "state") {
-    const style = { top: `${top}px`, left: within(xOf(event.lane) - room / 2), width: `${room}px` };
+function Text({ label: { event, top, times }, xOf, width, proves, inspect, entrance }: TextProps) {
+  const style = { top: `${top}px`, ...entrance };
+  const look = (kind: string, tone: string) => `${kind} tone-${tone} ${entrance ? "is-new" : ""}`;
+  const roomFor = (text: string) => Math.min(text.length * LETTER_WIDTH + 12, width);
+  const within = (x: number, text: string) => Math.max(0, Math.min(x, width - roomFor(text)));
+  const onLane = (lane: Lane, text: string, classes: string) => {
+    const left = within(xOf(lane) - roomFor(text) / 2, text) + roomFor(text) / 2;
     return (
-      <span class={`change tone-${tone}`} style={style}>
+      <span class={classes} style={{ ...style, left: `${left}px` }}>
         {text}
       </span>
     );
-  }
-  if (!("message" in event))
+  };
+  const often = times > 1 ? ` (${times} times)` : "";
+  if ("lane" in event) return onLane(event.lane, event.text + often, look("change", event.tone));
+  if (!("message" in event)) {
     return (
-      <p
-        class={`event ${event.kind === "skipped" ? "tone-held" : `tone-${tone}`}`}
-        style={{ top: `${top}px` }}
-      >
-        {text}
+      <p class={look("event", event.kind === "skipped" ? "held" : event.tone)} style={style}>
+        {event.text + often}
       </p>
     );
-  const { message } = event;
+  }
+  const { message, fate } = event;
+  if (fate) return onLane(message.to, `${VERDICTS[fate.verdict]}: ${fate.why}`, look("why", "bad"));
   const x = xOf(message.from);
-  const side = x < xOf(message.to) ? { left: within(x + 3) } : { right: within(width - x + 3) };
+  const [side, from] = x < xOf(message.to) ? ["left", x] : ["right", width - x];
   return (
     <button
       type="button"
       tabIndex={-1}
-      class={`says tone-${tone} ${proves(message) ? "proof" : ""}`}
-      style={{ top: `${top}px`, ...side }}
+      class={`${look("says", message.tone)} ${proves(message) ? "proof" : ""}`}
+      style={{ ...style, [side]: `${within(from + 6, message.text)}px` }}
       aria-label={sentenceOf(event)}
       title="Show the real message"
       onClick={() => inspect(message)}
     >
-      {text}
+      {message.text}
     </button>
   );
 }

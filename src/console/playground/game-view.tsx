@@ -1,15 +1,16 @@
 /** Free play, a challenge or a story. */
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
-import type { Control } from "../../playground/challenges/challenge.ts";
 import type { LightName } from "../../playground/lights.ts";
 import { fragmentOf, movesUpTo } from "../../playground/link.ts";
+import type { Message } from "../../playground/timeline.ts";
 import { ChallengeCard } from "./challenge-card.tsx";
 import { LightsCard } from "./lights-card.tsx";
 import { PlayerContext } from "./move-button.tsx";
 import { MovesCard } from "./moves-card.tsx";
+import { NetworkCard } from "./network-card.tsx";
 import type { Player } from "./player.ts";
 import { SettingsCard } from "./settings-card.tsx";
-import { Stage } from "./stage.tsx";
+import { Frame, Stage } from "./stage.tsx";
 import { StoryCard, stepAfter } from "./story-card.tsx";
 import { Welcome } from "./welcome.tsx";
 
@@ -23,32 +24,44 @@ export function linkTo({ game, session }: Player): string {
 
 export function GameView({ player }: { readonly player: Player }) {
   const { challenge, story, moves } = player.game;
-  const { world, findings } = player.session;
+  const { session } = player;
+  const { world, findings } = session;
+  const [inspected, inspect] = useState<Message | undefined>(undefined);
   const [chosen, choose] = useState<{ light: LightName } | undefined>(undefined);
   const [position, setPosition] = useState(() => {
     const step = story ? stepAfter(story, moves) : 0;
     return {
       step,
-      isTakenOver:
-        !story || (!story.settings.cluster && moves.length > movesUpTo(story, step).length),
+      isTakenOver: !story || moves.length > movesUpTo(story, step).length,
     };
   });
   useUpdates(player);
   const shown = [chosen && findings[chosen.light], ...Object.values(findings)].find(
     (it) => it?.state === "broken",
   );
-  const has = (control: Control) => challenge?.controls.includes(control) ?? true;
+  const isSteerable = position.isTakenOver;
+  const offers = (control: string) =>
+    isSteerable &&
+    (challenge?.controls.some((it) => it === control || control.startsWith(`${it} `)) ?? true);
   const go = (step: number, isTakenOver = false) => setPosition({ step, isTakenOver });
   return (
     <PlayerContext.Provider value={player}>
-      <div class={position.isTakenOver ? (challenge ? "game challenge" : "game") : "game watched"}>
-        {challenge && <ChallengeCard {...{ player, challenge, findings }} />}
-        {story && <StoryCard {...{ player, story, go }} {...position} harm={shown?.sentence} />}
-        {!challenge && !story && <Welcome player={player} />}
-        <Stage player={player} isSteerable={position.isTakenOver} broken={shown} seeks={chosen} />
-        {position.isTakenOver && <MovesCard world={world} has={has} />}
-        <LightsCard findings={findings} show={(light) => choose({ light })} />
-        {!challenge && !story && <SettingsCard player={player} />}
+      <div class={isSteerable ? "game" : "game watched"}>
+        <div class="side task">
+          {challenge && <ChallengeCard {...{ player, challenge, findings }} />}
+          {story && <StoryCard {...{ player, story, go }} {...position} harm={shown?.sentence} />}
+          {!challenge && !story && <Welcome player={player} />}
+          <LightsCard findings={findings} show={(light) => choose({ light })} />
+          {!challenge && !story && <SettingsCard player={player} />}
+        </div>
+        <Stage {...{ session, offers, inspect }} broken={shown} seeks={chosen} />
+        {isSteerable && (
+          <div class="side controls">
+            <MovesCard {...{ world, offers, challenge }} />
+            <NetworkCard player={player} inspect={inspect} />
+          </div>
+        )}
+        {inspected && <Frame message={inspected} close={() => inspect(undefined)} />}
       </div>
     </PlayerContext.Provider>
   );

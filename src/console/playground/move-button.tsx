@@ -9,9 +9,9 @@ export const PlayerContext = createContext(undefined as unknown as Player);
 interface MoveButtonProps {
   readonly move: string;
   readonly children: ComponentChildren;
-  readonly look?: string;
+  readonly look?: string | undefined;
   readonly title?: string | undefined;
-  readonly disabled?: boolean;
+  readonly disabled?: boolean | undefined;
   readonly pressed?: boolean;
 }
 

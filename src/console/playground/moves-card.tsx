@@ -1,11 +1,14 @@
-/** The requests and faults that the learner can choose from. */
+/** The requests that the learner can choose from. */
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { count } from "../../base/words.ts";
-import type { Control } from "../../playground/challenges/challenge.ts";
+import type { Challenge } from "../../playground/challenges/challenge.ts";
+import { quorumOf, votesNeeded } from "../../playground/quorums.ts";
 import type { SteeredWorld } from "../../playground/steered-world.ts";
+import { CONTROLLER, type Lane } from "../../playground/timeline.ts";
 import { Card } from "../parts/layout.tsx";
-import { conditionOf } from "./diagram.tsx";
 import { MoveButton } from "./move-button.tsx";
+import type { Offers } from "./node-actions.ts";
 
 const LEVELS = {
   local: ["Local", "The node answers with whatever it has."],
@@ -15,29 +18,54 @@ const LEVELS = {
 
 interface MovesProps {
   readonly world: SteeredWorld;
-  has(control: Control): boolean;
+  readonly offers: Offers;
+  readonly challenge: Challenge | undefined;
+  /** More rows. */
+  readonly children?: ComponentChildren;
 }
 
-export function MovesCard({ world, has }: MovesProps) {
+export function MovesCard({ world, offers, challenge, children }: MovesProps) {
   const [client, setClient] = useState("1");
-  const [key, setKey] = useState("x");
+  const [key, setKey] = useState(challenge?.keys?.[0] ?? "x");
   const [level, setLevel] = useState<keyof typeof LEVELS>("local");
-  const keys = [...new Set(["x", "y", ...world.history.keys])];
+  const keys = challenge?.keys ?? [
+    ...new Set(["x", "y", ...world.history.keys].map((it) => it.slice(-1))),
+  ];
+  const reader = challenge?.reader ?? client;
   const quorum = quorumOf(world);
+  const votes = votesNeeded(world);
+  const mayBe = (verb: string) =>
+    !world.cluster && world.lanes.some((lane) => offers(`${verb} ${lane}`));
   const levels = Object.keys(LEVELS) as (keyof typeof LEVELS)[];
-  const row = (name: string, move: (lane: string) => string) => (
-    <Row name={`${name} ${key} at`} world={world} moveOf={move} />
-  );
+  const nodes = world.lanes.filter((lane) => lane !== CONTROLLER && !world.isSpare(lane));
+  const leads = (lane: Lane) => world.groupAt(lane, world.keyOf(key))?.leader !== undefined;
+  const row = (name: string, moveAt: (lane: Lane) => string) => {
+    const offered = nodes.filter((lane) => offers(moveAt(lane)));
+    if (offered.length === 0) return undefined;
+    return (
+      <fieldset class="row">
+        <legend>{`${name} ${key} at`}</legend>
+        <div class="buttons">
+          {offered.map((lane) => (
+            <MoveButton key={lane} move={moveAt(lane)} title={world.timeline.conditions[lane]}>
+              {lane}
+              {leads(lane) && <span aria-hidden="true">★</span>}
+            </MoveButton>
+          ))}
+        </div>
+      </fieldset>
+    );
+  };
   return (
     <Card title="Your moves" class="moves">
       {row("Write", (lane) => `write ${client} ${lane} ${key}`)}
-      {has("delete") && row("Delete", (lane) => `delete ${client} ${lane} ${key}`)}
-      {has("read") && row("Read", (lane) => `read ${client} ${lane} ${key} ${level}`)}
-      {has("client") && (
+      {row("Delete", (lane) => `delete ${client} ${lane} ${key}`)}
+      {row("Read", (lane) => `read ${reader} ${lane} ${key} ${level}`)}
+      {offers("client") && (
         <Choice name="As client" among={["1", "2"]} chosen={client} choose={setClient} />
       )}
-      {has("key") && <Choice name="Key" among={keys} chosen={key} choose={setKey} />}
-      {has("level") && (
+      {offers("key") && <Choice name="Key" among={keys} chosen={key} choose={setKey} />}
+      {offers("level") && (
         <Choice
           name="Read level"
           among={levels}
@@ -46,96 +74,22 @@ export function MovesCard({ world, has }: MovesProps) {
           textOf={(it) => LEVELS[it][0]}
         />
       )}
-      {has("level") && <p class="hint">{LEVELS[level][1]}</p>}
-      {has("quorum") && <Quorum world={world} />}
+      {offers("level") && <p class="hint">{LEVELS[level][1]}</p>}
+      {children}
+      {offers("quorum") && !world.cluster && <Quorum world={world} />}
       {quorum && (
         <p class="hint">
           A write gets its OK when the leader and {count(quorum.writes, "follower")} have it.
           {quorum.writes !== quorum.target && " Press Play to complete the change."}
         </p>
       )}
-      <Faults world={world} has={has} />
-    </Card>
-  );
-}
-
-/** Without a leader, any node that has data knows it. */
-function quorumOf(world: SteeredWorld) {
-  const groups = world.lanes.map((lane) => world.groupAt(lane));
-  return world.leaders[0]?.leader.quorum ?? groups.find((group) => group?.blank === false)?.quorum;
-}
-
-function Faults({ world, has }: MovesProps) {
-  const { lanes } = world;
-  const votes = lanes.length - (quorumOf(world)?.target ?? world.settings.writeQuorum);
-  const pairs = lanes.flatMap((one, at) => lanes.slice(at + 1).map((other) => `${one} ${other}`));
-  const having = (condition: string) => lanes.filter((it) => conditionOf(world, it) === condition);
-  const isolated = lanes.filter((one) => lanes.every((it) => it === one || world.isCut(one, it)));
-  const cut = pairs.filter(
-    (pair) => world.cuts.has(pair) && !isolated.some((it) => pair.includes(it)),
-  );
-  const row = (control: Control, name: string, among = lanes) =>
-    has(control) && (
-      <Row name={name} world={world} among={among} moveOf={(it) => `${control} ${it}`} />
-    );
-  const repairs = [
-    ...having("crashed").map((lane) => `restart ${lane}`),
-    ...having("frozen").map((lane) => `resume ${lane}`),
-    ...isolated.map((lane) => `reconnect ${lane}`),
-    ...cut.map((pair) => `mend ${pair}`),
-  ];
-  return (
-    <div class="faults">
-      {row("crash", "Crash")}
-      {row("freeze", "Freeze")}
-      {row("isolate", "Isolate")}
-      {row("erase", "Erase disk of")}
-      {row("cut", "Cut link", pairs)}
-      {row("promote", "Promote")}
-      {row("force", "Force to lead")}
-      {has("promote") && (
+      {mayBe("promote") && (
         <p class="hint">
-          A promoted node needs {votes} of {lanes.length} votes, its own included, to lead in a new
-          epoch.
-          {has("force") && " With force, fewer will do."}
+          A promoted node needs {votes.needed} of {votes.of} votes, its own included.
+          {mayBe("force") && " With force, fewer will do."}
         </p>
       )}
-      {world.cuts.size > 0 && (
-        <p class="hint">A message waits at a cut for up to 3 s, and is then lost.</p>
-      )}
-      {repairs.length > 0 && (
-        <div class="buttons repairs">
-          {repairs.map((move) => (
-            <MoveButton key={move} move={move}>
-              {move.replace(/([A-Z]) /, "$1–")}
-            </MoveButton>
-          ))}
-        </div>
-      )}
-    </div>
-  );
-}
-
-interface RowProps {
-  readonly name: string;
-  readonly world: SteeredWorld;
-  readonly among?: readonly string[];
-  moveOf(target: string): string;
-}
-
-function Row({ name, world, among = world.lanes, moveOf }: RowProps) {
-  return (
-    <fieldset class="row">
-      <legend>{name}</legend>
-      <div class="buttons">
-        {among.map((it) => (
-          <MoveButton key={it} move={moveOf(it)} title={conditionOf(world, it)}>
-            {it.replace(" ", "–")}
-            {conditionOf(world, it) === "leader" && <span aria-hidden="true">★</span>}
-          </MoveButton>
-        ))}
-      </div>
-    </fieldset>
+    </Card>
   );
 }
 

@@ -13,6 +13,9 @@ const STYLES = [
   "lab",
   "write-trace",
   "playground",
+  "node-card",
+  "diagram",
+  "steering",
   "experiment",
   "stories",
 ];

@@ -1,0 +1,57 @@
+/** What the learner can do to a node. */
+import { linkOf, type SteeredWorld } from "../../playground/steered-world.ts";
+import { CONTROLLER, type Lane } from "../../playground/timeline.ts";
+
+export interface Action {
+  readonly move: string;
+  readonly label: string;
+  readonly title: string;
+  /** The move that this one undoes. It is offered wherever that one is. */
+  readonly undoes?: string;
+  readonly isOff?: boolean;
+}
+
+/** Whether the game offers a move, or a choice such as `key`. */
+export type Offers = (control: string) => boolean;
+
+const WORDS = {
+  crash: ["Crash", "It stops, and keeps its disk."],
+  restart: ["Restart", "It starts again from its disk."],
+  isolate: ["Isolate", "It reaches no other node, but clients reach it."],
+  reconnect: ["Reconnect", "Its links work again."],
+  cut: ["Cut", "Only this link fails."],
+  mend: ["Mend", "This link works again."],
+  freeze: ["Freeze", "It pauses, and does not notice."],
+  resume: ["Resume", "It goes on where it paused."],
+  erase: ["Erase disk", "It crashes, and loses all its data."],
+  promote: ["Promote", "It asks for votes, to become the leader."],
+  force: ["Force to lead", "It leads even with too few votes."],
+} as const;
+
+type Verb = keyof typeof WORDS;
+
+export function actionsOf(world: SteeredWorld, lane: Lane, offers: Offers): Action[] {
+  const is = (word: string) => world.timeline.conditions[lane]?.includes(word) === true;
+  const action = (verb: Verb, on = lane): Action => {
+    const [name, title] = WORDS[verb];
+    const label = on === lane ? name : `${name} ${on.replace(" ", "–")}`;
+    return { move: `${verb} ${on}`, label, title };
+  };
+  const either = (verb: Verb, undo: Verb, isDone: boolean, on = lane) =>
+    isDone ? { ...action(undo, on), undoes: `${verb} ${on}` } : action(verb, on);
+  if (world.isSpare(lane)) return [];
+  const others = world.lanes.filter((other) => other !== lane && other !== CONTROLLER);
+  const isOff = is("leader") || !world.isRunning(lane);
+  const ofNode = [
+    either("isolate", "reconnect", is("isolated")),
+    { ...either("freeze", "resume", is("frozen")), isOff: is("crashed") },
+    action("erase"),
+    ...(["promote", "force"] as const).flatMap((verb) =>
+      world.cluster ? [] : { ...action(verb), isOff },
+    ),
+    ...others.map((other) => either("cut", "mend", world.isCut(lane, other), linkOf(lane, other))),
+  ];
+  return [either("crash", "restart", is("crashed")), ...(lane === CONTROLLER ? [] : ofNode)].filter(
+    ({ move, undoes = move }) => offers(move) || offers(undoes),
+  );
+}
