@@ -1,0 +1,65 @@
+/** Judges a learner's attack on a challenge, and replays it with a repair. */
+import type { ClientOperation } from "../history.ts";
+import { Session } from "../session.ts";
+import type { SteeredWorld } from "../steered-world.ts";
+import type { Challenge, Choice } from "./challenge.ts";
+import { openingOf } from "./course.ts";
+import { latencyMsOf } from "./parts.ts";
+
+const EVERYWHERE = ["deliver", "hold", "release", "drop", "play", "wait", "restart", "reconnect"];
+
+/** Whether the challenge offers a move, or a choice such as `key`. */
+export function allows({ controls }: Challenge, move: string): boolean {
+  return [...controls, ...EVERYWHERE].some((it) => move === it || move.startsWith(`${it} `));
+}
+
+/** Whether the page lets a learner make these moves. A link can contain any others. */
+export function keepsRules(challenge: Challenge, moves: readonly string[]): boolean {
+  const opening = openingOf(challenge);
+  return (
+    opening.every((move, at) => move === moves[at]) &&
+    moves.slice(opening.length).every((move) => allows(challenge, move))
+  );
+}
+
+export function isSolved(challenge: Challenge, { world, findings, moves }: Session): boolean {
+  const goals = Object.values(challenge.goals);
+  return keepsRules(challenge, moves) && goals.every((goal) => goal(world, findings, moves));
+}
+
+export interface Trial {
+  /** The replay. */
+  readonly session: Session;
+  /** What is still wrong. Undefined if the repair works. */
+  readonly harm: string | undefined;
+  readonly price: readonly (readonly [what: string, before: string, after: string])[];
+}
+
+export function tryRepair(challenge: Challenge, attack: Session, choice: Choice): Trial {
+  const { harm, measures = {} } = challenge.repair;
+  const settings = { ...challenge.settings, ...choice.settings };
+  const session = new Session(settings, choice.rewrite?.(attack.moves) ?? attack.moves);
+  session.make("play");
+  while (session.world.history.pending.length > 0 && !session.limit) session.make("wait");
+  const looks = Object.entries({ Writes: outcomesOf(false), Reads: outcomesOf(true), ...measures });
+  const price = looks.map(([what, look]) => {
+    const of = ({ world, findings, moves }: Session) =>
+      (look as (typeof measures)[string])(world, findings, moves);
+    return [what, of(attack), of(session)] as const;
+  });
+  return {
+    session,
+    harm: harm(session.world, session.findings, session.moves),
+    price: price.filter(([, before, after]) => before || after),
+  };
+}
+
+/** How many of these requests failed, or else how long the slowest took. */
+const outcomesOf = (areReads: boolean) => (world: SteeredWorld) => {
+  const all = world.history.operations.filter(({ kind }) => (kind === "read") === areReads);
+  const failed = all.filter(({ outcome }) => outcome !== undefined && outcome !== "ok").length;
+  if (failed > 0) return `${failed} of ${all.length} failed`;
+  const times = all.flatMap((it: ClientOperation) => latencyMsOf(world, it) ?? []);
+  if (times.length < all.length) return "no reply yet";
+  return all.length > 0 ? `${times.reduce((most, ms) => Math.max(most, ms))} ms` : "";
+};
