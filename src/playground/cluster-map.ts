@@ -8,8 +8,8 @@ import type { Lane } from "./timeline.ts";
 
 export type ReplicaRole = "leader" | "follower" | "candidate" | "copying" | "leaving" | "down";
 
-export function keysIn(world: SteeredWorld, partition: number, keys: readonly string[]): string[] {
-  return keys.filter((it) => world.partitionOf(it) === partition);
+export function hasMoved({ cluster }: SteeredWorld, partition: number): boolean {
+  return cluster?.assignments[partition]?.primary !== cluster?.firstLeaders[partition];
 }
 
 /** What a worker does for a partition, in its own view. Only the controller knows of a dead one. */
@@ -37,15 +37,9 @@ export function movedKeys(world: SteeredWorld) {
   const before = LETTERS.slice(0, nodes - spares);
   const after = LETTERS.filter((lane) => world.cluster?.statuses.get(lane) === "up");
   if (after.length === 0 || after.join() === before.join()) return undefined;
-  const hasMoved = (key: string) => {
-    const partition = world.partitionOf(key);
-    return (
-      world.cluster?.assignments[partition]?.primary !== world.cluster?.firstLeaders[partition]
-    );
-  };
   const byModulo = (key: string, lanes: Lane[]) => lanes[partitionOf(key, lanes.length)];
   return {
-    really: POPULATION.filter(hasMoved).length,
+    really: POPULATION.filter((key) => hasMoved(world, world.partitionOf(key))).length,
     byModulo: POPULATION.filter((key) => byModulo(key, before) !== byModulo(key, after)).length,
   };
 }

@@ -66,6 +66,7 @@ export class SteeredCluster {
   readonly statuses = new Map<Lane, "up" | "draining" | "down">();
   /** The crowds of writers so far. */
   readonly crowds: Crowd[] = [];
+  readonly #draining = new Set<Lane>();
   readonly #world: World;
 
   constructor(world: World, member: MemberSettings & { spares: number }, own: ClusterSettings) {
@@ -106,7 +107,7 @@ export class SteeredCluster {
   }
 
   isDraining(lane: Lane): boolean {
-    return this.statuses.get(lane) === "draining";
+    return this.#draining.has(lane);
   }
 
   async drain(lane: Lane, isDraining: boolean): Promise<void> {
@@ -122,6 +123,7 @@ export class SteeredCluster {
       timeline.add({ kind: "state", lane: CONTROLLER, tone: "election", text, sentence });
     for (const { record, liveness } of state?.workers ?? []) {
       const lane = laneOf(record.id);
+      this.#draining[record.draining ? "add" : "delete"](lane);
       const status = liveness === "down" ? "down" : record.draining ? "draining" : "up";
       if (liveness === "unheard" || status === this.statuses.get(lane)) continue;
       this.statuses.set(lane, status);

@@ -34,7 +34,7 @@ export interface Settings {
   /** How many of the nodes start outside the group, or as workers that are not started. */
   readonly spares?: number;
   /** Makes the nodes the workers of a cluster. */
-  readonly cluster?: ClusterSettings;
+  readonly cluster?: ClusterSettings | undefined;
   readonly bug?: InjectedBug | undefined;
 }
 

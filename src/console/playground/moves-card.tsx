@@ -16,6 +16,11 @@ const LEVELS = {
   linearizable: ["Linearizable", "The leader answers, after it has checked that it still leads."],
 } as const;
 
+const CLUSTER_ROWS = {
+  Workers: { "add E": "Add worker E" },
+  "Crowd on": { "crowd even": "all keys", "crowd hot": "ann", "crowd split": "ann1–8" },
+};
+
 interface MovesProps {
   readonly world: SteeredWorld;
   readonly offers: Offers;
@@ -41,19 +46,15 @@ export function MovesCard({ world, offers, challenge, children }: MovesProps) {
   const leads = (lane: Lane) => world.groupAt(lane, world.keyOf(key))?.leader !== undefined;
   const row = (name: string, moveAt: (lane: Lane) => string) => {
     const offered = nodes.filter((lane) => offers(moveAt(lane)));
-    if (offered.length === 0) return undefined;
     return (
-      <fieldset class="row">
-        <legend>{`${name} ${key} at`}</legend>
-        <div class="buttons">
-          {offered.map((lane) => (
-            <MoveButton key={lane} move={moveAt(lane)} title={world.timeline.conditions[lane]}>
-              {lane}
-              {leads(lane) && <span aria-hidden="true">★</span>}
-            </MoveButton>
-          ))}
-        </div>
-      </fieldset>
+      <Row name={`${name} ${key} at`}>
+        {offered.map((lane) => (
+          <MoveButton key={lane} move={moveAt(lane)} title={world.timeline.conditions[lane]}>
+            {lane}
+            {leads(lane) && <span aria-hidden="true">★</span>}
+          </MoveButton>
+        ))}
+      </Row>
     );
   };
   return (
@@ -75,9 +76,10 @@ export function MovesCard({ world, offers, challenge, children }: MovesProps) {
         />
       )}
       {offers("level") && <p class="hint">{LEVELS[level][1]}</p>}
+      {world.isPartitioned && <ClusterMoves {...{ world, offers }} />}
       {children}
       {offers("quorum") && !world.cluster && <Quorum world={world} />}
-      {quorum && (
+      {quorum && (!world.isPartitioned || offers("write")) && (
         <p class="hint">
           A write gets its OK when the leader and {count(quorum.writes, "follower")} have it.
           {quorum.writes !== quorum.target && " Press Play to complete the change."}
@@ -93,24 +95,51 @@ export function MovesCard({ world, offers, challenge, children }: MovesProps) {
   );
 }
 
+function ClusterMoves({ world, offers }: Pick<MovesProps, "world" | "offers">) {
+  return Object.entries(CLUSTER_ROWS).map(([name, labels]) => (
+    <Row key={name} name={name}>
+      {Object.entries(labels)
+        .filter(([move]) => offers(move))
+        .map(([move, label]) => (
+          <MoveButton key={move} move={move} disabled={move === "add E" && !world.isSpare("E")}>
+            {label}
+          </MoveButton>
+        ))}
+    </Row>
+  ));
+}
+
+function Row({
+  name,
+  children,
+}: {
+  readonly name: string;
+  readonly children: ComponentChildren[];
+}) {
+  if (children.length === 0) return null;
+  return (
+    <fieldset class="row">
+      <legend>{name}</legend>
+      <div class="buttons">{children}</div>
+    </fieldset>
+  );
+}
+
 function Quorum({ world }: { readonly world: SteeredWorld }) {
   const quorum = quorumOf(world);
   return (
-    <fieldset class="row">
-      <legend>Quorum</legend>
-      <div class="buttons">
-        {world.lanes.map((_, count) => (
-          <MoveButton
-            key={count}
-            move={`quorum ${count}`}
-            pressed={quorum?.target === count}
-            title="How many followers must confirm a write"
-          >
-            {count}
-          </MoveButton>
-        ))}
-      </div>
-    </fieldset>
+    <Row name="Quorum">
+      {world.lanes.map((_, count) => (
+        <MoveButton
+          key={count}
+          move={`quorum ${count}`}
+          pressed={quorum?.target === count}
+          title="How many followers must confirm a write"
+        >
+          {count}
+        </MoveButton>
+      ))}
+    </Row>
   );
 }
 

@@ -26,6 +26,8 @@ const WORDS = {
   erase: ["Erase disk", "It crashes, and loses all its data."],
   promote: ["Promote", "It asks for votes, to become the leader."],
   force: ["Force to lead", "It leads even with too few votes."],
+  drain: ["Drain", "The controller moves its partitions to other workers."],
+  undrain: ["Undrain", "The controller may give it partitions again."],
 } as const;
 
 type Verb = keyof typeof WORDS;
@@ -40,18 +42,18 @@ export function actionsOf(world: SteeredWorld, lane: Lane, offers: Offers): Acti
   const either = (verb: Verb, undo: Verb, isDone: boolean, on = lane) =>
     isDone ? { ...action(undo, on), undoes: `${verb} ${on}` } : action(verb, on);
   if (world.isSpare(lane)) return [];
-  const others = world.lanes.filter((other) => other !== lane && other !== CONTROLLER);
-  const isOff = is("leader") || !world.isRunning(lane);
-  const ofNode = [
+  const { cluster } = world;
+  const others = world.lanes.filter((other) => other !== lane && !world.isSpare(other));
+  const isOff = cluster ? !world.isRunning(CONTROLLER) : is("leader") || !world.isRunning(lane);
+  const orders = cluster
+    ? [either("drain", "undrain", cluster.isDraining(lane))]
+    : [action("promote"), action("force")];
+  const all = [
+    either("crash", "restart", is("crashed")),
     either("isolate", "reconnect", is("isolated")),
     { ...either("freeze", "resume", is("frozen")), isOff: is("crashed") },
-    action("erase"),
-    ...(["promote", "force"] as const).flatMap((verb) =>
-      world.cluster ? [] : { ...action(verb), isOff },
-    ),
+    ...(lane === CONTROLLER ? [] : [action("erase"), ...orders.map((it) => ({ ...it, isOff }))]),
     ...others.map((other) => either("cut", "mend", world.isCut(lane, other), linkOf(lane, other))),
   ];
-  return [either("crash", "restart", is("crashed")), ...(lane === CONTROLLER ? [] : ofNode)].filter(
-    ({ move, undoes = move }) => offers(move) || offers(undoes),
-  );
+  return all.filter(({ move, undoes = move }) => offers(move) || offers(undoes));
 }

@@ -31,13 +31,14 @@ export function NodeCard({ world, lane, offers }: CardProps) {
   const [role = "empty", isolated] = world.timeline.conditions[lane]?.split(" ") ?? [];
   const [only] = world.isPartitioned ? [] : replicas;
   const isCatchingUp = only?.isCatchingUp && world.isRunning(lane);
-  const cuts = world.lanes.filter((other) => world.isCut(lane, other));
+  const cuts = world.lanes.filter((other) => world.isCut(lane, other) && role !== "spare");
   const isBare = role === "empty" && world.cluster && !only;
+  const word = role === "worker" && world.cluster?.isDraining(lane) ? "draining" : role;
   return (
     <section class={`head is-${role}`} aria-label={`Node ${lane}`}>
       <p class="who">
         <strong>{lane}</strong>
-        <span key={role}>{isCatchingUp ? "catching up" : isBare ? "no copy" : role}</span>
+        <span key={word}>{isCatchingUp ? "catching up" : isBare ? "no copy" : word}</span>
       </p>
       {only ? (
         <Replica world={world} replica={only} />
@@ -98,7 +99,7 @@ interface KeyProps extends Pick<ReplicaProps, "world"> {
 function Key({ world, name, entry }: KeyProps) {
   if (entry === undefined) return <p class="datum is-missing">no {name}</p>;
   const { value, isUnconfirmed } = entry;
-  const version = world.history.numberOf(entry);
+  const version = world.history.numberOf(entry, world.partitionOf(name));
   return (
     <p
       class={`datum ${value ? "" : "is-tombstone"} ${isUnconfirmed ? "is-unconfirmed" : ""}`}

@@ -1,4 +1,6 @@
 /** The settings of free play. */
+import type { InjectedBug } from "../../api/injected-bug.ts";
+import { CLUSTER } from "../../playground/cluster.ts";
 import { BUGS } from "../../playground/link.ts";
 import type { Settings } from "../../playground/steered-world.ts";
 import { INJECTED_BUGS } from "../../simulation/injected-bugs.ts";
@@ -7,9 +9,28 @@ import { Card } from "../parts/layout.tsx";
 import { Choice } from "./moves-card.tsx";
 import type { Player } from "./player.ts";
 
+const GROUP = { spares: 0, cluster: undefined };
+const SHAPES = {
+  3: { ...GROUP, nodes: 3, writeQuorum: 1 },
+  6: { ...GROUP, nodes: 6, writeQuorum: 3 },
+  "Partitioned cluster": { ...CLUSTER, hasFailover: false, bug: undefined },
+};
+
+const BUG_NAMES: Partial<Record<InjectedBug, string>> = {
+  "no-fence": "Nodes obey an old leader",
+  "r-minus-1": "One vote too few wins",
+  "tombstone-at-quorum": "Tombstones go too early",
+  "most-advanced": "A new leader copies only one voter",
+  "merge-all": "Discarded writes come back",
+  "blank-votes": "An erased node may vote",
+  "forget-promise": "A crash erases a vote",
+  "quorum-early": "A lower quorum applies too early",
+  "read-unconfirmed": "A leader reads without checking",
+};
+
 export function SettingsCard({ player }: { readonly player: Player }) {
   const { settings, timeline, stopsClients } = player.session.world;
-  const { nodes, hasDelay, hasFailover, bug } = settings;
+  const { nodes, cluster } = settings;
   const change = (to: Partial<Settings>) => player.replay(player.session.moves, to);
   const turn = (name: string) => (isOn: boolean) => player.move(`${name} ${isOn ? "on" : "off"}`);
   return (
@@ -17,6 +38,21 @@ export function SettingsCard({ player }: { readonly player: Player }) {
       <Switch text="Show heartbeats" isOn={timeline.showsRoutine} set={turn("heartbeats")} />
       <Switch text="Steer the clients' messages too" isOn={stopsClients} set={turn("clients")} />
       <p class="hint">The following replay your moves from the start.</p>
+      <Choice<keyof typeof SHAPES>
+        name="Nodes"
+        among={[3, 6, "Partitioned cluster"]}
+        chosen={cluster ? "Partitioned cluster" : (nodes as 3 | 6)}
+        choose={(shape) => change(SHAPES[shape])}
+      />
+      {!cluster && <GroupSettings {...settings} change={change} />}
+    </Card>
+  );
+}
+
+function GroupSettings(props: Settings & { change(to: Partial<Settings>): void }) {
+  const { hasDelay, hasFailover, bug, change } = props;
+  return (
+    <>
       <Switch
         text="Automatic failover"
         isOn={hasFailover}
@@ -27,26 +63,21 @@ export function SettingsCard({ player }: { readonly player: Player }) {
         isOn={hasDelay}
         set={(isOn) => change({ hasDelay: isOn })}
       />
-      <Choice
-        name="Nodes"
-        among={[3, 6]}
-        chosen={nodes}
-        choose={(count) => change({ nodes: count, writeQuorum: Math.floor(count / 2) })}
-      />
       <Field label="Bug in the code">
         <select
           value={bug ?? "none"}
           onChange={(event) => change({ bug: BUGS[event.currentTarget.selectedIndex - 1] })}
         >
-          {["none", ...BUGS].map((name) => (
+          <option value="none">None</option>
+          {BUGS.map((name) => (
             <option key={name} value={name}>
-              {name}
+              {BUG_NAMES[name] ?? INJECTED_BUGS[name]}
             </option>
           ))}
         </select>
       </Field>
       {bug && <p class="hint">Now {INJECTED_BUGS[bug]}.</p>}
-    </Card>
+    </>
   );
 }
 

@@ -6,6 +6,7 @@ import type { Session } from "../../playground/session.ts";
 import { statusOf } from "../../playground/status.ts";
 import { type Message, nameOf } from "../../playground/timeline.ts";
 import { Button } from "../parts/controls.tsx";
+import { ClusterMap } from "./cluster-map.tsx";
 import { Diagram } from "./diagram.tsx";
 import type { Offers } from "./node-actions.ts";
 
@@ -24,6 +25,7 @@ export function Stage({ broken, children, ...rest }: StageProps) {
   return (
     <section class="card stage" aria-label="The simulation">
       {children}
+      <ClusterMap world={rest.session.world} hasClients={rest.offers("write")} />
       <Diagram {...rest} proof={broken?.proof.map(({ request }) => request) ?? []} />
       <p class="latest" role="status">
         {rest.session.limit ?? statusOf(rest.session)}

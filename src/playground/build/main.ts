@@ -14,10 +14,12 @@ const STYLES = [
   "write-trace",
   "playground",
   "node-card",
+  "cluster-map",
   "diagram",
   "steering",
   "experiment",
   "stories",
+  "course",
 ];
 
 const read = (path: string) => Bun.file(join(CONSOLE, path)).text();
