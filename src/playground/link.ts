@@ -1,7 +1,8 @@
 /** A game, and its form as the fragment of a URL. */
 import type { InjectedBug } from "../api/injected-bug.ts";
-import type { Challenge } from "./challenges/challenge.ts";
-import { CHALLENGES } from "./challenges/course.ts";
+import { keepsRules } from "./challenges/attempt.ts";
+import type { Challenge, Choice } from "./challenges/challenge.ts";
+import { CHALLENGES, openingOf } from "./challenges/course.ts";
 import { CLUSTER } from "./cluster.ts";
 import { isMove, movesOf } from "./moves.ts";
 import { MOVES_MAX } from "./session.ts";
@@ -9,6 +10,8 @@ import { type Settings, THREE } from "./steered-world.ts";
 import { STORIES, type Story } from "./stories/stories.ts";
 
 const LENGTH_MAX = 20_000;
+const OTHER_RULES =
+  "This link is from another version, or was edited, so its challenge starts from the beginning.";
 
 /** Without a challenge or a story, it is free play. */
 export interface Game {
@@ -16,12 +19,16 @@ export interface Game {
   readonly story?: Story | undefined;
   readonly settings: Settings;
   readonly moves: readonly string[];
+  readonly repair?: Choice | undefined;
   /** Of the session that the link was made from. */
   readonly checksum?: string | undefined;
 }
 
 /** Its message is for the learner, and contains nothing from the link. */
-export class BadLink extends Error {}
+export class BadLink extends Error {
+  /** What the page opens in its place. */
+  instead = OPENING;
+}
 
 export const OPENING: Game = { settings: THREE, moves: ["write 1 A x"] };
 
@@ -38,13 +45,14 @@ export const BUGS: readonly InjectedBug[] = [
   "read-unconfirmed",
 ];
 
-export function fragmentOf({ challenge, story, settings, moves, checksum }: Game): string {
+export function fragmentOf({ challenge, story, settings, moves, checksum, repair }: Game): string {
   const { nodes, writeQuorum, hasDelay = false, hasFailover = false, bug = "none" } = settings;
   const group = `nodes=${nodes}&quorum=${writeQuorum}&delay=${+hasDelay}&failover=${+hasFailover}`;
   const free = settings.cluster ? `partitions=${settings.cluster.partitions}` : group;
   const scene = challenge ? `challenge=${challenge.number}` : story ? `story=${story.name}` : free;
+  const variant = repair ? `repair=${challenge?.repair.choices.indexOf(repair)}` : `bug=${bug}`;
   // The moves come last, so that the checksum reveals a link that was cut short.
-  return `#${scene}&bug=${bug}&check=${checksum}&moves=${moves.join(";").replaceAll(" ", "+")}`;
+  return `#${scene}&${variant}&check=${checksum}&moves=${moves.join(";").replaceAll(" ", "+")}`;
 }
 
 export function gameOf(fragment: string): Game {
@@ -71,17 +79,18 @@ export function gameOf(fragment: string): Game {
   };
   const bug =
     field("bug", ["none" as const, ...(fixed ? [fixed.bug] : BUGS)], String) ?? fixed?.bug;
-  const moves = movesOf(fields.get("moves") ?? challenge?.opening ?? "");
+  const moves = movesOf(fields.get("moves") || (challenge?.opening ?? ""));
   if (moves.length > MOVES_MAX) throw new BadLink(tooLong);
   if (!moves.every(isMove)) damaged();
+  const chosen = { ...settings, bug: bug === "none" ? undefined : bug };
+  if (challenge && (chosen.bug !== fixed?.bug || !keepsRules(challenge, moves))) {
+    const instead = { challenge, settings, moves: openingOf(challenge) };
+    throw Object.assign(new BadLink(OTHER_RULES), { instead });
+  }
+  const choices = challenge?.repair.choices ?? [];
+  const repair = field("repair", choices, (it) => `${choices.indexOf(it)}`);
   const checksum = fields.get("check") ?? undefined;
-  return {
-    challenge,
-    story,
-    settings: { ...settings, bug: bug === "none" ? undefined : bug },
-    moves,
-    checksum,
-  };
+  return { challenge, story, settings: chosen, moves, repair, checksum };
 }
 
 /** The moves of a story's first steps. */

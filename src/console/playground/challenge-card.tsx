@@ -1,100 +1,83 @@
 /** A challenge's task, the state of its goals, and what it teaches. */
-import { useEffect, useRef } from "preact/hooks";
-import { count } from "../../base/words.ts";
-import type { Challenge } from "../../playground/challenges/challenge.ts";
-import { CHALLENGES, openingOf } from "../../playground/challenges/course.ts";
-import type { Findings } from "../../playground/lights.ts";
-import { movesOf } from "../../playground/moves.ts";
+import { chapterOf } from "../../playground/challenges/course.ts";
 import { Button } from "../parts/controls.tsx";
 import { Card } from "../parts/layout.tsx";
-import type { Player } from "./player.ts";
+import type { ChallengePlayer } from "./challenge-player.ts";
 
-interface ChallengeProps {
-  readonly player: Player;
-  readonly challenge: Challenge;
-  readonly findings: Findings;
-}
+/** Defined by `src/playground/build/bundle.ts`. */
+declare const FAULTY_LINES: readonly { bug: string; file: string; lines: string[] }[];
 
-export function ChallengeCard({ player, challenge, findings }: ChallengeProps) {
-  const { title, task, hint, solution, settings } = challenge;
-  const { world } = player.session;
-  const goals = Object.entries(challenge.goals).map(([text, goal]) => ({
-    text,
-    isMet: goal(world, findings, player.session.moves),
-  }));
-  const isSolved = goals.every(({ isMet }) => isMet);
-  const isCorrected = world.settings.bug !== settings.bug;
-  const solve = () => {
-    player.replay(openingOf(challenge), settings);
-    player.perform(movesOf(solution));
-  };
+export function ChallengeCard({ player }: { readonly player: ChallengePlayer }) {
+  const { challenge, isBroken } = player;
+  const { title, task, terms = {}, goals, hint, lesson, section } = challenge;
+  const { world, findings, moves } = player.attack;
+  const chapter = chapterOf(challenge);
+  const place = (
+    <a href={`#chapter=${chapter.name}`}>
+      {chapter.title}, {chapter.challenges.indexOf(challenge) + 1} of {chapter.challenges.length}
+    </a>
+  );
   return (
-    <Card title={`${CHALLENGES.indexOf(challenge) + 1}. ${title}`} class="brief">
-      <p>{isCorrected ? "These are your moves on the correct code." : task}</p>
+    <Card title={title} actions={place} class="brief challenge">
+      <p>{task}</p>
+      {Object.entries(terms).map(([term, sentence]) => (
+        <p key={term} class="definition">
+          <Marked text={sentence} pattern={new RegExp(`(${term})`, "i")} />
+        </p>
+      ))}
       <ul class="goals" aria-label="Goals">
-        {goals.map(({ text, isMet }) => (
-          <li key={text} class={isMet ? "tone-good" : undefined}>
-            <span role="img" aria-label={isMet ? "Reached:" : "Not reached:"}>
-              {isMet ? "✓" : "–"}
-            </span>
+        {Object.entries(goals).map(([text, goal]) => (
+          <li key={text}>
+            <Tick isDone={goal(world, findings, moves)} />
             {text}
           </li>
         ))}
       </ul>
-      <div role="status">
-        {(isCorrected ? !player.isPlaying : isSolved) && (
-          <Ending player={player} challenge={challenge} />
-        )}
-      </div>
-      {!isSolved && !isCorrected && (
+      {isBroken ? (
+        <p class="lesson">
+          {lesson}
+          <small>
+            <cite>Designing Data-Intensive Applications</cite>, {section}
+          </small>
+        </p>
+      ) : (
         <details>
           <summary>Hint</summary>
-          {hint}
+          <p>{hint}</p>
+          <Button small onClick={() => player.startOver(true)}>
+            Play the solution
+          </Button>
         </details>
       )}
-      <div class="buttons">
-        <Button small onClick={() => player.replay(openingOf(challenge), settings)}>
-          Start over
-        </Button>
-        <Button small onClick={solve}>
-          Play the solution
-        </Button>
-      </div>
+      <Button small onClick={() => player.startOver()}>
+        Start over
+      </Button>
     </Card>
   );
 }
 
-function Ending({ player, challenge }: Omit<ChallengeProps, "findings">) {
-  const { world, moves } = player.session;
-  const next = CHALLENGES[CHALLENGES.indexOf(challenge) + 1];
-  const skipped = world.timeline.events.filter(({ kind }) => kind === "skipped").length;
-  const isCorrected = world.settings.bug !== challenge.settings.bug;
-  const note = useRef<HTMLDivElement>(null);
-  // On a phone, the moves are far below it.
-  useEffect(() => void note.current?.scrollIntoView({ block: "nearest" }), []);
-  const correct = () => {
-    player.replay([], { bug: undefined });
-    player.perform(moves);
-  };
+export function Tick({ isDone }: { readonly isDone: boolean }) {
+  return <span class="tick" role="img" aria-label={isDone ? "Done:" : "To do:"} />;
+}
+
+export function FaultyLines({ bug }: { readonly bug: string | undefined }) {
+  const { file, lines } = FAULTY_LINES.find((it) => it.bug === bug) ?? {};
+  if (lines === undefined) return null;
   return (
-    <div class="note" ref={note}>
-      <p>
-        <strong>{isCorrected ? "Replayed without the bug." : "Solved."}</strong>{" "}
-        {isCorrected && skipped > 0 && `${count(skipped, "move")} had to be skipped. `}
-        {challenge.lesson}
-      </p>
-      <p class="hint">
-        <cite>Designing Data-Intensive Applications</cite>, {challenge.section}
-      </p>
-      {world.settings.bug ? (
-        <Button look="strong" onClick={correct}>
-          Replay on the correct code
-        </Button>
-      ) : next ? (
-        <a href={`#challenge=${next.number}`}>Next challenge →</a>
-      ) : (
-        <a href="#stories">More bugs are in the stories →</a>
-      )}
-    </div>
+    <Card title="The faulty lines" class="faulty">
+      <p class="definition">The marked condition is true here, and false in the correct code.</p>
+      <pre>
+        {lines.map((line) => (
+          <code key={line}>
+            <Marked text={line} pattern={/(INJECTED_BUG === ".*?")/} />
+          </code>
+        ))}
+      </pre>
+      <p class="definition">{file}</p>
+    </Card>
   );
+}
+
+function Marked({ text, pattern }: { readonly text: string; readonly pattern: RegExp }) {
+  return <>{text.split(pattern).map((part, at) => (at === 1 ? <b key={at}>{part}</b> : part))}</>;
 }

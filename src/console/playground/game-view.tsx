@@ -1,14 +1,17 @@
 /** Free play, a challenge or a story. */
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
+import { allows } from "../../playground/challenges/attempt.ts";
 import type { LightName } from "../../playground/lights.ts";
 import { fragmentOf, movesUpTo } from "../../playground/link.ts";
 import type { Message } from "../../playground/timeline.ts";
-import { ChallengeCard } from "./challenge-card.tsx";
+import { ChallengeCard, FaultyLines } from "./challenge-card.tsx";
+import { ChallengePlayer } from "./challenge-player.ts";
 import { LightsCard } from "./lights-card.tsx";
 import { PlayerContext } from "./move-button.tsx";
 import { MovesCard } from "./moves-card.tsx";
 import { NetworkCard } from "./network-card.tsx";
 import type { Player } from "./player.ts";
+import { RepairCard } from "./repair-card.tsx";
 import { SettingsCard } from "./settings-card.tsx";
 import { Frame, Stage } from "./stage.tsx";
 import { StoryCard, stepAfter } from "./story-card.tsx";
@@ -17,9 +20,12 @@ import { Welcome } from "./welcome.tsx";
 /** Browsers limit how often a page may change its URL. */
 const URL_AFTER_MS = 150;
 
-export function linkTo({ game, session }: Player): string {
-  const { world, moves, checksum } = session;
-  return fragmentOf({ ...game, settings: world.settings, moves, checksum });
+const attemptOf = (player: Player) => (player instanceof ChallengePlayer ? player : undefined);
+
+export function linkTo(player: Player): string {
+  const { attack = player.session, choice: repair } = attemptOf(player)?.trial ?? {};
+  const { world, moves, checksum } = attack;
+  return fragmentOf({ ...player.game, settings: world.settings, moves, checksum, repair });
 }
 
 export function GameView({ player }: { readonly player: Player }) {
@@ -36,22 +42,22 @@ export function GameView({ player }: { readonly player: Player }) {
     };
   });
   useUpdates(player);
-  const shown = [chosen && findings[chosen.light], ...Object.values(findings)].find(
-    (it) => it?.state === "broken",
-  );
-  const isSteerable = position.isTakenOver;
-  const offers = (control: string) =>
-    isSteerable &&
-    (challenge?.controls.some((it) => it === control || control.startsWith(`${it} `)) ?? true);
+  const attempt = attemptOf(player);
+  const lights = challenge?.lights;
+  const lit = lights?.map((it) => findings[it]) ?? Object.values(findings);
+  const shown = [chosen && findings[chosen.light], ...lit].find((it) => it?.state === "broken");
+  const isSteerable = position.isTakenOver && !attempt?.isBroken;
+  const offers = (control: string) => isSteerable && (!challenge || allows(challenge, control));
   const go = (step: number, isTakenOver = false) => setPosition({ step, isTakenOver });
   return (
     <PlayerContext.Provider value={player}>
-      <div class={isSteerable ? "game" : "game watched"}>
+      <div class={position.isTakenOver ? "game" : "game watched"}>
         <div class="side task">
-          {challenge && <ChallengeCard {...{ player, challenge, findings }} />}
+          {attempt && <ChallengeCard player={attempt} />}
           {story && <StoryCard {...{ player, story, go }} {...position} harm={shown?.sentence} />}
           {!challenge && !story && <Welcome player={player} />}
-          <LightsCard findings={findings} show={(light) => choose({ light })} />
+          <LightsCard {...{ findings, lights }} show={(light) => choose({ light })} />
+          <FaultyLines bug={world.settings.bug} />
           {!challenge && !story && <SettingsCard player={player} />}
         </div>
         <Stage {...{ session, offers, inspect }} broken={shown} seeks={chosen} />
@@ -61,6 +67,7 @@ export function GameView({ player }: { readonly player: Player }) {
             <NetworkCard player={player} inspect={inspect} />
           </div>
         )}
+        {attempt?.isBroken && <RepairCard player={attempt} />}
         {inspected && <Frame message={inspected} close={() => inspect(undefined)} />}
       </div>
     </PlayerContext.Provider>
@@ -76,9 +83,10 @@ function useUpdates(player: Player): void {
     if (change === undefined) return;
     if (change.focused?.isConnected === false) {
       document
-        .querySelector<HTMLElement>(".time .strong, .telling .strong")
+        .querySelector<HTMLElement>(".time .strong, .telling .strong, .repair > p")
         ?.focus({ preventScroll: true });
     }
+    attemptOf(player)?.save();
     const timer = setTimeout(() => history.replaceState(null, "", linkTo(player)), URL_AFTER_MS);
     return () => clearTimeout(timer);
   }, [change]);

@@ -1,9 +1,13 @@
 /** The playground's frame. The URL's fragment says what it shows. */
+
+import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { CHALLENGES } from "../../playground/challenges/course.ts";
-import { BadLink, gameOf, OPENING } from "../../playground/link.ts";
-import { Button } from "../parts/controls.tsx";
-import { Card } from "../parts/layout.tsx";
+import { CHAPTERS } from "../../playground/challenges/course.ts";
+import { BadLink, type Game, gameOf, OPENING } from "../../playground/link.ts";
+import { readHandIn } from "../../playground/solutions.ts";
+import { ChallengePlayer } from "./challenge-player.ts";
+import { CopyLink } from "./copy-link.tsx";
+import { CourseView } from "./course-view.tsx";
 import { ExperimentView } from "./experiment/experiment-view.tsx";
 import { GameView, linkTo } from "./game-view.tsx";
 import { Player } from "./player.ts";
@@ -18,9 +22,12 @@ const TABS = {
 const DIFFERS =
   "This link no longer replays as it was made, because it is cut short or from another version. " +
   "This is what its moves do now.";
+const EDITED = "This link was cut short or edited, so solutions may be missing; ask for it again.";
+const NO_CHAPTER = "There is no such chapter; choose one of these.";
 
 interface Place {
-  readonly tab: string;
+  readonly tab: keyof typeof TABS;
+  readonly view: ComponentChildren;
   readonly player?: Player;
   readonly problem?: string | undefined;
 }
@@ -28,21 +35,41 @@ interface Place {
 function placeOf({ hash, pathname }: Location): Place {
   const name =
     hash.slice(1) || (/\/stories(\/|\/index.html)?$/.test(pathname) ? "stories" : "play");
-  if (name !== "play" && Object.hasOwn(TABS, name)) return { tab: name };
+  if (name === "stories") return { tab: name, view: <StoryList /> };
+  if (name.startsWith("experiment")) return { tab: "experiment", view: <ExperimentView /> };
+  if (name.startsWith("solutions=")) {
+    const handIn = readHandIn(hash);
+    const problem = handIn.isIntact ? undefined : EDITED;
+    return { tab: "challenges", view: <CourseView handIn={handIn} />, problem };
+  }
+  if (/^(challenges$|chapter=)/.test(name)) {
+    const chapter = CHAPTERS.find((it) => name === `chapter=${it.name}`);
+    const problem = chapter || name === "challenges" ? undefined : NO_CHAPTER;
+    return { tab: "challenges", view: <CourseView chapter={chapter} />, problem };
+  }
   try {
-    const game = name === "play" ? OPENING : gameOf(hash);
-    const player = new Player(game);
-    const replays = game.checksum === undefined || game.checksum === player.session.checksum;
-    const tab = game.challenge ? "challenges" : game.story ? "stories" : "play";
-    return { tab, player, problem: replays ? undefined : DIFFERS };
+    return placeOfGame(name === "play" ? OPENING : gameOf(hash));
   } catch (error) {
     if (!(error instanceof BadLink)) throw error;
-    return { tab: "play", player: new Player(OPENING), problem: error.message };
+    return { ...placeOfGame(error.instead), problem: error.message };
   }
 }
 
+function placeOfGame(game: Game): Place {
+  const { challenge, story, checksum } = game;
+  const player = challenge ? new ChallengePlayer(game, challenge) : new Player(game);
+  const replays = checksum === undefined || linkTo(player).includes(`&check=${checksum}&`);
+  const tab = challenge ? "challenges" : story ? "stories" : "play";
+  return {
+    tab,
+    player,
+    view: <GameView player={player} />,
+    problem: replays ? undefined : DIFFERS,
+  };
+}
+
 export function Page() {
-  const [{ tab, player, problem }, setPlace] = useState(() => placeOf(location));
+  const [{ tab, view, player, problem }, setPlace] = useState(() => placeOf(location));
   useEffect(() => {
     addEventListener("hashchange", () => {
       setPlace(placeOf(location));
@@ -64,65 +91,16 @@ export function Page() {
             </a>
           ))}
         </nav>
-        {player && <CopyLink player={player} />}
+        {player && <CopyLink text="Copy replay link" fragment={() => linkTo(player)} />}
       </header>
-      <main>
+      <main key={view}>
         {problem && (
           <p class="headline headline-warn" role="alert">
             {problem}
           </p>
         )}
-        {player && <GameView key={player} player={player} />}
-        {!player && tab === "challenges" && (
-          <Shelf
-            title="Challenges"
-            items={CHALLENGES.map(({ number, title, task }, at) => [
-              `challenge=${number}`,
-              `${at + 1}. ${title}`,
-              task,
-            ])}
-          />
-        )}
-        {!player && tab === "stories" && <StoryList />}
-        {tab === "experiment" && <ExperimentView />}
+        {view}
       </main>
     </>
-  );
-}
-
-function Shelf({ title, items }: { readonly title: string; readonly items: readonly string[][] }) {
-  return (
-    <Card title={title}>
-      <ul class="shelf">
-        {items.map(([fragment, name, text]) => (
-          <li key={fragment}>
-            <a href={`#${fragment}`}>
-              <strong>{name}</strong>
-              <span class="hint">{text}</span>
-            </a>
-          </li>
-        ))}
-      </ul>
-    </Card>
-  );
-}
-
-function CopyLink({ player }: { readonly player: Player }) {
-  const [outcome, setOutcome] = useState<string | undefined>(undefined);
-  const copy = async () => {
-    history.replaceState(null, "", linkTo(player));
-    try {
-      await navigator.clipboard.writeText(location.href);
-      setOutcome("Copied");
-    } catch {
-      // There is no clipboard on a plain HTTP page.
-      setOutcome("Copy the address bar");
-    }
-    setTimeout(() => setOutcome(undefined), 3_000);
-  };
-  return (
-    <Button small onClick={copy}>
-      {outcome ?? "Copy replay link"}
-    </Button>
   );
 }

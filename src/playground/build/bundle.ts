@@ -1,6 +1,7 @@
 /** Bundles code that runs the simulator, with the shims of ../browser in place of the runtime. */
 import { dirname, join, relative } from "node:path";
 import type { BunPlugin } from "bun";
+import { faultyLines } from "./faulty-lines.ts";
 import { lowerAsync } from "./lower-async.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
@@ -50,6 +51,7 @@ export async function bundleForBrowser(entry: string): Promise<string> {
     entrypoints: [entry],
     target: "browser",
     jsx: { runtime: "automatic", importSource: "preact", development: false },
+    define: { FAULTY_LINES: JSON.stringify(faultyLines()) },
     minify: true,
     plugins: [shims],
   });

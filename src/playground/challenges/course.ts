@@ -12,3 +12,7 @@ export const CHALLENGES = CHAPTERS.flatMap(({ challenges }) => challenges);
 export function openingOf({ opening = "" }: Challenge): string[] {
   return movesOf(opening);
 }
+
+export function chapterOf(challenge: Challenge): Chapter {
+  return CHAPTERS.find(({ challenges }) => challenges.includes(challenge)) as Chapter;
+}

@@ -1,0 +1,58 @@
+/** The second half of a challenge: the choice of a repair, its verdict and its price. */
+import { useEffect, useRef } from "preact/hooks";
+import { CHALLENGES, chapterOf } from "../../playground/challenges/course.ts";
+import { Button } from "../parts/controls.tsx";
+import { Card, Table } from "../parts/layout.tsx";
+import type { ChallengePlayer } from "./challenge-player.ts";
+
+export function RepairCard({ player }: { readonly player: ChallengePlayer }) {
+  const { challenge, trial, tried, isPlaying } = player;
+  const result = useRef<HTMLDivElement>(null);
+  useEffect(() => void result.current?.scrollIntoView({ block: "nearest" }), [trial, isPlaying]);
+  const next = CHALLENGES[CHALLENGES.indexOf(challenge) + 1];
+  const goesOn = next && chapterOf(next) === chapterOf(challenge);
+  return (
+    <Card title="Goals reached. Now repair it." class="repair">
+      <p tabIndex={-1}>{challenge.repair.question}</p>
+      {challenge.repair.choices.map((choice) => {
+        const isChosen = choice === trial?.choice;
+        const works = isChosen && isPlaying ? undefined : tried.get(choice);
+        return (
+          <Button key={choice.label} pressed={isChosen} onClick={() => player.repair(choice)}>
+            {choice.label}
+            {works !== undefined && (
+              <b class={works ? "tone-good" : "tone-bad"}>{works ? "✓" : "✗"}</b>
+            )}
+          </Button>
+        );
+      })}
+      <div role="status" ref={result}>
+        {!trial && <p class="hint">Choose one. The page replays your moves with that change.</p>}
+        {isPlaying && <Button onClick={() => player.stop()}>Skip to the end of the replay</Button>}
+        {trial && !isPlaying && (
+          <>
+            <p class={trial.harm ? "note note-failed" : "note"}>
+              <strong>{trial.harm ? "Not repaired." : "Repaired."}</strong> {trial.harm}{" "}
+              {trial.choice.effect}
+            </p>
+            <Table label="The price" headings={["The price", "Before", "After"]}>
+              {trial.price.map(([what, before, after]) => (
+                <tr key={what}>
+                  <th scope="row">{what}</th>
+                  <td>{before || "none"}</td>
+                  <td class={before === after ? undefined : "changed"}>{after || "none"}</td>
+                </tr>
+              ))}
+            </Table>
+          </>
+        )}
+        {player.isShown && <p class="hint">To have it counted, start over and make the moves.</p>}
+        {!isPlaying && [...tried.values()].includes(true) && (
+          <a class="onward" href={goesOn ? `#challenge=${next.number}` : "#challenges"}>
+            {goesOn ? "Next challenge" : "End of the chapter"} →
+          </a>
+        )}
+      </div>
+    </Card>
+  );
+}

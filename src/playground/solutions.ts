@@ -1,0 +1,60 @@
+/** A learner's solutions, as they are saved and handed in. They hold moves, and never a verdict. */
+import { Trace } from "../simulation/trace.ts";
+import { isSolved, tryRepair } from "./challenges/attempt.ts";
+import type { Challenge } from "./challenges/challenge.ts";
+import { CHALLENGES } from "./challenges/course.ts";
+import { BadLink, gameOf } from "./link.ts";
+import { Session } from "./session.ts";
+
+export const NAME_LENGTH_MAX = 60;
+
+/** For each challenge, the index of the repair, if one was chosen, a colon and the moves. */
+export type Solutions = ReadonlyMap<Challenge, string>;
+export type Verdict = "invalid" | "attacked" | "repaired";
+
+export function solutionOf(moves: readonly string[], repair?: number): string {
+  return `${repair ?? ""}:${moves.join(";").replaceAll(" ", "+")}`;
+}
+
+/** The link that replays one solution. */
+export function replayOf({ number }: Challenge, solution: string): string {
+  const [repair, moves] = solution.split(":");
+  return `#challenge=${number}${repair ? `&repair=${repair}` : ""}&moves=${moves}`;
+}
+
+export function verdictOf(challenge: Challenge, solution: string): Verdict {
+  try {
+    const { moves, repair } = gameOf(replayOf(challenge, solution));
+    const attack = new Session(challenge.settings, moves);
+    if (!isSolved(challenge, attack)) return "invalid";
+    return repair && !tryRepair(challenge, attack, repair).harm ? "repaired" : "attacked";
+  } catch (error) {
+    if (error instanceof BadLink) return "invalid";
+    throw error;
+  }
+}
+
+/** The checksum only reveals accidents, such as a link that was cut short. Anyone can forge it. */
+export function handInOf(solutions: Solutions, name = ""): string {
+  const fields = CHALLENGES.filter((it) => solutions.has(it)).map(
+    (it) => `&${it.number}=${solutions.get(it)}`,
+  );
+  const text = `${new URLSearchParams({ name })}${fields.join("")}`;
+  const trace = new Trace(() => 0, false);
+  trace.log(text);
+  return `#solutions=${trace.hash}&${text}`;
+}
+
+/** Accepts any text, and takes what it can. */
+export function readHandIn(fragment: string) {
+  const fields = new URLSearchParams(fragment.slice(1));
+  const name = fields.get("name")?.slice(0, NAME_LENGTH_MAX) ?? "";
+  const solutions = new Map<Challenge, string>();
+  for (const challenge of CHALLENGES) {
+    // What remains cannot add a field to a link.
+    const solution = fields.get(`${challenge.number}`)?.replace(/[^\w:;-]/g, "+");
+    if (solution) solutions.set(challenge, solution);
+  }
+  const isIntact = handInOf(solutions, name).startsWith(`#solutions=${fields.get("solutions")}&`);
+  return { name, solutions, isIntact };
+}
