@@ -63,6 +63,7 @@ export const LISTED = {
     "browser/lab-faults.test.ts",
     "browser/lab-quorum.test.ts",
     "browser/lessons.test.ts",
+    "browser/playground-course.test.ts",
     "browser/playground-experiment.test.ts",
     "browser/playground.test.ts",
     "browser/security.test.ts",
@@ -103,6 +104,7 @@ export const LISTED = {
 /** Files of the other tiers that `npm run test:long` runs too, with more tests or more cases. */
 export const EXTENDED = [
   "test/model/model.test.ts",
+  "test/playground/challenges.test.ts",
   "test/playground/lights.test.ts",
   "test/playground/session.test.ts",
   "test/playground/stories.test.ts",

@@ -1,17 +1,15 @@
 /** The playground in real browsers, opened from a file. */
-import { beforeAll, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
 import { gzippedPlayground } from "../../src/http/pages/playground-file.ts";
 import { run } from "../playground/random-moves.ts";
 import { hasBrowser } from "../support/browser.ts";
 import { consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
-import { buttonOf, clickMoves } from "../support/playground.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { buttonOf, clickMoves, playgroundFile } from "../support/playground.ts";
 import { ENGINES, hasEngine, runIn } from "./engines.ts";
 
-const newDirectory = temporaryDirectories();
+const urlOf = playgroundFile();
 const brokenLights = (page: Page) => page.locator(".is-broken strong").allTextContents();
 
 for (const engine of ENGINES) {
@@ -22,18 +20,15 @@ for (const engine of ENGINES) {
   });
 }
 
-let url = "";
-beforeAll(async () => {
-  const file = join(newDirectory(), "playground.html");
-  await Bun.write(file, Bun.gunzipSync(await gzippedPlayground()));
-  url = pathToFileURL(file).href;
+test("the file is below 500 KB with gzip", async () => {
+  expect((await gzippedPlayground()).byteLength).toBeLessThan(500_000);
 });
 
 describe.if(hasBrowser)("the page", () => {
   const open = consoleOpener();
 
   test("its first suggestion works by keyboard, replays from its link, and is undone", async () => {
-    const page = await open(url);
+    const page = await open(urlOf());
     await pressByKeyboard(page, buttonOf(page, "Hold").last());
     await pressByKeyboard(page, buttonOf(page, "Play"));
     await pressByKeyboard(page, page.locator('[data-move="read 1 C x local"]'));
@@ -53,14 +48,14 @@ describe.if(hasBrowser)("the page", () => {
   });
 
   test("with motion, Play goes on by itself until the client has its reply", async () => {
-    const page = await open(url, { reducedMotion: "no-preference" });
+    const page = await open(urlOf(), { reducedMotion: "no-preference" });
     await buttonOf(page, "Play").click();
-    await page.getByText("None. Choose").waitFor();
+    await page.getByText("None.", { exact: true }).waitFor();
     expect(await page.locator(".says").allTextContents()).toContain("OK, version 1");
   });
 
   test("a link of /stories opens its step, where the learner takes over", async () => {
-    const page = await open(`${url}#replication-lag/correct/2`);
+    const page = await open(urlOf("replication-lag/correct/2"));
     await page.getByText("1 of").waitFor();
     await expectAccessible(page);
     await buttonOf(page, "Take over").click();
@@ -71,9 +66,10 @@ describe.if(hasBrowser)("the page", () => {
   test.each([
     ["is damaged", "moves=<img src=x>"],
     ["is longer", `moves=${"wait;".repeat(10_000)}`],
+    ["is from another version", "challenge=1&moves=quorum+2"],
     ["no longer replays", "check=0&moves=wait"],
   ])("it says that a link %s", async (problem, fragment) => {
-    const page = await open(`${url}#${fragment}`);
+    const page = await open(urlOf(fragment));
     expect(await page.getByRole("alert").textContent()).toContain(problem);
   });
 });

@@ -1,6 +1,22 @@
 /** Uses the playground's page as a learner does. */
-import type { Page } from "playwright-core";
+import { beforeAll } from "bun:test";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { Locator, Page } from "playwright-core";
+import { gzippedPlayground } from "../../src/http/pages/playground-file.ts";
 import { movesOf } from "../../src/playground/moves.ts";
+import { temporaryDirectories } from "./temporary-directory.ts";
+
+/** Builds the page before a file's tests. The result gives its URL with a fragment. */
+export function playgroundFile(): (fragment?: string) => string {
+  const newDirectory = temporaryDirectories();
+  let file = "";
+  beforeAll(async () => {
+    file = join(newDirectory(), "playground.html");
+    await Bun.write(file, Bun.gunzipSync(await gzippedPlayground()));
+  });
+  return (fragment) => pathToFileURL(file).href + (fragment ? `#${fragment}` : "");
+}
 
 export const buttonOf = (page: Page, name: string) =>
   page.getByRole("button", { name, exact: true });
@@ -8,11 +24,15 @@ export const buttonOf = (page: Page, name: string) =>
 const selectorOf = (move: string) => `[data-move="${move}"], [data-move^="${move}-"]`;
 
 /** Makes these moves by clicking the page's controls. */
-export async function clickMoves(page: Page, script: string): Promise<void> {
+export async function clickMoves(
+  page: Page,
+  script: string,
+  press = (control: Locator) => control.click(),
+): Promise<void> {
   const controlOf = (move: string) => page.locator(selectorOf(move)).first();
   for (const move of movesOf(script)) {
     const [name, first, , key, level] = move.split(" ");
-    if (name === "play") await buttonOf(page, "Play").click();
+    if (name === "play") await press(buttonOf(page, "Play"));
     else if (name === "until") {
       while (!(await controlOf(`drop ${first}`).isVisible())) await buttonOf(page, "Next").click();
     } else {
@@ -26,7 +46,7 @@ export async function clickMoves(page: Page, script: string): Promise<void> {
         .first()
         .locator(".more");
       if (!(await control.isVisible()) && (await menu.isVisible())) await menu.click();
-      await control.click();
+      await press(control);
     }
   }
 }

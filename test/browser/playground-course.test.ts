@@ -1,0 +1,106 @@
+/** The playground's course in Chromium, played by clicks. */
+import { describe, expect, test } from "bun:test";
+import type { Page } from "playwright-core";
+import { CHALLENGES } from "../../src/playground/challenges/course.ts";
+import { RIGHT_REPAIRS } from "../playground/right-repairs.ts";
+import { hasBrowser } from "../support/browser.ts";
+import { cardOf, consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
+import { buttonOf, clickMoves, playgroundFile } from "../support/playground.ts";
+
+const LAPTOP = { viewport: { width: 1366, height: 768 } };
+const urlOf = playgroundFile();
+const linkOf = (page: Page, name: string) => page.getByRole("link", { name });
+const scoreOf = (page: Page) => page.getByText(/^\d+ of \d+ repaired/).textContent();
+
+async function solveFirst(page: Page): Promise<void> {
+  await linkOf(page, "Start:").click();
+  await clickMoves(page, CHALLENGES[0]?.solution ?? "");
+  await buttonOf(page, "Read at the leader").click();
+  await linkOf(page, "Challenges").click();
+}
+
+describe.if(hasBrowser)("the course", () => {
+  const open = consoleOpener();
+
+  test.each(CHALLENGES)("$title: the solution and only the right repairs pass", async (it) => {
+    const page = await open(urlOf(`challenge=${it.number}`), LAPTOP);
+    const stage = await page.locator(".stage").boundingBox();
+    expect(stage?.height).toBeGreaterThan((768 * 2) / 3);
+    const marked = await page.locator(".faulty b").allTextContents();
+    expect(marked).toEqual(it.settings.bug ? [`INJECTED_BUG === "${it.settings.bug}"`] : []);
+    await clickMoves(page, it.solution);
+    for (const [index, { label, effect }] of it.repair.choices.entries()) {
+      await buttonOf(page, label).click();
+      const note = await page.locator(".repair .note", { hasText: effect }).textContent();
+      const isRight = RIGHT_REPAIRS[it.number]?.includes(index);
+      expect(note?.replace(effect, "")).toMatch(isRight ? /^Repaired/ : /^Not repaired\. \S.*\./);
+      if (isRight) expect(await page.locator(".repair .changed").count()).toBeGreaterThan(0);
+    }
+    await linkOf(page, "Challenges").click();
+    expect(await scoreOf(page)).toStartWith("1 of");
+  });
+
+  test.each([10, 13])("challenge %d works by keyboard, and is accessible", async (number) => {
+    const page = await open(urlOf(`challenge=${number}`));
+    await expectAccessible(page);
+    const { solution = "" } = CHALLENGES.find((it) => it.number === number) ?? {};
+    await clickMoves(page, solution, (control) => pressByKeyboard(page, control));
+    await pressByKeyboard(page, page.locator(".repair > button").last());
+    await page.waitForURL(/repair=/);
+    await page.reload();
+    expect(await page.locator(".repair .note").textContent()).toStartWith("Repaired");
+    expect(await page.getByRole("alert").count()).toBe(0);
+    await expectAccessible(page);
+  });
+
+  test("progress survives a reload, and a lecturer's browser judges it again", async () => {
+    const student = await open(urlOf("chapter=lag"), {
+      permissions: ["clipboard-read", "clipboard-write"],
+    });
+    await solveFirst(student);
+    await student.reload();
+    await student.getByLabel("Your name").fill("<img src=x>");
+    await buttonOf(student, "Copy the link to hand in").click();
+    await buttonOf(student, "Copied").waitFor();
+    const link = await student.evaluate<string>("navigator.clipboard.readText()");
+    await expectAccessible(student);
+
+    const lecturer = await open(link);
+    expect(await scoreOf(lecturer)).toStartWith("1 of");
+    expect(await lecturer.locator(".course header h2").textContent()).toContain("<img src=x>");
+    await linkOf(lecturer, "Miss your own write").click();
+    await lecturer.getByText("Repaired.").waitFor();
+    await linkOf(lecturer, "Challenges").click();
+    expect(await scoreOf(lecturer)).toStartWith("0 of");
+
+    await lecturer.getByLabel("A link that was handed in").fill(link.replace("hold", "deliver"));
+    await buttonOf(lecturer, "Check it").click();
+    expect(await lecturer.getByRole("alert").textContent()).toContain("edited");
+    expect(await scoreOf(lecturer)).toStartWith("0 of");
+  });
+
+  test("a solution that the page has played does not count", async () => {
+    const page = await open(urlOf("challenge=2"));
+    await page.getByText("Hint").click();
+    await buttonOf(page, "Play the solution").click();
+    await buttonOf(page, "Read at the leader").click();
+    await linkOf(page, "Challenges").click();
+    expect(await scoreOf(page)).toStartWith("0 of");
+  });
+
+  const fill = `for (let size = 1 << 23; size > 0; size >>= 1)
+    try { localStorage.filler = (localStorage.filler ?? "") + "x".repeat(size) } catch {}`;
+  test.each([
+    ["is blocked", "Object.defineProperty(window, 'localStorage', { get() { throw 1 } })", false],
+    ["is full", fill, false],
+    ["holds something else", `localStorage["kvnode-playground"] = '{"a":%&2=<b>&3=1:'`, true],
+  ])("it works with storage that %s", async (_, script, isSaved) => {
+    const page = await open(urlOf("challenges"));
+    await page.addInitScript(script);
+    await page.reload();
+    await solveFirst(page);
+    expect(await scoreOf(page)).toStartWith("1 of");
+    const card = await cardOf(page, "Hand in your solutions").textContent();
+    expect(card).toContain(isSaved ? "also saved" : "cannot save");
+  });
+});
