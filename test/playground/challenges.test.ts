@@ -1,11 +1,144 @@
-import { expect, test } from "bun:test";
-import { CHALLENGES, openingOf } from "../../src/playground/challenges/course.ts";
+import { describe, expect, test } from "bun:test";
+import { isSolved, tryRepair } from "../../src/playground/challenges/attempt.ts";
+import type { Challenge, Choice } from "../../src/playground/challenges/challenge.ts";
+import { CHALLENGES } from "../../src/playground/challenges/course.ts";
 import { movesOf } from "../../src/playground/moves.ts";
 import { Session } from "../../src/playground/session.ts";
+import { byTier, FULL_SUITE, LONG_SUITE } from "../support/tier.ts";
+import { IDEAS, type Idea, logOf } from "./ideas.ts";
+import { OTHER_SOLUTIONS } from "./other-solutions.ts";
+import { RIGHT_REPAIRS } from "./right-repairs.ts";
+import { attempt, countMissing, hasSkipped, search, wander } from "./search.ts";
 
-test.each(CHALLENGES)("the solution of $number reaches its goals", (challenge) => {
-  const { settings, solution, goals } = challenge;
-  const moves = [...openingOf(challenge), ...movesOf(solution)];
-  const { world, findings } = new Session(settings, moves);
-  expect(Object.keys(goals).filter((it) => !goals[it]?.(world, findings, moves))).toEqual([]);
+const DEPTH = byTier({ quick: 0, all: 2, long: 4 });
+const SEARCH_MS_MAX = 600_000;
+
+const numbered = (number: number) => CHALLENGES.find((it) => it.number === number) as Challenge;
+const played = (number: number, script: string) => attempt(numbered(number), movesOf(script));
+const solves = (number: number, script: string) =>
+  isSolved(numbered(number), played(number, script));
+
+function repaired(number: number, choice: number, script = numbered(number).solution) {
+  const challenge = numbered(number);
+  return tryRepair(challenge, played(number, script), challenge.repair.choices[choice] as Choice);
+}
+
+describe.each(CHALLENGES)("challenge $number,", (challenge) => {
+  const { number, solution, repair } = challenge;
+  const { isShown, needs, shortest } = IDEAS[number] as Idea;
+  const others = OTHER_SOLUTIONS[number] ?? [];
+
+  function expectSolution(session: Session) {
+    const moves = session.moves.join("; ");
+    expect(isSolved(challenge, session), moves).toBe(true);
+    expect(isShown(session), moves).toBe(true);
+    expect(countMissing(needs, session.moves), moves).toBe(0);
+  }
+
+  function expectRepairs(session: Session) {
+    for (const [at, choice] of repair.choices.entries()) {
+      const { harm, price } = tryRepair(challenge, session, choice);
+      const what = `${choice.label}, after ${session.moves.join("; ")}`;
+      if (RIGHT_REPAIRS[number]?.includes(at)) {
+        expect(harm, what).toBeUndefined();
+        expect(
+          price.filter(([, before, after]) => before !== after),
+          what,
+        ).not.toEqual([]);
+      } else expect(harm, what).toMatch(/^[A-Z].*\.$/);
+    }
+  }
+
+  test("its solution passes, and shows its idea", () => {
+    const session = played(number, solution);
+    expectSolution(session);
+    expect(hasSkipped(session)).toBe(false);
+  });
+
+  test.if(FULL_SUITE)("only the right repairs pass, and each has a price", () => {
+    expect(RIGHT_REPAIRS[number]?.length).toBeGreaterThan(0);
+    expectRepairs(played(number, solution));
+  });
+
+  test.if(LONG_SUITE)("no right repair passes because a move was skipped", () => {
+    for (const at of RIGHT_REPAIRS[number] ?? [])
+      expect(hasSkipped(repaired(number, at).session)).toBe(false);
+  });
+
+  test.if(LONG_SUITE)(
+    "other solutions pass, and have the same repairs",
+    () => {
+      const detours = [solution, ...others].flatMap((script) =>
+        [1, 2, 3].flatMap((seed) => wander(challenge, script, seed) ?? []),
+      );
+      for (const session of [...others.map((it) => played(number, it)), ...detours]) {
+        expectSolution(session);
+        expectRepairs(session);
+      }
+    },
+    SEARCH_MS_MAX,
+  );
+
+  test.if(FULL_SUITE)(
+    `nothing passes without its idea, up to depth ${DEPTH}`,
+    () => {
+      let fewest: number | undefined;
+      for (const { moves, session } of search(challenge, DEPTH, needs)) {
+        fewest ??= moves.length;
+        expectSolution(session);
+        expectRepairs(session);
+      }
+      expect(fewest).toBe(shortest && shortest <= DEPTH ? shortest : undefined);
+    },
+    SEARCH_MS_MAX,
+  );
+});
+
+describe.if(FULL_SUITE)("pitfalls:", () => {
+  test.each([
+    [3, "read 2 A x local; read 2 B x local"],
+    [3, "read 1 A x local; read 1 B x local"],
+    [3, "play; read 2 B x local; read 2 C y local"],
+    [5, "read 2 A y local; read 2 B x local"],
+    [5, "read 1 A y local; read 1 B x local"],
+    [1, "quorum 0; write 1 A x; quorum 2; erase A"],
+    [1, "play; erase A; erase B; erase C"],
+    [6, "drop A-B-entries; drop A-C-entries; play; read 2 B x local"],
+    [8, "crash A; crash B; promote C; play"],
+    [11, "write 1 A x; hold A-C-entries; play; crash A; crash B; promote C; play"],
+    [14, "crash C; crash D; read 1 A y local; read 1 A x local; play"],
+  ])("challenge %d is not solved by %s", (number, script) => {
+    expect(solves(number, script)).toBe(false);
+  });
+
+  test("a voter that has heard from the new leader says why it ignores the old one", () => {
+    const moves = movesOf("cut A B; promote B; play; write 1 A x; play");
+    const { transcript } = new Session(numbered(10).settings, moves);
+    expect(transcript.join("\n")).toMatch(/C ignores .* from A: it now follows B, in epoch 2/);
+  });
+
+  test("the timeline shows whether the tombstone outlasts the follower's absence", () => {
+    const early = "crash C; delete 1 A x; play; restart C; play";
+    expect(solves(12, early)).toBe(false);
+    expect(logOf(played(12, early))).toContain("C now has a tombstone for x");
+    expect(logOf(played(12, numbered(12).solution))).toMatch(/A removes the tomb.*C restarts/s);
+  });
+
+  test("a wait that happens to be long enough is no repair", () => {
+    const { harm, session } = repaired(2, 0, "play 1; play 1; read 1 B x local");
+    expect(harm).toMatch(/by luck.*read “no x” at C/);
+    expect(session.findings.ownWrites?.state).toBe("broken");
+  });
+
+  test("the repair of a crashed worker runs until each partition has all its replicas", () => {
+    const { world } = repaired(14, 1).session;
+    expect(new Set(world.leaders.map(({ partition }) => partition)).size).toBe(8);
+    const members = world.cluster?.assignments.map((it) =>
+      it.members
+        .map(({ worker }) => worker[0])
+        .sort()
+        .join(""),
+    );
+    expect(members).toEqual(Array(8).fill("ABD"));
+  });
 });

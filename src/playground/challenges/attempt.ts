@@ -1,5 +1,5 @@
 /** Judges a learner's attack on a challenge, and replays it with a repair. */
-import type { ClientOperation } from "../history.ts";
+import { movesOf } from "../moves.ts";
 import { Session } from "../session.ts";
 import type { SteeredWorld } from "../steered-world.ts";
 import type { Challenge, Choice } from "./challenge.ts";
@@ -16,9 +16,12 @@ export function allows({ controls }: Challenge, move: string): boolean {
 /** Whether the page lets a learner make these moves. A link can contain any others. */
 export function keepsRules(challenge: Challenge, moves: readonly string[]): boolean {
   const opening = openingOf(challenge);
+  const { reader = "1", keys = ["x"] } = challenge;
+  const key = `[${keys.join("")}]`;
+  const foreign = new RegExp(`^(read (?!${reader} . ${key} local)|(write|delete) (?!1 . ${key}))`);
   return (
     opening.every((move, at) => move === moves[at]) &&
-    moves.slice(opening.length).every((move) => allows(challenge, move))
+    moves.slice(opening.length).every((move) => allows(challenge, move) && !foreign.test(move))
   );
 }
 
@@ -28,30 +31,46 @@ export function isSolved(challenge: Challenge, { world, findings, moves }: Sessi
 }
 
 export interface Trial {
-  /** The replay. */
+  /** The replay: of the learner's moves, or of the given solution if only that does harm. */
   readonly session: Session;
   /** What is still wrong. Undefined if the repair works. */
   readonly harm: string | undefined;
   readonly price: readonly (readonly [what: string, before: string, after: string])[];
 }
 
+/**
+ * A wrong repair can survive one attack by luck: a message arrives during a wait, or a move names
+ * a message that no longer exists. So it must also survive the given solution, which holds them.
+ */
 export function tryRepair(challenge: Challenge, attack: Session, choice: Choice): Trial {
-  const { harm, measures = {} } = challenge.repair;
-  const settings = { ...challenge.settings, ...choice.settings };
-  const session = new Session(settings, choice.rewrite?.(attack.moves) ?? attack.moves);
+  const own = replay(challenge, attack, choice);
+  if (own.harm !== undefined) return own;
+  const moves = [...openingOf(challenge), ...movesOf(challenge.solution)];
+  if (runWith(challenge, moves, choice).harm === undefined) return own;
+  const other = replay(challenge, new Session(challenge.settings, moves), choice);
+  return { ...other, harm: `It survives your moves by luck, but not these. ${other.harm}` };
+}
+
+function runWith({ settings, repair }: Challenge, moves: readonly string[], choice: Choice) {
+  const session = new Session(
+    { ...settings, ...choice.settings },
+    choice.rewrite?.(moves) ?? moves,
+  );
   session.make("play");
   while (session.world.history.pending.length > 0 && !session.limit) session.make("wait");
+  return { session, harm: repair.harm(session.world, session.findings, session.moves) };
+}
+
+function replay(challenge: Challenge, attack: Session, choice: Choice): Trial {
+  const { measures = {} } = challenge.repair;
+  const { session, harm } = runWith(challenge, attack.moves, choice);
   const looks = Object.entries({ Writes: outcomesOf(false), Reads: outcomesOf(true), ...measures });
   const price = looks.map(([what, look]) => {
     const of = ({ world, findings, moves }: Session) =>
       (look as (typeof measures)[string])(world, findings, moves);
     return [what, of(attack), of(session)] as const;
   });
-  return {
-    session,
-    harm: harm(session.world, session.findings, session.moves),
-    price: price.filter(([, before, after]) => before || after),
-  };
+  return { session, harm, price: price.filter(([, before, after]) => before || after) };
 }
 
 /** How many of these requests failed, or else how long the slowest took. */
@@ -59,7 +78,7 @@ const outcomesOf = (areReads: boolean) => (world: SteeredWorld) => {
   const all = world.history.operations.filter(({ kind }) => (kind === "read") === areReads);
   const failed = all.filter(({ outcome }) => outcome !== undefined && outcome !== "ok").length;
   if (failed > 0) return `${failed} of ${all.length} failed`;
-  const times = all.flatMap((it: ClientOperation) => latencyMsOf(world, it) ?? []);
+  const times = all.flatMap((it) => latencyMsOf(world, it) ?? []);
   if (times.length < all.length) return "no reply yet";
   return all.length > 0 ? `${times.reduce((most, ms) => Math.max(most, ms))} ms` : "";
 };

@@ -38,7 +38,7 @@ export interface Challenge {
   readonly lights: readonly LightName[];
   readonly goals: Readonly<Record<string, Goal>>;
   readonly hint: string;
-  /** The moves after the opening. */
+  /** The moves after the opening. They must also defeat every wrong repair. */
   readonly solution: string;
   readonly lesson: string;
   /** In the first edition of *Designing Data-Intensive Applications*. */

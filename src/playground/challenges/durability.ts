@@ -2,6 +2,7 @@
 import { movesOf } from "../moves.ts";
 import { Session } from "../session.ts";
 import { type SteeredWorld, THREE } from "../steered-world.ts";
+import { sentenceOf } from "../timeline.ts";
 import type { Challenge, Chapter } from "./challenge.ts";
 import { acknowledged, breaks, CALM_LATENCY, harmTo, LOSS, quorumOf, replacing } from "./parts.ts";
 
@@ -27,10 +28,12 @@ const QUORUM_ZERO: Challenge = {
         effect: "It returns as a follower, and discards what the new leader does not have.",
         rewrite: (moves) => [...moves, "restart A", "play"],
       },
-      quorumOf(
-        1,
-        "The OK waits for a second copy. A write may still be lost, but not after an OK.",
-      ),
+      {
+        label: "Set the quorum to 1, and elect without force",
+        effect: "The OK waits for a second copy. A write may still be lost, but not after an OK.",
+        settings: { writeQuorum: 1 },
+        rewrite: replacing(/^force/, "promote"),
+      },
     ],
     measures: CALM_LATENCY,
   },
@@ -43,7 +46,7 @@ const TWO_DISKS: Challenge = {
     "The quorum is 1, and D is down for maintenance. Show that two broken disks are enough to " +
     "lose a write that got its OK.",
   settings: { ...THREE, nodes: 4 },
-  opening: "crash D; write 1 A x",
+  opening: "crash D; wait; write 1 A x",
   controls: ["erase"],
   lights: ["kept"],
   goals: {
@@ -71,17 +74,26 @@ const TWO_DISKS: Challenge = {
   },
 };
 
-const timedOut = ({ history }: SteeredWorld) =>
-  history.operations.find(({ kind, outcome }) => kind === "write" && outcome === "unknown");
+/** The write, unless it has ended in another way, as it does when its connections break. */
+const timedOut = ({ history, timeline }: SteeredWorld) =>
+  timeline.events.some((it) => it.kind === "arrived" && it.message.text.startsWith("timed out"))
+    ? history.operations[0]
+    : undefined;
 
-/** Inserts a move where the write has just timed out. */
+const checkOf = ({ history }: SteeredWorld) =>
+  history.succeeded("read").find(({ client }) => client === "1");
+
+/** Reads where the write has just timed out. If that fails, reads again once nothing is held. */
 const afterTimeout = (move: string) => (moves: readonly string[]) => {
   const session = new Session(THREE);
   const last = moves.findIndex((it) => {
     session.make(it);
     return timedOut(session.world);
   });
-  return moves.toSpliced(last + 1, 0, move);
+  for (const it of [move, ...moves.slice(last + 1), "play"]) session.make(it);
+  if (checkOf(session.world)) return session.moves;
+  const held = session.world.traffic.flights.filter(({ isHeld }) => isHeld);
+  return [...session.moves, ...held.map(({ id }) => `release ${id}`), "play", move];
 };
 
 const TIMEOUT: Challenge = {
@@ -111,8 +123,8 @@ const TIMEOUT: Challenge = {
   section: "chapter 8, Unreliable Networks",
   repair: {
     question: "After the timeout, how can client 1 find out what became of its write?",
-    harm: ({ history }) => {
-      const check = history.succeeded("read").find(({ client }) => client === "1");
+    harm: (world) => {
+      const check = checkOf(world);
       if (check === undefined) return "Client 1 still does not know that x = 1 was stored.";
       return check.value
         ? undefined
@@ -126,7 +138,7 @@ const TIMEOUT: Challenge = {
       },
       quorumOf(2, "A larger quorum makes a timeout more likely, and says no more about it."),
       {
-        label: "Send a linearizable read to the leader",
+        label: "Send linearizable reads until one succeeds",
         effect: "The leader answers only when a quorum has the write, so the answer is final.",
         rewrite: afterTimeout("read 1 A x linearizable"),
       },
@@ -173,6 +185,12 @@ const TOMBSTONE: Challenge = {
         rewrite: replacing(/^delete .*/, "$&; $&"),
       },
     ],
+    measures: {
+      "The leader stores the tombstone": ({ timeline: { events } }) => {
+        const end = events.find((it) => sentenceOf(it).startsWith("A removes the tombstone"));
+        return end ? `until ${(end.atMs / 1_000).toFixed(1)} s` : "for the whole run";
+      },
+    },
   },
 };
 

@@ -157,7 +157,11 @@ const TOO_FEW_VOTES: Challenge = {
         rewrite: replacing(/^promote .*/, "wait; $&"),
       },
     ],
-    measures: LEADERS,
+    measures: {
+      ...LEADERS,
+      "Votes that candidates wait for": ({ timeline: { events } }) =>
+        `${events.filter((it) => it.kind === "arrived" && it.fate?.why === "counts the vote").length}`,
+    },
   },
 };
 

@@ -1,5 +1,5 @@
 /** The chapter on what readers see while followers are behind. */
-import { THREE } from "../steered-world.ts";
+import { type SteeredWorld, THREE } from "../steered-world.ts";
 import type { Challenge, Chapter } from "./challenge.ts";
 import {
   acknowledged,
@@ -11,6 +11,19 @@ import {
   replacing,
   WAIT_BEFORE_READING,
 } from "./parts.ts";
+
+const READ_COSTS = {
+  "Nodes that serve the reads": ({ history }: SteeredWorld) =>
+    [...new Set(history.succeeded("read").map(({ node }) => node))].sort().join(", ") || "none",
+  // A wait for a message that is overdue takes no simulated time, so the latency can hide it.
+  "Reads that have to wait": ({ history, timeline }: SteeredWorld) => {
+    const order = timeline.events.flatMap((it) =>
+      it.kind === "arrived" ? it.message.request : [],
+    );
+    const reads = history.operations.filter(({ kind }) => kind === "read");
+    return `${reads.filter(({ request }) => order[order.indexOf(request) + 1] !== request).length}`;
+  },
+};
 
 const OWN_WRITE: Challenge = {
   number: 2,
@@ -41,10 +54,7 @@ const OWN_WRITE: Challenge = {
         rewrite: replacing(/^read 1 ./, "read 1 A"),
       },
     ],
-    measures: {
-      "Reads that the leader serves": ({ history }) =>
-        `${history.succeeded("read").filter(({ node }) => node === "A").length}`,
-    },
+    measures: READ_COSTS,
   },
 };
 
@@ -81,6 +91,7 @@ const BACKWARD: Challenge = {
       quorumOf(2, "A quorum delays only the writer's OK. The copies still arrive one by one."),
       READ_MY_VERSION,
     ],
+    measures: READ_COSTS,
   },
 };
 
@@ -110,8 +121,8 @@ const ANSWER_FIRST: Challenge = {
         !second.value,
     ),
   },
-  hint: "Deliver y to C, so that it overtakes x. At C, read y and then x.",
-  solution: "deliver A-C-entries-2; read 2 C y local; read 2 C x local",
+  hint: "Hold x on its way to C, and press Play, so that y overtakes it. At C, read y and then x.",
+  solution: "hold A-C-entries; play; read 2 C y local; read 2 C x local",
   lesson: "Writes that travel separately can arrive in any order, so an effect can come first.",
   section: "chapter 5, Consistent Prefix Reads",
   repair: {
@@ -127,6 +138,7 @@ const ANSWER_FIRST: Challenge = {
       },
       READ_MY_VERSION,
     ],
+    measures: READ_COSTS,
   },
 };
 

@@ -29,15 +29,20 @@ function sentWithout(world: SteeredWorld, lane: Lane): ClientOperation[] {
 }
 
 /** Such a request fails for a reason that has nothing to do with partitions. */
-function hasLostItsNode(world: SteeredWorld, { node, invokedAt }: ClientOperation): boolean {
+function hasLostItsNode(
+  world: SteeredWorld,
+  { node, invokedAt, outcome }: ClientOperation,
+): boolean {
   const crashedAt = world.crashedAt.get(node) ?? 0;
-  return !world.isRunning(node) || crashedAt > invokedAt;
+  return outcome !== "ok" && (!world.isRunning(node) || crashedAt > invokedAt);
 }
 
 const hasFailed = ({ outcome }: ClientOperation) => outcome !== undefined && outcome !== "ok";
 /** The worker that the controller has chosen to lead the partition of x. */
 const ownerOfX = (world: SteeredWorld) =>
   laneOf(world.cluster?.assignments[world.partitionOf("x")]?.primary ?? "");
+const isOnlyOwnerDown = (world: SteeredWorld) =>
+  !world.isRunning(ownerOfX(world)) && runningWorkers(world).length === FOUR.nodes - 1;
 
 function harmToX(world: SteeredWorld): string | undefined {
   const last = world.history.operations.findLast(
@@ -108,7 +113,7 @@ const CRASH: Challenge = {
   keys: ["x", "y"],
   lights: [],
   goals: {
-    "The worker that has x crashes": (world) => !world.isRunning(ownerOfX(world)),
+    "Only the worker that has x is down": isOnlyOwnerDown,
     "A read of x at another worker fails": (world) =>
       sentWithout(world, ownerOfX(world)).some((it) => it.key === "x" && hasFailed(it)),
     "A read of y still works": (world) =>
@@ -150,7 +155,8 @@ const NO_CONTROLLER: Challenge = {
     "The controller crashes": (world) => !world.isRunning(CONTROLLER),
     "A write of x still gets its OK": (world) =>
       sentWithout(world, CONTROLLER).some(({ outcome }) => outcome === "ok"),
-    "The leader of x crashes, and a write at another worker fails": (world) =>
+    "Of the workers, only the leader of x is down": isOnlyOwnerDown,
+    "A write at another worker fails": (world) =>
       !world.isRunning(CONTROLLER) && sentWithout(world, ownerOfX(world)).some(hasFailed),
   },
   hint: "Crash the controller, write x and press Play. Crash C, write x at A and press Play.",
