@@ -15,6 +15,8 @@ const CLIENT_TIMEOUT_MS = 5_000;
 
 /** Each step looks at every message in flight. */
 const [PENDING_MAX, FLIGHTS_MAX] = [20, 200];
+/** Each step also looks at every key, and each key adds lines to the cards of its workers. */
+const CLUSTER_KEYS_MAX = 4;
 
 const REASONS: Partial<Record<ErrorCode, string>> = {
   not_leader: "I do not lead",
@@ -98,6 +100,8 @@ export function send(world: SteeredWorld, { text, perform, client, node, parts }
   const { process } = world.machine(node);
   need(history.pending.length < PENDING_MAX, `${PENDING_MAX} requests wait already; press Play`);
   need(world.traffic.flights.length < FLIGHTS_MAX, "too many messages are in flight; press Play");
+  const { size } = history.keys.union(new Set(parts.map(({ key }) => key)));
+  need(!world.cluster || size <= CLUSTER_KEYS_MAX, "there are too many keys; use an earlier one");
   const request = history.stamp();
   const shared = {
     client,

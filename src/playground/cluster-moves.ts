@@ -60,7 +60,8 @@ function sendCrowd(world: SteeredWorld, kind: Crowd["kind"]): void {
 export function isSettling(world: SteeredWorld, cluster: SteeredCluster): boolean {
   const reaches = (one: Lane, other: Lane) =>
     world.isRunning(one) && world.isRunning(other) && !world.isCut(one, other);
-  const reconnects = world.leaders.some(({ lane, partition, leader }) =>
+  const { leaders } = world;
+  const reconnects = leaders.some(({ lane, partition, leader }) =>
     leader.followerSlots.some(({ index, slot }) => {
       const member = cluster.assignments[partition]?.members.find((it) => it.slot === slot);
       return (
@@ -84,7 +85,7 @@ export function isSettling(world: SteeredWorld, cluster: SteeredCluster): boolea
   return (
     isMisjudged ||
     state.partitions.some((it) => {
-      const isLed = world.leaders.some(({ partition }) => partition === it.partition);
+      const isLed = leaders.some(({ partition }) => partition === it.partition);
       const status = partitionStatus(state, it).state;
       return !isAtRest.includes(status) || (status === "ok" && !isLed);
     })

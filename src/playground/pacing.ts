@@ -10,7 +10,7 @@ const PLAY = { msMax: 6_000, stepsMax: 100 };
 export function isBusy(world: SteeredWorld): boolean {
   const { traffic, history, lanes, settings } = world;
   if (world.elapsedMs >= TIME_MS_MAX) return false;
-  if (traffic.free().length > 0) return true;
+  if (traffic.firstFree() !== undefined) return true;
   const held = traffic.flights.filter(({ isHeld }) => isHeld);
   if (held.length === 0 && history.pending.length > 0) return true;
   if (held.some(({ id }) => !/entries|acknowledge|request-|reply/.test(id))) return false;

@@ -8,6 +8,8 @@ import { type Settings, SteeredWorld, TIME_MS_MAX } from "./steered-world.ts";
 import { sentenceOf } from "./timeline.ts";
 
 export const MOVES_MAX = 500;
+/** Bounds the work of a replay, because one move in a cluster can cause hundreds of messages. */
+const CLUSTER_EVENTS_MAX = 25_000;
 
 export class Session {
   readonly world: SteeredWorld;
@@ -31,6 +33,9 @@ export class Session {
   get limit(): string | undefined {
     const advice = "Go back in time, or start over.";
     if (this.moves.length >= MOVES_MAX) return `This is the limit of ${MOVES_MAX} moves. ${advice}`;
+    if (this.world.isPartitioned && this.world.timeline.events.length >= CLUSTER_EVENTS_MAX) {
+      return `This is the limit on the messages of a cluster. ${advice}`;
+    }
     if (this.world.elapsedMs < TIME_MS_MAX) return undefined;
     return `This is the limit of ${TIME_MS_MAX / 1_000} simulated seconds. ${advice}`;
   }

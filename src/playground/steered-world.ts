@@ -71,7 +71,7 @@ export class SteeredWorld {
   /** Whether it is a cluster with more than one partition. */
   readonly isPartitioned: boolean;
   readonly #members: readonly PlaygroundMember[];
-  readonly #partitionsOfKeys = new Map<string, number>();
+  readonly #partitionsOfKeys: Record<string, number> = {};
   #settledNews = 0;
 
   constructor(settings: Settings) {
@@ -108,16 +108,19 @@ export class SteeredWorld {
 
   /** The nodes that act as leader of any partition, the latest first. */
   get leaders() {
-    const leaders = this.lanes.flatMap((lane) =>
-      [...this.groupsAt(lane)].flatMap(([partition, { leader }]) =>
-        leader ? { lane, partition, leader } : [],
-      ),
-    );
-    return leaders.sort((one, other) => other.leader.epoch - one.leader.epoch);
+    return this.leadersOf();
   }
 
-  leadersOf(key: string) {
-    return this.leaders.filter(({ partition }) => partition === this.partitionOf(key));
+  leadersOf(key?: string) {
+    const wanted = key === undefined ? undefined : this.partitionOf(key);
+    const leaders = [];
+    for (const lane of this.lanes) {
+      for (const [partition, { leader }] of this.groupsAt(lane)) {
+        if (leader && partition === (wanted ?? partition))
+          leaders.push({ lane, partition, leader });
+      }
+    }
+    return leaders.sort((one, other) => other.leader.epoch - one.leader.epoch);
   }
 
   /** The key that a letter in a move stands for. */
@@ -127,17 +130,15 @@ export class SteeredWorld {
 
   /** A group has only partition 0. */
   partitionOf(key: string): number {
-    const identity = {
-      partitions: this.settings.cluster?.partitions ?? 1,
-      hashTags: true,
-    } as const;
-    return this.#partitionsOfKeys.getOrInsertComputed(key, () => partitionIn(identity, key));
+    const partitions = this.settings.cluster?.partitions ?? 1;
+    this.#partitionsOfKeys[key] ??= partitionIn({ partitions, hashTags: true }, key);
+    return this.#partitionsOfKeys[key];
   }
 
   /** Of several partitions, the diagram shows only those with a key that a client has used. */
   watches(partition: number): boolean {
-    const { keys } = this.history;
-    return !this.isPartitioned || keys.values().some((key) => this.partitionOf(key) === partition);
+    for (const key of this.history.keys) if (this.partitionOf(key) === partition) return true;
+    return !this.isPartitioned;
   }
 
   /** Whether it is a worker that has not been added yet. */
@@ -180,7 +181,7 @@ export class SteeredWorld {
   }
 
   isCut(one: Lane, other: Lane): boolean {
-    return this.cuts.has(linkOf(one, other));
+    return this.cuts.size > 0 && this.cuts.has(linkOf(one, other));
   }
 
   /** Lets time pass until `isDone`, at most `ms`. Due messages arrive if `mayArrive` agrees. */
@@ -189,7 +190,7 @@ export class SteeredWorld {
     const endMs = Math.min(clock.nowMs() + ms, FORMING_MS + TIME_MS_MAX);
     for (this.#settle(); !isDone(); this.#settle()) {
       const nowMs = clock.nowMs();
-      const due = traffic.free().find((flight) => flight.leg.dueMs <= nowMs && mayArrive(flight));
+      const due = traffic.firstFree((flight) => flight.leg.dueMs <= nowMs && mayArrive(flight));
       if (due !== undefined) traffic.land(due);
       else if (!clock.runUntilNow(() => clock.nowMs() > nowMs, endMs - nowMs)) {
         clock.skip(endMs - nowMs);
@@ -204,7 +205,7 @@ export class SteeredWorld {
     for (;;) {
       clock.advanceNow(0);
       traffic.sweep();
-      const rushed = traffic.free().find(({ isRushed }) => isRushed);
+      const rushed = traffic.firstFree(({ isRushed }) => isRushed);
       if (rushed === undefined) break;
       traffic.land(rushed);
     }
@@ -265,5 +266,5 @@ export class SteeredWorld {
 }
 
 export function linkOf(one: Lane, other: Lane): string {
-  return [one, other].sort().join(" ");
+  return one < other ? `${one} ${other}` : `${other} ${one}`;
 }

@@ -43,7 +43,11 @@ export class Traffic {
     const name = `${sent.from}-${sent.to}-${sent.isRoutine ? "routine" : type}`;
     const ordinal = (this.#ordinals.get(name) ?? 0) + 1;
     this.#ordinals.set(name, ordinal);
-    const flight = { ...sent, id: `${name}-${ordinal}`, isHeld: false };
+    const id = `${name}-${ordinal}`;
+    // A spread would give flights many shapes, which slows the search that follows each step.
+    const { from, to, text, tone, frame, leg, isRushed = false, isRoutine = false } = sent;
+    const flight = { id, from, to, text, tone, frame, leg, isHeld: false, isRushed, isRoutine };
+    if (sent.request !== undefined) Object.assign(flight, { request: sent.request });
     this.flights.push(flight);
     this.#timeline.add({ kind: "sent", message: flight });
     // The clock stops only where a timer is due.
@@ -71,13 +75,11 @@ export class Traffic {
     for (const each of [...this.ahead(flight), flight]) each.isRushed = true;
   }
 
-  /** The messages that nothing but time keeps from arriving. */
-  free(): Flight[] {
-    const queues = new Set<object>();
-    return this.flights.filter(({ leg, isHeld }) => {
-      const isFirst = !queues.has(leg.queue);
-      queues.add(leg.queue);
-      return isFirst && !isHeld && leg.obstacle() === undefined;
+  /** The first such message that nothing but time keeps from arriving. */
+  firstFree(matches = (_flight: Flight): unknown => true): Flight | undefined {
+    return this.flights.find((flight) => {
+      if (flight.isHeld || !matches(flight) || flight.leg.obstacle() !== undefined) return false;
+      return this.flights.find(({ leg }) => leg.queue === flight.leg.queue) === flight;
     });
   }
 

@@ -1,11 +1,12 @@
 import { describe, expect, test } from "bun:test";
+import { CLUSTER } from "../../src/playground/cluster.ts";
 import { findNoOrder } from "../../src/playground/lights.ts";
 import { BadLink, fragmentOf, gameOf } from "../../src/playground/link.ts";
-import { movesOf } from "../../src/playground/moves.ts";
+import { isMove, movesOf } from "../../src/playground/moves.ts";
 import { MOVES_MAX, Session } from "../../src/playground/session.ts";
 import { type Settings, THREE } from "../../src/playground/steered-world.ts";
-import { byTier } from "../support/tier.ts";
-import { playRandomly } from "./random-moves.ts";
+import { byTier, LONG_SUITE } from "../support/tier.ts";
+import { playClusterRandomly, playRandomly } from "./random-moves.ts";
 
 const played = (script: string, settings: Settings = THREE) =>
   new Session(settings, movesOf(script));
@@ -51,6 +52,12 @@ test.each([
   const session = new Session(THREE, Array(MOVES_MAX + 1).fill(move));
   expect(session.limit).toContain(unit);
   expect(session.moves.length).toBeLessThanOrEqual(MOVES_MAX);
+});
+
+test.if(LONG_SUITE)("a cluster limits its keys and its messages", () => {
+  const session = played(`batch 1 A abc; batch 1 A de; ${"crowd even;".repeat(100)}`, CLUSTER);
+  expect(session.transcript.join()).toContain("too many keys");
+  expect(session.limit).toContain("messages");
 });
 
 describe("links", () => {
@@ -106,4 +113,34 @@ test.each(FIRST_SEEDS)("random moves from seed %d keep the guarantees", (first) 
     acknowledged += world.history.succeeded("write").length;
   }
   expect(acknowledged).toBeGreaterThan(RUNS);
+});
+
+const CLUSTER_RUNS = byTier({ quick: 1, all: 10, long: 1_000 });
+const CLUSTER_SEEDS = Array.from({ length: CLUSTER_RUNS }, (_, at) => at + 1);
+
+test.each(CLUSTER_SEEDS)("random moves in cluster %d keep the guarantees", (seed) => {
+  const { session, isSafe } = playClusterRandomly(seed);
+  const { world } = session;
+  expect(session.moves.filter((it) => !isMove(it))).toEqual([]);
+  const before = session.findings;
+  const make = (script: string) => {
+    for (const move of movesOf(script)) session.make(move);
+  };
+  make("heartbeats off; clients off");
+  for (const { id, isHeld } of world.traffic.flights) if (isHeld) make(`release ${id}`);
+  for (const it of "ABCDE") make(`free ${it}; point ${it} ${it}`);
+  for (const it of world.lanes) make(`reconnect ${it}; resume ${it}; restart ${it}`);
+  make("play; play; read 1 A x linearizable; read 1 B y linearizable; play; play");
+  expect(world.errors).toEqual([]);
+  expect(session.limit).toBeUndefined();
+  const after = session.findings;
+  if (!isSafe) return;
+  const { operations } = world.history;
+  const isStrict = ({ level = "linearizable" }) => level === "linearizable";
+  const broken = [before, after, { strict: findNoOrder(operations.filter(isStrict)) }]
+    .flatMap((findings) => Object.values(findings))
+    // Only a read that may be stale can break a light.
+    .filter((it) => it?.state === "broken" && it.proof.every(isStrict));
+  expect(broken).toEqual([]);
+  expect(operations.slice(-2).map(({ outcome }) => outcome)).toEqual(["ok", "ok"]);
 });

@@ -1,10 +1,13 @@
 /** Plays one game: makes moves, animates those with several steps, and goes back in time. */
 import type { Game } from "../../playground/link.ts";
-import { Session } from "../../playground/session.ts";
+import type { Session } from "../../playground/session.ts";
 import type { Settings } from "../../playground/steered-world.ts";
+import { prepare, sessionOf } from "./replays.ts";
 
 /** Steps get faster, because an election of six nodes has dozens. */
 const STEP_MS = { first: 600, least: 120, factor: 0.88 };
+/** The page draws a move before it prepares to undo it. */
+const UNDO_AFTER_MS = 300;
 
 export class Player {
   readonly game: Game;
@@ -13,14 +16,25 @@ export class Player {
   future: string[] = [];
   changed = () => {};
   #animation: { steps: Generator<void>; isScript: boolean; timer: number } | undefined;
+  #replay: AbortController | undefined;
+  #target = 0;
 
   constructor(game: Game) {
     this.game = game;
-    this.session = new Session(game.settings, game.moves);
+    this.session = sessionOf(game);
   }
 
   get isPlaying(): boolean {
     return this.#animation !== undefined;
+  }
+
+  get isReplaying(): boolean {
+    return this.#replay?.signal.aborted === false;
+  }
+
+  /** The number of moves made, or the number that the running replay will end with. */
+  get position(): number {
+    return this.isReplaying ? this.#target : this.session.moves.length;
   }
 
   get isScripted(): boolean {
@@ -32,6 +46,7 @@ export class Player {
     this.future = [];
     if (move === "play") this.#animate(this.session.stepsOf(move), false);
     else this.session.make(move);
+    this.#prepareUndo();
     this.changed();
   }
 
@@ -43,11 +58,19 @@ export class Player {
     this.changed();
   }
 
-  /** Starts a new session with these moves. */
-  replay(moves: readonly string[], change: Partial<Settings> = {}): void {
+  /** Starts a new session with these moves. With partitions, it appears only when it is ready. */
+  replay(moves: readonly string[], change: Partial<Settings> = {}, future: string[] = []): void {
     this.stop();
-    this.future = [];
-    this.session = new Session({ ...this.session.world.settings, ...change }, moves);
+    const game = { settings: { ...this.session.world.settings, ...change }, moves };
+    const show = () => {
+      this.session = sessionOf(game);
+      this.future = future;
+      this.#prepareUndo();
+      this.changed();
+    };
+    this.#target = moves.length;
+    if (game.settings.cluster?.partitions) this.#replay = prepare(game, show);
+    else show();
     this.changed();
   }
 
@@ -55,18 +78,24 @@ export class Player {
   seek(count: number): void {
     this.stop();
     const all = [...this.session.moves, ...this.future];
-    this.replay(all.slice(0, count));
-    this.future = all.slice(count);
+    this.replay(all.slice(0, count), {}, all.slice(count));
   }
 
   /** Pauses the learner's Play where it is, but skips to the end of prepared moves. */
   stop(): void {
+    this.#replay?.abort();
     if (this.#animation === undefined) return;
     const { steps, isScript, timer } = this.#animation;
     this.#animation = undefined;
     clearTimeout(timer);
     if (isScript) for (const _ of steps);
     this.changed();
+  }
+
+  #prepareUndo(): void {
+    const { world, moves } = this.session;
+    if (!world.isPartitioned) return;
+    prepare({ settings: world.settings, moves: moves.slice(0, -1) }, undefined, UNDO_AFTER_MS);
   }
 
   *#stepsOfFuture(): Generator<void> {

@@ -1,6 +1,6 @@
 /** The center of the page: the diagram, and a line that says what has just happened. */
 import type { ComponentChildren } from "preact";
-import { useLayoutEffect, useRef } from "preact/hooks";
+import { useContext, useLayoutEffect, useRef } from "preact/hooks";
 import type { Finding } from "../../playground/lights.ts";
 import type { Session } from "../../playground/session.ts";
 import { statusOf } from "../../playground/status.ts";
@@ -8,6 +8,7 @@ import { type Message, nameOf } from "../../playground/timeline.ts";
 import { Button } from "../parts/controls.tsx";
 import { ClusterMap } from "./cluster-map.tsx";
 import { Diagram } from "./diagram.tsx";
+import { PlayerContext } from "./move-button.tsx";
 import type { Offers } from "./node-actions.ts";
 
 interface StageProps {
@@ -22,13 +23,14 @@ interface StageProps {
 }
 
 export function Stage({ broken, children, ...rest }: StageProps) {
+  const { isReplaying } = useContext(PlayerContext);
   return (
-    <section class="card stage" aria-label="The simulation">
+    <section class="card stage" aria-label="The simulation" aria-busy={isReplaying}>
       {children}
       <ClusterMap world={rest.session.world} hasClients={rest.offers("write")} />
       <Diagram {...rest} proof={broken?.proof.map(({ request }) => request) ?? []} />
       <p class="latest" role="status">
-        {rest.session.limit ?? statusOf(rest.session)}
+        {isReplaying ? "Replaying your moves…" : (rest.session.limit ?? statusOf(rest.session))}
         {broken && <span class="alarm tone-bad">✗ {broken.sentence}</span>}
       </p>
     </section>
