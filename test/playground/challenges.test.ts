@@ -10,7 +10,7 @@ import { OTHER_SOLUTIONS } from "./other-solutions.ts";
 import { RIGHT_REPAIRS } from "./right-repairs.ts";
 import { attempt, countMissing, hasSkipped, search, wander } from "./search.ts";
 
-const DEPTH = byTier({ quick: 0, all: 2, long: 4 });
+const DEPTH = byTier({ quick: 0, all: 1, long: 4 });
 const SEARCH_MS_MAX = 600_000;
 
 const numbered = (number: number) => CHALLENGES.find((it) => it.number === number) as Challenge;
@@ -27,6 +27,8 @@ describe.each(CHALLENGES)("challenge $number,", (challenge) => {
   const { number, solution, repair } = challenge;
   const { isShown, needs, shortest } = IDEAS[number] as Idea;
   const others = OTHER_SOLUTIONS[number] ?? [];
+  // A cluster takes several times as long to start as a group.
+  const isAffordable = challenge.settings.cluster ? LONG_SUITE : FULL_SUITE;
 
   function expectSolution(session: Session) {
     const moves = session.moves.join("; ");
@@ -55,7 +57,7 @@ describe.each(CHALLENGES)("challenge $number,", (challenge) => {
     expect(hasSkipped(session)).toBe(false);
   });
 
-  test.if(FULL_SUITE)("only the right repairs pass, and each has a price", () => {
+  test.if(isAffordable)("only the right repairs pass, and each has a price", () => {
     expect(RIGHT_REPAIRS[number]?.length).toBeGreaterThan(0);
     expectRepairs(played(number, solution));
   });
@@ -79,7 +81,7 @@ describe.each(CHALLENGES)("challenge $number,", (challenge) => {
     SEARCH_MS_MAX,
   );
 
-  test.if(FULL_SUITE)(
+  test.if(isAffordable)(
     `nothing passes without its idea, up to depth ${DEPTH}`,
     () => {
       let fewest: number | undefined;
@@ -106,6 +108,7 @@ describe.if(FULL_SUITE)("pitfalls:", () => {
     [6, "drop A-B-entries; drop A-C-entries; play; read 2 B x local"],
     [8, "crash A; crash B; promote C; play"],
     [11, "write 1 A x; hold A-C-entries; play; crash A; crash B; promote C; play"],
+    [14, "crash C; read 1 A y local; crash A; read 1 A x local; restart A"],
     [14, "crash C; crash D; read 1 A y local; read 1 A x local; play"],
   ])("challenge %d is not solved by %s", (number, script) => {
     expect(solves(number, script)).toBe(false);
@@ -122,6 +125,20 @@ describe.if(FULL_SUITE)("pitfalls:", () => {
     expect(solves(12, early)).toBe(false);
     expect(logOf(played(12, early))).toContain("C now has a tombstone for x");
     expect(logOf(played(12, numbered(12).solution))).toMatch(/A removes the tomb.*C restarts/s);
+  });
+});
+
+describe.if(LONG_SUITE)("replays:", () => {
+  test.each([
+    [1, 2, /A>1 refused: too few followers/],
+    [7, 0, /A restarts.*A now has no x/s],
+    [8, 0, /C cannot become leader: too few votes/],
+    [8, 1, /B restarts.*B now has no x/s],
+    [12, 2, /A>1 OK, there was no x/],
+    [15, 1, /C crashes.*The controller makes . the leader.*A>1 OK/s],
+    [17, 0, /refused: keys in two partitions/],
+  ])("in challenge %d, choice %d has the effect that it describes", (number, choice, pattern) => {
+    expect(logOf(repaired(number, choice).session)).toMatch(pattern);
   });
 
   test("a wait that happens to be long enough is no repair", () => {

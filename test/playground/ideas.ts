@@ -52,7 +52,7 @@ export const IDEAS: Readonly<Record<number, Idea>> = {
   // The OK rests on one follower, and the read goes to the other.
   2: {
     shortest: 3,
-    needs: ["read"],
+    needs: [`${TIME}; read`],
     isShown: inOrder("([BC]) now has x", "A>1 OK", "(?!\\1)[BC]>1 no x"),
   },
   // Two followers lag by different amounts.
@@ -72,7 +72,7 @@ export const IDEAS: Readonly<Record<number, Idea>> = {
   // Only two nodes ever had the write, and exactly those were erased.
   1: {
     shortest: 4,
-    needs: ["erase"],
+    needs: ["erase", TIME],
     isShown: (session) => {
       const lanesOf = (pattern: RegExp) => [...new Set(logOf(session).match(pattern))].sort();
       const holders = lanesOf(/^.(?= now has x)/gm);
@@ -80,10 +80,11 @@ export const IDEAS: Readonly<Record<number, Idea>> = {
     },
   },
   // The leader gave up waiting, and the write is there all the same.
-  6: { needs: ["read"], isShown: inOrder("A>1 timed out", "[BC]>2 x = 1") },
+  6: { needs: [`${TIME}; read . [BC]`], isShown: inOrder("A>1 timed out", "[BC]>2 x = 1") },
   // The leader discarded the tombstone before one follower had it.
   12: {
-    needs: ["delete"],
+    shortest: 4,
+    needs: [`delete; ${TIME}`],
     isShown: (session) =>
       inOrder("A removes the tombstone")(session) &&
       ["B", "C"].some((lane) => !inOrder(`${lane} now has a tombstone`)(session)),
@@ -96,17 +97,17 @@ export const IDEAS: Readonly<Record<number, Idea>> = {
   },
   // A replaced leader answers after its successor has said OK.
   9: {
-    needs: ["promote", "write; read"],
+    needs: ["promote", `write; ${TIME}; read`],
     isShown: inOrder("(.) is now the leader", "\\1>1 OK", "(?!\\1).>2 (no x|x =)"),
   },
   // B confirms a write of A after its vote for C.
   10: {
     shortest: 3,
-    needs: ["write"],
+    needs: [`write; ${TIME}`],
     isShown: inOrder("B votes for C", "A>B .*x = ", "B>A", "A>1 OK"),
   },
   // A node without the write wins, although no voter has given it the write.
-  11: { needs: ["write", "promote"], isShown: leadsWithoutWrite },
+  11: { needs: [`write; ${TIME}`, "promote"], isShown: leadsWithoutWrite },
   // A whole partition moves.
   13: {
     shortest: 2,

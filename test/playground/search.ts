@@ -54,6 +54,15 @@ function stateOf({ transcript, world }: Session) {
   return Bun.hash(JSON.stringify([transcript, flights, world.elapsedMs]));
 }
 
+/** In a group, only a leader takes a write, and only another node can be promoted. */
+function isFutile({ world }: Session, move: string): boolean {
+  const lane = move.match(/[A-F]/)?.[0] ?? "";
+  if (world.cluster) return false;
+  const role = world.groupAt(lane)?.role ?? "follower";
+  if (/^(write|delete)/.test(move)) return role === "follower";
+  return /^(promote|force)/.test(move) && role === "leader";
+}
+
 /** Yields every solved state within `depth` moves, the nearest first. */
 export function* search(challenge: Challenge, depth: number, needs: readonly string[] = []) {
   const seen = new Set<ReturnType<typeof stateOf>>();
@@ -68,6 +77,7 @@ export function* search(challenge: Challenge, depth: number, needs: readonly str
       continue;
     }
     for (const move of offeredMoves(challenge, session)) {
+      if (isFutile(session, move)) continue;
       const next = [...moves, move];
       // Holding a message has no effect before another move.
       const left = Math.max(countMissing(needs, next), move.startsWith("hold") ? 1 : 0);

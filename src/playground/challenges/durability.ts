@@ -150,7 +150,7 @@ const TOMBSTONE: Challenge = {
   number: 12,
   title: "Bring a deleted key back",
   task:
-    "About once a second, the nodes discard old tombstones. This code has a bug: it does not " +
+    "Within a second, the nodes discard their tombstones. This code has a bug: it does not " +
     "wait until every follower has them. Make a deleted key survive.",
   terms: { tombstone: "A tombstone is the marker that a delete leaves in place of the value." },
   settings: { ...THREE, bug: "tombstone-at-quorum" },
@@ -181,7 +181,7 @@ const TOMBSTONE: Challenge = {
       },
       {
         label: "Send each delete twice",
-        effect: "The second delete finds no x at the leader, so it changes nothing.",
+        effect: "The second delete finds no x at the leader, so it leaves no new tombstone.",
         rewrite: replacing(/^delete .*/, "$&; $&"),
       },
     ],

@@ -6,7 +6,7 @@ import { busiestOf, CROWD_SIZE, CROWDS, POPULATION, runningWorkers } from "../po
 import type { SteeredWorld } from "../steered-world.ts";
 import { CONTROLLER, type Lane } from "../timeline.ts";
 import type { Challenge, Chapter, Goal } from "./challenge.ts";
-import { CALM_LATENCY, readsInTurn, replacing } from "./parts.ts";
+import { CALM_LATENCY, latencyMsOf, readsInTurn, replacing } from "./parts.ts";
 
 const FOUR = { ...CLUSTER, nodes: 4, spares: 0 };
 
@@ -28,13 +28,9 @@ function sentWithout(world: SteeredWorld, lane: Lane): ClientOperation[] {
   );
 }
 
-/** Such a request fails for a reason that has nothing to do with partitions. */
-function hasLostItsNode(
-  world: SteeredWorld,
-  { node, invokedAt, outcome }: ClientOperation,
-): boolean {
-  const crashedAt = world.crashedAt.get(node) ?? 0;
-  return outcome !== "ok" && (!world.isRunning(node) || crashedAt > invokedAt);
+/** A request without any reply has failed for a reason that has nothing to do with partitions. */
+function hasLostItsNode(world: SteeredWorld, request: ClientOperation): boolean {
+  return hasFailed(request) && latencyMsOf(world, request) === undefined;
 }
 
 const hasFailed = ({ outcome }: ClientOperation) => outcome !== undefined && outcome !== "ok";
