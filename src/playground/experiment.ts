@@ -4,6 +4,7 @@ import { type SeenWrite, toSeenWrite, type WriteTrace } from "../api/write-trace
 import { readMs } from "../base/duration.ts";
 import { meanOfKth } from "../base/order-statistic.ts";
 import { createEngine } from "../engine/engine.ts";
+import { DelayLine } from "../replication/leader/delay-line.ts";
 import { createStream } from "../simulation/draw.ts";
 import { FaultyNetwork } from "../simulation/faulty-network.ts";
 import type { SimulatedProcess } from "../simulation/group-machine.ts";
@@ -13,15 +14,23 @@ import { LETTERS, type MemberWorld, PlaygroundMember } from "./member.ts";
 import { QUIET } from "./steered-network.ts";
 
 export const FOLLOWERS = LETTERS.slice(1);
+export const SLOW = "F";
 export const CLIENTS = 10;
 export const ROUNDS = 30;
 const KEYS = Array.from({ length: 100 }, (_, at) => `key${at}`);
 /** Heartbeats make simulated time cost real time. */
-const DELAY_MS_MAX = 2_000;
-const TIMEOUT_MS = 2 * DELAY_MS_MAX;
+export const DELAY_MS_MAX = 2_000;
+const TIMEOUT_MS = 3 * DELAY_MS_MAX;
 const FORMING_MS = 1_200;
 
-export type Delays = Pick<WriteTrace, "minDelayMs" | "maxDelayMs">;
+/** The settings as they are typed, and as they appear in a link. */
+export const DEFAULT_FIELDS = { from: "0", to: "1000", slow: "0", seed: "1" };
+export type Fields = typeof DEFAULT_FIELDS;
+
+export interface Delays extends Pick<WriteTrace, "minDelayMs" | "maxDelayMs"> {
+  /** Added to the delay of every write to the follower `SLOW`. */
+  readonly slowMs: number;
+}
 
 export interface QuorumResult {
   readonly quorum: number;
@@ -34,15 +43,43 @@ export interface QuorumResult {
   differences?: { readonly atReply: number[]; readonly atEnd: number[] };
 }
 
-/** Returns the range, or a sentence that says what is wrong with it. */
-export function parseDelays(from: string, to: string): Delays | string {
-  const [minDelayMs = Number.NaN, maxDelayMs = Number.NaN] = [readMs(from, "ms"), readMs(to, "ms")];
-  if (!(minDelayMs <= DELAY_MS_MAX && maxDelayMs <= DELAY_MS_MAX)) {
+/** Undefined if the link is damaged. */
+export function fieldsOf(fragment: string): Fields | undefined {
+  const given = Object.fromEntries(new URLSearchParams(fragment.replace("#experiment", "")));
+  const fields = { ...DEFAULT_FIELDS, ...given };
+  const isKnown = Object.keys(given).every((name) => Object.hasOwn(DEFAULT_FIELDS, name));
+  const isValid = /^\d{1,6}$/.test(fields.seed) && typeof parseDelays(fields) !== "string";
+  return isKnown && isValid ? fields : undefined;
+}
+
+/** Returns the delays, or a sentence that says what is wrong with them. */
+export function parseDelays({ from, to, slow }: Fields): Delays | string {
+  const read = (text: string) => readMs(text, "ms") ?? Number.POSITIVE_INFINITY;
+  const [minDelayMs, maxDelayMs, slowMs] = [read(from), read(to), read(slow)];
+  if (Math.max(minDelayMs, maxDelayMs, slowMs) > DELAY_MS_MAX) {
     return `Each delay must be a number from 0 to ${DELAY_MS_MAX} ms, such as 0.1 or 50.`;
   }
   if (minDelayMs > maxDelayMs) return "The shortest delay must not exceed the longest.";
   if (maxDelayMs < 0.1) return "The longest delay must be at least 0.1 ms.";
-  return { minDelayMs, maxDelayMs };
+  return { minDelayMs, maxDelayMs, slowMs };
+}
+
+/**
+ * What the slow follower adds to the mean at each quorum k. It holds a write up while exactly k - 1
+ * of the other four have confirmed, and it would have confirmed too without its extra delay.
+ */
+function surchargesMs({ minDelayMs, maxDelayMs, slowMs }: Delays): number[] {
+  const steps = 1_000;
+  const belowAll = [1, 4, 6, 4].map((ways, confirmed) => {
+    let sumMs = 0;
+    for (let part = 0.5 / steps; part < 1; part += 1 / steps) {
+      const chance = ways * part ** confirmed * (1 - part) ** (4 - confirmed);
+      sumMs += chance * Math.min(slowMs, part * (maxDelayMs - minDelayMs));
+    }
+    return sumMs / steps;
+  });
+  // The five means add up to the five mean delays, so quorum 5 pays the rest.
+  return [...belowAll, belowAll.reduce((rest, ms) => rest - ms, slowMs)];
 }
 
 /** Leaves the lab's delay as the only cost, which is what the theory assumes. */
@@ -55,6 +92,8 @@ class InstantNetwork extends FaultyNetwork {
 export class Experiment {
   readonly delays: Delays;
   readonly seed: number;
+  /** No write takes longer. */
+  readonly longestMs: number;
   readonly results: readonly QuorumResult[];
   readonly #rounds = this.#run();
   isDone = false;
@@ -63,9 +102,10 @@ export class Experiment {
     this.delays = delays;
     this.seed = seed;
     const range = { count: FOLLOWERS.length, from: delays.minDelayMs, to: delays.maxDelayMs };
-    this.results = FOLLOWERS.map((_, at) => {
-      const quorum = at + 1;
-      return { quorum, theoryMs: meanOfKth(range, quorum), writes: 0, meanMs: 0, traces: [] };
+    this.longestMs = delays.maxDelayMs + delays.slowMs;
+    this.results = surchargesMs(delays).map((surchargeMs, at) => {
+      const theoryMs = meanOfKth(range, at + 1) + surchargeMs;
+      return { quorum: at + 1, theoryMs, writes: 0, meanMs: 0, traces: [] };
     });
   }
 
@@ -91,7 +131,7 @@ export class Experiment {
       service.traceWrite?.();
       for (let round = 1; round <= ROUNDS; round++) {
         yield;
-        const arrivedMs = clock.nowMs() + this.delays.maxDelayMs + 1;
+        const arrivedMs = clock.nowMs() + this.longestMs + 1;
         for (let at = 0; at < CLIENTS; at++) gate.run(() => void write(`${round * CLIENTS + at}`));
         const isAnswered = () => result.writes === round * CLIENTS;
         if (!clock.runUntilNow(isAnswered, TIMEOUT_MS)) throw new Error("a write got no reply");
@@ -113,6 +153,14 @@ function startGroup(settings: Delays & { readonly writeQuorum: number }, seed: n
     trace: new Trace(() => 0, false),
     network: new InstantNetwork({ nodes, clock, random, parameters: QUIET, sent() {} }),
     createEngine,
+    delayLineOf: (process) => (deliver) => {
+      const line = new DelayLine(process.clock, deliver);
+      const extraMs = (follower: number) => (FOLLOWERS[follower] === SLOW ? settings.slowMs : 0);
+      return {
+        hold: (dueMs, write) => line.hold(dueMs + extraMs(write.lane.follower), write),
+        clear: () => line.clear(),
+      };
+    },
     stepped() {},
     unexpectedError(_name, error) {
       throw error;

@@ -11,29 +11,41 @@ import { temporaryDirectories } from "../support/temporary-directory.ts";
 describe.if(hasBrowser)("the playground's experiment", () => {
   const [open, newDirectory] = [consoleOpener(), temporaryDirectories()];
 
-  test("runs by itself, shows a write, and downloads the same means as Bun measures", async () => {
+  test("asks for a prediction, keeps its settings in the link, and measures as Bun does", async () => {
     const file = join(newDirectory(), "playground.html");
     await Bun.write(file, Bun.gunzipSync(await gzippedPlayground()));
-    const page = await open(`${pathToFileURL(file)}#experiment`);
+    const page = await open(`${pathToFileURL(file)}#experiment&slow=soon`);
+    await page.getByText("This link is damaged").waitFor();
+    await page.getByLabel("Longest delay").fill("100");
+    await page.keyboard.press("Enter");
+    await pressByKeyboard(page, buttonOf(page, "Make F slow"));
+    await page.waitForURL(/#experiment&from=0&to=100&slow=200&seed=1$/);
+    await page.reload();
+    await pressByKeyboard(page, page.getByLabel("Quorum 5"), "Home");
+    expect(await page.getByText("theory").count()).toBe(0);
+    await expectAccessible(page);
+    await pressByKeyboard(page, buttonOf(page, "Run the experiment"));
+    await page.getByText(/2\d\d ms too low at quorum 5/).waitFor();
+    await page.getByText("5 confirmations, and the last came from F").waitFor();
     await page.getByText("All six replicas match").waitFor();
-    await page.locator(".curve circle").last().click({ force: true });
-    await page.getByText("It waited for 5 confirmations").waitFor();
+    await page.locator(".curve circle").nth(100).click({ force: true });
+    await page.getByText("It waited for 4 confirmations").waitFor();
     await pressByKeyboard(page, page.getByRole("slider"), "Home");
     await page.getByText("It waited for 1 confirmation").waitFor();
-    await page.getByLabel("Shortest delay").fill("1500");
-    await page.keyboard.press("Enter");
-    await page.getByText("must not exceed").waitFor();
     await expectAccessible(page);
     const download = async (kind: string) => {
       const started = page.waitForEvent("download");
       await pressByKeyboard(page, buttonOf(page, `Download ${kind}`));
       return Bun.file(await (await started).path()).text();
     };
-    const inBun = new Experiment({ minDelayMs: 0, maxDelayMs: 1_000 }, 1);
+    const inBun = new Experiment({ minDelayMs: 0, maxDelayMs: 100, slowMs: 200 }, 1);
     while (!inBun.isDone) inBun.step();
     const column = (await download("CSV")).split("\n").flatMap((row) => row.split(",")[4] ?? []);
     const means = inBun.results.map(({ meanMs }) => meanMs.toFixed(3));
     expect(column).toEqual(["simulated_mean_ms", ...means]);
     expect((await download("PNG")).slice(1, 4)).toBe("PNG");
+    await page.getByLabel("Shortest delay").fill("1500");
+    await page.keyboard.press("Enter");
+    await page.getByText("must not exceed").waitFor();
   });
 });

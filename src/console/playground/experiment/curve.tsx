@@ -1,26 +1,43 @@
 /** Mean latency against the write quorum. It is styled by attributes, which the PNG keeps. */
 import type { SeenWrite } from "../../../api/write-trace.ts";
 import { minOf } from "../../../base/arrays.ts";
-import { type Experiment, ROUNDS } from "../../../playground/experiment.ts";
+import { type Experiment, ROUNDS, SLOW } from "../../../playground/experiment.ts";
 import { axisLabel } from "../../lab/quorum/latency-chart.ts";
 import { axisTop } from "../../parts/scale.ts";
 
 export const HEIGHT = 380;
-const [LEFT, TOP, BOTTOM] = [60, 64, HEIGHT - 46];
-const MEASURED = { fill: "none", stroke: "var(--accent)", "stroke-width": 2.5 };
-const THEORY = { ...MEASURED, stroke: "var(--warn)", "stroke-dasharray": "5 5" };
+const [LEFT, TOP, BOTTOM] = [60, 76, HEIGHT - 46];
+const line = (color: string, dashes = "none", width = 2.5) => ({
+  fill: "none",
+  stroke: `var(--${color})`,
+  "stroke-width": width,
+  "stroke-dasharray": dashes,
+  "stroke-linecap": "round" as const,
+});
+/** A dash of length 0 is a dot. */
+const LOOKS = {
+  prediction: line("ok", "0 6", 3),
+  "mean latency": line("accent"),
+  theory: line("warn", "5 7"),
+  "one write": line("follow", "0 20", 6),
+  [`waited for ${SLOW}`]: line("bad", "0 20", 6),
+};
 
 interface CurveProps {
   readonly experiment: Experiment;
+  /** The predicted means. */
+  readonly guesses: readonly number[];
+  readonly onGuess?: (at: number, ms: number) => void;
   readonly width: number;
   readonly chosen?: SeenWrite | undefined;
   /** Receives an index among the traces of all quorums. */
   readonly onChoose?: (index: number) => void;
 }
 
-export function Curve({ experiment: { results, delays }, width, chosen, onChoose }: CurveProps) {
-  const stepMs = axisTop(delays.maxDelayMs / 5);
-  const steps = Math.ceil(delays.maxDelayMs / stepMs);
+export function Curve({ experiment, guesses, width, chosen, onGuess, onChoose }: CurveProps) {
+  const { results, delays, longestMs, isDone } = experiment;
+  const stepMs = axisTop(longestMs / 6);
+  const steps = Math.ceil(longestMs / stepMs);
   const x = (quorum: number) => LEFT + ((quorum - 0.5) / results.length) * (width - LEFT);
   const y = (ms: number) => BOTTOM - (ms / (steps * stepMs)) * (BOTTOM - TOP);
   const means = results.filter((it) => it.writes > 0).map((it) => [x(it.quorum), y(it.meanMs)]);
@@ -31,31 +48,33 @@ export function Curve({ experiment: { results, delays }, width, chosen, onChoose
       cy: y(it.answeredMs ?? 0),
     })),
   );
-  // The dots are too small for a finger, so the nearest one counts.
-  const choose = ({ offsetX, offsetY }: MouseEvent) => {
+  const point = ({ offsetX, offsetY, buttons }: PointerEvent) => {
+    if (buttons !== 1) return;
+    // The dots are too small for a finger, so the nearest one counts.
     const distances = dots.map(({ cx, cy }) => Math.hypot(cx - offsetX, cy - offsetY));
-    onChoose?.(distances.indexOf(minOf(distances)));
+    if (dots.length > 0) return onChoose?.(distances.indexOf(minOf(distances)));
+    const at = results.findIndex(({ quorum }) => Math.abs(x(quorum) - offsetX) < (x(1) - x(0)) / 3);
+    const ms = (BOTTOM - offsetY) / (BOTTOM - y(1));
+    if (at >= 0) onGuess?.(at, Math.max(0, Math.min(longestMs, ms)));
   };
-  const title = `Simulated time, delay ${delays.minDelayMs}–${delays.maxDelayMs} ms`;
+  const slow = delays.slowMs > 0 ? `, ${SLOW} +${delays.slowMs}` : "";
+  const title = `Simulated time, delay ${delays.minDelayMs}–${delays.maxDelayMs}${slow} ms`;
+  const legend = Object.entries(LOOKS).slice(0, dots.length > 0 ? undefined : 1);
+  const columns = Math.max(3, Math.floor(width / 115));
+  const theory = results.map((it) => [x(it.quorum), y(it.theoryMs)]);
+  const events = { onPointerDown: point, onPointerMove: point };
   return (
-    // biome-ignore lint/a11y/useKeyWithClickEvents: a slider chooses among the same writes
-    <svg role="img" aria-label={title} width={width} height={HEIGHT} onClick={choose}>
+    <svg role="img" aria-label={title} width={width} height={HEIGHT} {...events}>
       <g fill="var(--quiet)" font-size={12} font-family="system-ui, sans-serif">
         <text y={14} fill="var(--text)" font-size={14}>
           {title}
         </text>
-        <path d="M0 36h16" {...MEASURED} />
-        <text x={22} y={40}>
-          mean latency
-        </text>
-        <path d="M120 36h16" {...THEORY} />
-        <text x={142} y={40}>
-          theory
-        </text>
-        <circle cx={204} cy={36} r={3} fill="var(--follow)" />
-        <text x={214} y={40}>
-          one write
-        </text>
+        {legend.map(([name, look], at) => (
+          <g key={name} transform={`translate(${(at % columns) * 115} ${at < columns ? 40 : 58})`}>
+            <path d="M18-4H2" {...look} />
+            <text x={26}>{name}</text>
+          </g>
+        ))}
         {Array.from({ length: steps + 1 }, (_, step) => (
           <g key={step} transform={`translate(${LEFT} ${y(step * stepMs)})`}>
             <line x2={width} stroke="var(--line)" />
@@ -77,15 +96,19 @@ export function Curve({ experiment: { results, delays }, width, chosen, onChoose
             key={it}
             {...at}
             r={3}
-            fill="var(--follow)"
+            fill={it.releasedBy === SLOW ? "var(--bad)" : "var(--follow)"}
             class={it === chosen ? "chosen" : ""}
           />
         ))}
-        <polyline points={means.join(" ")} {...MEASURED} />
         <polyline
-          points={results.map((it) => [x(it.quorum), y(it.theoryMs)]).join(" ")}
-          {...THEORY}
+          points={guesses.map((ms, at) => [x(at + 1), y(ms)]).join(" ")}
+          {...LOOKS.prediction}
         />
+        {guesses.map((ms, at) => (
+          <circle key={at} cx={x(at + 1)} cy={y(ms)} r={8} {...line("ok")} fill="var(--ok-soft)" />
+        ))}
+        <polyline points={means.join(" ")} {...LOOKS["mean latency"]} />
+        {isDone && <polyline points={theory.join(" ")} {...LOOKS.theory} />}
         <path d={means.map((at) => `M${at}m-4-4h8v8h-8z`).join("")} fill="var(--accent)" />
       </g>
     </svg>

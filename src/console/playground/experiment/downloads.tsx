@@ -5,18 +5,19 @@ import { Curve, HEIGHT } from "./curve.tsx";
 
 const [WIDTH, MARGIN, SCALE] = [720, 20, 2];
 
-export function downloadCsv({ results, delays }: Experiment): void {
-  const head = "min_delay_ms,max_delay_ms,quorum,writes,simulated_mean_ms,theory_ms";
-  const rows = results.map(({ quorum, writes, meanMs, theoryMs }) => {
-    const times = [meanMs, theoryMs].map((ms) => ms.toFixed(3));
+export function downloadCsv({ results, delays }: Experiment, guesses: readonly number[]): void {
+  const head =
+    "min_delay_ms,max_delay_ms,quorum,writes,simulated_mean_ms,theory_ms,slow_ms,predicted_ms";
+  const rows = results.map(({ quorum, writes, meanMs, theoryMs }, at) => {
+    const times = [meanMs, theoryMs, delays.slowMs, guesses[at] ?? 0].map((ms) => ms.toFixed(3));
     return [delays.minDelayMs, delays.maxDelayMs, quorum, writes, ...times].join();
   });
   save("csv", `data:text/csv,${encodeURIComponent([head, ...rows, ""].join("\n"))}`);
 }
 
-export async function downloadPng(experiment: Experiment): Promise<void> {
+export async function downloadPng(experiment: Experiment, guesses: readonly number[]) {
   const holder = document.createElement("div");
-  render(<Curve experiment={experiment} width={WIDTH} />, holder);
+  render(<Curve experiment={experiment} guesses={guesses} width={WIDTH} />, holder);
   // An image cannot read the page's variables.
   const color = (name: string) => getComputedStyle(document.body).getPropertyValue(name);
   const svg = new XMLSerializer()

@@ -1,62 +1,82 @@
-/** The assignment's experiment: its settings, the curve, one write, and the consistency check. */
-import { useEffect, useState } from "preact/hooks";
-import { count, duration } from "../../../base/words.ts";
+/** The assignment's experiment: settings, a prediction, the curve, one write, and consistency. */
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { count } from "../../../base/words.ts";
 import {
   CLIENTS,
+  DEFAULT_FIELDS,
+  DELAY_MS_MAX,
   Experiment,
+  type Fields,
   FOLLOWERS,
+  fieldsOf,
   parseDelays,
   ROUNDS,
+  SLOW,
 } from "../../../playground/experiment.ts";
 import { Waterfall } from "../../lab/quorum/waterfall-chart.tsx";
 import { summaryOf } from "../../lab/quorum/write-trace.ts";
-import { Button, Field, Form } from "../../parts/controls.tsx";
+import { Button, Field } from "../../parts/controls.tsx";
 import { Card, Table, useSize } from "../../parts/layout.tsx";
 import { Answer } from "../../parts/note.tsx";
 import { Curve } from "./curve.tsx";
 import { downloadCsv, downloadPng } from "./downloads.tsx";
+import { Comparison, Explanation, Prediction } from "./prediction.tsx";
 
-const DELAYS = { minDelayMs: 0, maxDelayMs: 1_000 };
 const SLICE_MS = 30;
+const DAMAGED = "This link is damaged, so these are the default settings; ask for a new link.";
+const LABELS = [
+  ["from", "Shortest delay (ms)"],
+  ["to", "Longest delay (ms)"],
+  ["slow", `${SLOW} is slower by (ms)`],
+] as const;
 
 export function ExperimentView() {
-  const [experiment, setExperiment] = useState(() => new Experiment(DELAYS, 1));
-  const [sentence, setProblem] = useState("");
-  const run = ({ from = "", to = "" }) => {
-    const delays = parseDelays(from, to);
-    setProblem(typeof delays === "string" ? delays : "");
-    if (typeof delays !== "string") setExperiment(new Experiment(delays, experiment.seed + 1));
+  const [given, setFields] = useState(() => fieldsOf(location.hash));
+  const fields = given ?? DEFAULT_FIELDS;
+  const [experiment, problem] = useMemo(() => {
+    const delays = parseDelays(fields);
+    return typeof delays === "string"
+      ? [undefined, delays]
+      : [new Experiment(delays, +fields.seed)];
+  }, [fields]);
+  const change = (changed: Partial<Fields>) => {
+    const next = { ...fields, ...changed };
+    const fragment = `#experiment&${new URLSearchParams(next)}`;
+    if (fieldsOf(fragment)) history.replaceState(null, "", fragment);
+    setFields(next);
   };
+  const sentence = given ? problem : DAMAGED;
   return (
     <div class="experiment">
       <Card title="What does a larger write quorum cost?" class="wide">
         <p>
           Leader A sends each write to its followers B to F, each with its own random delay. It
-          replies when <i>k</i> of them, the <i>write quorum</i>, have confirmed. With a larger
-          quorum, a write survives more failures, but waits for a slower follower. Each quorum is
-          measured with {CLIENTS * ROUNDS} writes, {CLIENTS} at a time. The code is real, but the
-          time is simulated: only the delay counts.
+          replies when <i>k</i> of them, the <i>write quorum</i>, have confirmed. More copies
+          survive more failures. Each quorum is measured with {CLIENTS * ROUNDS} writes, {CLIENTS}{" "}
+          at a time. The code is real, but the time is simulated: only the delay counts.
         </p>
-        <Form class="pair" onSubmit={run}>
-          <Field label="Shortest delay (ms)">
-            <input name="from" defaultValue={`${DELAYS.minDelayMs}`} autocomplete="off" />
-          </Field>
-          <Field label="Longest delay (ms)">
-            <input name="to" defaultValue={`${DELAYS.maxDelayMs}`} autocomplete="off" />
-          </Field>
-          <Button look="strong">Run again</Button>
-        </Form>
+        <div class="pair">
+          {LABELS.map(([name, label]) => (
+            <Field key={name} label={label}>
+              <input
+                value={fields[name]}
+                onChange={(event) => change({ [name]: event.currentTarget.value })}
+              />
+            </Field>
+          ))}
+        </div>
         <Answer note={sentence ? { tone: "refused", title: "", sentence } : undefined} />
       </Card>
-      <Results experiment={experiment} />
+      {experiment && <Results experiment={experiment} change={change} />}
     </div>
   );
 }
 
 /** Runs the experiment in slices, between which the browser paints and handles input. */
-function useSlices(experiment: Experiment): void {
+function useSlices(experiment: Experiment | undefined): void {
   const [, redraw] = useState({});
   useEffect(() => {
+    if (experiment === undefined) return;
     const isStill = matchMedia("(prefers-reduced-motion: reduce)").matches;
     let timer = setTimeout(function slice() {
       const endMs = performance.now() + SLICE_MS;
@@ -68,15 +88,37 @@ function useSlices(experiment: Experiment): void {
   }, [experiment]);
 }
 
-function Results({ experiment }: { readonly experiment: Experiment }) {
-  useSlices(experiment);
+interface ResultsProps {
+  readonly experiment: Experiment;
+  change(fields: Partial<Fields>): void;
+}
+
+function Results({ experiment, change }: ResultsProps) {
+  const { delays, longestMs, isDone, seed } = experiment;
+  const [started, start] = useState<Experiment | undefined>(undefined);
+  const hasStarted = started === experiment;
+  useSlices(hasStarted ? experiment : undefined);
   const [element, width] = useSize();
-  // A write at quorum 3 has followers on both sides of its reply.
-  const [index, choose] = useState(2 * ROUNDS);
+  const [index, choose] = useState(0);
+  const [drawn, draw] = useState(FOLLOWERS.map(() => longestMs / 2));
+  const guesses = drawn.map((ms) => Math.min(ms, longestMs));
+  const onGuess = (at: number, ms: number) => hasStarted || draw((last) => last.with(at, ms));
+  const prediction = { experiment, guesses, onGuess };
+  const isSlow = delays.slowMs > 0;
+  const run = () => {
+    // Quorum 3 has followers on both sides of its reply, and quorum 5 waits for the slow one.
+    choose((isSlow ? 4 : 2) * ROUNDS);
+    start(experiment);
+  };
+  const toggle = () => change({ slow: `${isSlow ? 0 : Math.min(2 * longestMs, DELAY_MS_MAX)}` });
+  const again = () => change({ seed: `${(seed + 1) % 1e6}` });
   const traces = experiment.results.flatMap((result) => result.traces);
-  const write = traces[index];
+  const chosen = traces[index];
+  // Without the delays, the race omits its own theory, which assumes that all followers are alike.
+  const copies = chosen?.copies.map((it) => (isSlow ? { ...it, delayMs: null } : it)) ?? [];
+  const write = chosen && { ...chosen, copies };
   const downloads = Object.entries({ CSV: downloadCsv, PNG: downloadPng }).map(([name, save]) => (
-    <Button key={name} small disabled={!experiment.isDone} onClick={() => save(experiment)}>
+    <Button key={name} small disabled={!isDone} onClick={() => save(experiment, guesses)}>
       Download {name}
     </Button>
   ));
@@ -84,58 +126,69 @@ function Results({ experiment }: { readonly experiment: Experiment }) {
     <>
       <Card title="Latency by write quorum" actions={<div class="buttons">{downloads}</div>}>
         <div ref={element} class="curve">
-          <Curve experiment={experiment} width={width} chosen={write} onChoose={choose} />
+          <Curve {...prediction} width={width} chosen={chosen} onChoose={choose} />
         </div>
-        <p class="hint">
-          One write in {CLIENTS} has a dot: click it to see its race. Theory is a straight line,
-          because five random delays split their range into six parts that are equal on average.
-        </p>
-      </Card>
-      <Card title="One write: five confirmations race">
-        {write && (
-          <>
-            <Field label={`Choose a write (this one has quorum ${write.required})`}>
-              <input
-                type="range"
-                max={traces.length - 1}
-                value={index}
-                onInput={(event) => choose(event.currentTarget.valueAsNumber)}
-              />
-            </Field>
-            <p class="trace-summary" role="status">
-              <strong>{summaryOf(write).title}</strong> {summaryOf(write).sentence}
-            </p>
-            <Waterfall key={write} write={write} />
-            <p class="hint">Gray bars end after the reply. The ticks are the means in theory.</p>
-          </>
+        {isDone && (
+          <p class="hint">One write in {CLIENTS} has a dot: click it to see its race below.</p>
         )}
       </Card>
-      <Consistency experiment={experiment} />
+      <Card title={hasStarted ? "Prediction and measurement" : "Predict first"} class="prediction">
+        {hasStarted ? <Comparison {...prediction} /> : <Prediction {...prediction} />}
+        <div role="status">
+          {isDone ? <Explanation {...prediction} /> : hasStarted && "Measuring…"}
+        </div>
+        <div class="buttons">
+          <Button look={hasStarted ? "plain" : "strong"} onClick={hasStarted ? again : run}>
+            {hasStarted ? "Predict again" : "Run the experiment"}
+          </Button>
+          <Button look={isDone && !isSlow ? "strong" : "plain"} onClick={toggle}>
+            Make {SLOW} {isSlow ? "fast again" : "slow"}
+          </Button>
+        </div>
+      </Card>
+      {isDone && write && (
+        <Card title="One write: five confirmations race">
+          <Field label={`Choose a write (this one has quorum ${write.required})`}>
+            <input
+              type="range"
+              max={traces.length - 1}
+              value={index}
+              onInput={(event) => choose(event.currentTarget.valueAsNumber)}
+            />
+          </Field>
+          <p class="trace-summary" role="status">
+            <strong>{summaryOf(write).title}</strong> {summaryOf(write).sentence}
+          </p>
+          <Waterfall key={chosen} write={write} />
+          <p class="hint">
+            Gray bars end after the reply. {isSlow || "Ticks are means in theory."}
+          </p>
+        </Card>
+      )}
+      {isDone && <Consistency experiment={experiment} />}
     </>
   );
 }
 
-function Consistency({ experiment: { results, isDone } }: { readonly experiment: Experiment }) {
-  const headings = ["Quorum", "Mean", "Theory", "Stale at the last reply", "Stale at the end"];
+function Consistency({ experiment: { results } }: { readonly experiment: Experiment }) {
+  const headings = ["Quorum", "Stale at the last reply", "Stale at the end"];
   const stale = (keys: readonly number[]) =>
     keys.flatMap((it, at) => (it ? `${FOLLOWERS[at]}: ${count(it, "key")}` : [])).join(", ");
   const verdict = results.some((it) => it.differences?.atEnd.some(Boolean))
     ? "Some replicas still differ at the end."
     : "All six replicas match at the end.";
   return (
-    <Card title="Do the replicas match the leader?" class="wide">
+    <Card title="Do the replicas match the leader?">
       <p>
-        <strong role="status">{isDone ? verdict : "Measuring…"}</strong> The check compares every
-        key's value and version with A's. Each write has its own fastest followers, so below quorum
-        5 any follower can be stale after a reply: that is <i>replication lag</i>. All still get
-        every write, so they are <i>eventually consistent</i>.
+        <strong>{verdict}</strong> The check compares every key's value and version with A's. Each
+        write has its own fastest followers, so below quorum 5 any follower can be stale after a
+        reply: that is <i>replication lag</i>. All still get every write, so they are{" "}
+        <i>eventually consistent</i>.
       </p>
       <Table label="Results by write quorum" headings={headings}>
-        {results.map(({ quorum, meanMs, theoryMs, differences }) => (
+        {results.map(({ quorum, differences }) => (
           <tr key={quorum}>
             <th scope="row">{quorum}</th>
-            <td>{differences && duration(meanMs)}</td>
-            <td>{duration(theoryMs)}</td>
             <td>{differences && (stale(differences.atReply) || "none")}</td>
             <td>{differences && (stale(differences.atEnd) || "none")}</td>
           </tr>
