@@ -34,6 +34,7 @@ export const LISTED = {
     "simulation/partitioned/seeds.test.ts",
     // Each of these takes about ten seconds, with many nodes or much data.
     "playground/experiment.test.ts",
+    "playground/stage.test.ts",
     "unit/engine/repair.test.ts",
     "unit/redis/discovery.test.ts",
     "unit/redis/growth.test.ts",
@@ -107,6 +108,7 @@ export const EXTENDED = [
   "test/playground/challenges.test.ts",
   "test/playground/lights.test.ts",
   "test/playground/session.test.ts",
+  "test/playground/stage.test.ts",
   "test/playground/stories.test.ts",
   "test/process/max-memory.test.ts",
   "test/redis/bits.test.ts",

@@ -4,6 +4,7 @@ import type { GroupMessage } from "../api/messages.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { compareVersions } from "../entries/version.ts";
+import { electionInProgress } from "../replication/election/refusals.ts";
 import type { Group } from "../replication/group.ts";
 import type { NodeState } from "./node-state.ts";
 import { type Fate, type Lane, type Message, nameOf } from "./timeline.ts";
@@ -49,7 +50,8 @@ export function fateOf(message: GroupMessage, group: Group | undefined, bug?: In
       if (isOutdated) return fenced;
       if (group.follower.leadership?.epoch !== message.epoch) return ignores(loyaltyOf(group));
       if (message.type === "entries") return fateOfEntries(message.entries, group);
-      return message.type === "page" ? fateOfEntries(message.page.entries, group) : undefined;
+      if (message.type !== "page") return undefined;
+      return fateOfEntries(message.page.entries, group) ?? takes("adds it to its catch-up");
     default:
       return fateOfAnswer(message, group, bug);
   }
@@ -80,10 +82,23 @@ function fateOfEntries(entries: readonly Entry[], { replica, follower }: Group):
   return ignores(ages.some((age) => age > 0) ? "it has a newer version" : "it has that already");
 }
 
+/** A promoted candidate does not reveal its phase. A cluster promotes nobody. */
+function mayCollectVotes({ record, waitsFor, follower }: Group): boolean {
+  const hasVoted = record.promised > follower.core.holding.epoch;
+  return hasVoted && waitsFor?.message === electionInProgress().message;
+}
+
+function fateOfPoll(group: Group): Fate {
+  const mayBeVoting = mayCollectVotes(group);
+  if (mayBeVoting && group.record.copy > 0) return ignores("it has asked for votes already");
+  return takes(`counts who can vote${mayBeVoting ? " unless the voting has begun" : ""}`);
+}
+
 function fateOfAnswer(message: GroupMessage, group: Group, bug?: InjectedBug): Fate | undefined {
   const { leader, role, record, watermarks } = group;
   const epoch = "epoch" in message ? message.epoch : 0;
   const isOver = ignores(leader ? "it has won already" : "its election is over");
+  const isRunning = mayCollectVotes(group) && (record.promised === epoch || bug === "no-fence");
   const isDeposed = ignores(`it no longer leads epoch ${generationOf(epoch)}`);
   switch (message.type) {
     case "acknowledge": {
@@ -93,19 +108,19 @@ function fateOfAnswer(message: GroupMessage, group: Group, bug?: InjectedBug): F
       return takes(isNews ? "counts it toward the quorum" : "notes that it is up to date");
     }
     case "state":
-      if (epoch === 0) return role === "candidate" ? takes("counts who can vote") : isOver;
+      if (epoch === 0) return role === "candidate" ? fateOfPoll(group) : isOver;
       return leader?.epoch === epoch ? takes("now replicates to it") : isDeposed;
     case "vote":
-      if (role !== "candidate" || record.promised !== epoch) return isOver;
+      if (!isRunning) return isOver;
       return message.voteState.blank && bug !== "blank-votes"
         ? takes("knows that an empty node cannot vouch for any write")
         : takes("counts the vote");
     case "fetched":
-      return role === "candidate" && record.promised === epoch ? takes("merges it") : isOver;
+      return isRunning ? takes("merges it") : isOver;
     case "fenced":
-      return role === "follower"
-        ? ignores("it has given up already")
-        : takes("gives up that epoch");
+      return isRunning || leader?.epoch === epoch
+        ? takes("gives up that epoch")
+        : ignores("it has given up already");
     case "incarnationRecorded":
       return leader?.epoch === epoch ? takes("counts it") : isDeposed;
     default:

@@ -2,7 +2,9 @@
 import { KvError } from "../base/errors.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
+import { compareVersions } from "../entries/version.ts";
 import type { Group } from "../replication/group.ts";
+import type { History } from "./history.ts";
 import { describeValue } from "./phrasebook.ts";
 import { CONTROLLER, type Happening, type Lane, nameOf } from "./timeline.ts";
 
@@ -30,7 +32,7 @@ export interface NodeState {
 }
 
 export interface Nodes {
-  readonly history: { readonly keys: ReadonlySet<string> };
+  readonly history: History;
   readonly network: { candidateOf(voter: Lane, group: Group): Lane | undefined };
   readonly isPartitioned: boolean;
   watches(partition: number): boolean;
@@ -78,7 +80,24 @@ function replicaOf(group: Group, partition: number, lane: Lane, nodes: Nodes): R
     isCatchingUp: group.role === "follower" && (catchingUp || rebuilding),
     entries: [...nodes.history.keys].flatMap((key) => {
       const entry = group.replica.get(key);
-      return entry ? { ...entry, isUnconfirmed: entry.sequence > commitWatermark } : [];
+      if (entry === undefined) return [];
+      // A write can get its OK ahead of an earlier one, and so above the watermark.
+      const hasOk = () =>
+        nodes.history.operations.some(
+          (it) =>
+            it.kind !== "read" &&
+            it.node === lane &&
+            it.key === key &&
+            it.version &&
+            compareVersions(it.version, entry) === 0,
+        );
+      return {
+        ...entry,
+        // The client gets its OK after the node's last step.
+        get isUnconfirmed() {
+          return entry.sequence > commitWatermark && !hasOk();
+        },
+      };
     }),
   };
 }

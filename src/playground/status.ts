@@ -3,7 +3,7 @@ import { isBusy } from "./pacing.ts";
 import type { Session } from "./session.ts";
 import { isClient, nameOf, sentenceOf, type TimelineEvent } from "./timeline.ts";
 
-const CATCH_UP = "The nodes will reconnect, and a follower then catches up on what it missed.";
+const CATCH_UP = "Once the nodes reconnect, the follower catches up on what it missed.";
 
 export function statusOf(session: Session): string {
   const { world, moves } = session;
@@ -37,6 +37,7 @@ function weightOf(event: TimelineEvent): number {
   const { message, fate } = event;
   if (isClient(message.to)) return 4;
   if (fate === undefined || fate.verdict === "takes") return 1;
+  if (fate.verdict === "lost") return message.tone === "data" ? 3 : 2;
   // An answer that comes too late matters less than the election that it has missed.
   return message.tone === "data" || fate.verdict === "refuses" ? 4 : 2;
 }

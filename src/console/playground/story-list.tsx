@@ -53,7 +53,7 @@ function Sketch({ story }: { readonly story: Story }) {
     return () => clearTimeout(timer);
   }, []);
   const events = session?.world.timeline.visible().filter((it) => "message" in it) ?? [];
-  const lanes = [...new Set(events.map(({ message }) => message.to))].sort();
+  const lanes = [...new Set(events.flatMap(({ message }) => [message.from, message.to]))].sort();
   const proof = Object.values(session?.findings ?? {}).flatMap((it) => it?.proof ?? []);
   const x = (at: number) => 28 + (at / events.length) * (WIDTH - 34);
   const y = (lane: string) => 12 + (lanes.indexOf(lane) / (lanes.length - 1)) * (HEIGHT - 24);

@@ -61,6 +61,7 @@ export const CLUSTERS: readonly Script[] = [
         "A has reported the move as complete, so C deletes its replica. Only A has x = 1.",
       ],
       ["A crashes. The controller chooses B to lead.", "crash A; await B-D-requestVote; pass 5"],
+      ["D votes for B.", "await D-B-vote"],
       ["B is elected.", "await B-D-lead"],
       ["The controller ends the move.", "pass 1000"],
       READ_AT_B,

@@ -1,10 +1,10 @@
 /** Stories are read in any order, so each defines a term in the step that first uses it. */
 import type { Script } from "./script.ts";
 
-/** By the beginning of the word. */
+/** By the beginning of the word. The diagram shows epochs as soon as there is an election. */
 const TERMS = {
   quorum: "The quorum is how many followers must confirm a write before its OK.",
-  epoch: "An epoch is one leader's time in office. Each election starts a higher one.",
+  "epoch|elect|vote": "An epoch is one leader's time in office. Each election starts a higher one.",
   tombstone: "A tombstone is the marker that a delete leaves in place of the value.",
   linearizable: "A linearizable read must return the latest value that got an OK.",
   catch: "To catch up, a follower gets the writes that it missed.",
@@ -23,7 +23,7 @@ const TERMS = {
 export function termsOf({ about, steps }: Script, step: number): string[] {
   const texts = [about, ...steps.map(([caption, , slip = ""]) => `${caption} ${slip}`)];
   return Object.entries(TERMS).flatMap(([term, sentence]) => {
-    const word = new RegExp(`\\b${term}`, "i");
+    const word = new RegExp(`\\b(${term})`, "i");
     return texts.findIndex((text) => word.test(text)) === step ? sentence : [];
   });
 }
