@@ -107,7 +107,7 @@ export const IDEAS: Readonly<Record<number, Idea>> = {
     isShown: inOrder("B votes for C", "A>B .*x = ", "B>A", "A>1 OK"),
   },
   // A node without the write wins, although no voter has given it the write.
-  11: { needs: [`write; ${TIME}`, "promote"], isShown: leadsWithoutWrite },
+  11: { shortest: 4, needs: [`write; ${TIME}`, "promote"], isShown: leadsWithoutWrite },
   // A whole partition moves.
   13: {
     shortest: 2,

@@ -160,7 +160,7 @@ const TOO_FEW_VOTES: Challenge = {
     measures: {
       ...LEADERS,
       "Votes that candidates wait for": ({ timeline: { events } }) =>
-        `${events.filter((it) => it.kind === "arrived" && it.fate?.why === "counts the vote").length}`,
+        `${events.filter((it) => "fate" in it && it.fate?.why === "counts the vote").length}`,
     },
   },
 };
