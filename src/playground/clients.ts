@@ -147,7 +147,7 @@ export function send(world: SteeredWorld, { text, perform, client, node, parts }
     const epoch = world.groupAt(node, operation.key)?.leader?.epoch ?? latest;
     operation.atDeposedLeader = epoch < latest;
     perform(world.serviceAt(node)).then(reply, (error) => {
-      if (error instanceof KvError) reply(replyOf(error));
+      if (error instanceof KvError) reply(replyOf(error, !!world.groupAt(node, operation.key)));
       else world.unexpectedError(node, error);
     });
   };
@@ -158,8 +158,9 @@ export function send(world: SteeredWorld, { text, perform, client, node, parts }
   else process.unanswered.add(broke);
 }
 
-function replyOf({ code, message, outcome }: KvError): Reply {
-  const reason = REASONS[code] ?? code.replaceAll("_", " ");
+function replyOf({ code, message, outcome }: KvError, hasReplica: boolean): Reply {
+  const known = code === "recovering" && !hasReplica ? "no replica answers" : REASONS[code];
+  const reason = known ?? code.replaceAll("_", " ");
   const isUnknown = outcome === "indeterminate";
   return {
     text: isUnknown ? `${reason}, outcome unknown` : `refused: ${reason}`,

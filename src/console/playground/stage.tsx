@@ -27,7 +27,7 @@ export function Stage({ broken, children, ...rest }: StageProps) {
   return (
     <section class="card stage" aria-label="The simulation" aria-busy={isReplaying}>
       {children}
-      <ClusterMap world={rest.session.world} hasClients={rest.offers("write")} />
+      <ClusterMap world={rest.session.world} hasClients={rest.offers("write 1 A y")} />
       <Diagram {...rest} proof={broken?.proof.map(({ request }) => request) ?? []} />
       <p class="latest" role="status">
         {isReplaying ? "Replaying your moves…" : (rest.session.limit ?? statusOf(rest.session))}
