@@ -109,7 +109,6 @@ export interface GroupRecord {
   readonly featureLevel?: number;
 }
 
-/** Returns the record of an empty node with a new incarnation. */
 export function blankRecord(incarnation: string, copy = 0): GroupRecord {
   return {
     identity: undefined,

@@ -255,7 +255,6 @@ export interface EntriesMessage extends OfEpoch {
   readonly entries: readonly Entry[];
 }
 
-/** A catch-up page. */
 export interface PageMessage extends OfEpoch {
   readonly type: "page";
   readonly page: CatchUpPage;
@@ -378,7 +377,6 @@ export type AnswerMessage =
   | ReportUsageMessage
   | RequestBarrierMessage;
 
-/** A message for one group. */
 export type GroupMessage = DialerMessage | AnswerMessage;
 
 /** A message about the link itself. */

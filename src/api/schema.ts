@@ -16,7 +16,6 @@ import {
 } from "@sinclair/typebox";
 
 export type TypeOf<S extends TSchema> = Static<S>;
-/** The type of an object with these fields. */
 export type Fields<F extends TProperties> = Readonly<TypeOf<TObject<F>>>;
 export type Schema<T = unknown> = TUnsafe<T>;
 

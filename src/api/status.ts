@@ -181,7 +181,6 @@ export const WORKER_STATUS = {
 };
 export interface WorkerStatus extends Fields<typeof WORKER_STATUS>, Delays {}
 
-/** The simulated network delay. */
 export interface Delays {
   readonly minDelayMs: number;
   readonly maxDelayMs: number;

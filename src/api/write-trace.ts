@@ -30,7 +30,6 @@ export const SEEN_WRITE = object({
   copies: list(REPLICA, "One for each voting follower."),
 });
 
-/** A trace as `GET /lab/write` returns it. */
 export type SeenWrite = TypeOf<typeof SEEN_WRITE>;
 
 /** The leader itself has undefined instead of null. */

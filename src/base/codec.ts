@@ -282,7 +282,6 @@ export class ByteWriter {
 /** Up to this many bytes are copied one by one, which saves two calls into the runtime. */
 const FEW_BYTES = 64;
 
-/** Copies the bytes in [start, end) to a new array. */
 function copyOf(bytes: Buffer, start: number, end: number): Uint8Array<ArrayBuffer> {
   if (end - start > FEW_BYTES) {
     const copy = Buffer.allocUnsafe(end - start);
@@ -321,7 +320,6 @@ export class ByteReader {
       : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
-  /** How many bytes are left. */
   get left(): number {
     return this.#buffer.length - this.#at;
   }

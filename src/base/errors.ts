@@ -79,7 +79,6 @@ export class KvError extends Error {
     this.details = options.details ?? {};
   }
 
-  /** The HTTP status for this error. */
   get status(): number {
     if (MAY_BE_INDETERMINATE.includes(this.code) && this.outcome === "indeterminate") {
       return 504;

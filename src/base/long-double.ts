@@ -26,7 +26,6 @@ export function digitsOf(text: string): number {
   return text.length + Number(/e[+-]?(\d{1,4})/i.exec(text)?.[1] ?? 0);
 }
 
-/** Whether `addDecimals` accepts this string. */
 export function isDecimal(text: string): boolean {
   return parse(text) !== undefined;
 }

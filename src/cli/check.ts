@@ -23,7 +23,6 @@ interface CheckOptions extends ClientOptions {
   readonly wait: number;
 }
 
-/** A node of the group, with the digest of its data. */
 type Digested = Member & Replica & { readonly node: string };
 
 /** The differences of each node, except the reference and unreachable nodes. */

@@ -16,7 +16,6 @@ interface PromoteOptions extends ClientOptions {
   readonly forceUnclean?: boolean;
 }
 
-/** The new leader, as described by the response. */
 type NewLeader = Pick<StatusAnswer, "node" | "role" | "epoch" | "leader">;
 
 /** An election is quick, but takes longer if state must first be copied from another node. */

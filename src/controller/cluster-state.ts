@@ -35,7 +35,6 @@ export interface PlanSettings {
   readonly shared?: boolean;
 }
 
-/** A worker's stored record. */
 export interface WorkerRecord {
   readonly id: string;
   readonly address: string;
@@ -44,7 +43,6 @@ export interface WorkerRecord {
   readonly draining: boolean;
 }
 
-/** An assignment's stored record. */
 export interface StoredAssignment {
   readonly assignment: Assignment;
   /** The map version that introduced it. */

@@ -7,7 +7,6 @@ import type { StatusAnswer } from "../api/status.ts";
 import { minOf } from "../base/arrays.ts";
 import type { Member } from "./group.ts";
 
-/** A member that responded. */
 export type Answering = Member & { readonly status: StatusAnswer };
 
 export interface Recovery {

@@ -68,7 +68,6 @@ export function toJson({ value = "null", type }: Partial<Value>): JsonValue {
     : { value: JSON.stringify(text) };
 }
 
-/** The opposite of `toJson`. */
 export function fromJson({ value, raw }: JsonValue): PresentValue {
   if (!raw) return { value };
   return { value: atob(toBytes(value, undefined) as string), type: "bytes" };

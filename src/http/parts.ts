@@ -44,7 +44,6 @@ export interface AppOptions<Service, Measures> {
   readonly redis?: StatusAnswer["redis"];
   /** Undefined if access control is off. */
   readonly access?: Access | undefined;
-  /** Whether the server uses TLS. */
   readonly overTls?: boolean;
 }
 

@@ -27,7 +27,6 @@ import { runTrial, type Trial } from "./prove/trial.ts";
 interface ProveOptions extends ClientOptions, FaultCommands {
   /** The duration of the run in ms. */
   readonly for: number;
-  /** The path of the HTML report. */
   readonly report?: string;
   /** The URL of a local cluster's own console. */
   readonly lab?: string;

@@ -51,7 +51,6 @@ export interface PeerEvents {
   down(): void;
 }
 
-/** What all connections of a node share. */
 export interface ConnectionParts extends DialParts {
   readonly builds: Builds;
   /** This node's disk, which pings report. */

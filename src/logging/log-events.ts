@@ -146,7 +146,6 @@ export type LogEvent =
   | (typeof OF_CONTROLLERS)[number]
   | `cluster.${ClusterEventType}`;
 
-/** The events that this kind of process can log. */
 export function eventsOf(source: EventSource): readonly LogEvent[] {
   const own: Record<EventSource, readonly LogEvent[]> = {
     node: OF_NODES_AND_WORKERS,

@@ -28,7 +28,6 @@ const FAILURES = [
 
 export type TlsFailure = (typeof FAILURES)[number][0];
 
-/** Undefined if the error is not a TLS error. */
 export function tlsFailureOf(error: unknown): TlsFailure | undefined {
   const code = String((error as { code?: unknown } | null)?.code);
   return FAILURES.find(([, codes]) => codes.test(code))?.[0];

@@ -18,7 +18,6 @@ import type { Memory, MemorySettings } from "./memory.ts";
 import type { Pace } from "./pace.ts";
 import type { TombstoneSettings } from "./tombstone-limits.ts";
 
-/** The settings that apply to each group of a node. */
 export interface GroupSettings extends TombstoneSettings {
   /** The URL at which other nodes reach this one. */
   readonly address: string;

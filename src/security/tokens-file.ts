@@ -43,7 +43,6 @@ export function includesRole(role: TokenRole, needed: TokenRole): boolean {
   return TOKEN_ROLES.indexOf(role) >= TOKEN_ROLES.indexOf(needed);
 }
 
-/** Formats one line of the file, without a line break. */
 export function formatTokenLine({ name, role, prefix, hash }: TokenLine): string {
   const written = BARE_PREFIX.test(prefix) ? prefix : JSON.stringify(prefix);
   return `${name} ${role} ${prefix === "" ? "*" : written} ${hash}`;

@@ -60,7 +60,6 @@ export class LoggedCommits {
   /** Created at the first commit. */
   #log: CommitLog | undefined;
   #spanBytesMax = 0;
-  /** The backlog of the current span. */
   #backlog = new CheckpointBacklog();
   #checkpointing: Checkpoint | undefined;
   /**

@@ -93,7 +93,6 @@ export function fileVersionOf(featureLevel: number): number {
   return Math.min(featureLevel + 3, MIGRATIONS.length);
 }
 
-/** The schema of a node's file. */
 export const NODE_SCHEMA: Schema = {
   owner: "a node",
   applicationId: 0x6b766e64, // "kvnd"

@@ -10,7 +10,6 @@ import type { Socket } from "./socket.ts";
 
 const DIAL_MS = 1_000;
 
-/** Creates the detour that is passed to `takeDetour`. */
 export function createDetour(faults: LinkFaults): Detour {
   const relays = new Map<string, Relay>();
   return async (address, signal) => {

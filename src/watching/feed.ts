@@ -31,7 +31,6 @@ import { formatToken } from "./token.ts";
 import type { UnreadEvents } from "./unread-events.ts";
 import { Watches } from "./watches.ts";
 
-/** What the feed needs from its group. */
 export interface FeedSource {
   /** The state that serves reads. The object changes when the state is replaced. */
   readonly replica: Replica;

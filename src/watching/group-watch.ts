@@ -39,7 +39,6 @@ export interface Page {
 
 export type Scanner = Pick<GroupWatch, "prefix" | "wake" | "dropped" | "quotaIn">;
 
-/** What a watcher needs from its feed. */
 export interface Feed {
   /** Live watchers have received everything up to this sequence number. */
   readonly position: number;

@@ -34,7 +34,6 @@ export function labelOfKey(key: string): string {
   return key === EMPTY_KEY ? "(empty key)" : printableKey(key);
 }
 
-/** The query that selects one level of the tree. */
 export function levelQuery(prefix: string): string {
   const delimiters = DELIMITERS.map((one) => `&delimiter=${encodeURIComponent(one)}`);
   return prefixQuery(prefix) + delimiters.join("");

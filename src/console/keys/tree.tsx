@@ -14,7 +14,6 @@ import { timeLeft } from "./values.ts";
 
 interface TreeProps {
   readonly rows: readonly Row[];
-  /** The key that the panel shows. */
   readonly selected: string | undefined;
   /** Deletes a prefix. Undefined if the token may not. */
   readonly onDelete: ((prefix: string) => unknown) | undefined;

@@ -5,7 +5,6 @@ import { useCallback, useContext, useLayoutEffect, useRef, useState } from "prea
 export interface Question {
   readonly title: string;
   readonly text: string;
-  /** The label of the confirm button. */
   readonly yes: string;
 }
 

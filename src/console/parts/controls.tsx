@@ -76,7 +76,6 @@ export function Form({ onSubmit, class: name, children }: FormProps) {
   );
 }
 
-/** Labels the control inside it. */
 export function Field({ label, children }: { label: string; children: ComponentChildren }) {
   return (
     // biome-ignore lint/a11y/noLabelWithoutControl: the control is among the children

@@ -10,7 +10,6 @@ export interface Layout {
   readonly height: number;
   /** The size of each node's box. */
   readonly box: { readonly width: number; readonly height: number };
-  /** The center of each box. */
   readonly centers: readonly Point[];
   /** False in a grid of many nodes, where links would run behind other boxes. */
   readonly showsLinks: boolean;

@@ -99,7 +99,6 @@ export function storedValue(prefix: string, { name, value }: CollectionMember): 
   return hasValueLength(prefix) ? `${value.length}:${value}${rest}` : value + rest;
 }
 
-/** The opposite of `memberKey` and `storedValue`. */
 export function memberOf(key: string, stored: string): CollectionMember {
   if (isPositional(key)) return { name: key.slice(PREFIX_LENGTH), value: stored };
   if (key.length <= NAME_AT + INLINE_LENGTH) return { name: key.slice(NAME_AT), value: stored };

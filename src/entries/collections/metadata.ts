@@ -140,7 +140,6 @@ export function toDigits(number: number, length: number): string {
   return digits;
 }
 
-/** The opposite of `toDigits`. */
 export function fromDigits(digits: string): number {
   let number = 0;
   for (let at = 0; at < digits.length; at++) {

@@ -23,7 +23,6 @@ export function toSortable(number: number): string {
   );
 }
 
-/** The opposite of `toSortable`. */
 export function fromSortable(bytes: string): number {
   const flip = bytes.charCodeAt(0) < 0x80 ? 0xff : 0;
   scratch.setUint8(0, bytes.charCodeAt(0) ^ (flip | 0x80));

@@ -92,7 +92,6 @@ export function nameOfId({ ms, sequence }: StreamId): string {
   return letterOf(ms) + ms + letterOf(sequence) + sequence;
 }
 
-/** The opposite of `nameOfId`. */
 export function idOfName(name: string): StreamId {
   const end = 1 + name.charCodeAt(0) - BEFORE_A;
   return { ms: name.slice(1, end), sequence: name.slice(end + 1) };

@@ -19,7 +19,6 @@ interface Header {
   readonly raw?: true | undefined;
 }
 
-/** An entry whose value may be sealed. */
 export interface SealedEntry extends Version {
   readonly key: string;
   readonly value: string | undefined;

@@ -57,7 +57,6 @@ interface Part {
   readonly isInitial: true | undefined;
 }
 
-/** Writes the members of one backup. */
 export class MemberLines {
   /** The parts that have lines. Only a change of one needs a line that 0.4 does not know. */
   readonly #parts = new Set<string>();

@@ -209,7 +209,6 @@ interface LoadContext {
   readonly maxValueBytes: number;
 }
 
-/** Parses the `load` operation of a batch. */
 function readLoad(fields: ReadonlyMap<string, string>, context: LoadContext): Load {
   const { key, ttlMs, place, maxValueBytes } = context;
   const read = (name: string, absent: string): unknown => JSON.parse(fields.get(name) ?? absent);

@@ -7,7 +7,6 @@ import type { NodeRequest } from "../../client/exchange.ts";
 import type { LabNode, LocalLab } from "../faults/local-lab.ts";
 import { type Answer, askNode, isHealthy, LessonError, statusOf, until } from "./requests.ts";
 
-/** The prefix of all keys that lessons write. */
 export const LESSON_KEYS = "lesson/";
 
 /** Long enough for a node that lost its data to catch up and become leader again. */

@@ -12,7 +12,6 @@ export interface RegisterHistory {
   readonly isRead: readonly boolean[];
   /** The value that the operation reads or writes. */
   readonly values: readonly number[];
-  /** The number of distinct values. */
   readonly valueCount: number;
   readonly starts: readonly number[];
   readonly ends: readonly number[];

@@ -104,7 +104,6 @@ export const STACK_LIMIT = 2 * PAGE_BYTES;
 export const STACK_TOP = 16 * PAGE_BYTES;
 export const INITIAL_PAGES = 24;
 
-/** Lua's type tags. */
 export const TYPE = { none: -1, nil: 0, boolean: 1, number: 3, string: 4, table: 5 } as const;
 
 /** The pseudo-index of the table of globals. */

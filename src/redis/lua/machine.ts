@@ -186,7 +186,6 @@ export class Machine {
     return this.int(slot + VALUE.type);
   }
 
-  /** Copies the string in a slot. */
   stringAt(slot: number): string {
     const string = this.int(slot);
     const index = (string >> 4) & (RECENT.strings - 1);

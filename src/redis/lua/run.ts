@@ -25,7 +25,6 @@ export interface Run {
   readonly script: Script;
   readonly keys: readonly string[];
   readonly args: readonly string[];
-  /** The client's protocol. */
   readonly protocol: 2 | 3;
   /** When the script is stopped, on the clock of running-time.ts. */
   readonly deadlineMs: number;

@@ -17,7 +17,6 @@ export type ScriptFlag = (typeof FLAGS)[number];
 /** The flags of a script, or the error reply for an invalid shebang. */
 export type Shebang = { readonly flags: readonly ScriptFlag[] } | { readonly error: string };
 
-/** Returns undefined for a script without a shebang. */
 export function shebangOf(source: string): Shebang | undefined {
   if (!source.startsWith("#!")) return undefined;
   const end = source.indexOf("\n");

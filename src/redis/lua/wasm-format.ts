@@ -141,7 +141,6 @@ export function sectionsOf(module: Uint8Array): Map<number, Uint8Array> {
   return sections;
 }
 
-/** Assembles a module from sections in their order. */
 export function moduleOf(sections: Iterable<readonly [number, Bytes]>): Uint8Array<ArrayBuffer> {
   return joined([HEADER, ...[...sections].flatMap(([id, bytes]) => [[id], sized(bytes)])]);
 }

@@ -98,7 +98,6 @@ export function toBytes(reply: Reply): string {
   return typeof reply === "string" ? toByteString(reply) : reply.toString("latin1");
 }
 
-/** The opposite of `toBytes`. */
 export function fromBytes(bytes: string): Reply {
   return isAscii(bytes) ? bytes : Buffer.from(bytes, "latin1");
 }

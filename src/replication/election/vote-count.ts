@@ -55,7 +55,6 @@ export interface StateMerge {
 export type ElectionDecision =
   | {
       readonly step: "wait";
-      /** How many valid votes are needed. */
       readonly needed: number;
       /** The slots whose vote is valid. */
       readonly counted: readonly number[];
@@ -92,11 +91,9 @@ interface Received {
   readonly number: number;
 }
 
-/** The vote count of one electorate. */
 interface Tally {
   /** The slots whose vote is valid. */
   readonly counted: readonly number[];
-  /** How many valid votes are needed. */
   readonly needed: number;
   /** How many are needed if the candidate was the last leader and keeps its own state. */
   readonly forAgain: number;

@@ -16,7 +16,6 @@ import type { Holding } from "../holding.ts";
 import { Follower } from "./follower.ts";
 import type { Room } from "./room.ts";
 
-/** The leader that this follower is connected to. */
 export interface Leadership {
   readonly link: Link;
   readonly epoch: number;

@@ -30,7 +30,6 @@ export interface Leadership extends InitialState, Admitter {
   readonly forcedEpoch: number;
 }
 
-/** What a leader needs from the group that hosts it. */
 export interface LeaderHost {
   /** Requests calls to `takeChange` and `persisted` at the end of this turn. */
   schedule(): void;

@@ -18,7 +18,6 @@ export interface Wait {
   reject(error: KvError): void;
 }
 
-/** The reads that wait for one heartbeat round. */
 interface RoundWaits {
   readonly round: number;
   waits: Wait[];

@@ -12,7 +12,6 @@ import type { LeaderParts } from "./leadership.ts";
 import { sizeOfAll, writesOf } from "./message-batches.ts";
 import type { WriteTracer } from "./write-tracer.ts";
 
-/** The delay state of one follower. */
 interface Lane {
   readonly follower: number;
   /** Incremented whenever the connection is lost. */

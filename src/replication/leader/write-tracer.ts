@@ -63,7 +63,6 @@ export class WriteTracer {
     this.#traced = { ...traced, copies };
   }
 
-  /** Whether these entries include the traced write. */
   isAmong(entries: readonly Entry[]): boolean {
     return this.sequence !== 0 && entries.some(({ sequence }) => sequence === this.sequence);
   }

@@ -4,7 +4,6 @@ import { type SlowLog, timedKeys } from "../../api/slow-log.ts";
 import type { Timing } from "../../api/timing.ts";
 import type { Method } from "./methods.ts";
 
-/** A call that has been answered. */
 export interface EndedCall {
   readonly method: Method;
   readonly request: unknown;

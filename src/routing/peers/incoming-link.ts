@@ -15,7 +15,6 @@ export interface IncomingLinkOptions {
   readonly link: Link;
   /** The `instance` in the sender's `hello`. */
   readonly instance: string;
-  /** This node's identity. */
   readonly identity: Identity;
   readonly directory: Directory;
   readonly clock: ProcessClock;
