@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { constants } from "node:os";
+import { attempt } from "./attempt.ts";
 
 /**
  * SIGTERM, SIGINT (Ctrl-C) and SIGHUP (terminal closed). Under `nohup`, SIGHUP is ignored from the
@@ -16,13 +17,10 @@ export function stopSignals(): readonly NodeJS.Signals[] {
  * it or is killed by it, as its parent chose.
  */
 function catchesHangup(): boolean {
-  try {
-    const ignored = /^SigIgn:\s*([0-9a-f]+)/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1];
-    if (ignored === undefined) return false;
-    return (BigInt(`0x${ignored}`) & (1n << BigInt(constants.signals.SIGHUP - 1))) === 0n;
-  } catch {
-    return false;
-  }
+  const status = attempt(() => readFileSync("/proc/self/status", "utf8")) ?? "";
+  const ignored = /^SigIgn:\s*([0-9a-f]+)/m.exec(status)?.[1];
+  if (ignored === undefined) return false;
+  return (BigInt(`0x${ignored}`) & (1n << BigInt(constants.signals.SIGHUP - 1))) === 0n;
 }
 
 /** The exit code that a shell reports for a process ended by this signal. */

@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { succeeds } from "../base/attempt.ts";
 import { CommandError, UsageError } from "../base/exit-code.ts";
 import { codeOfSignal, stopSignals } from "../base/stop-signals.ts";
 
@@ -101,15 +102,6 @@ function copyPermissions(fd: number, { uid, gid, mode }: fs.Stats): void {
   // If the group differs, it gets no more access than all other users had.
   const kept = hasGroup ? mode & 0o777 : mode & (0o707 | ((mode & 0o007) << 3));
   succeeds(() => fs.fchmodSync(fd, kept));
-}
-
-function succeeds(action: () => void): boolean {
-  try {
-    action();
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /** Resolves symbolic links, even if the final file does not exist yet. */

@@ -1,4 +1,6 @@
 /** Parses node addresses. They are always normalized to `http://host:port`, even with TLS. */
+
+import { tryParse } from "../base/json-text.ts";
 import { isLoopback } from "../base/loopback.ts";
 import { withoutQuotes } from "./clean-value.ts";
 import { NotAllowed, parseName, quoteGiven } from "./setting.ts";
@@ -136,12 +138,8 @@ export function splitList(text: string): readonly string[] {
       .map(withoutQuotes)
       .filter((part) => part !== "" && part !== "-");
   }
-  try {
-    const list: unknown = JSON.parse(text.includes('"') ? text : text.replaceAll("'", '"'));
-    if (Array.isArray(list) && list.every((item) => typeof item === "string")) return list;
-  } catch {
-    // Invalid JSON gets the same error as an array of numbers, below.
-  }
+  const list = tryParse(text.includes('"') ? text : text.replaceAll("'", '"'));
+  if (Array.isArray(list) && list.every((item) => typeof item === "string")) return list;
   throw new NotAllowed(
     'expected a comma-separated list or a JSON array of strings, ["host:port", …]',
   );

@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { posix } from "node:path";
+import { attempt } from "../base/attempt.ts";
 import { MEMORY_BYTES_MIN, type Parsed, SETTINGS } from "./table.ts";
 
 const MIB = 1024 ** 2;
@@ -83,9 +84,5 @@ function ancestors(path: string): string[] {
 
 /** Returns "" for a file that is missing, as all of them are on other systems than Linux. */
 function read(root: string, file: string): string {
-  try {
-    return readFileSync(posix.join(root, file), "utf8");
-  } catch {
-    return "";
-  }
+  return attempt(() => readFileSync(posix.join(root, file), "utf8")) ?? "";
 }

@@ -5,6 +5,7 @@
  */
 import { statSync } from "node:fs";
 import { dirname, relative, resolve, sep } from "node:path";
+import { attempt } from "../base/attempt.ts";
 import { trimAll, withoutQuotes } from "./clean-value.ts";
 import { type Environment, NotAllowed } from "./setting.ts";
 
@@ -81,12 +82,8 @@ function partToMake(path: string): string {
 }
 
 function isDirectory(path: string): boolean {
-  try {
-    return statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
-  } catch {
-    // The name is too long, or part of the path is a file.
-    return false;
-  }
+  // It also throws if the name is too long, or part of the path is a file.
+  return attempt(() => statSync(path).isDirectory()) ?? false;
 }
 
 /** Parses one secret, or two separated by a comma. An empty one admits nodes without a secret. */

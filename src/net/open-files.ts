@@ -5,6 +5,7 @@
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
 import { devNull } from "node:os";
+import { attempt } from "../base/attempt.ts";
 
 /** Infinite if the OS does not report the limit. */
 export const FILES_MAX = readLimit();
@@ -58,11 +59,8 @@ export const heapBytes = orLast(() => process.memoryUsage().heapUsed);
 function orLast(measure: () => number): () => number {
   let last = 0;
   return () => {
-    try {
-      last = measure();
-    } catch {
-      // No descriptor is free.
-    }
+    // It fails if no descriptor is free.
+    last = attempt(measure) ?? last;
     return last;
   };
 }
@@ -72,10 +70,6 @@ function isOutOfFiles(error: unknown): boolean {
 }
 
 function readLimit(): number {
-  try {
-    const limits = readFileSync("/proc/self/limits", "utf8");
-    return Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1] ?? Number.POSITIVE_INFINITY);
-  } catch {
-    return Number.POSITIVE_INFINITY;
-  }
+  const limits = attempt(() => readFileSync("/proc/self/limits", "utf8")) ?? "";
+  return Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1] ?? Number.POSITIVE_INFINITY);
 }

@@ -4,6 +4,7 @@
  * the ACL file of Redis.
  */
 import { hash, randomBytes } from "node:crypto";
+import { tryParse } from "../base/json-text.ts";
 
 /** Each role includes the ones before it. */
 export const TOKEN_ROLES = ["read", "write", "admin"] as const;
@@ -90,10 +91,6 @@ function parseLine(line: string, wrong: (what: string) => Error): TokenLine {
 function parsePrefix(written: string): string | undefined {
   if (written === "*") return "";
   if (!written.startsWith('"')) return BARE_PREFIX.test(written) ? written : undefined;
-  try {
-    const prefix: string = JSON.parse(written);
-    return prefix.isWellFormed() ? prefix : undefined;
-  } catch {
-    return undefined;
-  }
+  const prefix = tryParse(written);
+  return typeof prefix === "string" && prefix.isWellFormed() ? prefix : undefined;
 }

@@ -6,6 +6,7 @@
 import { Database, SQLiteError } from "bun:sqlite";
 import { dirname, join } from "node:path";
 import { StorageError } from "../api/storage.ts";
+import { attempt } from "../base/attempt.ts";
 import { toOpeningError } from "./disk-error.ts";
 
 const LOCK_FILE = "kvnode.lock";
@@ -52,10 +53,6 @@ function refusalOf(error: unknown, path: string, database: Database | undefined)
 
 /** Returns nothing if the holder is still writing its name. */
 function holderIn(database: Database | undefined): string {
-  try {
-    const holder = database?.prepare("SELECT node, process FROM holder").values()[0];
-    return holder === undefined ? "" : ` by the node ${holder[0]} (process ${holder[1]})`;
-  } catch {
-    return "";
-  }
+  const holder = attempt(() => database?.prepare("SELECT node, process FROM holder").values()[0]);
+  return holder === undefined ? "" : ` by the node ${holder[0]} (process ${holder[1]})`;
 }

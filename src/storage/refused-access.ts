@@ -2,6 +2,7 @@
 import { accessSync, constants, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { StorageError } from "../api/storage.ts";
+import { attempt } from "../base/attempt.ts";
 
 const ELSEWHERE = "or choose another DATA_DIR";
 const GONE = `the volume mounted there is gone: mount it again, ${ELSEWHERE}`;
@@ -28,7 +29,7 @@ export function adviceFor(code: string, directory: string): string | undefined {
 function permissionAdvice(directory: string): string {
   const user = process.getuid?.();
   if (user === undefined) return `grant access to the user that kvnode runs as, ${ELSEWHERE}`;
-  const owner = ownerOf(directory);
+  const owner = attempt(() => statSync(directory).uid);
   const command = owner === user ? "chmod -R u+rwX" : `chown -R ${user}`;
   const [whose, make] =
     owner === undefined
@@ -38,15 +39,6 @@ function permissionAdvice(directory: string): string {
     `kvnode runs as user ${user}${whose}: grant user ${user} access (${make}${command} ` +
     `${directory}; for a container, use the mounted host directory), ${ELSEWHERE}`
   );
-}
-
-/** Returns undefined if the directory does not exist. */
-function ownerOf(directory: string): number | undefined {
-  try {
-    return statSync(directory).uid;
-  } catch {
-    return undefined;
-  }
 }
 
 /** Throws StorageError unless this process can read and write the directory and kvnode's files. */

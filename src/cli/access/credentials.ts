@@ -3,6 +3,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { Command } from "commander";
+import { attempt, succeeds } from "../../base/attempt.ts";
 import { type CommandError, UsageError } from "../../base/exit-code.ts";
 import { trimAll, withoutQuotes } from "../../config/clean-value.ts";
 import { parseFile } from "../../config/paths.ts";
@@ -65,11 +66,7 @@ export function readPair(cert: Given, key: Given | undefined): { cert: string; k
 
 /** Whether the certificate and the key are valid and match. */
 export function isPair({ cert, key }: { readonly cert: string; readonly key: string }): boolean {
-  try {
-    return new X509Certificate(cert).checkPrivateKey(createPrivateKey(key));
-  } catch {
-    return false;
-  }
+  return attempt(() => new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) ?? false;
 }
 
 /** Resolves a path by the same rules as the paths in a node's settings. */
@@ -83,12 +80,8 @@ export function pathOf(given: Given): string {
 
 function certificateIn(file: Given): string {
   const text = contentOf(file);
-  try {
-    new X509Certificate(text);
-    return text;
-  } catch {
-    throw wrong(file, "must be a certificate file in PEM format (-----BEGIN CERTIFICATE-----)");
-  }
+  if (succeeds(() => new X509Certificate(text))) return text;
+  throw wrong(file, "must be a certificate file in PEM format (-----BEGIN CERTIFICATE-----)");
 }
 
 function contentOf(file: Given): string {

@@ -1,5 +1,6 @@
 /** Finds a command's file as execvp(3) does. */
 import { accessSync, constants, existsSync, statSync } from "node:fs";
+import { attempt, succeeds } from "../../base/attempt.ts";
 import { type CommandError, UsageError } from "../../base/exit-code.ts";
 import { showKey } from "../output.ts";
 
@@ -38,10 +39,6 @@ function candidatesFor(program: string): string[] {
 }
 
 function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
+  const isFile = attempt(() => statSync(path).isFile()) ?? false;
+  return isFile && succeeds(() => accessSync(path, constants.X_OK));
 }

@@ -1,5 +1,6 @@
 /** kvnode's end of the guard process, through which it runs commands. See DESIGN.md. */
 import { constants } from "node:os";
+import { succeeds } from "../../base/attempt.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { pause } from "../../client/time.ts";
 import { printNote } from "../output.ts";
@@ -157,12 +158,7 @@ export class Guard {
 
   /** Returns false if the guard has exited. */
   #send(order: Order): boolean {
-    try {
-      this.#process.send(order);
-      return true;
-    } catch {
-      return false;
-    }
+    return succeeds(() => this.#process.send(order));
   }
 
   #onGuardClock({ termAtMs, killAtMs }: Deadline): Deadline {

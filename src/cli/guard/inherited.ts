@@ -1,6 +1,7 @@
 /** What this process was started with, and therefore what its commands are started with. */
 import { closeSync, constants as files, openSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
+import { attempt, succeeds } from "../../base/attempt.ts";
 import { CALLED, environmentWithProxies } from "../process.ts";
 import { inheritedDescriptors } from "./open-files.ts";
 
@@ -55,11 +56,7 @@ function toEntries(variables: Readonly<Record<string, string | undefined>>): str
 }
 
 function readOwn(file: string): string | undefined {
-  try {
-    return readFileSync(`/proc/self/${file}`, "latin1");
-  } catch {
-    return undefined;
-  }
+  return attempt(() => readFileSync(`/proc/self/${file}`, "latin1"));
 }
 
 function signalsIn(status: string, field: string): number[] {
@@ -71,10 +68,5 @@ function signalsIn(status: string, field: string): number[] {
 function hasTerminal(): boolean {
   // A process that is detached from its Windows console would open a new one.
   if (process.platform === "win32") return true;
-  try {
-    closeSync(openSync("/dev/tty", files.O_RDONLY | files.O_NONBLOCK));
-    return true;
-  } catch {
-    return false;
-  }
+  return succeeds(() => closeSync(openSync("/dev/tty", files.O_RDONLY | files.O_NONBLOCK)));
 }

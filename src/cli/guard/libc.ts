@@ -1,5 +1,6 @@
 /** The Linux calls for managing processes that the runtime does not offer. */
 import { dlopen, ptr } from "bun:ffi";
+import { attempt } from "../../base/attempt.ts";
 
 const PR_SET_PDEATHSIG = 1;
 const PR_SET_NAME = 15;
@@ -32,13 +33,9 @@ export type Libc = ReturnType<typeof dlopen<typeof CALLS>>["symbols"];
  */
 export function becomeSubreaper(): Libc | undefined {
   if (process.platform !== "linux") return undefined;
-  try {
-    // This name also works with musl.
-    const libc = dlopen("libc.so.6", CALLS).symbols;
-    return libc.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) === 0 ? libc : undefined;
-  } catch {
-    return undefined;
-  }
+  // This name also works with musl.
+  const libc = attempt(() => dlopen("libc.so.6", CALLS).symbols);
+  return libc?.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) === 0 ? libc : undefined;
 }
 
 /** Lets this process outlive its parent, under the name that `killall` and `pkill` match. */

@@ -1,5 +1,6 @@
 /** Checks that a local cluster's ports are free, and finds the processes that hold those in use. */
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { attempt } from "../../base/attempt.ts";
 import { UsageError } from "../../base/exit-code.ts";
 import { count } from "../../cli/output.ts";
 import type { NodePlan } from "./node-plan.ts";
@@ -125,15 +126,7 @@ function showCommand(text: string): string {
   return line.length > 80 ? `${line.slice(0, 79)}…` : line;
 }
 
-const entriesOf = (path: string) => orElse<readonly string[]>([], () => readdirSync(path));
-const linkOf = (path: string) => orElse("", () => readlinkSync(path));
-const textOf = (path: string) => orElse("", () => readFileSync(path, "utf8"));
-
-/** Reading `/proc` can fail: a process may belong to another user, or exit at any time. */
-function orElse<T>(other: T, read: () => T): T {
-  try {
-    return read();
-  } catch {
-    return other;
-  }
-}
+// Reading `/proc` can fail: a process may belong to another user, or exit at any time.
+const entriesOf = (path: string) => attempt(() => readdirSync(path)) ?? [];
+const linkOf = (path: string) => attempt(() => readlinkSync(path)) ?? "";
+const textOf = (path: string) => attempt(() => readFileSync(path, "utf8")) ?? "";
