@@ -1,6 +1,7 @@
-/** Renders the generated tables of the docs: `bun scripts/doc-tables.ts settings|rules`. */
+/** Renders a generated table of the docs: `bun scripts/doc-tables.ts settings|rules|commands`. */
 import { SETTINGS, settingNames } from "../src/config/table.ts";
 import { RULES } from "../src/http/access/rules.ts";
+import { asTyped, COMMANDS } from "../src/redis/commands/table.ts";
 
 export function settingsTable(): string {
   const rows = settingNames().map((name) => {
@@ -22,4 +23,14 @@ export function rulesTable(): string {
   return ["| needs | with a prefix | audited | calls |", "|---|---|---|---|", ...rows].join("\n");
 }
 
-if (import.meta.main) console.log(process.argv[2] === "rules" ? rulesTable() : settingsTable());
+export function commandsTable(): string {
+  const rows = (["nothing", "read", "write", "admin"] as const).map((role) => {
+    const names = Object.keys(COMMANDS).filter((name) => COMMANDS[name]?.needs === role);
+    return `| ${role} | ${names.map((name) => `\`${asTyped(name)}\``).join(", ")} |`;
+  });
+  return ["| needs | commands |", "|---|---|", ...rows].join("\n");
+}
+
+const TABLES: Record<string, () => string> = { rules: rulesTable, commands: commandsTable };
+
+if (import.meta.main) console.log((TABLES[process.argv[2] ?? ""] ?? settingsTable)());

@@ -13,6 +13,7 @@ import type { KvService } from "../../src/api/service.ts";
 import type { TransactionAnswer } from "../../src/api/transaction.ts";
 import { KvError } from "../../src/base/errors.ts";
 import type { Node } from "../../src/replication/node.ts";
+import { runAtOnce } from "../../src/scheduling/time-slice.ts";
 import { KeptStorages } from "../support/kept-storages.ts";
 import { MemoryCluster } from "../support/memory-cluster.ts";
 import { MemoryPartitioned } from "../support/memory-partitioned.ts";
@@ -139,7 +140,9 @@ class Weeks {
   #agree(): boolean {
     if (!this.#members.every(({ service }) => service.readiness().ready)) return false;
     const digests = this.#nodes().map(({ groups }) =>
-      [...groups].map(([group, { replica }]) => `${group} ${replica.digest().toHex()}`).sort(),
+      [...groups]
+        .map(([group, { replica }]) => `${group} ${runAtOnce(replica.digesting()).toHex()}`)
+        .sort(),
     );
     return new Set(digests.map(String)).size === 1;
   }

@@ -61,16 +61,6 @@ function fitsArity({ arity }: Command, { length }: Args): boolean {
   return arity < 0 ? length >= -arity : length === arity;
 }
 
-/** Renders the table in docs/redis/protocol.md. */
-export function commandsTable(): string {
-  const rows = (["nothing", "read", "write", "admin"] as const).map((role) => {
-    const names = [...BY_NAME].flatMap(([name, { needs }]) => (needs === role ? name : []));
-    const shown = names.map((name) => `\`${asTyped(name)}\``);
-    return `| ${role} | ${shown.join(", ")} |`;
-  });
-  return ["| needs | commands |", "|---|---|", ...rows].join("\n");
-}
-
 function nameOf([first = "", ...others]: Args): string {
   const name = first.toLowerCase();
   const [second] = others;
@@ -97,6 +87,6 @@ function help([name = ""]: Args): Reply {
   return array(own.map((each) => `+${asTyped(each)}\r\n`));
 }
 
-function asTyped(name: string): string {
+export function asTyped(name: string): string {
   return name.toUpperCase().replace("|", " ");
 }

@@ -119,7 +119,7 @@ test("a new leader cleans up what the last one left, but no renamed collection",
   const leader = new UnpackedLeader(old.replica);
   leader.cleanUp();
   expect(leader.replica.collections.members).toBe(7);
-  expect([leader.replica.keys, leader.replica.digest().keys]).toEqual([1, 1]);
+  expect([leader.replica.keys, runAtOnce(leader.replica.digesting()).keys]).toEqual([1, 1]);
 });
 
 test("a collection that is created and deleted in one batch leaves nothing", async () => {
@@ -147,7 +147,9 @@ test("the digest covers members, even if the metadata is the same", async () => 
   await one.run("s", (view) => void new MemberSet(view, "s").add("a"));
   await other.run("s", (view) => void new MemberSet(view, "s").add("b"));
   expect(one.replica.get("s")).toEqual(other.replica.get("s"));
-  expect(one.replica.digest().toHex()).not.toBe(other.replica.digest().toHex());
+  expect(runAtOnce(one.replica.digesting()).toHex()).not.toBe(
+    runAtOnce(other.replica.digesting()).toHex(),
+  );
 });
 
 test("eviction takes a collection whole, and no more until its memory is used again", async () => {

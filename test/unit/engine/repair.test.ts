@@ -12,6 +12,7 @@ import type { Session } from "../../../src/redis/session/client.ts";
 import { StateMerge } from "../../../src/replication/election/state-merge.ts";
 import { Follower } from "../../../src/replication/follower/follower.ts";
 import { AMPLE_ROOM } from "../../../src/replication/follower/room.ts";
+import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import {
   type Ask,
@@ -166,7 +167,9 @@ test.each([
   const { old, follower, page } = await pair([pushed(1, 500)], room);
   await old.play(["LREM l0 1 100", "LPOP l0 200"]);
   page(old.leader.sequence, last);
-  expect(follower.replica.digest()).toEqual(old.leader.replica.digest());
+  expect(runAtOnce(follower.replica.digesting())).toEqual(
+    runAtOnce(old.leader.replica.digesting()),
+  );
   expect(follower.replica.collections.members).toBe(old.leader.replica.collections.members);
   expect(follower.takeChange()?.entries?.filter(({ value }) => !value)).not.toBeEmpty();
   expect(follower.stagedBytes).toBe(0);

@@ -39,7 +39,7 @@ function contentsOf(replica: Replica) {
       ...Map.groupBy(replica.above(0, ALL, ALL), ({ sequence }) => sequence).values(),
     ].map((batch) => batch.toSorted((one, other) => (one.key < other.key ? -1 : 1))),
     expiring: [replica.expiredKeys(ALL, ALL), replica.expiredInternalKeys(ALL, ALL)],
-    digest: replica.digest().toHex(),
+    digest: runAtOnce(replica.digesting()).toHex(),
   };
 }
 

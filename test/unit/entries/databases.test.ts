@@ -6,6 +6,7 @@ import { ALL_DATABASES, clientKey, storedKey } from "../../../src/entries/databa
 import { INTERNAL_PREFIX, storedPrefix } from "../../../src/entries/internal-keys.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { lineOf } from "../../../src/replication/rollback/missing-writes.ts";
+import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { ManualLeader } from "../engine/manual-leader.ts";
 
@@ -32,7 +33,9 @@ test("a prefix covers only its own database, even if it spells the stored name o
     expect(listed(replica, storedPrefix(database, storedKey(1, "")))).toEqual([]);
   }
   expect(listed(replica, "\u0000kv")).toEqual([]);
-  expect([replica.keys, replica.digest().keys, replica.internalKeys]).toEqual([48, 48, 1]);
+  expect([replica.keys, runAtOnce(replica.digesting()).keys, replica.internalKeys]).toEqual([
+    48, 48, 1,
+  ]);
 });
 
 test("a run of database 0 jumps over the other databases", () => {

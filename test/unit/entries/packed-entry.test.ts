@@ -10,6 +10,7 @@ import { bodyLength, writeBody } from "../../../src/entries/body.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { PackedEntry, unpacked } from "../../../src/entries/packed-entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
+import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 import { arbitraryBody } from "../../support/arbitrary-writes.ts";
 import { forAll } from "../../support/for-all.ts";
 
@@ -61,7 +62,7 @@ describe("a packed entry", () => {
         }
       }
       expect([...mixed.all()]).toEqual([...plain.all()]);
-      expect(mixed.digest()).toEqual(plain.digest());
+      expect(runAtOnce(mixed.digesting())).toEqual(runAtOnce(plain.digesting()));
       expect([mixed.keys, mixed.tombstones]).toEqual([plain.keys, plain.tombstones]);
     });
   });

@@ -5,6 +5,7 @@ import type { Entry } from "../../../src/entries/entry.ts";
 import { QUORUM_KEY } from "../../../src/entries/quorum-entry.ts";
 import { DROPPED_AT_ONCE, Replica } from "../../../src/entries/replica.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
+import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 import { forAll } from "../../support/for-all.ts";
 import { liveOf } from "../../support/live-entries.ts";
 import { cases } from "../../support/tier.ts";
@@ -73,8 +74,10 @@ describe("a replica", () => {
       }
       expect(replica.keys).toBe(should.filter(({ value }) => value !== undefined).length);
       expect(replica.tombstones).toBe(should.length - replica.keys);
-      expect(replica.digest().toHex()).toBe(replicaOf(other).digest().toHex());
-      expect(replica.digest().keys).toBe(replica.keys);
+      expect(runAtOnce(replica.digesting()).toHex()).toBe(
+        runAtOnce(replicaOf(other).digesting()).toHex(),
+      );
+      expect(runAtOnce(replica.digesting()).keys).toBe(replica.keys);
     });
   });
 
@@ -235,9 +238,7 @@ describe("a digest computed in steps", () => {
         const step = steps.next();
         if (step.done) {
           expect(step.value.toHex()).toBe(
-            replicaOf([...replica.all()])
-              .digest()
-              .toHex(),
+            runAtOnce(replicaOf([...replica.all()]).digesting()).toHex(),
           );
           expect(step.value.keys).toBe(replica.keys);
           break;
@@ -254,7 +255,7 @@ describe("a digest computed in steps", () => {
         count += 1;
       }
       expect(count).toBeGreaterThan(1);
-      other?.return(replica.digest());
+      other?.return(runAtOnce(replica.digesting()));
     });
   });
 });
@@ -295,7 +296,9 @@ describe("a replica that adopts another leader's state", () => {
     expect(replica.get("a")).toEqual(older);
     expect(replica.above(0, EVERYTHING, EVERYTHING)).toEqual([older]);
     expect([...replica.walk({ prefix: "", after: null })]).toEqual([older]);
-    expect(replica.digest().toHex()).toBe(replicaOf([older]).digest().toHex());
+    expect(runAtOnce(replica.digesting()).toHex()).toBe(
+      runAtOnce(replicaOf([older]).digesting()).toHex(),
+    );
   });
 
   test("replaces a tombstone with a value, and a value with a tombstone", () => {
@@ -346,7 +349,9 @@ describe("the group's internal entry", () => {
     const replica = replicaOf([key, quorum]);
     expect(replica.keys).toBe(1);
     expect([...replica.walk({ prefix: "", after: null })]).toEqual([key]);
-    expect(replica.digest().toHex()).toBe(replicaOf([key]).digest().toHex());
+    expect(runAtOnce(replica.digesting()).toHex()).toBe(
+      runAtOnce(replicaOf([key]).digesting()).toHex(),
+    );
   });
 
   test("is replicated like any other", () => {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { commandsTable } from "../../../src/redis/commands/table.ts";
+import { commandsTable } from "../../../scripts/doc-tables.ts";
 
 test("docs/redis/protocol.md has the table of commands", async () => {
   const page = await Bun.file(`${import.meta.dir}/../../../docs/redis/protocol.md`).text();

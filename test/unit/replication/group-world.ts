@@ -25,6 +25,7 @@ import { Replica } from "../../../src/entries/replica.ts";
 import { Follower } from "../../../src/replication/follower/follower.ts";
 import { Leader } from "../../../src/replication/leader/leader.ts";
 import type { PendingWrite } from "../../../src/replication/leader/pending-writes.ts";
+import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 
 const EPOCH = 1;
 /** Two or three small entries. */
@@ -279,9 +280,12 @@ export class GroupWorld {
     }
     check(this.#isIdle(), "ends: all followers are synced and nothing is in flight");
     check(this.leader.commitWatermark === this.leader.sequence, "ends: everything is committed");
-    const digest = this.#replica.digest().toHex();
+    const digest = runAtOnce(this.#replica.digesting()).toHex();
     this.followerLinks.forEach(({ follower }, index) => {
-      check(follower.replica.digest().toHex() === digest, `ends: follower ${index} is equal`);
+      check(
+        runAtOnce(follower.replica.digesting()).toHex() === digest,
+        `ends: follower ${index} is equal`,
+      );
       check(follower.replica.tombstones === 0, `ends: follower ${index} purged its tombstones`);
     });
     check(this.#replica.tombstones === 0, "ends: the leader purged its tombstones");

@@ -5,6 +5,7 @@
 
 import type { Assignment } from "../../../../src/api/assignment.ts";
 import { Candidates } from "../../../../src/api/placement.ts";
+import { runAtOnce } from "../../../../src/scheduling/time-slice.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
 
 /** Describes the first placement problem, or returns undefined if there is none. */
@@ -62,7 +63,7 @@ function differenceIn(world: ClusterWorld, assignment: Assignment): string | und
     if (group === undefined || group.blank || group.record.copy !== copy) {
       return { id, is: "has no such replica" };
     }
-    const digest = group.replica.digest();
+    const digest = runAtOnce(group.replica.digesting());
     const { watermark } = group.watermarks;
     return { id, is: `${digest.keys} keys up to ${watermark} ${digest.toHex()}` };
   });
