@@ -52,8 +52,8 @@ export function flag(example: boolean, more?: About): Schema<boolean> {
 export const TRUE = flag(true) as Schema<true>;
 
 /** A time in ISO 8601. */
-export function time(description?: string): Schema<string> {
-  return about(text("2025-01-01T12:00:00.000Z", { format: "date-time" }), description);
+export function time(): Schema<string> {
+  return text("2025-01-01T12:00:00.000Z", { format: "date-time" });
 }
 
 /** One of these words. The first is the example. */

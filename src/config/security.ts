@@ -36,7 +36,6 @@ export function resolveSecurity(parsed: Parsed): SecuritySettings {
     requiresTls: TLS_LINKS === undefined ? TLS_CERT !== undefined : TLS_LINKS === "required",
     tokensFile: parsed.TOKENS_FILE,
     peerSecrets: secretsOf(parsed),
-    peerSecretFile: parsed.PEER_SECRET_FILE,
   };
 }
 

@@ -28,8 +28,6 @@ export interface SecuritySettings {
   readonly tokensFile: string | undefined;
   /** One or two secrets. An empty one admits nodes without a secret. */
   readonly peerSecrets: readonly string[] | undefined;
-  /** The file that `peerSecrets` was read from. */
-  readonly peerSecretFile: string | undefined;
 }
 
 /** What is computed for every node that holds a replica. */

@@ -14,7 +14,6 @@ import { type Change, type KeyChange, withMore } from "./changes.ts";
 export class ExecCommand implements AsyncDisposable {
   readonly #command: string;
   readonly #guard: Guard;
-  readonly #relay: SignalRelay;
   #running: Promise<unknown> = Promise.resolve();
   #exiting: Promise<never> | undefined;
 
@@ -22,9 +21,9 @@ export class ExecCommand implements AsyncDisposable {
     const inherited = readInherited();
     this.#command = command;
     this.#guard = new Guard(inherited);
-    this.#relay = new SignalRelay(this.#guard, inherited);
+    const relay = new SignalRelay(this.#guard, inherited);
     listenFor(stopSignals(), inherited, (signal) => {
-      const passed = this.#relay.pass(signal);
+      const passed = relay.pass(signal);
       this.#exiting ??= passed.then(() => this.#exit(signal));
     });
   }

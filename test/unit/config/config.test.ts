@@ -182,7 +182,6 @@ describe("the settings", () => {
         requiresTls: false,
         tokensFile: undefined,
         peerSecrets: undefined,
-        peerSecretFile: undefined,
       },
       role: "leader",
       nodeId: "leader",
