@@ -11,11 +11,14 @@ export interface CollectionInfo {
   readonly size?: number;
 }
 
-/** A key with its value. */
-export interface Entry<Value = unknown> extends CollectionInfo {
+interface KeyName {
   readonly key: string;
   /** The bytes of a binary key. `key` is then only a printable form. */
   readonly keyBase64?: string | undefined;
+}
+
+/** A key with its value. */
+export interface Entry<Value = unknown> extends CollectionInfo, KeyName {
   /** A JSON value; raw bytes are a `Uint8Array`. Undefined if `type` is set. */
   readonly value: Value;
   /** An opaque string. The versions of a key only increase. */
@@ -37,18 +40,12 @@ export interface Confirmed {
 }
 
 /** The response to a write. */
-export interface Written extends Confirmed {
-  readonly key: string;
-  /** The bytes of a binary key. `key` is then only a printable form. */
-  readonly keyBase64?: string | undefined;
+export interface Written extends Confirmed, KeyName {
   readonly version: string;
 }
 
 /** The response to a delete. */
-export interface Deleted extends Confirmed {
-  readonly key: string;
-  /** The bytes of a binary key. `key` is then only a printable form. */
-  readonly keyBase64?: string | undefined;
+export interface Deleted extends Confirmed, KeyName {
   /** Null if the key has no tombstone, for example because it never existed. */
   readonly version: string | null;
   /** Whether the key existed. */
@@ -56,10 +53,7 @@ export interface Deleted extends Confirmed {
 }
 
 /** The state of a key after an operation. */
-export interface Result {
-  readonly key: string;
-  /** The bytes of a binary key. `key` is then only a printable form. */
-  readonly keyBase64?: string | undefined;
+export interface Result extends KeyName {
   /** Absent if the key does not exist, and for a `put`. */
   readonly value?: unknown;
   readonly version: string | null;
@@ -84,10 +78,7 @@ export interface Settled {
 }
 
 /** A key in a listing without values. */
-export interface KeyInfo extends CollectionInfo {
-  readonly key: string;
-  /** The bytes of a binary key. `key` is then only a printable form. */
-  readonly keyBase64?: string | undefined;
+export interface KeyInfo extends CollectionInfo, KeyName {
   readonly version: string;
   /** The size of the value as it is stored, or of all members. */
   readonly bytes: number;

@@ -7,7 +7,7 @@
 export interface LinkFaultRule {
   /** All messages are dropped. */
   readonly cut: boolean;
-  /** The extra delay of every message. */
+  /** The delay of every message, on top of the simulated delay that applies to all links. */
   readonly delayMs: number;
 }
 

@@ -5,6 +5,7 @@
  */
 import type { GroupIdentity } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
+import type { StateMessage } from "../api/messages.ts";
 import type { VoteState } from "../api/replica-state.ts";
 
 /**
@@ -28,12 +29,7 @@ export function isUnused(
 }
 
 /** A node's report about itself, as in `state`. */
-interface Member {
-  readonly identity: GroupIdentity | undefined;
-  readonly voteState: VoteState;
-  /** The URL of its leader, or "" if it has none. */
-  readonly leader: string;
-}
+type Member = Pick<StateMessage, "identity" | "voteState" | "leader">;
 
 /**
  * Whether this member leaves its group for `other`. A founder that loses its data during the first

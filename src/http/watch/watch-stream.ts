@@ -1,6 +1,6 @@
 /** Turns a watch into an endless response body that is produced at the client's pace. */
 
-import type { ReplicaEvent, WatchEvent } from "../../api/watch.ts";
+import type { ReplicaEvent, Watch, WatchEvent } from "../../api/watch.ts";
 import type { Scheduler } from "../../scheduling/scheduler.ts";
 import { SMALL_RESPONSE_BYTES } from "../response/answers.ts";
 import type { ResponseMemory } from "../response/response-memory.ts";
@@ -9,12 +9,6 @@ import type { ResponseMemory } from "../response/response-memory.ts";
 const WAITING_BYTES_MAX = 256 * 1024;
 /** The text around a key and its value. */
 const CHANGE_BYTES = 80;
-
-interface Watching<Event> {
-  /** Resolves with an empty array when the watch has ended. */
-  next(): Promise<readonly Event[]>;
-  close(): void;
-}
 
 export interface WatchStreamOptions<Event> {
   readonly request: Request;
@@ -32,7 +26,7 @@ export interface WatchStreamOptions<Event> {
 const encoder = new TextEncoder();
 
 export function streamOf<Event extends WatchEvent | ReplicaEvent>(
-  watching: Watching<Event>,
+  watching: Watch<Event>,
   { request, scheduler, memory, bytesOf, keepAlive, ended }: WatchStreamOptions<Event>,
 ): ReadableStream<Uint8Array> {
   const { signal } = request;

@@ -1,7 +1,7 @@
 /** Injects faults into the processes of a local cluster, for the Lab view and the lessons. */
 
 import type { SeenLink, SeenNode } from "../../api/lab-view.ts";
-import type { LinkRule } from "../../api/link-rules.ts";
+import type { LinkFaultRule, LinkRule } from "../../api/link-rules.ts";
 import { CommandError, UsageError } from "../../base/exit-code.ts";
 import { nodeAsSubject } from "../../base/words.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";
@@ -15,15 +15,7 @@ export type LabNode = Pick<SeenNode, "name" | "url" | "state">;
 /** `stop` sends SIGTERM and `kill` SIGKILL. `freeze` suspends the process until `thaw`. */
 export type NodeAction = "stop" | "kill" | "freeze" | "thaw" | "start";
 
-/** A fault on the messages from one node to another. The opposite direction is separate. */
-export interface LinkFault {
-  /** No messages arrive until the link is restored. */
-  readonly cut: boolean;
-  /** Added to the simulated delay that applies to all links. */
-  readonly delayMs: number;
-}
-
-export const NO_FAULT: LinkFault = { cut: false, delayMs: 0 };
+export const NO_FAULT: LinkFaultRule = { cut: false, delayMs: 0 };
 
 const ANSWER_POLL_MS = 20;
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -34,7 +26,7 @@ export class LocalLab {
   readonly keepsData: boolean;
   readonly #running: RunningCluster;
   /** By the names of the source and the destination. */
-  readonly #faults = new Map<string, LinkFault>();
+  readonly #faults = new Map<string, LinkFaultRule>();
 
   constructor(running: RunningCluster) {
     this.#running = running;
@@ -74,11 +66,11 @@ export class LocalLab {
     await untilItAnswers(node);
   }
 
-  faultOf(from: string, to: string): LinkFault | undefined {
+  faultOf(from: string, to: string): LinkFaultRule | undefined {
     return this.#faults.get(`${from} ${to}`);
   }
 
-  async setLink(from: string, to: string, { cut, delayMs }: LinkFault): Promise<void> {
+  async setLink(from: string, to: string, { cut, delayMs }: LinkFaultRule): Promise<void> {
     const ends = [this.find(from), this.find(to)];
     if (from === to) throw new UsageError("A link needs two different nodes.");
     if (cut || delayMs > 0) this.#faults.set(`${from} ${to}`, { cut, delayMs });

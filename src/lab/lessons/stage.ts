@@ -3,16 +3,11 @@
  * page as a step, together with its result.
  */
 import type { LessonStep } from "../../api/lessons.ts";
+import type { LinkFaultRule } from "../../api/link-rules.ts";
 import { duration, list } from "../../base/words.ts";
 import { keyPath } from "../../cli/nodes/node-client.ts";
 import type { NodeRequest } from "../../client/exchange.ts";
-import {
-  type LabNode,
-  type LinkFault,
-  type LocalLab,
-  NO_FAULT,
-  type NodeAction,
-} from "../faults/local-lab.ts";
+import { type LabNode, type LocalLab, NO_FAULT, type NodeAction } from "../faults/local-lab.ts";
 import { readCaption, readOutcome, writeCaption, writeOutcome } from "./captions.ts";
 import { type ClusterBefore, LESSON_KEYS } from "./cluster-before.ts";
 import { type Observation, type ObservedAnswer, Observer } from "./observer.ts";
@@ -24,7 +19,7 @@ const READ_WAITS_MS = 200;
 /** How long a lesson waits for an expected condition. */
 const COMES_WITHIN_MS = 20_000;
 
-const CUT: LinkFault = { cut: true, delayMs: 0 };
+const CUT: LinkFaultRule = { cut: true, delayMs: 0 };
 
 export interface StageParts {
   readonly lab: LocalLab;
@@ -187,13 +182,13 @@ export class Stage {
     }));
   }
 
-  async setLinks(from: LabNode, to: readonly LabNode[], fault: LinkFault): Promise<void> {
+  async setLinks(from: LabNode, to: readonly LabNode[], fault: LinkFaultRule): Promise<void> {
     this.#parts.signal.throwIfAborted();
     await Promise.all(to.map(({ name }) => this.#parts.lab.setLink(from.name, name, fault)));
   }
 
   /** Sets the links between the first leader and its followers, in both directions. */
-  async setLeaderLinks(fault: LinkFault): Promise<void> {
+  async setLeaderLinks(fault: LinkFaultRule): Promise<void> {
     const { leader, followers } = this;
     await this.setLinks(leader, followers, fault);
     await Promise.all(followers.map((other) => this.setLinks(other, [leader], fault)));
