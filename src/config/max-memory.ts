@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { posix } from "node:path";
+import { minOf } from "../base/arrays.ts";
 import { attempt } from "../base/attempt.ts";
 import { MEMORY_BYTES_MIN, type Parsed, SETTINGS } from "./table.ts";
 
@@ -50,10 +51,7 @@ interface AvailableMemory {
 export function availableMemory(root = "/", physicalBytes = totalmem()): AvailableMemory {
   const limits = limitFiles(root).map((file) => Number.parseInt(read(root, file), 10));
   // Without a limit, version 2 says "max" and version 1 has a huge number.
-  const bytes = limits.reduce(
-    (low, limit) => (limit > 0 ? Math.min(low, limit) : low),
-    physicalBytes,
-  );
+  const bytes = minOf([physicalBytes, ...limits.filter((limit) => limit > 0)]);
   return { bytes, source: bytes < physicalBytes ? "the cgroup limit" : "physical memory" };
 }
 

@@ -4,7 +4,7 @@ import { Hash } from "../../engine/types/hashes.ts";
 import type { View } from "../../engine/view.ts";
 import { wrongArity } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
-import { array, integer, type Reply, ReplyError } from "../resp/reply.ts";
+import { array, fail, integer, type Reply } from "../resp/reply.ts";
 import type { Command, Commands, Session, ViewCommand } from "../session/client.ts";
 import { invalidExpiry, TIME_UNITS, toInteger, toKey, toValue } from "./arguments.ts";
 import { changes, notify, OWN_EVENTS } from "./events.ts";
@@ -185,8 +185,4 @@ function countedAt(args: Args, at: number, known: readonly string[]): Args {
   const end = at + 1 + (known.includes("KEEPTTL") ? 2 : 1) * count;
   if (end > args.length) fail(count < 2 ** 31 ? "wrong number of arguments" : error);
   return args.slice(at + 1, end);
-}
-
-function fail(message: string): never {
-  throw new ReplyError(`ERR ${message}`);
 }

@@ -3,7 +3,7 @@
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import { syntaxError } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
-import { array, bulk, echoed, integer, map, OK, ReplyError, set } from "../resp/reply.ts";
+import { array, bulk, echoed, fail, integer, map, OK, set } from "../resp/reply.ts";
 import type { Client, Commands } from "../session/client.ts";
 import { copyOf } from "../tracking/table.ts";
 import { ANY_PARTITION, type Mode, Tracker } from "../tracking/tracker.ts";
@@ -139,8 +139,4 @@ function trackingInfo(_: Args, { tracker, protocol }: Client) {
     redirect: integer(mode?.redirect ?? -1),
     prefixes: array(prefixes.toSorted().map(echoed)),
   });
-}
-
-function fail(message: string): never {
-  throw new ReplyError(`ERR ${message}`);
 }

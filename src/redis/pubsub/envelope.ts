@@ -16,7 +16,7 @@ function bulkOf(bytes: string): string {
   return `$${bytes.length}\r\n${bytes}\r\n`;
 }
 
-function frameOf(bytes: string): Frame {
+export function frameOf(bytes: string): Frame {
   return new Frame(Buffer.from(bytes, "latin1"), true);
 }
 

@@ -15,6 +15,10 @@ export const OK = "+OK\r\n";
 /** Fails a command. The message is the error code and text, with one character per byte. */
 export class ReplyError extends Error {}
 
+export function fail(message: string): never {
+  throw new ReplyError(`ERR ${message}`);
+}
+
 const DIGITS = Array.from({ length: 10 }, (_, digit) => `:${digit}\r\n`);
 
 export function integer(number: number | boolean): Reply {

@@ -2,7 +2,8 @@
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { prefixOf } from "../pubsub/channels.ts";
-import { Frame } from "../pubsub/mailbox.ts";
+import { frameOf } from "../pubsub/envelope.ts";
+import type { Frame } from "../pubsub/mailbox.ts";
 import type { Subscriber } from "../pubsub/subscriber.ts";
 import { bulks, nil, type Protocol, toBytes } from "../resp/reply.ts";
 import type { Reader, Table } from "./table.ts";
@@ -184,10 +185,6 @@ function pushOf(names: readonly string[] | null, protocol: Protocol): Frame {
     HEADS[protocol] + toBytes(names ? bulks(`*${names.length}\r\n`, names) : nil(protocol)),
   );
   return shared.frames[protocol];
-}
-
-function frameOf(bytes: string): Frame {
-  return new Frame(Buffer.from(bytes, "latin1"), true);
 }
 
 function push(to: Connection, frame: Frame): void {
