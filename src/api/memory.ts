@@ -1,6 +1,7 @@
 /** The memory limit of a process, as its status reports it and as the engine sees it. */
 
 import type { KvError } from "../base/errors.ts";
+import { EVICTION_POLICIES } from "../base/eviction.ts";
 import type { EvictionScope } from "../entries/databases.ts";
 import { choice, flag, list, object, optional, real, type TypeOf, whole } from "./schema.ts";
 
@@ -9,7 +10,7 @@ export const MEMORY = object({
   usedBytes: real(117_440_704, "The estimate that is compared with the limit."),
   residentBytes: whole(71_303_168, "As the operating system reports it. It falls later."),
   full: flag(false, "Whether `usedBytes` has reached the limit."),
-  eviction: choice(["none", "lru", "expiring-lru", "expiring"], "What is deleted at the limit."),
+  eviction: choice(EVICTION_POLICIES, "What is deleted at the limit."),
   evictionDatabases: optional(list(whole(1), "EVICTION_DATABASES, if it is set.")),
   cacheBytes: optional(real(0, "With that or LRU, an estimate of the evictable part of the use.")),
   evictedKeys: whole(0, "How many keys it has evicted as a leader since it started."),

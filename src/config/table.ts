@@ -5,6 +5,7 @@
  */
 
 import { formatBytes, readBytes } from "../base/bytes.ts";
+import { EVICTION_POLICIES } from "../base/eviction.ts";
 import {
   FOLLOWERS_MAX,
   parseAddress,
@@ -362,7 +363,7 @@ export const SETTINGS = {
       "(507 out_of_memory); reads and deletes continue. Use the same value on all nodes.",
     roles: REPLICA_ROLES,
   }),
-  EVICTION: setting(choice("policy", ["none", "lru", "expiring-lru", "expiring"]), {
+  EVICTION: setting(choice("policy", EVICTION_POLICIES), {
     field: "eviction",
     default: "none",
     meaning:
