@@ -114,7 +114,7 @@ groups:
         expr: increase(kvnode_evicted_keys_total[15m]) > 0
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} is evicting keys before their TTL ends, which may include locks."
+          summary: "{{ $labels.instance }} is evicting keys to free memory, and they may include locks."
           action: Delete keys, shorten their TTLs, or raise MAX_MEMORY.
       - alert: KvnodeTombstonesHigh
         expr: kvnode_tombstone_bytes / kvnode_memory_limit_bytes > 0.1
