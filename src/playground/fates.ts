@@ -4,7 +4,6 @@ import type { GroupMessage } from "../api/messages.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { compareVersions } from "../entries/version.ts";
-import { electionInProgress } from "../replication/election/refusals.ts";
 import type { Group } from "../replication/group.ts";
 import type { NodeState } from "./node-state.ts";
 import { type Fate, type Lane, type Message, nameOf } from "./timeline.ts";
@@ -35,6 +34,7 @@ export function fateOf(message: GroupMessage, group: Group | undefined, bug?: In
     case "lead":
     case "requestVote":
       if (message.copy !== copy) return ignores("it is meant for another copy of the partition");
+      if (message.type === "lead" && group.storageFailure) return ignores("its disk is full");
       if (isOutdated) return fenced;
       return message.type === "requestVote" && message.epoch < promised
         ? ignores(fenced.why)
@@ -82,23 +82,15 @@ function fateOfEntries(entries: readonly Entry[], { replica, follower }: Group):
   return ignores(ages.some((age) => age > 0) ? "it has a newer version" : "it has that already");
 }
 
-/** A promoted candidate does not reveal its phase. A cluster promotes nobody. */
-function mayCollectVotes({ record, waitsFor, follower }: Group): boolean {
-  const hasVoted = record.promised > follower.core.holding.epoch;
-  return hasVoted && waitsFor?.message === electionInProgress().message;
-}
-
-function fateOfPoll(group: Group): Fate {
-  const mayBeVoting = mayCollectVotes(group);
-  if (mayBeVoting && group.record.copy > 0) return ignores("it has asked for votes already");
-  return takes(`counts who can vote${mayBeVoting ? " unless the voting has begun" : ""}`);
+function fateOfPoll({ voting }: Group): Fate {
+  return voting ? ignores("it has asked for votes already") : takes("counts who can vote");
 }
 
 function fateOfAnswer(message: GroupMessage, group: Group, bug?: InjectedBug): Fate | undefined {
   const { leader, role, record, watermarks } = group;
   const epoch = "epoch" in message ? message.epoch : 0;
   const isOver = ignores(leader ? "it has won already" : "its election is over");
-  const isRunning = mayCollectVotes(group) && (record.promised === epoch || bug === "no-fence");
+  const isRunning = group.voting && (record.promised === epoch || bug === "no-fence");
   const isDeposed = ignores(`it no longer leads epoch ${generationOf(epoch)}`);
   switch (message.type) {
     case "acknowledge": {

@@ -130,7 +130,7 @@ function describeEntry(entry: Entry): string {
   if (entry.key === QUORUM_KEY) {
     const { target, membership } = quorumOf(entry, 0);
     const voters = membership && votersOf(membership).map((slot) => LETTERS[slot]);
-    return `quorum ${target}${voters ? `, voters ${voters.join("")}` : ""}`;
+    return `quorum ${target}${voters ? `, voters ${voters.join(", ")}` : ""}`;
   }
   return entry.value === undefined
     ? `the delete of ${entry.key}`

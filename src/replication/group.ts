@@ -335,6 +335,15 @@ export class Group implements Participant {
     return this.#roles.candidate?.reason;
   }
 
+  /** Whether this node is a candidate that is collecting votes or entries. */
+  get voting(): boolean {
+    return this.#roles.candidate?.voting === true;
+  }
+
+  get storageFailure(): Error | undefined {
+    return this.#state.storageFailure;
+  }
+
   start(): void {
     this.#roles.start();
   }

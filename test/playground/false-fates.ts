@@ -38,11 +38,7 @@ export function falseFates(settings: Settings, moves: readonly string[]): string
       land(flight);
       clock.advanceNow(0);
     });
-    // The page cannot see a promoted candidate's phase, and then names both outcomes.
-    const verdicts = fate?.why.includes(" unless ")
-      ? ["takes", "ignores"]
-      : [fate?.verdict ?? "takes"];
-    if (isTrue && verdicts.includes(verdict)) return;
+    if (isTrue && verdict === (fate?.verdict ?? "takes")) return;
     untrue.push(`${sentenceOf({ kind: "arrived", message: flight, fate })} Observed: ${verdict}.`);
   };
   for (const move of moves) session.make(move);
@@ -121,6 +117,7 @@ function reasonsOf(group: Group, flight: Flight): string[] {
     "it has a newer version": leads.some((it) => it > 0),
     "it has that already": leads.every((it) => it >= 0),
     "it has asked for votes already": role === "candidate",
+    "its disk is full": group.storageFailure !== undefined,
     "it has won already": role === "leader",
     "its election is over": role !== "leader",
     "it has given up already": leader?.epoch !== frame.epoch,

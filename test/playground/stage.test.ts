@@ -57,11 +57,6 @@ test.each([
   expect(statusOf(after(script, { bug: "no-fence" }))).toContain(words);
 });
 
-/** By seed. `Group` does not reveal that a promoted candidate has started its election over. */
-const KNOWN_UNTRUE: Record<number, string[]> = {
-  171: ["B gets “you have my vote” from A, and counts the vote. Observed: ignores."],
-};
-
 describe("what the page says of a message is what its receiver does", () => {
   const stories = STORIES.filter(({ name }) => LONG_SUITE || FIRST_STORIES.includes(name));
   test.each(stories.map((it) => [it.name, it] as const))("in the story %s", (_, story) => {
@@ -74,9 +69,7 @@ describe("what the page says of a message is what its receiver does", () => {
   const seeds = [...Array(byTier({ quick: 4, all: 4, long: 300 })).keys()];
   test.each(seeds)("in random session %d", (seed) => {
     const { world, moves } = (seed % 10 === 9 ? playClusterRandomly : playRandomly)(seed).session;
-    // No button fills a disk. A follower with a full one rejects a leader without a stated reason.
-    const offered = moves.filter((move) => !move.startsWith("fill"));
-    expect(falseFates(world.settings, offered)).toEqual(KNOWN_UNTRUE[seed] ?? []);
+    expect(falseFates(world.settings, moves)).toEqual([]);
   });
 });
 
