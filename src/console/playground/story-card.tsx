@@ -1,6 +1,6 @@
 /** A story's captions, and the buttons that step through it. */
 import { movesUpTo } from "../../playground/link.ts";
-import type { Story } from "../../playground/stories/stories.ts";
+import { FIRST_STORIES, STORIES, type Story } from "../../playground/stories/stories.ts";
 import { termsOf } from "../../playground/stories/terms.ts";
 import { Button } from "../parts/controls.tsx";
 import { Card } from "../parts/layout.tsx";
@@ -22,6 +22,14 @@ interface StoryProps {
 export function stepAfter(story: Story, moves: readonly string[]): number {
   return story.steps.filter((_, at) => movesUpTo(story, at + 1).every((it, i) => it === moves[i]))
     .length;
+}
+
+/** Follows the order of the list of stories. */
+function NextStory({ after }: { readonly after: Story }) {
+  const names = [...new Set([...FIRST_STORIES, ...STORIES.map(({ name }) => name)])];
+  const next = STORIES.find(({ name }) => name === names[names.indexOf(after.name) + 1]);
+  if (next === undefined) return <a href="#stories">All stories</a>;
+  return <a href={`#story=${next.name}`}>Next story: {next.title}</a>;
 }
 
 export function StoryCard({ player, story, step, isTakenOver, harm, go }: StoryProps) {
@@ -88,6 +96,11 @@ export function StoryCard({ player, story, step, isTakenOver, harm, go }: StoryP
             ))}
             {isOver && !player.isPlaying && (
               <p class={bug ? "note note-failed" : "note"}>{bug ? harm : takeaway}</p>
+            )}
+            {isOver && !player.isPlaying && (
+              <p>
+                <NextStory after={story} />
+              </p>
             )}
           </div>
         </div>

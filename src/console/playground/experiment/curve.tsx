@@ -20,8 +20,26 @@ const LOOKS = {
   "mean latency": line("accent"),
   theory: line("warn", "5 7"),
   "one write": line("follow", "0 20", 6),
-  [`waited for ${SLOW}`]: line("bad", "0 20", 6),
+  [`${SLOW} was the last one needed`]: line("bad", "0 20", 6),
 };
+
+const FONT = "system-ui, sans-serif";
+
+/** Places the first keys at equal gaps, and wraps them like words. */
+function legendOf(keys: number, width: number) {
+  const ruler = document.createElement("canvas").getContext("2d") as CanvasRenderingContext2D;
+  ruler.font = `12px ${FONT}`;
+  let [end, top] = [0, 40];
+  const shown = Object.entries(LOOKS).slice(0, keys);
+  return shown.map(([name, look]) => {
+    const inset = look["stroke-dasharray"] === "0 20" ? 14 : 0;
+    const size = 26 - inset + ruler.measureText(name).width;
+    if (end + size > width) [end, top] = [0, top + 18];
+    const place = `translate(${end - inset} ${top})`;
+    end += size + 16;
+    return { name, look, place };
+  });
+}
 
 interface CurveProps {
   readonly experiment: Experiment;
@@ -59,18 +77,17 @@ export function Curve({ experiment, guesses, width, chosen, onGuess, onChoose }:
   };
   const slow = delays.slowMs > 0 ? `, ${SLOW} +${delays.slowMs}` : "";
   const title = `Simulated time, delay ${delays.minDelayMs}–${delays.maxDelayMs}${slow} ms`;
-  const legend = Object.entries(LOOKS).slice(0, dots.length > 0 ? undefined : 1);
-  const columns = Math.max(3, Math.floor(width / 115));
+  const legend = legendOf(dots.length === 0 ? 1 : slow ? 5 : 4, width);
   const theory = results.map((it) => [x(it.quorum), y(it.theoryMs)]);
   const events = { onPointerDown: point, onPointerMove: point };
   return (
     <svg role="img" aria-label={title} width={width} height={HEIGHT} {...events}>
-      <g fill="var(--quiet)" font-size={12} font-family="system-ui, sans-serif">
+      <g fill="var(--quiet)" font-size={12} font-family={FONT}>
         <text y={14} fill="var(--text)" font-size={14}>
           {title}
         </text>
-        {legend.map(([name, look], at) => (
-          <g key={name} transform={`translate(${(at % columns) * 115} ${at < columns ? 40 : 58})`}>
+        {legend.map(({ name, look, place }) => (
+          <g key={name} transform={place}>
             <path d="M18-4H2" {...look} />
             <text x={26}>{name}</text>
           </g>
@@ -96,7 +113,7 @@ export function Curve({ experiment, guesses, width, chosen, onGuess, onChoose }:
             key={it}
             {...at}
             r={3}
-            fill={it.releasedBy === SLOW ? "var(--bad)" : "var(--follow)"}
+            fill={slow && it.releasedBy === SLOW ? "var(--bad)" : "var(--follow)"}
             class={it === chosen ? "chosen" : ""}
           />
         ))}

@@ -161,7 +161,8 @@ function Results({ experiment, change }: ResultsProps) {
           </p>
           <Waterfall key={chosen} write={write} />
           <p class="hint">
-            Gray bars end after the reply. {isSlow || "Ticks are means in theory."}
+            Gray bars end after the reply.{" "}
+            {isSlow || "The mark on each bar shows where theory expects it to end, on average."}
           </p>
         </Card>
       )}

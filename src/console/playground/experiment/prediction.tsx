@@ -37,8 +37,9 @@ export function Prediction({ experiment: { longestMs, delays }, guesses, onGuess
   );
 }
 
-export function Comparison({ experiment: { results }, guesses }: Props) {
-  const headings = ["Quorum", "Predicted", "Measured", "Theory", `Waited for ${SLOW}`];
+export function Comparison({ experiment: { results, delays }, guesses }: Props) {
+  const headings = ["Quorum", "Predicted", "Measured", "Theory"];
+  if (delays.slowMs > 0) headings.push(`${SLOW} was the last one needed`);
   return (
     <Table label="Mean latency by write quorum" headings={headings}>
       {results.map(({ quorum, meanMs, theoryMs, traces }, at) => (
@@ -47,7 +48,9 @@ export function Comparison({ experiment: { results }, guesses }: Props) {
           <td>{inMs(guesses[at] ?? 0)}</td>
           <td>{traces.length > 0 && inMs(meanMs)}</td>
           <td>{inMs(theoryMs)}</td>
-          <td>{`${traces.filter((it) => it.releasedBy === SLOW).length}/${ROUNDS}`}</td>
+          {delays.slowMs > 0 && (
+            <td>{`${traces.filter((it) => it.releasedBy === SLOW).length} of ${ROUNDS} sampled`}</td>
+          )}
         </tr>
       ))}
     </Table>
