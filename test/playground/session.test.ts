@@ -12,7 +12,7 @@ const played = (script: string, settings: Settings = THREE) =>
   new Session(settings, movesOf(script));
 
 test.each([
-  ["write 1 A x; drop A-B-entries; play", "B gets “catch up: x = 1” from A."],
+  ["write 1 A x; drop A-B-entries; play", "B gets “catch up: x = 1” from A, and adds it"],
   ["crash B; promote B", "B has crashed; restart it first."],
   ["crash A; crash B; promote C; play", "too few votes"],
   ["write 1 A x; freeze B; deliver A-B-entries", "because B is frozen."],
