@@ -1,9 +1,10 @@
 /** The keys that a partitioned cluster starts with, and the crowds that write them. */
 import type { Proposer } from "../api/proposer.ts";
+import type { KvService } from "../api/service.ts";
 import { transactionOf } from "../api/transaction.ts";
 import { KvError } from "../base/errors.ts";
+import type { Machine } from "../simulation/machine.ts";
 import { LETTERS } from "./member.ts";
-import type { SteeredWorld } from "./steered-world.ts";
 import type { Lane } from "./timeline.ts";
 
 /** Three for each of eight partitions, because so few keys would not spread evenly by chance. */
@@ -24,12 +25,20 @@ export interface Crowd {
   readonly writes: { readonly lane: Lane; readonly partition: number }[];
 }
 
-export function populate(world: SteeredWorld): void {
+interface Workers {
+  readonly lanes: readonly Lane[];
+  isRunning(lane: Lane): boolean;
+  machine(lane: Lane): Machine;
+  serviceAt(lane: Lane): KvService;
+  unexpectedError(lane: Lane, error: unknown): void;
+}
+
+export function populate(world: Workers): void {
   writeThrough(world, POPULATION, POPULATION.length);
 }
 
 /** Sends this many writes to the running workers in turn, which route them. */
-export function writeThrough(world: SteeredWorld, keys: readonly string[], count: number): void {
+export function writeThrough(world: Workers, keys: readonly string[], count: number): void {
   const lanes = runningWorkers(world);
   for (let at = 0; at < count; at++) {
     const lane = lanes[at % lanes.length] as Lane;
@@ -41,7 +50,7 @@ export function writeThrough(world: SteeredWorld, keys: readonly string[], count
   }
 }
 
-export function runningWorkers(world: SteeredWorld): Lane[] {
+export function runningWorkers(world: Workers): Lane[] {
   return world.lanes.filter((lane) => LETTERS.includes(lane) && world.isRunning(lane));
 }
 

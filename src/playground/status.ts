@@ -27,7 +27,7 @@ function latestOf({ world, recentFrom, moves }: Session): string[] {
   }
   const chief = events.toSorted((one, other) => weightOf(one) - weightOf(other)).slice(-2);
   const told = events.filter((it) => chief.includes(it));
-  return told.length > 0 ? told.map(sentenceOf) : ["Nothing has changed."];
+  return told.length > 0 ? told.map(sentenceOf) : ["The nodes are at rest."];
 }
 
 /** Of several events, the heaviest are told. What was sent is in the list of messages anyway. */

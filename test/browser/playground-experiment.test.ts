@@ -11,7 +11,7 @@ import { temporaryDirectories } from "../support/temporary-directory.ts";
 describe.if(hasBrowser)("the playground's experiment", () => {
   const [open, newDirectory] = [consoleOpener(), temporaryDirectories()];
 
-  test("asks for a prediction, keeps its settings in the link, and measures as Bun does", async () => {
+  test("asks for a prediction, links its settings, and measures as Bun does", async () => {
     const file = join(newDirectory(), "playground.html");
     await Bun.write(file, Bun.gunzipSync(await gzippedPlayground()));
     const page = await open(`${pathToFileURL(file)}#experiment&slow=soon`);

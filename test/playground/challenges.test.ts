@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { isSolved, tryRepair } from "../../src/playground/challenges/attempt.ts";
+import { isSolved, isTooLate, tryRepair } from "../../src/playground/challenges/attempt.ts";
 import type { Challenge, Choice } from "../../src/playground/challenges/challenge.ts";
 import { CHALLENGES } from "../../src/playground/challenges/course.ts";
 import { movesOf } from "../../src/playground/moves.ts";
@@ -114,6 +114,11 @@ describe.if(FULL_SUITE)("pitfalls:", () => {
     expect(solves(number, script)).toBe(false);
   });
 
+  test.each([1, 2, 3, 5, 6, 17])("challenge %d says when Play has spoiled it", (number) => {
+    const isSpoiled = (script: string) => isTooLate(numbered(number), played(number, script));
+    expect(["", "play", numbered(number).solution].map(isSpoiled)).toEqual([false, true, false]);
+  });
+
   test("a voter that has heard from the new leader says why it ignores the old one", () => {
     const moves = movesOf("cut A B; promote B; play; write 1 A x; play");
     const { transcript } = new Session(numbered(10).settings, moves);
@@ -148,7 +153,7 @@ describe.if(LONG_SUITE)("replays:", () => {
   });
 
   test("the repair of a crashed worker runs until each partition has all its replicas", () => {
-    const { world } = repaired(14, 1).session;
+    const { world } = repaired(14, 0).session;
     expect(new Set(world.leaders.map(({ partition }) => partition)).size).toBe(8);
     const members = world.cluster?.assignments.map((it) =>
       it.members

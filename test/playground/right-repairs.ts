@@ -12,8 +12,8 @@ export const RIGHT_REPAIRS: Record<number, number[]> = {
   11: [0],
   12: [1],
   13: [1],
-  14: [1],
+  14: [0],
   15: [1],
-  16: [2],
+  16: [0],
   17: [2],
 };

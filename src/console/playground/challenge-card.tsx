@@ -1,11 +1,17 @@
 /** A challenge's task, the state of its goals, and what it teaches. */
+import { isTooLate } from "../../playground/challenges/attempt.ts";
 import { chapterOf } from "../../playground/challenges/course.ts";
 import { Button } from "../parts/controls.tsx";
 import { Card } from "../parts/layout.tsx";
 import type { ChallengePlayer } from "./challenge-player.ts";
 
 /** Defined by `src/playground/build/bundle.ts`. */
-declare const FAULTY_LINES: readonly { bug: string; file: string; lines: string[] }[];
+declare const FAULTY_LINES: readonly {
+  bug: string;
+  file: string;
+  effect: string;
+  lines: string[];
+}[];
 
 export function ChallengeCard({ player }: { readonly player: ChallengePlayer }) {
   const { challenge, isBroken } = player;
@@ -25,7 +31,7 @@ export function ChallengeCard({ player }: { readonly player: ChallengePlayer }) 
           <Marked text={sentence} pattern={new RegExp(`(${term})`, "i")} />
         </p>
       ))}
-      <ul class="goals" aria-label="Goals">
+      <ul class="goals" aria-label="Goals" hidden={!!player.trial}>
         {Object.entries(goals).map(([text, goal]) => (
           <li key={text}>
             <Tick isDone={goal(world, findings, moves)} />
@@ -33,6 +39,9 @@ export function ChallengeCard({ player }: { readonly player: ChallengePlayer }) 
           </li>
         ))}
       </ul>
+      {!isBroken && isTooLate(challenge, player.attack) && (
+        <p class="note note-uncertain">All copies of x have arrived. Press Undo, or start over.</p>
+      )}
       {isBroken ? (
         <p class="lesson">
           {lesson}
@@ -61,11 +70,11 @@ export function Tick({ isDone }: { readonly isDone: boolean }) {
 }
 
 export function FaultyLines({ bug }: { readonly bug: string | undefined }) {
-  const { file, lines } = FAULTY_LINES.find((it) => it.bug === bug) ?? {};
+  const { file, effect, lines } = FAULTY_LINES.find((it) => it.bug === bug) ?? {};
   if (lines === undefined) return null;
   return (
     <Card title="The faulty lines" class="faulty">
-      <p class="definition">The marked condition is true here, and false in the correct code.</p>
+      <p class="definition">The marked condition switches the bug on: {effect}.</p>
       <pre>
         {lines.map((line) => (
           <code key={line}>

@@ -5,9 +5,9 @@ import { openingOf } from "../../playground/challenges/course.ts";
 import type { Game } from "../../playground/link.ts";
 import { movesOf } from "../../playground/moves.ts";
 import { Session } from "../../playground/session.ts";
-import { solutionOf } from "../../playground/solutions.ts";
+import { replayOf, solutionOf } from "../../playground/solutions.ts";
 import { Player } from "./player.ts";
-import { loadProgress, saveProgress } from "./progress.ts";
+import { judged, loadProgress, saveProgress } from "./progress.ts";
 
 export class ChallengePlayer extends Player {
   readonly challenge: Challenge;
@@ -54,7 +54,9 @@ export class ChallengePlayer extends Player {
     if (this.isShown || !this.isBroken) return;
     const index = trial && !trial.harm ? challenge.repair.choices.indexOf(trial.choice) : undefined;
     if (index === undefined && loadProgress().has(challenge)) return;
-    saveProgress(challenge, solutionOf(attack.moves, index));
+    const solution = solutionOf(attack.moves, index);
+    judged.set(replayOf(challenge, solution), index === undefined ? "attacked" : "repaired");
+    saveProgress(challenge, solution);
   }
 
   #try(choice: Choice): Session {

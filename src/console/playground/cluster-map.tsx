@@ -39,7 +39,7 @@ export function ClusterMap({ world, hasClients }: MapProps & { readonly hasClien
           ))}
           {crowd && (
             <th scope="col" class="load">
-              <b>Load</b> writes led
+              <b>Load</b> in writes
             </th>
           )}
         </tr>
@@ -80,7 +80,8 @@ function Worker({ world, lane }: MapProps & { readonly lane: Lane }) {
 function Moved({ world }: MapProps) {
   const moved = movedKeys(world);
   const all = POPULATION.length;
-  if (moved === undefined) return <p>★ The leader of a partition takes all writes to its keys.</p>;
+  if (moved === undefined || world.added.size === 0)
+    return <p>★ The leader of a partition takes all writes to its keys.</p>;
   return (
     <p>
       <span class="share has-moved" style={{ "--share": moved.really / all }}>

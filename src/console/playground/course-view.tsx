@@ -14,12 +14,13 @@ import { Button, Field, Form } from "../parts/controls.tsx";
 import { Card } from "../parts/layout.tsx";
 import { Tick } from "./challenge-card.tsx";
 import { CopyLink } from "./copy-link.tsx";
-import { loadProgress, unsaved } from "./progress.ts";
+import { judged, loadProgress, unsaved } from "./progress.ts";
 
 const VERDICTS = {
+  waiting: "Checking…",
   invalid: "These moves do not reach the goals",
   attacked: "Broken, but not repaired yet",
-  repaired: "Broken and repaired",
+  repaired: "Repaired",
 };
 
 interface CourseProps {
@@ -31,7 +32,7 @@ interface CourseProps {
 export function CourseView({ chapter, handIn }: CourseProps) {
   const [solutions] = useState(() => handIn?.solutions ?? loadProgress());
   const verdicts = useVerdicts(solutions);
-  const isJudging = verdicts.size < solutions.size;
+  const isJudging = [...verdicts.values()].includes(undefined);
   const chapters = chapter ? [chapter] : CHAPTERS;
   const all = chapters.flatMap(({ challenges }) => challenges);
   const open = all.filter((it) => verdicts.get(it) !== "repaired");
@@ -64,19 +65,25 @@ export function CourseView({ chapter, handIn }: CourseProps) {
             </h3>
             <p class="hint">{it.about}</p>
             {it.challenges.map((challenge) => {
-              const verdict = verdicts.get(challenge);
+              const verdict = verdicts.get(challenge) ?? (solutions.has(challenge) && "waiting");
               return (
                 <a key={challenge.number} href={linkTo(challenge)} data-verdict={verdict}>
                   <Tick isDone={verdict === "repaired"} />
                   {challenge.title}
-                  <small>{verdict ? VERDICTS[verdict] : chapter && challenge.task}</small>
+                  <small>
+                    {verdict === "repaired" && chapter
+                      ? challenge.lesson
+                      : verdict
+                        ? VERDICTS[verdict]
+                        : chapter && challenge.task}
+                  </small>
                 </a>
               );
             })}
           </section>
         ))}
       </div>
-      <HandIn solutions={handIn ? new Map() : solutions} />
+      <HandIn solutions={handIn ? undefined : solutions} />
       <p class="hint">
         The course follows <cite>Designing Data-Intensive Applications</cite>. A quorum here counts
         only followers, so the book's <i>w</i> is the quorum plus 1; multi-leader and leaderless
@@ -87,18 +94,19 @@ export function CourseView({ chapter, handIn }: CourseProps) {
 }
 
 /** Each solution is judged in a task of its own, so that the page stays responsive. */
-function useVerdicts(solutions: Solutions): ReadonlyMap<Challenge, Verdict> {
-  const [verdicts, setVerdicts] = useState(new Map<Challenge, Verdict>());
+function useVerdicts(solutions: Solutions): ReadonlyMap<Challenge, Verdict | undefined> {
+  const [, redraw] = useState(0);
+  const verdicts = new Map([...solutions].map((it) => [it[0], judged.get(replayOf(...it))]));
   useEffect(() => {
-    const next = [...solutions][verdicts.size];
-    const judge = () => next && setVerdicts(new Map(verdicts).set(next[0], verdictOf(...next)));
+    const next = [...solutions].find(([challenge]) => !verdicts.get(challenge));
+    const judge = () => next && redraw(judged.set(replayOf(...next), verdictOf(...next)).size);
     const timer = setTimeout(judge);
     return () => clearTimeout(timer);
-  }, [verdicts]);
+  });
   return verdicts;
 }
 
-function HandIn({ solutions }: { readonly solutions: Solutions }) {
+function HandIn({ solutions }: { readonly solutions: Solutions | undefined }) {
   const [name, setName] = useState("");
   // A link to a file on the student's computer does not open elsewhere, but its fragment does.
   const check = ({ link = "" }) => {
@@ -106,7 +114,7 @@ function HandIn({ solutions }: { readonly solutions: Solutions }) {
   };
   return (
     <div class="hand-in">
-      {solutions.size > 0 && (
+      {solutions && (
         <Card title="Hand in your solutions">
           <Field label="Your name">
             <input maxLength={NAME_LENGTH_MAX} onInput={(it) => setName(it.currentTarget.value)} />
@@ -115,7 +123,7 @@ function HandIn({ solutions }: { readonly solutions: Solutions }) {
           <p class={unsaved.size > 0 ? "note note-uncertain" : "hint"}>
             {unsaved.size > 0
               ? "This browser cannot save your progress; copy the link before you close the tab."
-              : "The link replays all your solutions. They are also saved in this browser."}
+              : "Send the link to your lecturer. Your solutions are also saved in this browser."}
           </p>
         </Card>
       )}

@@ -29,9 +29,9 @@ export interface Arrow {
   end?: "arrived" | "lost" | "rejected";
 }
 
-/** The second client gets a lane with its first request. */
-export function placeLanes({ history, lanes: nodes }: SteeredWorld, width: number) {
-  const hasSecond = history.operations.some(({ client }) => client === "2");
+/** Unless it is the `reader`, the second client gets a lane with its first request. */
+export function placeLanes({ history, lanes: nodes }: SteeredWorld, width: number, reader?: Lane) {
+  const hasSecond = reader === "2" || history.operations.some(({ client }) => client === "2");
   const lanes = ["1", ...nodes, ...(hasSecond ? ["2"] : [])];
   const shares = lanes.map((lane): number => (isClient(lane) ? CLIENT_SHARE : 1));
   const total = shares.reduce((sum, share) => sum + share);

@@ -1,8 +1,9 @@
 /** The space-time diagram: one lane for each client and node, with time running downward. */
-import { useLayoutEffect, useState } from "preact/hooks";
+import { useContext, useLayoutEffect, useState } from "preact/hooks";
 import type { Session } from "../../playground/session.ts";
 import { type Lane, type Message, sentenceOf } from "../../playground/timeline.ts";
 import { useSize } from "../parts/layout.tsx";
+import { ChallengePlayer } from "./challenge-player.ts";
 import {
   type Arrow,
   type Label,
@@ -11,8 +12,10 @@ import {
   placeLanes,
   stretchesOf,
 } from "./diagram-layout.ts";
+import { PlayerContext } from "./move-button.tsx";
 import type { Offers } from "./node-actions.ts";
 import { NodeCard } from "./node-card.tsx";
+import type { Player } from "./player.ts";
 
 /** Only what is this close to the visible part is drawn. */
 const OVERSCAN = 400;
@@ -32,9 +35,10 @@ interface DiagramProps {
 export function Diagram({ session, offers, proof, seeks, inspect }: DiagramProps) {
   const { world, recentFrom } = session;
   const { timeline, traffic } = world;
+  const player = useContext(PlayerContext);
   const [box, width, height] = useSize();
   const [scrollTop, setScrollTop] = useState(0);
-  const { lanes, shares, total, xOf } = placeLanes(world, width);
+  const { lanes, shares, total, xOf } = placeLanes(world, width, player.game.challenge?.reader);
   const events = timeline.visible();
   const flights = traffic.flights.filter((flight) => timeline.shows(flight));
   const { labels, arrows, tops, nowY } = layOut(events, width);
@@ -59,7 +63,8 @@ export function Diagram({ session, offers, proof, seeks, inspect }: DiagramProps
     scrollTo(first.startY - 40);
     box.current?.parentElement?.scrollIntoView({ block: "nearest" });
   }, [seeks]);
-  useLayoutEffect(() => scrollTo(fullHeight - height), [nowY, height]);
+  const bottom = belowLastReply(player, arrows) ?? fullHeight;
+  useLayoutEffect(() => scrollTo(bottom - height), [bottom, nowY, height]);
   const columns = shares.map((share) => `minmax(0, ${share * 10}fr)`).join(" ");
   return (
     <div class="diagram" style={{ "--least": `${total * NODE_WIDTH_MIN}px` }}>
@@ -67,6 +72,11 @@ export function Diagram({ session, offers, proof, seeks, inspect }: DiagramProps
         {lanes.map((lane) => (
           <NodeCard key={lane} {...{ world, lane, offers }} />
         ))}
+        {scrollTop > 20 && (
+          <button type="button" class="earlier" onClick={() => scrollTo(scrollTop - height / 2)}>
+            ↑ Earlier
+          </button>
+        )}
       </div>
       <section
         class="sheet"
@@ -112,12 +122,17 @@ export function Diagram({ session, offers, proof, seeks, inspect }: DiagramProps
               entrance={entranceAt(label.top)}
             />
           ))}
-        {labels.length === 0 && (
-          <p class="blank">Messages appear here as arrows. Time runs downward.</p>
-        )}
+        {labels.length === 0 && <p class="blank">What happens appears here. Time runs downward.</p>}
       </section>
     </div>
   );
+}
+
+/** After a repair, a cluster works on long after the reply that shows whether it has helped. */
+function belowLastReply(player: Player, arrows: readonly Arrow[]): number | undefined {
+  const isReplayed = player instanceof ChallengePlayer && player.trial && !player.isPlaying;
+  const reply = arrows.findLast(({ message }) => message.request !== undefined);
+  return isReplayed && player.session.world.cluster && reply ? reply.startY + 80 : undefined;
 }
 
 /** The labels are not tab stops, because there can be hundreds. */
@@ -203,12 +218,14 @@ function Text({ label: { event, top, times }, xOf, width, proves, inspect, entra
       </span>
     );
   };
-  const often = times > 1 ? ` (${times} times)` : "";
+  const often = times > 1 ? ` × ${times}` : "";
   if ("lane" in event) return onLane(event.lane, event.text + often, look("change", event.tone));
   if (!("message" in event)) {
     return (
       <p class={look("event", event.kind === "skipped" ? "held" : event.tone)} style={style}>
-        {event.text + often}
+        {times > 1 && event.text.startsWith("One second")
+          ? `${times} seconds pass.`
+          : event.text + often}
       </p>
     );
   }

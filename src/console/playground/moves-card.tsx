@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { count } from "../../base/words.ts";
 import type { Challenge } from "../../playground/challenges/challenge.ts";
+import { CROWD_SIZE } from "../../playground/population.ts";
 import { quorumOf, votesNeeded } from "../../playground/quorums.ts";
 import type { SteeredWorld } from "../../playground/steered-world.ts";
 import { CONTROLLER, type Lane } from "../../playground/timeline.ts";
@@ -18,18 +19,20 @@ const LEVELS = {
 
 const CLUSTER_ROWS = {
   Workers: { "add E": "Add worker E" },
-  "Crowd on": { "crowd even": "all keys", "crowd hot": "ann", "crowd split": "ann1–8" },
+  [`${CROWD_SIZE} writes to`]: {
+    "crowd even": "all keys",
+    "crowd hot": "ann",
+    "crowd split": "ann1–8",
+  },
 };
 
 interface MovesProps {
   readonly world: SteeredWorld;
   readonly offers: Offers;
   readonly challenge: Challenge | undefined;
-  /** More rows. */
-  readonly children?: ComponentChildren;
 }
 
-export function MovesCard({ world, offers, challenge, children }: MovesProps) {
+export function MovesCard({ world, offers, challenge }: MovesProps) {
   const [client, setClient] = useState("1");
   const [key, setKey] = useState(challenge?.keys?.[0] ?? "x");
   const [level, setLevel] = useState<keyof typeof LEVELS>("local");
@@ -37,21 +40,24 @@ export function MovesCard({ world, offers, challenge, children }: MovesProps) {
     ...new Set(["x", "y", ...world.history.keys].map((it) => it.slice(-1))),
   ];
   const reader = challenge?.reader ?? client;
+  // A challenge writes only its first key.
+  const written = challenge?.keys?.[0] ?? key;
   const quorum = quorumOf(world);
   const votes = votesNeeded(world);
   const mayBe = (verb: string) =>
     !world.cluster && world.lanes.some((lane) => offers(`${verb} ${lane}`));
   const levels = Object.keys(LEVELS) as (keyof typeof LEVELS)[];
   const nodes = world.lanes.filter((lane) => lane !== CONTROLLER && !world.isSpare(lane));
-  const leads = (lane: Lane) => world.groupAt(lane, world.keyOf(key))?.leader !== undefined;
-  const row = (name: string, moveAt: (lane: Lane) => string) => {
+  const leads = (lane: Lane, of: string) =>
+    world.groupAt(lane, world.keyOf(of))?.leader !== undefined;
+  const row = (name: string, moveAt: (lane: Lane) => string, of = key) => {
     const offered = nodes.filter((lane) => offers(moveAt(lane)));
     return (
-      <Row name={`${name} ${key} at`}>
+      <Row name={`${name} ${of} at`}>
         {offered.map((lane) => (
           <MoveButton key={lane} move={moveAt(lane)} title={world.timeline.conditions[lane]}>
             {lane}
-            {leads(lane) && <span aria-hidden="true">★</span>}
+            {leads(lane, of) && <span aria-hidden="true">★</span>}
           </MoveButton>
         ))}
       </Row>
@@ -59,7 +65,7 @@ export function MovesCard({ world, offers, challenge, children }: MovesProps) {
   };
   return (
     <Card title="Your moves" class="moves">
-      {row("Write", (lane) => `write ${client} ${lane} ${key}`)}
+      {row("Write", (lane) => `write ${client} ${lane} ${written}`, written)}
       {row("Delete", (lane) => `delete ${client} ${lane} ${key}`)}
       {row("Read", (lane) => `read ${reader} ${lane} ${key} ${level}`)}
       {offers("client") && (
@@ -77,7 +83,9 @@ export function MovesCard({ world, offers, challenge, children }: MovesProps) {
       )}
       {offers("level") && <p class="hint">{LEVELS[level][1]}</p>}
       {world.isPartitioned && <ClusterMoves {...{ world, offers }} />}
-      {children}
+      {challenge && /crash|erase|isolate/.test(challenge.controls.join()) && (
+        <p class="hint">The buttons on the nodes' cards cause faults.</p>
+      )}
       {offers("quorum") && !world.cluster && <Quorum world={world} />}
       {quorum && (!world.isPartitioned || offers("write")) && (
         <p class="hint">
@@ -85,7 +93,7 @@ export function MovesCard({ world, offers, challenge, children }: MovesProps) {
           {quorum.writes !== quorum.target && " Press Play to complete the change."}
         </p>
       )}
-      {mayBe("promote") && (
+      {(challenge || world.leaders.length === 0) && mayBe("promote") && (
         <p class="hint">
           A promoted node needs {votes.needed} of {votes.of} votes, its own included.
           {mayBe("force") && " With force, fewer will do."}

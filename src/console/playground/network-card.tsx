@@ -27,7 +27,7 @@ export function NetworkCard({ player, inspect }: NetworkProps) {
 
 function TimeControls({ player }: { readonly player: Player }) {
   const { session, future, isPlaying } = player;
-  const made = session.moves.length;
+  const made = player.position;
   const opened = player.game.challenge ? openingOf(player.game.challenge).length : 0;
   const isIdle = !isBusy(session.world);
   const stop = player.isScripted ? "Skip" : "Pause";
@@ -55,7 +55,7 @@ function TimeControls({ player }: { readonly player: Player }) {
         <input
           type="range"
           min={opened}
-          max={made + future.length}
+          max={session.moves.length + future.length}
           value={made}
           aria-valuetext={`after ${count(made, "move")}`}
           onInput={(event) => player.seek(event.currentTarget.valueAsNumber)}
@@ -106,12 +106,16 @@ function Flights({
                 {why && <span class="hint"> waits: {why}</span>}
               </span>
               <fieldset class="buttons" aria-label={`${text}, to ${nameOf(to)}`}>
-                <MoveButton move={`deliver ${id}`} disabled={obstacle !== undefined}>
+                <MoveButton
+                  move={`deliver ${id}`}
+                  disabled={obstacle !== undefined}
+                  title="Let only this message arrive now"
+                >
                   Deliver
                 </MoveButton>
                 <MoveButton
                   move={`${isHeld ? "release" : "hold"} ${id}`}
-                  title="Keep it back while time goes on"
+                  title={isHeld ? "Let it travel on" : "Keep it back while time goes on"}
                 >
                   {isHeld ? "Release" : "Hold"}
                 </MoveButton>
@@ -123,6 +127,9 @@ function Flights({
           );
         })}
       </ol>
+      {flights.length > 0 && (
+        <p class="hint">Play delivers all that you do not hold. Next delivers the first.</p>
+      )}
       {flights.length > FLIGHTS_MAX && (
         <p class="quiet">{flights.length - FLIGHTS_MAX} more wait behind these.</p>
       )}

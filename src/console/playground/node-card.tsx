@@ -33,7 +33,9 @@ export function NodeCard({ world, lane, offers }: CardProps) {
   const isCatchingUp = only?.isCatchingUp && world.isRunning(lane);
   const cuts = world.lanes.filter((other) => world.isCut(lane, other) && role !== "spare");
   const isBare = role === "empty" && world.cluster && !only;
-  const word = role === "worker" && world.cluster?.isDraining(lane) ? "draining" : role;
+  const isErased = role === "crashed" && !world.cluster && !only;
+  const isDraining = role === "worker" && world.cluster?.isDraining(lane);
+  const word = isDraining ? "draining" : isErased ? "disk erased" : role;
   return (
     <section class={`head is-${role}`} aria-label={`Node ${lane}`}>
       <p class="who">
@@ -83,7 +85,9 @@ function Replica({ world, replica }: ReplicaProps) {
 function Partition({ world, replica: { partition, role, epoch, entries } }: ReplicaProps) {
   return (
     <div class={`replica of-${role}`} title={`P${partition}: ${role}, epoch ${epoch}`}>
-      <b>P{partition}</b>
+      <p class="term">
+        <b>P{partition}</b> epoch {epoch}
+      </p>
       {entries.map((entry) => (
         <Key key={`${entry.key} ${entry.sequence}`} {...{ world, entry }} name={entry.key} />
       ))}

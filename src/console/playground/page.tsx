@@ -11,6 +11,7 @@ import { CourseView } from "./course-view.tsx";
 import { ExperimentView } from "./experiment/experiment-view.tsx";
 import { GameView, linkTo } from "./game-view.tsx";
 import { Player } from "./player.ts";
+import { prepare } from "./replays.ts";
 import { StoryList } from "./story-list.tsx";
 
 const TABS = {
@@ -29,6 +30,8 @@ interface Place {
   readonly tab: keyof typeof TABS;
   readonly view: ComponentChildren;
   readonly player?: Player;
+  /** A game that is too long to replay at once. */
+  readonly pending?: Game;
   readonly problem?: string | undefined;
 }
 
@@ -55,11 +58,14 @@ function placeOf({ hash, pathname }: Location): Place {
   }
 }
 
-function placeOfGame(game: Game): Place {
+function placeOfGame(game: Game, isPrepared = false): Place {
   const { challenge, story, checksum } = game;
+  const tab = challenge ? "challenges" : story ? "stories" : "play";
+  if (!isPrepared && game.moves.length > (game.settings.cluster?.partitions ? 5 : 100)) {
+    return { tab, pending: game, view: <p aria-busy="true">Replaying the moves of this link…</p> };
+  }
   const player = challenge ? new ChallengePlayer(game, challenge) : new Player(game);
   const replays = checksum === undefined || linkTo(player).includes(`&check=${checksum}&`);
-  const tab = challenge ? "challenges" : story ? "stories" : "play";
   return {
     tab,
     player,
@@ -69,13 +75,17 @@ function placeOfGame(game: Game): Place {
 }
 
 export function Page() {
-  const [{ tab, view, player, problem }, setPlace] = useState(() => placeOf(location));
+  const [{ tab, view, player, problem, pending }, setPlace] = useState(() => placeOf(location));
   useEffect(() => {
     addEventListener("hashchange", () => {
       setPlace(placeOf(location));
       scrollTo(0, 0);
     });
   }, []);
+  useEffect(() => {
+    const replay = pending && prepare(pending, () => setPlace(placeOfGame(pending, true)));
+    return () => replay?.abort();
+  }, [pending]);
   const icon = document.querySelector<HTMLLinkElement>("link[rel=icon]")?.href;
   return (
     <>

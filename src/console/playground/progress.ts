@@ -1,9 +1,11 @@
 /** The learner's solutions, in the browser's storage or, failing that, until the tab closes. */
 import type { Challenge } from "../../playground/challenges/challenge.ts";
-import { handInOf, readHandIn, type Solutions } from "../../playground/solutions.ts";
+import { handInOf, readHandIn, type Solutions, type Verdict } from "../../playground/solutions.ts";
 
 const KEY = "kvnode-playground";
 
+/** The verdicts that this tab has reached, by the link of their solution. */
+export const judged = new Map<string, Verdict>();
 /** What the storage has refused. */
 export const unsaved = new Map<Challenge, string>();
 

@@ -12,7 +12,7 @@ export function RepairCard({ player }: { readonly player: ChallengePlayer }) {
   const next = CHALLENGES[CHALLENGES.indexOf(challenge) + 1];
   const goesOn = next && chapterOf(next) === chapterOf(challenge);
   return (
-    <Card title="Goals reached. Now repair it." class="repair">
+    <Card title={trial ? "The repair" : "Goals reached. Now repair it."} class="repair">
       <p tabIndex={-1}>{challenge.repair.question}</p>
       {challenge.repair.choices.map((choice) => {
         const isChosen = choice === trial?.choice;
@@ -20,9 +20,7 @@ export function RepairCard({ player }: { readonly player: ChallengePlayer }) {
         return (
           <Button key={choice.label} pressed={isChosen} onClick={() => player.repair(choice)}>
             {choice.label}
-            {works !== undefined && (
-              <b class={works ? "tone-good" : "tone-bad"}>{works ? "✓" : "✗"}</b>
-            )}
+            <b class={works ? "tone-good" : "tone-bad"}>{works ? "✓" : works === false && "✗"}</b>
           </Button>
         );
       })}
@@ -35,21 +33,28 @@ export function RepairCard({ player }: { readonly player: ChallengePlayer }) {
               <strong>{trial.harm ? "Not repaired." : "Repaired."}</strong> {trial.harm}{" "}
               {trial.choice.effect}
             </p>
-            <Table label="The price" headings={["The price", "Before", "After"]}>
-              {trial.price.map(([what, before, after]) => (
-                <tr key={what}>
-                  <th scope="row">{what}</th>
-                  <td>{before || "none"}</td>
-                  <td class={before === after ? undefined : "changed"}>{after || "none"}</td>
-                </tr>
-              ))}
-            </Table>
+            {!trial.harm && (
+              <Table label="Gain and price" headings={["Gain and price", "Before", "After"]}>
+                {trial.price.map(([what, before, after]) => (
+                  <tr key={what}>
+                    <th scope="row">{what}</th>
+                    <td>{before || "none"}</td>
+                    <td class="changed">{after || "none"}</td>
+                  </tr>
+                ))}
+              </Table>
+            )}
           </>
         )}
         {player.isShown && <p class="hint">To have it counted, start over and make the moves.</p>}
         {!isPlaying && [...tried.values()].includes(true) && (
-          <a class="onward" href={goesOn ? `#challenge=${next.number}` : "#challenges"}>
-            {goesOn ? "Next challenge" : "End of the chapter"} →
+          <a class="onward" href={next ? `#challenge=${next.number}` : "#challenges"}>
+            {goesOn
+              ? "Next challenge"
+              : next
+                ? `Next chapter: ${chapterOf(next).title}`
+                : "Hand in"}{" "}
+            →
           </a>
         )}
       </div>

@@ -37,7 +37,7 @@ export function SettingsCard({ player }: { readonly player: Player }) {
     <Card title="Settings" class="settings">
       <Switch text="Show heartbeats" isOn={timeline.showsRoutine} set={turn("heartbeats")} />
       <Switch text="Steer the clients' messages too" isOn={stopsClients} set={turn("clients")} />
-      <p class="hint">The following replay your moves from the start.</p>
+      <p class="hint">A change below replays your moves.</p>
       <Choice<keyof typeof SHAPES>
         name="Nodes"
         among={[3, 6, "Partitioned cluster"]}

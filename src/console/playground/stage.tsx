@@ -1,5 +1,4 @@
 /** The center of the page: the diagram, and a line that says what has just happened. */
-import type { ComponentChildren } from "preact";
 import { useContext, useLayoutEffect, useRef } from "preact/hooks";
 import type { Finding } from "../../playground/lights.ts";
 import type { Session } from "../../playground/session.ts";
@@ -17,16 +16,13 @@ interface StageProps {
   /** The violation to highlight. */
   readonly broken: Finding | undefined;
   readonly seeks: unknown;
-  /** Shown above the nodes. */
-  readonly children?: ComponentChildren;
   inspect(message: Message): void;
 }
 
-export function Stage({ broken, children, ...rest }: StageProps) {
+export function Stage({ broken, ...rest }: StageProps) {
   const { isReplaying } = useContext(PlayerContext);
   return (
     <section class="card stage" aria-label="The simulation" aria-busy={isReplaying}>
-      {children}
       <ClusterMap world={rest.session.world} hasClients={rest.offers("write 1 A y")} />
       <Diagram {...rest} proof={broken?.proof.map(({ request }) => request) ?? []} />
       <p class="latest" role="status">

@@ -18,9 +18,9 @@ const TOUR = [
 /** Undefined once the learner has done something else. */
 export function tourStepOf({ game, session, isPlaying }: Player) {
   const made = session.moves.slice(1, isPlaying ? -1 : undefined);
-  const { writeQuorum } = session.world.settings;
+  const { writeQuorum, cluster } = session.world.settings;
   const isOpening = game === OPENING && session.moves[0] === game.moves[0] && writeQuorum === 1;
-  return isOpening && made.every((move, at) => move === TOUR[at]?.move)
+  return isOpening && !cluster && made.every((move, at) => move === TOUR[at]?.move)
     ? TOUR[made.length]
     : undefined;
 }

@@ -19,9 +19,11 @@ export function Welcome({ player }: { readonly player: Player }) {
         {tourStepOf(player)?.text ?? IDEAS}
       </p>
       <p class="hint">
-        The nodes run kvnode's real code in this tab. For a goal, take a{" "}
-        <a href="#challenges">challenge</a>.
+        A, B and C are the nodes of a real database, which runs in this tab. Time runs downward.
       </p>
+      <a class="onward" href="#challenges">
+        New here? Take the course →
+      </a>
     </Card>
   );
 }

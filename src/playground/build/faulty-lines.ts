@@ -2,20 +2,32 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** A file of `src/replication`, and the lines in it. */
+/** A file of `src/replication`, the lines in it, and what they do wrong. */
 const PLACES = {
-  "no-fence": ["election/acceptor.ts", /.*\n {2}#fences\((.*\n){6}/],
-  "r-minus-1": ["election/vote-count.ts", /.*const least =(.*\n){2}/],
-  "tombstone-at-quorum": ["leader/leader.ts", /.*\n.*get stableWatermark(.*\n){4}/],
+  "no-fence": [
+    "election/acceptor.ts",
+    /.*\n {2}#fences\((.*\n){6}/,
+    "a node obeys an epoch older than the one that it has voted in",
+  ],
+  "r-minus-1": [
+    "election/vote-count.ts",
+    /.*const least =(.*\n){2}/,
+    "a candidate needs one vote fewer than the least safe number",
+  ],
+  "tombstone-at-quorum": [
+    "leader/leader.ts",
+    /.*\n.*get stableWatermark(.*\n){4}/,
+    "the leader goes by what a quorum has, not by the slowest follower",
+  ],
 } as const;
 
 export function faultyLines() {
-  return Object.entries(PLACES).map(([bug, [name, pattern]]) => {
+  return Object.entries(PLACES).map(([bug, [name, pattern, effect]]) => {
     const file = `src/replication/${name}`;
     const source = readFileSync(join(import.meta.dir, "../../..", file), "utf8");
     const [code = ""] = pattern.exec(source.replaceAll("\r", "")) ?? [];
     if (!code.includes(`"${bug}"`)) throw new Error(`The bug ${bug} has moved; update PLACES.`);
     const lines = code.trimEnd().split("\n");
-    return { bug, file, lines: lines.map((line) => line.slice(code.search(/\S/))) };
+    return { bug, file, effect, lines: lines.map((line) => line.slice(code.search(/\S/))) };
   });
 }

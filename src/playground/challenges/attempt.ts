@@ -1,11 +1,14 @@
 /** Judges a learner's attack on a challenge, and replays it with a repair. */
 import { movesOf } from "../moves.ts";
+import { isBusy } from "../pacing.ts";
 import { Session } from "../session.ts";
 import type { SteeredWorld } from "../steered-world.ts";
 import type { Challenge, Choice } from "./challenge.ts";
 import { openingOf } from "./course.ts";
 import { latencyMsOf } from "./parts.ts";
 
+/** A request that the attack has left unanswered has no outcome to compare. */
+const OPEN = "no reply yet";
 const EVERYWHERE = ["deliver", "hold", "release", "drop", "play", "wait", "restart", "reconnect"];
 
 /** Whether the challenge offers a move, or a choice such as `key`. */
@@ -35,6 +38,7 @@ export interface Trial {
   readonly session: Session;
   /** What is still wrong. Undefined if the repair works. */
   readonly harm: string | undefined;
+  /** The figures that the repair changes. */
   readonly price: readonly (readonly [what: string, before: string, after: string])[];
 }
 
@@ -48,7 +52,10 @@ export function tryRepair(challenge: Challenge, attack: Session, choice: Choice)
   const moves = [...openingOf(challenge), ...movesOf(challenge.solution)];
   if (runWith(challenge, moves, choice).harm === undefined) return own;
   const other = replay(challenge, new Session(challenge.settings, moves), choice);
-  return { ...other, harm: `It survives your moves by luck, but not these. ${other.harm}` };
+  return {
+    ...other,
+    harm: `It survives your moves by luck, so here is another run. ${other.harm}`,
+  };
 }
 
 function runWith({ settings, repair }: Challenge, moves: readonly string[], choice: Choice) {
@@ -56,7 +63,7 @@ function runWith({ settings, repair }: Challenge, moves: readonly string[], choi
     { ...settings, ...choice.settings },
     choice.rewrite?.(moves) ?? moves,
   );
-  session.make("play");
+  if (isBusy(session.world)) session.make("play");
   while (session.world.history.pending.length > 0 && !session.limit) session.make("wait");
   return { session, harm: repair.harm(session.world, session.findings, session.moves) };
 }
@@ -70,15 +77,22 @@ function replay(challenge: Challenge, attack: Session, choice: Choice): Trial {
       (look as (typeof measures)[string])(world, findings, moves);
     return [what, of(attack), of(session)] as const;
   });
-  return { session, harm, price: price.filter(([, before, after]) => before || after) };
+  return { session, harm, price: price.filter(([, one, other]) => one !== other && one !== OPEN) };
 }
 
 /** How many of these requests failed, or else how long the slowest took. */
 const outcomesOf = (areReads: boolean) => (world: SteeredWorld) => {
   const all = world.history.operations.filter(({ kind }) => (kind === "read") === areReads);
   const failed = all.filter(({ outcome }) => outcome !== undefined && outcome !== "ok").length;
-  if (failed > 0) return `${failed} of ${all.length} failed`;
+  if (failed > 0) return `${failed} of ${all.length} ${areReads ? "failed" : "without OK"}`;
   const times = all.flatMap((it) => latencyMsOf(world, it) ?? []);
-  if (times.length < all.length) return "no reply yet";
-  return all.length > 0 ? `${times.reduce((most, ms) => Math.max(most, ms))} ms` : "";
+  if (times.length < all.length) return OPEN;
+  return all.length > 0 ? `OK in ${times.reduce((most, ms) => Math.max(most, ms))} ms` : "";
 };
+
+/** Whether the opening's write has its OK and all three copies, so that no move can break it. */
+export function isTooLate({ opening = "", controls }: Challenge, { world }: Session): boolean {
+  if (!opening.includes("write") || controls.includes("delete")) return false;
+  const holders = world.states.values().filter(({ values }) => values.x !== undefined);
+  return [...holders].length >= 3 && world.history.operations[0]?.outcome === "ok";
+}

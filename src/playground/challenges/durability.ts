@@ -17,7 +17,7 @@ const QUORUM_ZERO: Challenge = {
   goals: LOSS,
   hint: "Write x, and crash A before a copy arrives. Then force B to lead, and press Play.",
   solution: "write 1 A x; crash A; force B; play",
-  lesson: "With asynchronous replication, a new leader lacks what only the old one had.",
+  lesson: "If the OK waits for no follower, replication is asynchronous, and a crash can lose it.",
   section: "chapter 5, Handling Node Outages",
   repair: {
     question: "How can an OK survive the crash of the leader?",
@@ -43,7 +43,7 @@ const TWO_DISKS: Challenge = {
   number: 1,
   title: "Find the fastest safe quorum",
   task:
-    "The quorum is 1, and D is down for maintenance. Show that two broken disks are enough to " +
+    "The quorum is 1, and D has crashed. Show that two broken disks are enough to " +
     "lose a write that got its OK.",
   settings: { ...THREE, nodes: 4 },
   opening: "crash D; wait; write 1 A x",
@@ -60,14 +60,18 @@ const TWO_DISKS: Challenge = {
   lesson: "At quorum k, an OK means k + 1 copies, so the write survives the loss of k disks.",
   section: "chapter 5, Synchronous Versus Asynchronous Replication",
   repair: {
-    question: "Which quorum survives two broken disks, and still takes writes while D is down?",
+    question: "Which quorum loses no OK to two broken disks, but still works while D is down?",
     harm: (world, findings, moves) =>
       world.history.operations.some(({ outcome }) => outcome === "refused")
         ? "The leader refused the write, because too few followers are running."
         : harmTo("kept")(world, findings, moves),
     choices: [
       quorumOf(0, "An OK now means one copy."),
-      quorumOf(2, "An OK now means three copies. Until it has them, the leader promises nothing."),
+      quorumOf(
+        2,
+        "An OK now means three copies, so one would survive. With only two copies made, the " +
+          "client gets no OK, and knows that it must try again.",
+      ),
       quorumOf(3, "An OK now means four copies, so one follower that is down stops all writes."),
     ],
     measures: CALM_LATENCY,
@@ -102,7 +106,6 @@ const TIMEOUT: Challenge = {
   task: "Let the write of client 1 time out. Then show client 2 that it has happened all the same.",
   terms: {
     timeout: "After a timeout of about 2 s, the leader stops waiting for the quorum.",
-    linearizable: "A linearizable read returns the latest value, which a quorum has confirmed.",
   },
   settings: THREE,
   opening: "write 1 A x",
@@ -138,8 +141,8 @@ const TIMEOUT: Challenge = {
       },
       quorumOf(2, "A larger quorum makes a timeout more likely, and says no more about it."),
       {
-        label: "Send linearizable reads until one succeeds",
-        effect: "The leader answers only when a quorum has the write, so the answer is final.",
+        label: "Read at the leader, which first asks a quorum",
+        effect: "This is a linearizable read. It may take several tries, but its answer is final.",
         rewrite: afterTimeout("read 1 A x linearizable"),
       },
     ],
@@ -175,8 +178,8 @@ const TOMBSTONE: Challenge = {
         rewrite: (moves) => [...moves, ...movesOf("wait; wait")],
       },
       {
-        label: "Run the correct code",
-        effect: "Tombstones now stay, and take up space, for as long as a follower is away.",
+        label: "Keep tombstones until every follower has them",
+        effect: "This is the correct code. Tombstones take up space while a follower is away.",
         settings: { bug: undefined },
       },
       {

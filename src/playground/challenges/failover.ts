@@ -1,4 +1,5 @@
 /** The chapter on replacing a leader. */
+import { votesNeeded } from "../quorums.ts";
 import { type SteeredWorld, THREE } from "../steered-world.ts";
 import type { Challenge, Chapter, Look } from "./challenge.ts";
 import { harmTo, LOSS, READ_MY_VERSION, replacing, WAIT_BEFORE_READING } from "./parts.ts";
@@ -13,8 +14,8 @@ const FORCED: Challenge = {
   title: "Force the wrong node to lead",
   task: "The write has its OK: A and B have it, but C does not. Lose it without erasing a disk.",
   terms: {
-    promote: "If you promote a follower, it asks for votes, and copies what the voters have.",
-    epoch: "An epoch is one leader's time in office. Each election starts a higher one.",
+    promote: "If you promote or force a node, it first copies what the nodes in its reach have.",
+    epoch: "An epoch is one leader's time in office. Its number rises, and may skip some.",
   },
   settings: THREE,
   opening: "write 1 A x; hold A-C-entries; play",
@@ -57,7 +58,10 @@ const DEPOSED: Challenge = {
   number: 9,
   title: "Read from a deposed leader",
   task: "Replace the leader without telling it. Then let client 2 get an outdated answer from it.",
-  terms: { isolate: "If you isolate a node, only clients can still reach it." },
+  terms: {
+    isolate: "If you isolate a node, only clients can still reach it.",
+    linearizable: "A linearizable read returns the latest write that got an OK, or a later one.",
+  },
   settings: THREE,
   controls: ["write", "read", "isolate", "promote"],
   reader: "2",
@@ -76,7 +80,7 @@ const DEPOSED: Challenge = {
     question: "How can client 2 avoid the outdated answer?",
     harm: staleAtDeposed,
     choices: [
-      READ_MY_VERSION,
+      { ...READ_MY_VERSION, effect: "Client 2 has not seen the new write, so it cannot name it." },
       WAIT_BEFORE_READING,
       {
         label: "Make each read linearizable",
@@ -107,7 +111,7 @@ const SPLIT_BRAIN: Challenge = {
   goals: { "The old leader A says OK to a write": (...run) => !!okAtDeposed(...run) },
   hint: "Hold C's message “I lead” to B. Then write at A, and press Play.",
   solution: "hold C-B-lead; write 1 A x; play",
-  lesson: "A vote is a promise to refuse older epochs, which makes the epoch a fencing token.",
+  lesson: "A vote is a promise to refuse older epochs, so an old leader finds no quorum.",
   section: "chapter 8, Fencing tokens",
   repair: {
     question: "How can the old leader be kept from saying OK?",
@@ -119,8 +123,8 @@ const SPLIT_BRAIN: Challenge = {
         rewrite: replacing(/^write .*/, "wait; $&"),
       },
       {
-        label: "Run the correct code",
-        effect: "From its vote on, B refuses A. Without B, A has no quorum.",
+        label: "Let a voter refuse older epochs at once",
+        effect: "This is the correct code. B refuses A, and without B, A has no quorum.",
         settings: { bug: undefined },
       },
     ],
@@ -147,8 +151,8 @@ const TOO_FEW_VOTES: Challenge = {
     harm: harmTo("kept"),
     choices: [
       {
-        label: "Run the correct code",
-        effect: "Any two voters include a node that has the write. A node on its own cannot lead.",
+        label: "Require 2 of the 3 votes",
+        effect: "This is the correct code. Any two voters include a node that has the write.",
         settings: { bug: undefined },
       },
       {
@@ -159,8 +163,7 @@ const TOO_FEW_VOTES: Challenge = {
     ],
     measures: {
       ...LEADERS,
-      "Votes that candidates wait for": ({ timeline: { events } }) =>
-        `${events.filter((it) => "fate" in it && it.fate?.why === "counts the vote").length}`,
+      "Nodes that an election needs": (world) => `${votesNeeded(world).needed}`,
     },
   },
 };

@@ -32,6 +32,7 @@ const OWN_WRITE: Challenge = {
   terms: {
     leader: "The leader takes every write.",
     follower: "A follower gets a copy a little later.",
+    unconfirmed: "A copy is unconfirmed until its node hears that the write is safe.",
   },
   settings: THREE,
   opening: "write 1 A x",
@@ -50,7 +51,7 @@ const OWN_WRITE: Challenge = {
       READ_MY_VERSION,
       {
         label: "Read at the leader",
-        effect: "The leader has every write, but the followers no longer take reads off it.",
+        effect: "The leader has every write, but it must now serve every read too.",
         rewrite: replacing(/^read 1 ./, "read 1 A"),
       },
     ],
@@ -62,7 +63,9 @@ const BACKWARD: Challenge = {
   number: 3,
   title: "Make time run backward",
   task: "Client 2 reads at the followers. Let it see x = 1, and afterward no x.",
-  terms: { quorum: "The quorum is how many followers must confirm a write before its OK." },
+  terms: {
+    quorum: "The quorum, here 1, is how many followers must confirm a write before its OK.",
+  },
   settings: THREE,
   opening: "write 1 A x",
   controls: ["read"],

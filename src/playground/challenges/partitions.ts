@@ -1,12 +1,11 @@
 /** The chapter on a cluster whose keys are divided among workers. */
 import { CLUSTER, laneOf } from "../cluster.ts";
-import { movedKeys } from "../cluster-map.ts";
 import type { ClientOperation } from "../history.ts";
-import { busiestOf, CROWD_SIZE, CROWDS, POPULATION, runningWorkers } from "../population.ts";
+import { busiestOf, CROWD_SIZE, CROWDS, runningWorkers } from "../population.ts";
 import type { SteeredWorld } from "../steered-world.ts";
 import { CONTROLLER, type Lane } from "../timeline.ts";
 import type { Challenge, Chapter, Goal } from "./challenge.ts";
-import { CALM_LATENCY, latencyMsOf, readsInTurn, replacing } from "./parts.ts";
+import { latencyMsOf, readsInTurn, replacing } from "./parts.ts";
 
 const FOUR = { ...CLUSTER, nodes: 4, spares: 0 };
 
@@ -18,7 +17,6 @@ const sized = (partitions: number, replicas: number) => ({
 
 const leads = ({ leaders }: SteeredWorld, lane: Lane) => leaders.some((it) => it.lane === lane);
 const idleOf = (world: SteeredWorld) => runningWorkers(world).find((it) => !leads(world, it));
-const ofAll = (count = 0) => `${count} of ${POPULATION.length}`;
 
 /** The requests that other workers have got since this node crashed, if it is still down. */
 function sentWithout(world: SteeredWorld, lane: Lane): ClientOperation[] {
@@ -60,7 +58,7 @@ const ADD: Challenge = {
   terms: {
     partition: "A partition is a share of the keys. A key's hash decides which one it is in.",
     worker: "A worker is a node that stores partitions.",
-    controller: "The controller assigns partitions to workers.",
+    controller: "The controller assigns each partition to a worker, by a hash of both names.",
   },
   settings: { ...CLUSTER, ...sized(4, 1) },
   controls: ["add E"],
@@ -72,8 +70,8 @@ const ADD: Challenge = {
   hint: "Add E, and press Play.",
   solution: "add E; play",
   lesson:
-    "Only whole partitions move, so most keys stay. If a key's worker were its hash mod N, the " +
-    "number of workers, most keys would move.",
+    "Only whole partitions move, so most keys stay, unlike with hash mod N, the number of " +
+    "workers. But four partitions cannot keep five workers busy.",
   section: "chapter 6, Rebalancing Partitions",
   repair: {
     question: "How can all five workers take writes?",
@@ -91,9 +89,8 @@ const ADD: Challenge = {
       },
     ],
     measures: {
-      "Keys that moved": (world) => ofAll(movedKeys(world)?.really),
-      "Keys that hash mod N would move": (world) => ofAll(movedKeys(world)?.byModulo),
-      "Replicas to keep track of": COPIES["Replicas on the running workers"],
+      "Workers that take writes": ({ leaders }) => `${new Set(leaders.map((it) => it.lane)).size}`,
+      "Partitions to keep track of": COPIES["Replicas on the running workers"],
     },
   },
 };
@@ -102,7 +99,7 @@ const CRASH: Challenge = {
   number: 14,
   title: "Lose a part of the keys",
   task: "Find x and y on the map. Crash one worker, so that the others can read y, but not x.",
-  terms: { replica: "A replica is one worker's copy of a partition. Here each has only one." },
+  terms: { replica: "A replica is a copy of a partition. Here, no partition has a second one." },
   settings: { ...FOUR, ...sized(8, 1) },
   opening: "write 1 C x; write 1 A y; play",
   controls: ["read", "key", "crash A", "crash B", "crash C", "crash D"],
@@ -125,17 +122,17 @@ const CRASH: Challenge = {
     harm: harmToX,
     choices: [
       {
-        label: "Use sixteen partitions",
-        effect: "The partitions are smaller, but each is still on only one worker.",
-        settings: sized(16, 1),
-      },
-      {
         label: "Keep three replicas of each partition",
         effect: "The controller makes a follower the leader, and has the lost replicas copied.",
         settings: sized(8, 3),
       },
+      {
+        label: "Use sixteen partitions",
+        effect: "The partitions are smaller, but each is still on only one worker.",
+        settings: sized(16, 1),
+      },
     ],
-    measures: { ...COPIES, ...CALM_LATENCY },
+    measures: COPIES,
   },
 };
 
@@ -195,21 +192,26 @@ const HOT: Challenge = {
   controls: ["crowd even", "crowd hot", "add E"],
   lights: [],
   goals: {
-    "Of four workers, one leads all writes of a crowd": hitsOneOf(4),
+    "One of four workers gets all the load": hitsOneOf(4),
     "E joins, and takes over partitions": (world) => leads(world, "E"),
-    "Of five workers, one still leads them all": hitsOneOf(5),
+    "One of five workers still gets it all": hitsOneOf(5),
   },
   hint: "Send the crowd to ann. Add E, press Play, and send it again.",
   solution: "crowd hot; add E; play; crowd hot",
   lesson: "A hash spreads keys, not requests. One key has one leader, however large the cluster.",
   section: "chapter 6, Skewed Workloads and Relieving Hot Spots",
   repair: {
-    question: "How can no worker lead more than half of these writes?",
+    question: "How can the workers share these writes?",
     harm: (world) => {
       const { lane, count } = busiestOf(hotCrowdOf(world));
-      return count > CROWD_SIZE / 2 ? `${lane} still leads ${count} writes.` : undefined;
+      return count > CROWD_SIZE / 2 ? `${lane} still gets ${count} writes.` : undefined;
     },
     choices: [
+      {
+        label: "Split ann into the keys ann1 to ann8",
+        effect: "Each writer picks one of the keys. A reader must now fetch and combine them all.",
+        rewrite: replacing(/^crowd hot/, "crowd split"),
+      },
       {
         label: "Use sixteen partitions",
         effect: "A key is in one partition, however many there are.",
@@ -219,11 +221,6 @@ const HOT: Challenge = {
         label: "Keep four replicas of each partition",
         effect: "Followers can serve reads, but every write still goes through the leader.",
         settings: sized(8, 4),
-      },
-      {
-        label: "Split ann into the keys ann1 to ann8",
-        effect: "Each writer picks one of the keys. A reader must now fetch and combine them all.",
-        rewrite: replacing(/^crowd hot/, "crowd split"),
       },
     ],
     measures: {
@@ -250,11 +247,7 @@ const TWO_PARTITIONS: Challenge = {
   title: "Answer first, across partitions",
   task:
     "Client 1 has written x, a question. After its OK, write y, the answer, which is in another " +
-    "partition. Let one worker show y, and then no x.",
-  terms: {
-    "hash tag": "With a hash tag, as in {x}y, only the part in braces decides the partition.",
-    batch: "A batch writes several keys in one step.",
-  },
+    "partition. Let client 2 read y at one worker, and then no x there.",
   settings: FOUR,
   opening: "write 1 C x",
   controls: ["write 1 A y", "read", "key"],
@@ -266,14 +259,16 @@ const TWO_PARTITIONS: Challenge = {
       const [question, answer] = operations.filter(({ kind }) => kind === "write");
       return question?.outcome === "ok" && !!answer && question.returnedAt < answer.invokedAt;
     },
-    "One worker shows y, and then no x": seesAnswerFirst,
+    "Reads at one worker find y, and then no x": seesAnswerFirst,
   },
   hint: "Hold x on its way to A, and press Play. Write y and press Play. At A, read y and then x.",
   solution: "hold C-A-entries; play; write 1 A y; play; read 2 A y local; read 2 A x local",
-  lesson: "Each partition has its own leader and its own order. There is no order across them.",
+  lesson: "Separate writes can overtake each other, and no leader orders those of two partitions.",
   section: "chapter 5, Consistent Prefix Reads",
   repair: {
-    question: "How can a worker never show the answer without its question?",
+    question:
+      "How can x and y always appear together? Keys with the same hash tag, a part in braces, " +
+      "share a partition. A batch writes several keys in one step.",
     harm: (world, findings, moves) => {
       if (world.history.succeeded("write").length === 0) return "Nothing was written.";
       const isSeen = seesAnswerFirst(world, findings, moves);
@@ -287,7 +282,7 @@ const TWO_PARTITIONS: Challenge = {
       },
       {
         label: "Give both the same hash tag",
-        effect: "They share a partition, but separate writes can still overtake each other.",
+        effect: "They share a partition, but y can still overtake x, as in the first chapter.",
         settings: TAGGED,
       },
       {

@@ -44,7 +44,9 @@ export const quorumOf = (writeQuorum: number, effect: string): Choice => ({
 
 export const READ_MY_VERSION: Choice = {
   label: "Let each read name the newest version that its client has seen",
-  effect: "The node waits until it has that version. It knows nothing of what other clients saw.",
+  effect:
+    "The node waits for every write up to that version. If one is still missing after 2 s, it " +
+    "refuses the read rather than give an old answer.",
   rewrite: replacing(/local$/, "atleast"),
 };
 

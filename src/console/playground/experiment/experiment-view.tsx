@@ -52,8 +52,8 @@ export function ExperimentView() {
         <p>
           Leader A sends each write to its followers B to F, each with its own random delay. It
           replies when <i>k</i> of them, the <i>write quorum</i>, have confirmed. More copies
-          survive more failures. Each quorum is measured with {CLIENTS * ROUNDS} writes, {CLIENTS}{" "}
-          at a time. The code is real, but the time is simulated: only the delay counts.
+          survive more failures. Each quorum gets {CLIENTS * ROUNDS} writes, {CLIENTS} at a time.
+          The code is real, but the time is simulated: only the delay counts.
         </p>
         <div class="pair">
           {LABELS.map(([name, label]) => (
