@@ -9,7 +9,7 @@
 import type { CompareMessage, EntriesMessage, PeerMessage } from "../api/messages.ts";
 
 /** No partition has this number. */
-const NO_GROUP = 2 ** 32 - 1;
+export const NO_GROUP = 2 ** 32 - 1;
 const TEXT_BYTES = 1_000;
 
 /** The first probe, which is larger than any packet, including jumbo frames. */

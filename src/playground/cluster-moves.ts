@@ -53,7 +53,9 @@ function sendCrowd(world: SteeredWorld, kind: Crowd["kind"]): void {
   writeThrough(world, CROWDS[kind], CROWD_SIZE);
   world.run(1_000);
   const { lane, count } = busiestOf(crowd);
-  timeline.note(count ? `The busiest worker, ${lane}, leads ${count}.` : "None was applied.");
+  timeline.note(
+    count ? `The busiest worker, ${lane}, takes ${count} writes.` : "None was applied.",
+  );
 }
 
 /** Whether links are about to return, or the controller to notice or to change something. */

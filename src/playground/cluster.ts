@@ -33,7 +33,7 @@ export interface ClusterSettings {
   readonly replicas: number;
   /** One by default. */
   readonly partitions?: number;
-  /** Gives the clients' keys the hash tag `{x}`, which puts them in the partition of x. */
+  /** Gives the clients' keys the hash tag `{chat}`, which puts them in the partition of x. */
   readonly hasTag?: boolean;
 }
 

@@ -4,6 +4,7 @@ import type { GroupMessage } from "../api/messages.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { compareVersions } from "../entries/version.ts";
+import { NO_GROUP } from "../links/mtu-probe.ts";
 import type { Group } from "../replication/group.ts";
 import type { NodeState } from "./node-state.ts";
 import { type Fate, type Lane, type Message, nameOf } from "./timeline.ts";
@@ -25,6 +26,7 @@ export function lossOf({ from, to }: Message, world: Surroundings): Fate {
 
 /** Call it right before the message arrives. Undefined if its effect will speak for itself. */
 export function fateOf(message: GroupMessage, group: Group | undefined, bug?: InjectedBug) {
+  if (message.group === NO_GROUP) return ignores("it only tests that large packets arrive");
   if (group === undefined) return ignores("it has no copy of this partition");
   const { promised, copy } = group.record;
   const isOutdated = "epoch" in message && message.epoch < promised && bug !== "no-fence";
@@ -97,7 +99,7 @@ function fateOfAnswer(message: GroupMessage, group: Group, bug?: InjectedBug): F
       if (leader?.epoch !== epoch) return isDeposed;
       const { watermark, above } = message.ack;
       const isNews = [watermark, ...above].some((it) => it > watermarks.commitWatermark);
-      return takes(isNews ? "counts it toward the quorum" : "notes that it is up to date");
+      return takes(isNews ? "counts it toward the quorum" : "notes that it still follows");
     }
     case "state":
       if (epoch === 0) return role === "candidate" ? fateOfPoll(group) : isOver;

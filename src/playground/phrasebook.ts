@@ -20,7 +20,7 @@ export const routine = (text: string): Words => ({ text, tone: "plain", isRoutin
 
 /** All other keys are the nodes' own. */
 export function isClientKey(key: string): boolean {
-  return /^(\{x\})?[a-z]$/.test(key);
+  return /^(\{chat\})?[a-z]$/.test(key);
 }
 
 export function describeValue(key: string, value: string | undefined): string {

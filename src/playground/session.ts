@@ -91,6 +91,16 @@ export class Session {
   }
 }
 
+/** Like the constructor, but it yields after each step. */
+export function* playing(settings: Settings, moves: readonly string[]): Generator<void, Session> {
+  const session = new Session(settings);
+  for (const move of moves) {
+    yield;
+    yield* session.stepsOf(move);
+  }
+  return session;
+}
+
 /** The switch is global, and other sessions run in between. */
 function withBug<T>({ bug }: Settings, run: () => T): T {
   injectBug(bug);

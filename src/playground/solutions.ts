@@ -4,7 +4,7 @@ import { isSolved, tryRepair } from "./challenges/attempt.ts";
 import type { Challenge } from "./challenges/challenge.ts";
 import { CHALLENGES } from "./challenges/course.ts";
 import { BadLink, gameOf } from "./link.ts";
-import { Session } from "./session.ts";
+import { playing } from "./session.ts";
 
 export const NAME_LENGTH_MAX = 60;
 
@@ -22,12 +22,12 @@ export function replayOf({ number }: Challenge, solution: string): string {
   return `#challenge=${number}${repair ? `&repair=${repair}` : ""}&moves=${moves}`;
 }
 
-export function verdictOf(challenge: Challenge, solution: string): Verdict {
+export function* verdictOf(challenge: Challenge, solution: string): Generator<void, Verdict> {
   try {
     const { moves, repair } = gameOf(replayOf(challenge, solution));
-    const attack = new Session(challenge.settings, moves);
+    const attack = yield* playing(challenge.settings, moves);
     if (!isSolved(challenge, attack)) return "invalid";
-    return repair && !tryRepair(challenge, attack, repair).harm ? "repaired" : "attacked";
+    return repair && !(yield* tryRepair(challenge, attack, repair)).harm ? "repaired" : "attacked";
   } catch (error) {
     if (error instanceof BadLink) return "invalid";
     throw error;

@@ -8,9 +8,11 @@ const CATCH_UP = "Once the nodes reconnect, the follower catches up on what it m
 export function statusOf(session: Session): string {
   const { world, moves } = session;
   if (moves.length === 0) return "Time stands still until you make a move.";
-  const [waiting] = isBusy(world) ? [] : world.history.pending;
-  const advice =
-    waiting && `${nameOf(waiting.client)} still waits: deliver a message, or Wait 1 s.`;
+  const [waiting] = world.traffic.firstFree((it) => world.timeline.shows(it))
+    ? []
+    : world.history.pending;
+  const how = isBusy(world) ? "Play lets the time pass" : "deliver a message, or Wait 1 s";
+  const advice = waiting && `${nameOf(waiting.client)} still waits: ${how}.`;
   return [...latestOf(session).slice(advice ? -1 : -2), advice].join(" ").trim();
 }
 
@@ -32,6 +34,7 @@ function latestOf({ world, recentFrom, moves }: Session): string[] {
 
 /** Of several events, the heaviest are told. What was sent is in the list of messages anyway. */
 function weightOf(event: TimelineEvent): number {
+  if (event.kind === "note" && event.tone === "plain") return 0;
   if (!("message" in event)) return event.kind === "detail" ? 2 : 3;
   if (event.kind === "sent") return 0;
   const { message, fate } = event;

@@ -125,7 +125,7 @@ export class SteeredWorld {
 
   /** The key that a letter in a move stands for. */
   keyOf(letter: string): string {
-    return this.settings.cluster?.hasTag ? `{x}${letter}` : letter;
+    return this.settings.cluster?.hasTag ? `{chat}${letter}` : letter;
   }
 
   /** A group has only partition 0. */

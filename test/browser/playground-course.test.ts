@@ -16,6 +16,7 @@ async function solveFirst(page: Page): Promise<void> {
   await linkOf(page, "Start:").click();
   await clickMoves(page, CHALLENGES[0]?.solution ?? "");
   await buttonOf(page, "Read at the leader").click();
+  await page.getByText("Repaired.").waitFor();
   await linkOf(page, "Challenges").click();
 }
 
@@ -79,11 +80,24 @@ describe.if(hasBrowser)("the course", () => {
     expect(await scoreOf(lecturer)).toStartWith("0 of");
   });
 
+  test("with motion, the replay can be skipped to its verdict", async () => {
+    const attack = "challenge=13&moves=add+E;play";
+    const page = await open(urlOf(attack), { reducedMotion: "no-preference" });
+    await page.clock.install();
+    await page.clock.pauseAt(Date.now() + 60_000);
+    await buttonOf(page, "Start with eight partitions").click();
+    await page.clock.runFor(100);
+    await page.getByText("Skip to the end").click();
+    await page.getByText("Repaired.").waitFor();
+    expect(await page.locator(".cluster-map").textContent()).toContain("6 of 24 keys moved");
+  });
+
   test("a solution that the page has played does not count", async () => {
     const page = await open(urlOf("challenge=2"));
     await page.getByText("Hint").click();
     await buttonOf(page, "Play the solution").click();
     await buttonOf(page, "Read at the leader").click();
+    await page.getByText("Repaired.").waitFor();
     await linkOf(page, "Challenges").click();
     expect(await scoreOf(page)).toStartWith("0 of");
   });

@@ -4,6 +4,7 @@ import type { Challenge, Choice } from "../../src/playground/challenges/challeng
 import { CHALLENGES } from "../../src/playground/challenges/course.ts";
 import { movesOf } from "../../src/playground/moves.ts";
 import { Session } from "../../src/playground/session.ts";
+import { runAtOnce } from "../../src/scheduling/time-slice.ts";
 import { byTier, FULL_SUITE, LONG_SUITE } from "../support/tier.ts";
 import { IDEAS, type Idea, logOf } from "./ideas.ts";
 import { OTHER_SOLUTIONS } from "./other-solutions.ts";
@@ -20,7 +21,9 @@ const solves = (number: number, script: string) =>
 
 function repaired(number: number, choice: number, script = numbered(number).solution) {
   const challenge = numbered(number);
-  return tryRepair(challenge, played(number, script), challenge.repair.choices[choice] as Choice);
+  return runAtOnce(
+    tryRepair(challenge, played(number, script), challenge.repair.choices[choice] as Choice),
+  );
 }
 
 describe.each(CHALLENGES)("challenge $number,", (challenge) => {
@@ -39,7 +42,7 @@ describe.each(CHALLENGES)("challenge $number,", (challenge) => {
 
   function expectRepairs(session: Session) {
     for (const [at, choice] of repair.choices.entries()) {
-      const { harm, price } = tryRepair(challenge, session, choice);
+      const { harm, price } = runAtOnce(tryRepair(challenge, session, choice));
       const what = `${choice.label}, after ${session.moves.join("; ")}`;
       if (RIGHT_REPAIRS[number]?.includes(at)) {
         expect(harm, what).toBeUndefined();

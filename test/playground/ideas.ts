@@ -135,7 +135,7 @@ export const IDEAS: Readonly<Record<number, Idea>> = {
   16: {
     shortest: 4,
     needs: ["crowd; crowd", "add"],
-    isShown: inOrder("A crowd .* ann", "The controller makes E", "A crowd .* ann", ".* leads 48"),
+    isShown: inOrder("A crowd .* ann", "The controller makes E", "A crowd .* ann", ".* takes 48"),
   },
   // Although y was sent after the OK for x, one worker has y first.
   17: {

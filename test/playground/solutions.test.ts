@@ -3,6 +3,7 @@ import type { Challenge } from "../../src/playground/challenges/challenge.ts";
 import { CHALLENGES } from "../../src/playground/challenges/course.ts";
 import { BadLink, gameOf } from "../../src/playground/link.ts";
 import { handInOf, readHandIn, verdictOf } from "../../src/playground/solutions.ts";
+import { runAtOnce } from "../../src/scheduling/time-slice.ts";
 
 const FIRST = CHALLENGES[0] as Challenge;
 const ATTACK = "write+1+A+x;hold+A-C-entries-1;play;read+1+C+x+local";
@@ -17,7 +18,7 @@ test.each([
   ["invalid", "2:write+1+A+x;play"],
   ["invalid", "repaired"],
 ] as const)("the verdict is %s for %s", (verdict, solution) => {
-  expect(verdictOf(FIRST, solution)).toBe(verdict);
+  expect(runAtOnce(verdictOf(FIRST, solution))).toBe(verdict);
 });
 
 test("a hand-in survives percent-encoding, and no cut goes unnoticed", () => {

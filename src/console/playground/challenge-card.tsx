@@ -42,7 +42,7 @@ export function ChallengeCard({ player }: { readonly player: ChallengePlayer }) 
       {!isBroken && isTooLate(challenge, player.attack) && (
         <p class="note note-uncertain">All copies of x have arrived. Press Undo, or start over.</p>
       )}
-      {isBroken ? (
+      {[...player.tried.values()].includes(true) ? (
         <p class="lesson">
           {lesson}
           <small>
@@ -50,7 +50,7 @@ export function ChallengeCard({ player }: { readonly player: ChallengePlayer }) 
           </small>
         </p>
       ) : (
-        <details>
+        <details hidden={isBroken}>
           <summary>Hint</summary>
           <p>{hint}</p>
           <Button small onClick={() => player.startOver(true)}>
@@ -74,7 +74,9 @@ export function FaultyLines({ bug }: { readonly bug: string | undefined }) {
   if (lines === undefined) return null;
   return (
     <Card title="The faulty lines" class="faulty">
-      <p class="definition">The marked condition switches the bug on: {effect}.</p>
+      <p class="definition">
+        In the correct code, the marked condition is false. If it is true, {effect}.
+      </p>
       <pre>
         {lines.map((line) => (
           <code key={line}>

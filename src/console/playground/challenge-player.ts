@@ -6,21 +6,27 @@ import type { Game } from "../../playground/link.ts";
 import { movesOf } from "../../playground/moves.ts";
 import { Session } from "../../playground/session.ts";
 import { replayOf, solutionOf } from "../../playground/solutions.ts";
-import { Player } from "./player.ts";
+import { hasMotion, Player } from "./player.ts";
 import { judged, loadProgress, saveProgress } from "./progress.ts";
+import { inSlices } from "./replays.ts";
 
 export class ChallengePlayer extends Player {
   readonly challenge: Challenge;
+  choice: Choice | undefined;
   trial: (Trial & { readonly attack: Session; readonly choice: Choice }) | undefined;
   /** Whether each repair that was tried on this attack works. */
   readonly tried = new Map<Choice, boolean>();
   /** Whether the page has made the attack, which earns no progress. */
   isShown = false;
+  /** The attack that the link came with, which may be someone else's. */
+  readonly #linked: Session | undefined;
+  #abandon = () => {};
 
   constructor(game: Game, challenge: Challenge) {
     super(game);
     this.challenge = challenge;
-    if (game.repair && this.isBroken) this.session = this.#try(game.repair);
+    this.#linked = this.isBroken ? this.session : undefined;
+    if (game.repair && this.isBroken) this.repair(game.repair, false);
   }
 
   get attack(): Session {
@@ -34,6 +40,7 @@ export class ChallengePlayer extends Player {
   startOver(showsSolution = false): void {
     const { challenge } = this;
     this.stop();
+    this.choice = undefined;
     this.trial = undefined;
     this.tried.clear();
     this.isShown = showsSolution;
@@ -41,28 +48,42 @@ export class ChallengePlayer extends Player {
     this.perform(showsSolution ? movesOf(challenge.solution) : []);
   }
 
-  repair(choice: Choice): void {
+  /** The verdict comes first, because it decides which moves the replay shows. */
+  repair(choice: Choice, isAnimated = hasMotion()): void {
+    const { challenge, attack } = this;
     this.stop();
-    const { world, moves } = this.#try(choice);
-    this.session = new Session(world.settings);
-    this.perform(moves);
+    this.choice = choice;
+    this.#abandon = inSlices(tryRepair(challenge, attack, choice), (trial) => {
+      const { session, harm } = trial;
+      this.trial = { ...trial, attack, choice };
+      this.tried.set(choice, !harm);
+      this.session = isAnimated ? new Session(session.world.settings) : session;
+      this.perform(isAnimated ? session.moves : []);
+    });
+    this.changed();
+  }
+
+  override get isReplaying(): boolean {
+    return super.isReplaying || this.choice !== this.trial?.choice;
+  }
+
+  override stop(): void {
+    const end = this.isPlaying && this.trial?.session;
+    this.#abandon();
+    if (end) this.future = [];
+    super.stop();
+    if (end) this.session = end;
   }
 
   /** An attack alone never replaces a saved solution. */
   save(): void {
     const { challenge, trial, attack } = this;
-    if (this.isShown || !this.isBroken) return;
+    const isLinked = trial?.choice === this.game.repair && attack === this.#linked;
+    if (this.isShown || isLinked || !this.isBroken) return;
     const index = trial && !trial.harm ? challenge.repair.choices.indexOf(trial.choice) : undefined;
     if (index === undefined && loadProgress().has(challenge)) return;
     const solution = solutionOf(attack.moves, index);
     judged.set(replayOf(challenge, solution), index === undefined ? "attacked" : "repaired");
     saveProgress(challenge, solution);
-  }
-
-  #try(choice: Choice): Session {
-    const { challenge, attack } = this;
-    this.trial = { ...tryRepair(challenge, attack, choice), attack, choice };
-    this.tried.set(choice, !this.trial.harm);
-    return this.trial.session;
   }
 }

@@ -39,7 +39,7 @@ export function ClusterMap({ world, hasClients }: MapProps & { readonly hasClien
           ))}
           {crowd && (
             <th scope="col" class="load">
-              <b>Load</b> in writes
+              <b>Load</b> as leader
             </th>
           )}
         </tr>

@@ -2,7 +2,13 @@
 import { useState } from "preact/hooks";
 import { Button } from "../parts/controls.tsx";
 
-export function CopyLink({ text, fragment }: { readonly text: string; fragment(): string }) {
+interface CopyProps {
+  readonly text: string;
+  readonly isOff?: boolean;
+  fragment(): string;
+}
+
+export function CopyLink({ text, isOff, fragment }: CopyProps) {
   const [outcome, setOutcome] = useState<string | undefined>(undefined);
   const copy = async () => {
     try {
@@ -16,7 +22,7 @@ export function CopyLink({ text, fragment }: { readonly text: string; fragment()
     setTimeout(() => setOutcome(undefined), 3_000);
   };
   return (
-    <Button small onClick={copy}>
+    <Button small onClick={copy} disabled={isOff}>
       {outcome ?? text}
     </Button>
   );

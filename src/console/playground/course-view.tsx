@@ -15,6 +15,7 @@ import { Card } from "../parts/layout.tsx";
 import { Tick } from "./challenge-card.tsx";
 import { CopyLink } from "./copy-link.tsx";
 import { judged, loadProgress, unsaved } from "./progress.ts";
+import { inSlices } from "./replays.ts";
 
 const VERDICTS = {
   waiting: "Checking…",
@@ -93,15 +94,14 @@ export function CourseView({ chapter, handIn }: CourseProps) {
   );
 }
 
-/** Each solution is judged in a task of its own, so that the page stays responsive. */
+/** Judges one solution after another. */
 function useVerdicts(solutions: Solutions): ReadonlyMap<Challenge, Verdict | undefined> {
   const [, redraw] = useState(0);
   const verdicts = new Map([...solutions].map((it) => [it[0], judged.get(replayOf(...it))]));
   useEffect(() => {
     const next = [...solutions].find(([challenge]) => !verdicts.get(challenge));
-    const judge = () => next && redraw(judged.set(replayOf(...next), verdictOf(...next)).size);
-    const timer = setTimeout(judge);
-    return () => clearTimeout(timer);
+    if (next === undefined) return;
+    return inSlices(verdictOf(...next), (it) => redraw(judged.set(replayOf(...next), it).size));
   });
   return verdicts;
 }
@@ -116,10 +116,15 @@ function HandIn({ solutions }: { readonly solutions: Solutions | undefined }) {
     <div class="hand-in">
       {solutions && (
         <Card title="Hand in your solutions">
-          <Field label="Your name">
+          <Field label="First enter your name">
             <input maxLength={NAME_LENGTH_MAX} onInput={(it) => setName(it.currentTarget.value)} />
           </Field>
-          <CopyLink text="Copy the link to hand in" fragment={() => handInOf(solutions, name)} />
+          <CopyLink
+            key={name}
+            isOff={!name.trim()}
+            text="Copy the link to hand in"
+            fragment={() => handInOf(solutions, name)}
+          />
           <p class={unsaved.size > 0 ? "note note-uncertain" : "hint"}>
             {unsaved.size > 0
               ? "This browser cannot save your progress; copy the link before you close the tab."

@@ -10,7 +10,7 @@ import {
 
 const ROW_HEIGHT = 21;
 /** A client's lane, as a share of a node's. */
-const CLIENT_SHARE = 0.6;
+const CLIENT_SHARE = 0.7;
 /** A generous average, so that a text never needs more room than it gets. */
 export const LETTER_WIDTH = 7.2;
 

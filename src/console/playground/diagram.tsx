@@ -2,6 +2,7 @@
 import { useContext, useLayoutEffect, useState } from "preact/hooks";
 import type { Session } from "../../playground/session.ts";
 import { type Lane, type Message, sentenceOf } from "../../playground/timeline.ts";
+import type { Flight } from "../../playground/traffic.ts";
 import { useSize } from "../parts/layout.tsx";
 import { ChallengePlayer } from "./challenge-player.ts";
 import {
@@ -131,7 +132,8 @@ export function Diagram({ session, offers, proof, seeks, inspect }: DiagramProps
 /** After a repair, a cluster works on long after the reply that shows whether it has helped. */
 function belowLastReply(player: Player, arrows: readonly Arrow[]): number | undefined {
   const isReplayed = player instanceof ChallengePlayer && player.trial && !player.isPlaying;
-  const reply = arrows.findLast(({ message }) => message.request !== undefined);
+  const last = player.session.world.history.operations.findLast(({ key }) => key.endsWith("x"));
+  const reply = last && arrows.findLast(({ message }) => message.request === last?.request);
   return isReplayed && player.session.world.cluster && reply ? reply.startY + 80 : undefined;
 }
 
@@ -152,7 +154,7 @@ interface Placed {
 interface LineProps extends Placed {
   readonly arrow: Arrow;
   /** The visible messages in flight, in the order of their numbers. */
-  readonly flights: readonly Message[];
+  readonly flights: readonly Flight[];
   readonly nowY: number;
   readonly isProof: boolean;
 }
@@ -161,7 +163,7 @@ interface LineProps extends Placed {
 function Line({ arrow, xOf, nowY, flights, isProof, entrance }: LineProps) {
   const { message, startY, endY = nowY, end = message.isHeld ? "held" : "flying" } = arrow;
   const span = xOf(message.to) - xOf(message.from);
-  const at = flights.indexOf(message);
+  const at = flights.findIndex(({ id }) => id === message.id);
   // A message that has not arrived stops short of its lane, behind the others for that lane.
   const ahead = flights.slice(0, Math.max(0, at)).filter(({ to }) => to === message.to).length;
   const gap = at >= 0 ? 36 + 22 * ahead : end === "lost" ? 20 : 3;
@@ -185,9 +187,9 @@ function Line({ arrow, xOf, nowY, flights, isProof, entrance }: LineProps) {
           <polygon points="1,0 -9,-4.5 -9,4.5" style={{ rotate: `${Math.atan2(y, x)}rad` }} />
         )}
         {at >= 0 && <text y={4}>{at + 1}</text>}
-        {end === "held" && (
+        {(end === "held" || flights[at]?.leg.obstacle()) && (
           <text class="caption" y={23}>
-            held
+            {end === "held" ? end : "blocked"}
           </text>
         )}
       </g>

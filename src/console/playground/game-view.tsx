@@ -23,7 +23,7 @@ const URL_AFTER_MS = 150;
 const attemptOf = (player: Player) => (player instanceof ChallengePlayer ? player : undefined);
 
 export function linkTo(player: Player): string {
-  const { attack = player.session, choice: repair } = attemptOf(player)?.trial ?? {};
+  const { attack = player.session, choice: repair } = attemptOf(player) ?? {};
   const { world, moves, checksum } = attack;
   return fragmentOf({ ...player.game, settings: world.settings, moves, checksum, repair });
 }
@@ -57,7 +57,7 @@ export function GameView({ player }: { readonly player: Player }) {
           {story && <StoryCard {...{ player, story, go }} {...position} harm={shown?.sentence} />}
           {!challenge && !story && <Welcome player={player} />}
           <LightsCard {...{ findings, lights }} show={(light) => choose({ light })} />
-          <FaultyLines bug={world.settings.bug} />
+          <FaultyLines bug={(challenge ?? world).settings.bug} />
           {!challenge && !story && <SettingsCard player={player} />}
         </div>
         <Stage {...{ session, offers, inspect }} broken={shown} seeks={chosen} />

@@ -81,6 +81,7 @@ export function MovesCard({ world, offers, challenge }: MovesProps) {
           textOf={(it) => LEVELS[it][0]}
         />
       )}
+      {challenge?.reader && <p class="hint">Client {reader} does the reading.</p>}
       {offers("level") && <p class="hint">{LEVELS[level][1]}</p>}
       {world.isPartitioned && <ClusterMoves {...{ world, offers }} />}
       {challenge && /crash|erase|isolate/.test(challenge.controls.join()) && (

@@ -128,7 +128,10 @@ function Flights({
         })}
       </ol>
       {flights.length > 0 && (
-        <p class="hint">Play delivers all that you do not hold. Next delivers the first.</p>
+        <p class="hint">
+          Play and Wait deliver all that you do not hold, and Next only the first. Release ends a
+          hold.
+        </p>
       )}
       {flights.length > FLIGHTS_MAX && (
         <p class="quiet">{flights.length - FLIGHTS_MAX} more wait behind these.</p>

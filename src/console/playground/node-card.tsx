@@ -66,7 +66,7 @@ function Replica({ world, replica }: ReplicaProps) {
   return (
     <>
       <p class="term">
-        <span>{epoch > 0 ? `epoch ${epoch}` : "no epoch"}</span>
+        <span title="One leader's time in office">{epoch > 0 ? `epoch ${epoch}` : "no epoch"}</span>
         {vote && (
           <span class="tone-election" title={`Its vote in epoch ${vote.epoch}`}>
             voted for {vote.candidate}
@@ -88,9 +88,12 @@ function Partition({ world, replica: { partition, role, epoch, entries } }: Repl
       <p class="term">
         <b>P{partition}</b> epoch {epoch}
       </p>
-      {entries.map((entry) => (
-        <Key key={`${entry.key} ${entry.sequence}`} {...{ world, entry }} name={entry.key} />
-      ))}
+      {[...world.history.keys]
+        .filter((key) => world.partitionOf(key) === partition)
+        .map((key) => {
+          const entry = entries.find((it) => it.key === key);
+          return <Key key={`${key} ${entry?.sequence}`} {...{ world, entry }} name={key} />;
+        })}
     </div>
   );
 }

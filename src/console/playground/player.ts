@@ -9,6 +9,8 @@ const STEP_MS = { first: 600, least: 120, factor: 0.88 };
 /** The page draws a move before it prepares to undo it. */
 const UNDO_AFTER_MS = 300;
 
+export const hasMotion = () => !matchMedia("(prefers-reduced-motion: reduce)").matches;
+
 export class Player {
   readonly game: Game;
   session: Session;
@@ -106,7 +108,7 @@ export class Player {
   }
 
   #animate(steps: Generator<void>, isScript: boolean): void {
-    if (matchMedia("(prefers-reduced-motion: reduce)").matches) for (const _ of steps);
+    if (!hasMotion()) for (const _ of steps);
     if (steps.next().done) return;
     const later = (ms: number) => {
       const step = () => {

@@ -15,7 +15,7 @@ export function RepairCard({ player }: { readonly player: ChallengePlayer }) {
     <Card title={trial ? "The repair" : "Goals reached. Now repair it."} class="repair">
       <p tabIndex={-1}>{challenge.repair.question}</p>
       {challenge.repair.choices.map((choice) => {
-        const isChosen = choice === trial?.choice;
+        const isChosen = choice === player.choice;
         const works = isChosen && isPlaying ? undefined : tried.get(choice);
         return (
           <Button key={choice.label} pressed={isChosen} onClick={() => player.repair(choice)}>
@@ -25,9 +25,11 @@ export function RepairCard({ player }: { readonly player: ChallengePlayer }) {
         );
       })}
       <div role="status" ref={result}>
-        {!trial && <p class="hint">Choose one. The page replays your moves with that change.</p>}
+        {!trial && (
+          <p class="hint">The page replays your moves with your choice. Several may work.</p>
+        )}
         {isPlaying && <Button onClick={() => player.stop()}>Skip to the end of the replay</Button>}
-        {trial && !isPlaying && (
+        {trial && !isPlaying && !player.isReplaying && (
           <>
             <p class={trial.harm ? "note note-failed" : "note"}>
               <strong>{trial.harm ? "Not repaired." : "Repaired."}</strong> {trial.harm}{" "}
@@ -35,6 +37,11 @@ export function RepairCard({ player }: { readonly player: ChallengePlayer }) {
             </p>
             {!trial.harm && (
               <Table label="Gain and price" headings={["Gain and price", "Before", "After"]}>
+                <tr>
+                  <th scope="row">Your attack</th>
+                  <td class="tone-bad">works</td>
+                  <td class="tone-good">fails</td>
+                </tr>
                 {trial.price.map(([what, before, after]) => (
                   <tr key={what}>
                     <th scope="row">{what}</th>

@@ -26,6 +26,18 @@ export function prepare(game: Game, done = () => {}, afterMs = 0): AbortControll
   return latest;
 }
 
+/** Returns a function that abandons the work. */
+export function inSlices<T>(work: Generator<void, T>, done: (result: T) => void): () => void {
+  let timer = setTimeout(function slice() {
+    for (const endMs = performance.now() + SLICE_MS; performance.now() < endMs; ) {
+      const step = work.next();
+      if (step.done) return done(step.value);
+    }
+    timer = setTimeout(slice);
+  });
+  return () => clearTimeout(timer);
+}
+
 function advance({ settings, moves }: Game, ms: number): Session | undefined {
   const endMs = performance.now() + ms;
   const isSame = JSON.stringify(spare?.session.world.settings) === JSON.stringify(settings);

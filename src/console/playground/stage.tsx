@@ -20,10 +20,13 @@ interface StageProps {
 }
 
 export function Stage({ broken, ...rest }: StageProps) {
-  const { isReplaying } = useContext(PlayerContext);
+  const { isReplaying, game } = useContext(PlayerContext);
   return (
     <section class="card stage" aria-label="The simulation" aria-busy={isReplaying}>
-      <ClusterMap world={rest.session.world} hasClients={rest.offers("write 1 A y")} />
+      <ClusterMap
+        world={rest.session.world}
+        hasClients={!game.challenge || /read|write/.test(game.challenge.controls.join())}
+      />
       <Diagram {...rest} proof={broken?.proof.map(({ request }) => request) ?? []} />
       <p class="latest" role="status">
         {isReplaying ? "Replaying your moves…" : (rest.session.limit ?? statusOf(rest.session))}

@@ -1,7 +1,7 @@
 /** Judges a learner's attack on a challenge, and replays it with a repair. */
 import { movesOf } from "../moves.ts";
 import { isBusy } from "../pacing.ts";
-import { Session } from "../session.ts";
+import { playing, type Session } from "../session.ts";
 import type { SteeredWorld } from "../steered-world.ts";
 import type { Challenge, Choice } from "./challenge.ts";
 import { openingOf } from "./course.ts";
@@ -46,31 +46,37 @@ export interface Trial {
  * A wrong repair can survive one attack by luck: a message arrives during a wait, or a move names
  * a message that no longer exists. So it must also survive the given solution, which holds them.
  */
-export function tryRepair(challenge: Challenge, attack: Session, choice: Choice): Trial {
-  const own = replay(challenge, attack, choice);
+export function* tryRepair(challenge: Challenge, attack: Session, choice: Choice) {
+  const own = yield* replay(challenge, attack, choice);
   if (own.harm !== undefined) return own;
   const moves = [...openingOf(challenge), ...movesOf(challenge.solution)];
-  if (runWith(challenge, moves, choice).harm === undefined) return own;
-  const other = replay(challenge, new Session(challenge.settings, moves), choice);
+  if ((yield* runWith(challenge, moves, choice)).harm === undefined) return own;
+  const other = yield* replay(challenge, yield* playing(challenge.settings, moves), choice);
   return {
     ...other,
     harm: `It survives your moves by luck, so here is another run. ${other.harm}`,
   };
 }
 
-function runWith({ settings, repair }: Challenge, moves: readonly string[], choice: Choice) {
-  const session = new Session(
+function* runWith({ settings, repair }: Challenge, moves: readonly string[], choice: Choice) {
+  const session = yield* playing(
     { ...settings, ...choice.settings },
     choice.rewrite?.(moves) ?? moves,
   );
-  if (isBusy(session.world)) session.make("play");
+  if (isBusy(session.world)) yield* session.stepsOf("play");
+  if (session.world.history.pending.some(({ kind }) => kind === "read")) {
+    // The read waits for a held message. It arrives a second later, so that the answer is seen.
+    session.make("wait");
+    const held = session.world.traffic.flights.filter(({ isHeld }) => isHeld);
+    for (const move of [...held.map(({ id }) => `release ${id}`), "play"]) session.make(move);
+  }
   while (session.world.history.pending.length > 0 && !session.limit) session.make("wait");
   return { session, harm: repair.harm(session.world, session.findings, session.moves) };
 }
 
-function replay(challenge: Challenge, attack: Session, choice: Choice): Trial {
+function* replay(challenge: Challenge, attack: Session, choice: Choice): Generator<void, Trial> {
   const { measures = {} } = challenge.repair;
-  const { session, harm } = runWith(challenge, attack.moves, choice);
+  const { session, harm } = yield* runWith(challenge, attack.moves, choice);
   const looks = Object.entries({ Writes: outcomesOf(false), Reads: outcomesOf(true), ...measures });
   const price = looks.map(([what, look]) => {
     const of = ({ world, findings, moves }: Session) =>
@@ -87,7 +93,7 @@ const outcomesOf = (areReads: boolean) => (world: SteeredWorld) => {
   if (failed > 0) return `${failed} of ${all.length} ${areReads ? "failed" : "without OK"}`;
   const times = all.flatMap((it) => latencyMsOf(world, it) ?? []);
   if (times.length < all.length) return OPEN;
-  return all.length > 0 ? `OK in ${times.reduce((most, ms) => Math.max(most, ms))} ms` : "";
+  return all.length > 0 ? `${times.reduce((most, ms) => Math.max(most, ms))} ms` : "";
 };
 
 /** Whether the opening's write has its OK and all three copies, so that no move can break it. */

@@ -10,7 +10,7 @@ const QUORUM_ZERO: Challenge = {
   number: 7,
   title: "Lose a write at quorum 0",
   task: "With a quorum of 0, the leader says OK without waiting. Lose a write that got its OK.",
-  terms: { force: "With force, a follower becomes leader even if it may lack writes." },
+  terms: { force: "A candidate for leader asks for votes. With force, it wins even with too few." },
   settings: { ...THREE, writeQuorum: 0 },
   controls: ["write", "crash", "force"],
   lights: ["kept"],
@@ -25,7 +25,7 @@ const QUORUM_ZERO: Challenge = {
     choices: [
       {
         label: "Restart the old leader afterward",
-        effect: "It returns as a follower, and discards what the new leader does not have.",
+        effect: "A returns as a follower, and discards what the new leader does not have.",
         rewrite: (moves) => [...moves, "restart A", "play"],
       },
       {
@@ -41,7 +41,7 @@ const QUORUM_ZERO: Challenge = {
 
 const TWO_DISKS: Challenge = {
   number: 1,
-  title: "Find the fastest safe quorum",
+  title: "Lose a write to two broken disks",
   task:
     "The quorum is 1, and D has crashed. Show that two broken disks are enough to " +
     "lose a write that got its OK.",
@@ -60,7 +60,8 @@ const TWO_DISKS: Challenge = {
   lesson: "At quorum k, an OK means k + 1 copies, so the write survives the loss of k disks.",
   section: "chapter 5, Synchronous Versus Asynchronous Replication",
   repair: {
-    question: "Which quorum loses no OK to two broken disks, but still works while D is down?",
+    question:
+      "Which quorum says OK only when two broken disks can do no harm, and does not need D?",
     harm: (world, findings, moves) =>
       world.history.operations.some(({ outcome }) => outcome === "refused")
         ? "The leader refused the write, because too few followers are running."
@@ -142,7 +143,8 @@ const TIMEOUT: Challenge = {
       quorumOf(2, "A larger quorum makes a timeout more likely, and says no more about it."),
       {
         label: "Read at the leader, which first asks a quorum",
-        effect: "This is a linearizable read. It may take several tries, but its answer is final.",
+        effect:
+          "Such a read is called linearizable. It may take several tries, but its answer is final.",
         rewrite: afterTimeout("read 1 A x linearizable"),
       },
     ],

@@ -15,7 +15,7 @@ const FORCED: Challenge = {
   task: "The write has its OK: A and B have it, but C does not. Lose it without erasing a disk.",
   terms: {
     promote: "If you promote or force a node, it first copies what the nodes in its reach have.",
-    epoch: "An epoch is one leader's time in office. Its number rises, and may skip some.",
+    epoch: "Each election starts a higher epoch, and may skip numbers.",
   },
   settings: THREE,
   opening: "write 1 A x; hold A-C-entries; play",

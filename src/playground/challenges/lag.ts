@@ -30,8 +30,9 @@ const OWN_WRITE: Challenge = {
   title: "Miss your own write",
   task: "Client 1 has just written x = 1. Keep that write from one follower, and read x there.",
   terms: {
-    leader: "The leader takes every write.",
+    leader: "The leader takes every write, and numbers it: v1 is version 1.",
     follower: "A follower gets a copy a little later.",
+    epoch: "An epoch is one leader's time in office.",
     unconfirmed: "A copy is unconfirmed until its node hears that the write is safe.",
   },
   settings: THREE,
@@ -44,7 +45,7 @@ const OWN_WRITE: Challenge = {
   lesson: "An OK does not mean that every follower has the write.",
   section: "chapter 5, Reading Your Own Writes",
   repair: {
-    question: "How can a client always see its own write?",
+    question: "How can a client never get an answer that lacks its own write?",
     harm: harmTo("ownWrites"),
     choices: [
       WAIT_BEFORE_READING,
@@ -62,9 +63,9 @@ const OWN_WRITE: Challenge = {
 const BACKWARD: Challenge = {
   number: 3,
   title: "Make time run backward",
-  task: "Client 2 reads at the followers. Let it see x = 1, and afterward no x.",
+  task: "Client 2 reads at the followers. Let it see x, and afterward no x.",
   terms: {
-    quorum: "The quorum, here 1, is how many followers must confirm a write before its OK.",
+    quorum: "The quorum, here 1, is how many followers must have a write before its OK.",
   },
   settings: THREE,
   opening: "write 1 A x",
@@ -88,7 +89,8 @@ const BACKWARD: Challenge = {
     choices: [
       {
         label: "Always read at follower C",
-        effect: "One node never goes back. But it may be far behind, and it may fail.",
+        effect:
+          "Under one leader, a node never goes back. But it may be far behind, and it may fail.",
         rewrite: replacing(/^read 2 ./, "read 2 C"),
       },
       quorumOf(2, "A quorum delays only the writer's OK. The copies still arrive one by one."),
@@ -132,7 +134,7 @@ const ANSWER_FIRST: Challenge = {
     question: "How can a reader who sees the answer always see the question?",
     harm: harmTo("prefix"),
     choices: [
-      quorumOf(2, "A quorum says how many followers confirm a write, not in which order."),
+      quorumOf(2, "A quorum says how many followers have a write, not in which order."),
       WAIT_BEFORE_READING,
       {
         label: "Read only at the leader",

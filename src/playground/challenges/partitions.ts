@@ -47,7 +47,7 @@ function harmToX(world: SteeredWorld): string | undefined {
 }
 
 const COPIES = {
-  "Replicas on the running workers": (world: SteeredWorld) =>
+  "Replicas to store": (world: SteeredWorld) =>
     `${runningWorkers(world).reduce((sum, lane) => sum + world.groupsAt(lane).size, 0)}`,
 };
 
@@ -58,7 +58,8 @@ const ADD: Challenge = {
   terms: {
     partition: "A partition is a share of the keys. A key's hash decides which one it is in.",
     worker: "A worker is a node that stores partitions.",
-    controller: "The controller assigns each partition to a worker, by a hash of both names.",
+    controller: "The controller assigns each partition to a worker.",
+    "hash mod N": "With hash mod N instead, a key's hash would pick one of the N workers directly.",
   },
   settings: { ...CLUSTER, ...sized(4, 1) },
   controls: ["add E"],
@@ -70,8 +71,8 @@ const ADD: Challenge = {
   hint: "Add E, and press Play.",
   solution: "add E; play",
   lesson:
-    "Only whole partitions move, so most keys stay, unlike with hash mod N, the number of " +
-    "workers. But four partitions cannot keep five workers busy.",
+    "Only whole partitions move, so most keys stay, unlike with hash mod N. " +
+    "But four partitions cannot keep five workers busy.",
   section: "chapter 6, Rebalancing Partitions",
   repair: {
     question: "How can all five workers take writes?",
@@ -90,7 +91,7 @@ const ADD: Challenge = {
     ],
     measures: {
       "Workers that take writes": ({ leaders }) => `${new Set(leaders.map((it) => it.lane)).size}`,
-      "Partitions to keep track of": COPIES["Replicas on the running workers"],
+      "Partitions to keep track of": COPIES["Replicas to store"],
     },
   },
 };
@@ -99,7 +100,7 @@ const CRASH: Challenge = {
   number: 14,
   title: "Lose a part of the keys",
   task: "Find x and y on the map. Crash one worker, so that the others can read y, but not x.",
-  terms: { replica: "A replica is a copy of a partition. Here, no partition has a second one." },
+  terms: { replica: "A replica is a copy of a partition. At first, each partition has only one." },
   settings: { ...FOUR, ...sized(8, 1) },
   opening: "write 1 C x; write 1 A y; play",
   controls: ["read", "key", "crash A", "crash B", "crash C", "crash D"],
@@ -149,7 +150,7 @@ const NO_CONTROLLER: Challenge = {
     "A write of x still gets its OK": (world) =>
       sentWithout(world, CONTROLLER).some(({ outcome }) => outcome === "ok"),
     "Of the workers, only the leader of x is down": isOnlyOwnerDown,
-    "A write at another worker fails": (world) =>
+    "A write at another worker gets no OK": (world) =>
       !world.isRunning(CONTROLLER) && sentWithout(world, ownerOfX(world)).some(hasFailed),
   },
   hint: "Crash the controller, write x and press Play. Crash C, write x at A and press Play.",
@@ -194,7 +195,7 @@ const HOT: Challenge = {
   goals: {
     "One of four workers gets all the load": hitsOneOf(4),
     "E joins, and takes over partitions": (world) => leads(world, "E"),
-    "One of five workers still gets it all": hitsOneOf(5),
+    "Send the writes again: one worker still gets them all": hitsOneOf(5),
   },
   hint: "Send the crowd to ann. Add E, press Play, and send it again.",
   solution: "crowd hot; add E; play; crowd hot",
@@ -247,7 +248,7 @@ const TWO_PARTITIONS: Challenge = {
   title: "Answer first, across partitions",
   task:
     "Client 1 has written x, a question. After its OK, write y, the answer, which is in another " +
-    "partition. Let client 2 read y at one worker, and then no x there.",
+    "partition. Then let client 2 read at a worker that has y, but lacks x.",
   settings: FOUR,
   opening: "write 1 C x",
   controls: ["write 1 A y", "read", "key"],
@@ -266,9 +267,7 @@ const TWO_PARTITIONS: Challenge = {
   lesson: "Separate writes can overtake each other, and no leader orders those of two partitions.",
   section: "chapter 5, Consistent Prefix Reads",
   repair: {
-    question:
-      "How can x and y always appear together? Keys with the same hash tag, a part in braces, " +
-      "share a partition. A batch writes several keys in one step.",
+    question: "How can a worker always have both x and y, or neither?",
     harm: (world, findings, moves) => {
       if (world.history.succeeded("write").length === 0) return "Nothing was written.";
       const isSeen = seesAnswerFirst(world, findings, moves);
@@ -276,12 +275,12 @@ const TWO_PARTITIONS: Challenge = {
     },
     choices: [
       {
-        label: "Write both in one batch",
+        label: "Write both in one step, as a batch",
         effect: "A batch needs one leader, so kvnode refuses keys of different partitions.",
         rewrite: inOneBatch,
       },
       {
-        label: "Give both the same hash tag",
+        label: "Put both in one partition with a hash tag: {chat}x and {chat}y",
         effect: "They share a partition, but y can still overtake x, as in the first chapter.",
         settings: TAGGED,
       },

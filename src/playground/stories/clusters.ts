@@ -32,9 +32,9 @@ export const CLUSTERS: readonly Script[] = [
         "crash A; await K-B-assignment-3",
       ],
       [
-        "B asks for votes.",
+        "B asks for votes, to collect the writes that it lacks.",
         "await B-D-requestVote",
-        "B asks only D, the other new member. It skips C, although C has x = 1.",
+        "B asks only D, the new member. It skips C, although C has x = 1.",
       ],
       ["B is elected, and takes over what its voters have.", "await B-D-lead"],
       ["The controller ends the move, so C deletes its replica.", "pass 1200"],

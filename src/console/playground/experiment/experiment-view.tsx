@@ -161,7 +161,7 @@ function Results({ experiment, change }: ResultsProps) {
           </p>
           <Waterfall key={chosen} write={write} />
           <p class="hint">
-            Gray bars end after the reply.{" "}
+            The reply did not wait for the darker gray bars.{" "}
             {isSlow || "The mark on each bar shows where theory expects it to end, on average."}
           </p>
         </Card>

@@ -49,7 +49,9 @@ export function Comparison({ experiment: { results, delays }, guesses }: Props) 
           <td>{traces.length > 0 && inMs(meanMs)}</td>
           <td>{inMs(theoryMs)}</td>
           {delays.slowMs > 0 && (
-            <td>{`${traces.filter((it) => it.releasedBy === SLOW).length} of ${ROUNDS} sampled`}</td>
+            <td>
+              {traces.filter((it) => it.releasedBy === SLOW).length} of {ROUNDS} sampled
+            </td>
           )}
         </tr>
       ))}
