@@ -237,5 +237,5 @@ function describeAssignment({ generation, primary, members, learners, earlier }:
       .join(", ");
   const learns = learners.length > 0 ? `; ${lanesOf(learners)} catches up` : "";
   const before = earlier[0] ? `; before: ${lanesOf(earlier[0].members)}` : "";
-  return `epoch ${generation}: ${primary[0]} leads ${lanesOf(members)}${learns}${before}`;
+  return `epoch ${generation}: leader ${primary[0]}; copies on ${lanesOf(members)}${learns}${before}`;
 }

@@ -180,7 +180,7 @@ function judgeEachClient(history: History): Pick<Findings, "ownWrites" | "monoto
         );
       } else if (before.kind === "read" && before.key !== read.key && prefix === undefined) {
         if (!missed.some((it) => precedes(it, oldest))) continue;
-        const order = `although ${read.key} was written first, or in the same batch`;
+        const order = `although ${read.key} was written first, or at the same time`;
         prefix = broken(
           `${who} read ${seen(before)}, and then ${seen(read)}, ${order}.`,
           before,

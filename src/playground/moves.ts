@@ -39,7 +39,7 @@ const MOVES = {
   release: move(MESSAGE, (world, [id]) => setHeld(flightOf(world, id), false)),
   drop: move(MESSAGE, (world, [id]) => {
     const { leg } = flightOf(world, id);
-    world.timeline.note("A dropped message breaks its connection.", "bad");
+    world.timeline.note("The dropped message breaks its connection.", "bad");
     leg.drop();
   }),
   /** With a number, it stops after that many steps. */

@@ -93,7 +93,7 @@ function wordsOfElection(message: PeerMessage): Words {
     case "fetch":
       return say("send me what I lack");
     case "fetched":
-      return say(`you lack ${listed(ofClients(message.entries)) || "nothing"}`, "data");
+      return say(`newer: ${listed(ofClients(message.entries)) || "nothing"}`, "data");
     case "compared": {
       const gone = message.absent.filter(isClientKey).join(", ");
       return gone ? say(`discard ${gone}`, "data") : carrying("take", ofClients(message.entries));

@@ -177,7 +177,7 @@ export class SteeredNetwork extends FaultyNetwork {
     if (this.#parts.isPartitioned && this.#parts.history.pending.length === 0) {
       return routine("for other clients");
     }
-    return { text: this.#callers.has(from) ? "do this for my client" : "my reply", tone: "plain" };
+    return { text: this.#callers.has(from) ? "forwarded request" : "its reply", tone: "plain" };
   }
 
   #legOn(wire: Wire, frame?: PeerMessage): Leg {

@@ -89,7 +89,7 @@ describe.if(hasBrowser)("the course", () => {
     await page.clock.runFor(100);
     await page.getByText("Skip to the end").click();
     await page.getByText("Repaired.").waitFor();
-    expect(await page.locator(".cluster-map").textContent()).toContain("6 of 24 keys moved");
+    expect(await page.locator(".cluster-map").textContent()).toContain("6 of 24 keys");
   });
 
   test("a solution that the page has played does not count", async () => {

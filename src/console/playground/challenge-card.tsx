@@ -46,7 +46,7 @@ export function ChallengeCard({ player }: { readonly player: ChallengePlayer }) 
         <p class="lesson">
           {lesson}
           <small>
-            <cite>Designing Data-Intensive Applications</cite>, {section}
+            See <cite>Designing Data-Intensive Applications</cite>, {section}
           </small>
         </p>
       ) : (

@@ -85,7 +85,7 @@ function Moved({ world }: MapProps) {
   return (
     <p>
       <span class="share has-moved" style={{ "--share": moved.really / all }}>
-        <b>{moved.really}</b> of {all} keys moved to a new leader
+        <b>{moved.really}</b> of {all} keys, in green, have moved
       </span>
       <span class="share" style={{ "--share": moved.byModulo / all }}>
         <b>{moved.byModulo}</b> would move with hash mod N

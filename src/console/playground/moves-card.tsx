@@ -94,9 +94,9 @@ export function MovesCard({ world, offers, challenge }: MovesProps) {
           {quorum.writes !== quorum.target && " Press Play to complete the change."}
         </p>
       )}
-      {(challenge || world.leaders.length === 0) && mayBe("promote") && (
+      {(challenge || world.leaders.length === 0) && (mayBe("promote") || mayBe("force")) && (
         <p class="hint">
-          A promoted node needs {votes.needed} of {votes.of} votes, its own included.
+          A candidate needs {votes.needed} of {votes.of} votes, its own included.
           {mayBe("force") && " With force, fewer will do."}
         </p>
       )}

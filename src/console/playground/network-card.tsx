@@ -129,7 +129,7 @@ function Flights({
       </ol>
       {flights.length > 0 && (
         <p class="hint">
-          Play and Wait deliver all that you do not hold, and Next only the first. Release ends a
+          Play and Wait deliver every message that is not held. Next delivers one. Release ends a
           hold.
         </p>
       )}

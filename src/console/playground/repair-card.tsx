@@ -36,11 +36,11 @@ export function RepairCard({ player }: { readonly player: ChallengePlayer }) {
               {trial.choice.effect}
             </p>
             {!trial.harm && (
-              <Table label="Gain and price" headings={["Gain and price", "Before", "After"]}>
+              <Table label="Gain and price" headings={["The price", "Before", "After"]}>
                 <tr>
-                  <th scope="row">Your attack</th>
-                  <td class="tone-bad">works</td>
-                  <td class="tone-good">fails</td>
+                  <th scope="row">The problem</th>
+                  <td class="tone-bad">open</td>
+                  <td class="tone-good">solved</td>
                 </tr>
                 {trial.price.map(([what, before, after]) => (
                   <tr key={what}>

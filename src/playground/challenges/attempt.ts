@@ -54,7 +54,7 @@ export function* tryRepair(challenge: Challenge, attack: Session, choice: Choice
   const other = yield* replay(challenge, yield* playing(challenge.settings, moves), choice);
   return {
     ...other,
-    harm: `It survives your moves by luck, so here is another run. ${other.harm}`,
+    harm: `It survives your moves by luck of timing, but not those of the hint. ${other.harm}`,
   };
 }
 
@@ -93,7 +93,7 @@ const outcomesOf = (areReads: boolean) => (world: SteeredWorld) => {
   if (failed > 0) return `${failed} of ${all.length} ${areReads ? "failed" : "without OK"}`;
   const times = all.flatMap((it) => latencyMsOf(world, it) ?? []);
   if (times.length < all.length) return OPEN;
-  return all.length > 0 ? `${times.reduce((most, ms) => Math.max(most, ms))} ms` : "";
+  return all.length > 0 ? `answered in ${times.reduce((most, ms) => Math.max(most, ms))} ms` : "";
 };
 
 /** Whether the opening's write has its OK and all three copies, so that no move can break it. */

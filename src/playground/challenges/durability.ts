@@ -10,7 +10,7 @@ const QUORUM_ZERO: Challenge = {
   number: 7,
   title: "Lose a write at quorum 0",
   task: "With a quorum of 0, the leader says OK without waiting. Lose a write that got its OK.",
-  terms: { force: "A candidate for leader asks for votes. With force, it wins even with too few." },
+  terms: { force: "A candidate for leader asks for votes. With force, it wins without A's, too." },
   settings: { ...THREE, writeQuorum: 0 },
   controls: ["write", "crash", "force"],
   lights: ["kept"],
@@ -30,7 +30,7 @@ const QUORUM_ZERO: Challenge = {
       },
       {
         label: "Set the quorum to 1, and elect without force",
-        effect: "The OK waits for a second copy. A write may still be lost, but not after an OK.",
+        effect: "The OK waits for a second copy. After it, one crash cannot lose the write.",
         settings: { writeQuorum: 1 },
         rewrite: replacing(/^force/, "promote"),
       },
@@ -60,8 +60,7 @@ const TWO_DISKS: Challenge = {
   lesson: "At quorum k, an OK means k + 1 copies, so the write survives the loss of k disks.",
   section: "chapter 5, Synchronous Versus Asynchronous Replication",
   repair: {
-    question:
-      "Which quorum says OK only when two broken disks can do no harm, and does not need D?",
+    question: "Which quorum makes an OK safe from two broken disks? D is still down.",
     harm: (world, findings, moves) =>
       world.history.operations.some(({ outcome }) => outcome === "refused")
         ? "The leader refused the write, because too few followers are running."

@@ -45,7 +45,7 @@ const OWN_WRITE: Challenge = {
   lesson: "An OK does not mean that every follower has the write.",
   section: "chapter 5, Reading Your Own Writes",
   repair: {
-    question: "How can a client never get an answer that lacks its own write?",
+    question: "How can every answer include the client's own write?",
     harm: harmTo("ownWrites"),
     choices: [
       WAIT_BEFORE_READING,

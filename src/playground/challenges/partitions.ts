@@ -47,8 +47,8 @@ function harmToX(world: SteeredWorld): string | undefined {
 }
 
 const COPIES = {
-  "Replicas to store": (world: SteeredWorld) =>
-    `${runningWorkers(world).reduce((sum, lane) => sum + world.groupsAt(lane).size, 0)}`,
+  "Replicas to store": ({ settings: { cluster } }: SteeredWorld) =>
+    `${(cluster?.partitions ?? 1) * (cluster?.replicas ?? 1)}`,
 };
 
 const ADD: Challenge = {
@@ -58,7 +58,7 @@ const ADD: Challenge = {
   terms: {
     partition: "A partition is a share of the keys. A key's hash decides which one it is in.",
     worker: "A worker is a node that stores partitions.",
-    controller: "The controller assigns each partition to a worker.",
+    controller: "The controller assigns each partition to a worker, as if by lot.",
     "hash mod N": "With hash mod N instead, a key's hash would pick one of the N workers directly.",
   },
   settings: { ...CLUSTER, ...sized(4, 1) },
@@ -66,7 +66,7 @@ const ADD: Challenge = {
   lights: [],
   goals: {
     "Worker E takes over a partition": (world) => leads(world, "E"),
-    "Another worker is left with nothing": (world) => leads(world, "E") && !!idleOf(world),
+    "Another worker now leads nothing": (world) => leads(world, "E") && !!idleOf(world),
   },
   hint: "Add E, and press Play.",
   solution: "add E; play",
@@ -119,12 +119,14 @@ const CRASH: Challenge = {
     "Partitions limit a failure to some of the keys. Only replicas keep those keys available.",
   section: "chapter 6, Partitioning and Replication",
   repair: {
-    question: "How can x outlive that crash?",
+    question: "How can x stay available after that crash?",
     harm: harmToX,
     choices: [
       {
         label: "Keep three replicas of each partition",
-        effect: "The controller makes a follower the leader, and has the lost replicas copied.",
+        effect:
+          "The controller makes a follower the leader, and has the lost replicas copied. Each " +
+          "such change starts a new epoch.",
         settings: sized(8, 3),
       },
       {
@@ -141,7 +143,7 @@ const NO_CONTROLLER: Challenge = {
   number: 15,
   title: "Stop the controller",
   task: "Each partition now has three replicas. What works without the controller, and what fails?",
-  terms: { forwards: "A worker forwards a write to the leader of the key's partition." },
+  terms: { forwards: "A worker forwards writes, and reads of keys that it does not store." },
   settings: FOUR,
   controls: ["write", "crash"],
   lights: [],
@@ -248,7 +250,7 @@ const TWO_PARTITIONS: Challenge = {
   title: "Answer first, across partitions",
   task:
     "Client 1 has written x, a question. After its OK, write y, the answer, which is in another " +
-    "partition. Then let client 2 read at a worker that has y, but lacks x.",
+    "partition. Then let client 2 read at a worker that stores both, but has only y so far.",
   settings: FOUR,
   opening: "write 1 C x",
   controls: ["write 1 A y", "read", "key"],
@@ -264,7 +266,7 @@ const TWO_PARTITIONS: Challenge = {
   },
   hint: "Hold x on its way to A, and press Play. Write y and press Play. At A, read y and then x.",
   solution: "hold C-A-entries; play; write 1 A y; play; read 2 A y local; read 2 A x local",
-  lesson: "Separate writes can overtake each other, and no leader orders those of two partitions.",
+  lesson: "Writes that must appear together need one partition, and one step.",
   section: "chapter 5, Consistent Prefix Reads",
   repair: {
     question: "How can a worker always have both x and y, or neither?",
@@ -281,7 +283,7 @@ const TWO_PARTITIONS: Challenge = {
       },
       {
         label: "Put both in one partition with a hash tag: {chat}x and {chat}y",
-        effect: "They share a partition, but y can still overtake x, as in the first chapter.",
+        effect: "Only the part in braces is hashed. But y can still overtake x, as in chapter 1.",
         settings: TAGGED,
       },
       {

@@ -45,8 +45,8 @@ export const quorumOf = (writeQuorum: number, effect: string): Choice => ({
 export const READ_MY_VERSION: Choice = {
   label: "Let each read name the newest version that its client has seen",
   effect:
-    "The node waits for every write up to that version. If one is still missing after 2 s, it " +
-    "refuses the read rather than give an old answer.",
+    "The node waits for every write up to that version. The replay releases held messages " +
+    "after a second. After two, the node would refuse the read.",
   rewrite: replacing(/local$/, "atleast"),
 };
 
@@ -67,7 +67,7 @@ const CALM_WRITES = 5;
 
 /** An attack distorts the latency of its writes, so this measures others in a run of their own. */
 export const CALM_LATENCY = {
-  "A write without faults, on average": ({ settings }: SteeredWorld) => {
+  "A normal write": ({ settings }: SteeredWorld) => {
     const { world } = new Session(settings, movesOf("write 1 A x; play;".repeat(CALM_WRITES)));
     const sumMs = world.history.operations.reduce(
       (ms, it) => ms + (latencyMsOf(world, it) ?? 0),
