@@ -115,6 +115,7 @@ export const EXTENDED = [
   "test/redis/collections/compare.test.ts",
   "test/redis/notifications.test.ts",
   "test/security/secret.test.ts",
+  "test/unit/storage/cheap-check.test.ts",
   "test/upgrade/from-0.5.test.ts",
 ];
 

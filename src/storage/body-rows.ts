@@ -19,6 +19,10 @@ const PREFIXES = new Array<Uint8Array | undefined>(2_048);
 export const BODY_ROWS: RowFormat<Uint8Array> = {
   table: "entries",
   column: "body",
+  // Side and key come from the index. If the row has others, it must fail its checksum.
+  source: `(SELECT i.side, i.key, ifnull(r.body, x'') AS body, r.epoch, r.sequence, r.checksum
+    FROM entries i LEFT JOIN entries r NOT INDEXED
+    ON r.rowid = i.rowid AND +r.side = i.side AND +r.key = i.key)`,
   encode(side, key, entry) {
     const bytes = bufferFor(key, bodyLengthMaxOf(entry));
     const bodyStart = writeHead(bytes, side, key, entry);

@@ -4,6 +4,7 @@ import { packKey, readKey } from "../base/packed-keys.ts";
 import { madeProgress } from "../base/progress.ts";
 import type { TextBytes } from "../base/utf8.ts";
 import type { Entry } from "../entries/entry.ts";
+import { compareKeys } from "../entries/key-order.ts";
 import { sizeOf } from "../entries/packed-entry.ts";
 import { DamagedRow } from "./disk-error.ts";
 
@@ -11,6 +12,7 @@ import { DamagedRow } from "./disk-error.ts";
 const PAGE_BYTES = 256 * 1024;
 /** The size counted for a row on top of its key and value. */
 export const ROW_BYTES = 64;
+const INDEX = "the index of keys";
 
 /** The entries of a node file, by side and key. */
 export interface EntryRows {
@@ -65,6 +67,8 @@ export interface RowFormat<Stored extends Content> {
   readonly table: string;
   /** The name of the content's column. */
   readonly column: string;
+  /** What rows are read from: the table, or a query with its columns. */
+  readonly source?: string;
   /** The content is valid until the next call. */
   encode(side: number, key: string, entry: Entry): { content: Stored; checksum: number };
   /** Returns undefined if the row fails its checksum. */
@@ -84,7 +88,7 @@ export class EntryTable<Stored extends Content> implements EntryRows {
   readonly #sideAfter: Statement<{ side: number }, [number]>;
 
   constructor(database: Database, format: RowFormat<Stored>) {
-    const { table, column } = format;
+    const { table, column, source = table } = format;
     this.#format = format;
     const columns = `key, ${column}, epoch, sequence, checksum`;
     // One statement per entry is faster than multi-row inserts or having SQLite unpack JSON.
@@ -99,8 +103,8 @@ export class EntryTable<Stored extends Content> implements EntryRows {
     const onSide = `FROM ${table} WHERE side = ?1`;
     this.#remove = database.query(`DELETE ${onSide} AND key = ${KEY_IN}`);
     this.#page = database.query(
-      `SELECT ${KEY_OUT}, ${column} AS content, epoch, sequence, checksum ${onSide}
-       AND key >= ${KEY_IN} ORDER BY key`,
+      `SELECT ${KEY_OUT}, ${column} AS content, epoch, sequence, checksum FROM ${source}
+       WHERE side = ?1 AND key >= ${KEY_IN} ORDER BY key`,
     );
     this.#keyAt = database.query(`SELECT ${KEY_OUT} ${onSide} ORDER BY key LIMIT 1 OFFSET ?2`);
     this.#sweepTo = database.query(`DELETE ${onSide} AND key <= ${KEY_IN}`);
@@ -129,7 +133,7 @@ export class EntryTable<Stored extends Content> implements EntryRows {
 
   *entries(side: number): Generator<Entry> {
     for (let after: string | null = null; ; ) {
-      const page = this.page(side, after, PAGE_BYTES);
+      const page = this.page(side, after, PAGE_BYTES, true);
       const last = page.at(-1);
       if (last === undefined) return;
       yield* page;
@@ -137,19 +141,28 @@ export class EntryTable<Stored extends Content> implements EntryRows {
     }
   }
 
-  page(side: number, after: string | null, bytesMax: number): Entry[] {
+  /** If `after` is known to exist, the search must find it: a damaged index could skip rows. */
+  page(side: number, after: string | null, bytesMax: number, exists = false): Entry[] {
+    let last: string | undefined;
+    let isLost = exists && after !== null;
     const page: Entry[] = [];
     let bytes = 0;
     for (const row of this.#page.iterate(side, toBound(after ?? ""))) {
       const { bound, content, epoch, sequence, checksum } = row;
       const key = fromBound(bound);
-      if (key === after) continue;
+      if (last !== undefined && compareKeys(last, key) >= 0) throw new DamagedRow(INDEX);
+      last = key;
+      if (key === after) {
+        isLost = false;
+        continue;
+      }
       const entry = this.#format.decode(side, { key, content, epoch, sequence, checksum });
       if (entry === undefined) throw new DamagedRow(`the entry for the key ${JSON.stringify(key)}`);
       page.push(entry);
       bytes += sizeOf(entry) + ROW_BYTES;
       if (bytes >= bytesMax) break;
     }
+    if (isLost) throw new DamagedRow(INDEX);
     return page;
   }
 
