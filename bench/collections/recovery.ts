@@ -1,4 +1,5 @@
 /** The memory of three data sets, and the CPU time to load them again, beside Redis. */
+import { rm } from "node:fs/promises";
 import { BenchError } from "../runner/bench-error.ts";
 import { inPart } from "../runner/figures.ts";
 import type { Session } from "../runner/session.ts";
@@ -11,7 +12,7 @@ import { type Point, resolvePoint } from "../workloads.ts";
 
 interface Restartable extends Deployment {
   /** Restarts the leader from its disk, or a follower empty. Resolves when it has all the data. */
-  restart(slot: number): Promise<void>;
+  restart(slot: number, crashes?: boolean): Promise<void>;
 }
 
 const SYSTEMS = { kvnode: startRestartableKvnode, Redis: startRedis };
@@ -26,7 +27,12 @@ const STOP_MS_MAX = 60_000;
 const MEASURES = [
   ["memory", "memoryMib", "MiB"],
   ["restart", "restartSeconds", "s of CPU"],
+  ["restart after a crash", "crashSeconds", "s of CPU"],
   ["filling an empty follower", "fillSeconds", "s of CPU"],
+] as const;
+const WITHOUT_DATA = [
+  ["start without data", "emptySeconds", "s of CPU"],
+  ["memory without data", "idleMib", "MiB"],
 ] as const;
 
 function dataSetsOf(keys: number): Record<string, Point> {
@@ -57,8 +63,7 @@ export async function compareRecovery(session: Session, keys: number): Promise<v
         ...(await measurePair(session, system, point)),
         ...(await measureRestart(session, system, point)),
       };
-      const startUp = ["start without data", "emptySeconds", "s of CPU"] as const;
-      for (const [name, field, unit] of [...MEASURES, startUp]) {
+      for (const [name, field, unit] of [...MEASURES, ...WITHOUT_DATA]) {
         figures.push(inPart(data)(`${name}, ${system}`, found[field], unit, { digits: 2 }));
       }
       return found;
@@ -88,13 +93,21 @@ async function measureRestart(session: Session, system: SystemName, point: Point
   const start = (at: DeployOptions) => SYSTEMS[system]({ ...at, followers: 0, quorum: 0 });
   await using deployment = await session.deploy<Restartable>(`${system} for restarts`, start);
   const empty = await restart(deployment, LEADER, point);
+  await Bun.sleep(SETTLE_MS);
+  const idle = await leaderUsage(deployment);
   await session.fill({ system, deployment, point });
   const full = await restart(deployment, LEADER, point);
-  return { restartSeconds: full.restarted, emptySeconds: empty.restarted };
+  const crashed = await restart(deployment, LEADER, point, true);
+  return {
+    restartSeconds: full.restarted,
+    crashSeconds: crashed.restarted,
+    emptySeconds: empty.restarted,
+    idleMib: idle.residentBytes / 2 ** 20,
+  };
 }
 
 /** Returns the CPU seconds of the new process, and those that its leader spent meanwhile. */
-async function restart(deployment: Restartable, slot: number, point: Point) {
+async function restart(deployment: Restartable, slot: number, point: Point, crashes = false) {
   const { targets } = await deployment.connect(resolvePoint(point));
   const sizeAt = (at: number) => {
     const port = targets[at]?.port ?? 0;
@@ -102,7 +115,7 @@ async function restart(deployment: Restartable, slot: number, point: Point) {
   };
   const expected = await sizeAt(LEADER);
   const before = await leaderUsage(deployment);
-  await deployment.restart(slot);
+  await deployment.restart(slot, crashes);
   const after = (await deployment.usage()).map(({ cpuSeconds }) => cpuSeconds);
   const found = await sizeAt(slot);
   if (found !== expected) {
@@ -116,17 +129,17 @@ async function leaderUsage(deployment: Deployment) {
   return (await deployment.usage())[LEADER] as Usage;
 }
 
-/** A single node is on disk, and a pair is in memory. */
 async function startRestartableKvnode(options: DeployOptions): Promise<Restartable> {
   await using onError = new AsyncDisposableStack();
-  const deployment = await startKvnode({ ...options, resp: true, onDisk: options.followers === 0 });
+  const deployment = await startKvnode({ ...options, resp: true, onDisk: true });
   const { group } = onError.use(deployment);
   await group.upgraded();
   onError.move();
   return {
     ...deployment,
-    async restart(slot) {
-      await group.end([slot], STOP_MS_MAX);
+    async restart(slot, crashes) {
+      await (crashes ? group.kill([slot]) : group.end([slot], STOP_MS_MAX));
+      if (slot === FOLLOWER) await rm(group.directoryOf(slot) as string, { recursive: true });
       group.launch([slot]);
       await group.ready(slot);
       await group.synced();
