@@ -60,6 +60,8 @@ export class GroupState {
    * and may succeed before the changes of the current turn have joined it.
    */
   #journaled = 0;
+  /** The replica that started out equal to the disk's live state. Weak, as it may be unloaded. */
+  #onDisk: WeakSet<Replica>;
   readonly sightings = new Sightings();
   readonly roster: Roster = new Roster(this);
   readonly losses = new PossibleLosses();
@@ -83,6 +85,8 @@ export class GroupState {
     );
     const holding = remembers && stored ? holdingOf(stored) : undefined;
     this.#follower = this.#createFollower(holding);
+    this.#onDisk = new WeakSet(holding || stored === undefined ? [this.replica] : []);
+    if (holding) holding.replica.isDirty = false;
     this.clock = new ClockKeeper(this);
     if (options.discards === true || (stored !== undefined && known.copy !== copy)) {
       this.#keeper.stage({ clearIncoming: true, adopt: true });
@@ -379,7 +383,17 @@ export class GroupState {
     const { promised } = this.#keeper;
     const epoch = (this.#leader ?? this.#follower.leadership)?.epoch ?? promised;
     assertRule(epoch >= promised, "a node neither leads nor follows in an epoch below its vote");
-    return this.#keeper.take(this.options.group, this.options.clock);
+    const changes = this.#keeper.take(this.options.group, this.options.clock);
+    if (changes.some(({ adopt }) => adopt)) this.#onDisk = new WeakSet([this.replica]);
+    this.replica.isDirty = false;
+    return changes;
+  }
+
+  /** Whether the replica has exactly the entries of the disk's live state. */
+  get isStored(): boolean {
+    const { replica, options, follower } = this;
+    const isWhole = this.#onDisk.has(replica) && !follower.core.loading;
+    return isWhole && !replica.isDirty && options.journal.isCommitted;
   }
 
   /** Runs the callbacks that were waiting for the changes to be stored. */

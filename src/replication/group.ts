@@ -119,6 +119,10 @@ export class Group implements Participant {
     return this.#state.replica;
   }
 
+  get isStored(): boolean {
+    return this.#state.isStored;
+  }
+
   /** Applies MEMBERS to a stored group. */
   moveMembers(members: readonly string[]): void {
     const state = this.#state;

@@ -79,6 +79,11 @@ export class Journal {
     return this.#failure;
   }
 
+  /** Whether all changes that it has taken are on disk. */
+  get isCommitted(): boolean {
+    return this.#backlog.length === 0;
+  }
+
   /** Calls the participant at the end of this turn. */
   schedule(participant: Participant): void {
     if (this.#scheduled.length === 0) {

@@ -1,9 +1,10 @@
 /**
  * Returns memory and disk space to the system after deletes, whether or not more writes arrive.
  * Once a second it starts a pass over the replicas and one over the storage. Each runs in short
- * slices, and rests as long as it has worked.
+ * slices, and rests as long as it has worked. After a start from an image, it also verifies the
+ * rows.
  */
-import { type Storage, StorageError } from "../api/storage.ts";
+import { StorageError } from "../api/storage.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import type { Logger } from "../logging/log.ts";
 import { UnusedMemory } from "../memory/unused-memory.ts";
@@ -11,6 +12,7 @@ import type { YoungGarbage } from "../memory/young-garbage.ts";
 import { residentBytes } from "../net/open-files.ts";
 import type { Node } from "../replication/node.ts";
 import { SLICE_MS } from "../scheduling/time-slice.ts";
+import type { NodeStorage } from "./load-storage.ts";
 
 const CHECK_EVERY_MS = 1_000;
 /** Data that changes by more than this share between two checks has not settled. */
@@ -18,18 +20,20 @@ const SETTLED_SHARE = 1 / 1_000;
 const SETTLED_MIN_BYTES = 16 * 1024;
 /** Less garbage than this between two checks means a few hundred requests at most. */
 const QUIET_GARBAGE_BYTES = 1_000_000;
+/** Reading a row leaves this multiple of its size as garbage. */
+const ROW_GARBAGE = 4;
 /** How many checks leave the disk alone after it has failed. */
 const CHECKS_AFTER_FAILURE = 60;
 
 export interface HousekeepingParts {
   readonly node: Node;
-  readonly storage: Storage;
+  readonly storage: NodeStorage;
   readonly garbage: YoungGarbage;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-type Task = "memory" | "disk";
+type Task = "memory" | "disk" | "verification";
 
 export class Housekeeping {
   readonly #parts: HousekeepingParts;
@@ -39,6 +43,7 @@ export class Housekeeping {
   #dataBytes = 0;
   #garbageBytes = 0;
   #diskChecksToSkip = 0;
+  #verificationsToSkip = 0;
   #lacksRoom = false;
 
   constructor(parts: HousekeepingParts) {
@@ -63,6 +68,7 @@ export class Housekeeping {
     this.#garbageBytes = garbage.totalBytes;
     const reading = { dataBytes, residentBytes: residentBytes() };
     this.#unused.observe(reading);
+    if (--this.#verificationsToSkip <= 0) this.#start("verification", this.#verifyRows());
     // Anything that is moved during a mass delete would probably be deleted next.
     if (!isSettled && change < 0) return;
     this.#diskChecksToSkip -= 1;
@@ -70,6 +76,22 @@ export class Housekeeping {
       this.#start("disk", this.#compactDisk(isSettled ? dataBytes : undefined));
     }
     this.#start("memory", this.#compactMemory(hasTraffic));
+  }
+
+  *#verifyRows(): Generator<undefined> {
+    const { node, storage, garbage, logger } = this.#parts;
+    try {
+      for (const bytes of storage.verifying?.() ?? []) {
+        garbage.made(ROW_GARBAGE * bytes);
+        yield;
+      }
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      logger.error("storage.unverified", { reason: error.message });
+      this.#verificationsToSkip = CHECKS_AFTER_FAILURE;
+      // After damage this commit fails, so that even an idle node stops being ready.
+      for (const group of node.groups.values()) group.storeRecord();
+    }
   }
 
   *#compactMemory(hasTraffic: boolean): Generator<undefined> {

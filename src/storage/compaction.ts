@@ -155,7 +155,7 @@ function ratioOf(fileBytes: number, liveBytes: number): number {
   return Math.max(1, fileBytes / Math.max(1, liveBytes));
 }
 
-function freeDiskBytes(path: string): number {
+export function freeDiskBytes(path: string): number {
   const { bavail, bsize } = statfsSync(dirname(path));
   return bavail * bsize;
 }

@@ -8,6 +8,7 @@ import { Database } from "bun:sqlite";
 import { close, existsSync, mkdirSync, openSync, renameSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { StorageError } from "../api/storage.ts";
+import { attempt } from "../base/attempt.ts";
 import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
 import { toOpeningError } from "./disk-error.ts";
 import { syncPath } from "./drive.ts";
@@ -20,6 +21,16 @@ export const DATABASE_FILE = "kvnode.db";
 /** The paths of a database's commit log files (see commit-log.ts). */
 export function logPathsOf(databasePath: string): string[] {
   return [0, 1].map((half) => databasePath.replace(/\.db$/, `.log-${half}`));
+}
+
+export function imagePathOf(databasePath: string): string {
+  return databasePath.replace(/\.db$/, ".image");
+}
+
+/** A failure costs only disk space, because no image matches a database that has changed. */
+export function removeImage(databasePath: string): void {
+  const path = imagePathOf(databasePath);
+  attempt(() => freeingInBackground(path, () => rmSync(path)));
 }
 
 /** The size of the database with its WAL and log. Files that can't be read count as empty. */
@@ -36,19 +47,19 @@ export function openDataDirectory(
   nodeId: string,
   schema = NODE_SCHEMA,
 ): { readonly lock: DirectoryLock; readonly path: string } {
-  const attempt = <T>(what: string, step: () => T) => withAdvice(step, { directory, what });
-  attempt(`The directory ${directory} can't be created`, () => makeDirectory(directory));
+  const run = <T>(what: string, step: () => T) => withAdvice(step, { directory, what });
+  run(`The directory ${directory} can't be created`, () => makeDirectory(directory));
   checkAccess(directory);
   const lock = lockDirectory(directory, nodeId);
   try {
     const path = join(directory, DATABASE_FILE);
     if (existsSync(path)) {
-      attempt(`${path} can't be read`, () => checkFile(path, schema));
+      run(`${path} can't be read`, () => checkFile(path, schema));
       // A crash may have left a part of a rewrite.
-      attempt(`${unfinishedPathOf(path)} can't be removed`, () => removeUnfinished(path));
+      run(`${unfinishedPathOf(path)} can't be removed`, () => removeUnfinished(path));
     } else {
       checkNoRemains(path, schema);
-      attempt(`${path} can't be created`, () => createDatabase(path, schema));
+      run(`${path} can't be created`, () => createDatabase(path, schema));
     }
     return { lock, path };
   } catch (error) {

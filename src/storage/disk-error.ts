@@ -12,6 +12,12 @@ export const RECOVERY_ADVICE =
 /** A row whose checksum does not match its contents. `message` identifies the row. */
 export class DamagedRow extends Error {}
 
+/** Whether the file is at fault, so that trying again would not help. */
+export function isDamage(error: unknown): boolean {
+  const code = (error instanceof SQLiteError && error.code) || "";
+  return error instanceof DamagedRow || code.startsWith("SQLITE_CORRUPT");
+}
+
 /**
  * Converts a disk error to a StorageError that mentions `path`. Any other error is a bug and is
  * returned unchanged.
