@@ -29,16 +29,18 @@ export function misspelledVariables(
 
 function meantBy(variable: string, text: string): string | undefined {
   // Kubernetes sets KVNODE_PORT=tcp://… in every container if there is a service named kvnode.
-  if ([...NAMES.values()].includes(variable) || /^tcp:/.test(text)) return undefined;
+  if (/^tcp:/.test(text)) return undefined;
   const name = bare(variable);
   const same = NAMES.get(name);
-  if (same !== undefined) return same;
+  if (same !== undefined) return same === variable ? undefined : same;
   if (name.length < LETTERS_MIN) return undefined;
   const typosMax = name.length < LETTERS_FOR_TWO_TYPOS ? 1 : 2;
+  // Each letter that the variable lacks takes one typo.
+  const lacksTooMany = new RegExp(`([^${name}].*){${typosMax + 1}}`);
   for (const [known, meant] of NAMES) {
     // Comparing every pair in full would delay the start in a large environment.
     if (known.length < LETTERS_MIN || Math.abs(known.length - name.length) > typosMax) continue;
-    if (editDistance(name, known) <= typosMax) return meant;
+    if (!lacksTooMany.test(known) && editDistance(name, known) <= typosMax) return meant;
   }
   return undefined;
 }

@@ -13,9 +13,8 @@ const QUOTED_MAX = 128;
 
 const WITHOUT_HELP: Commands = { ...CATALOG, ...commandsAbout(() => BY_NAME, findCommand) };
 const NAMES = [...new Set(Object.keys(WITHOUT_HELP).map((name) => name.replace(/\|.*/, "")))];
-const WITH_SUBCOMMANDS = NAMES.filter((name) =>
-  Object.keys(WITHOUT_HELP).some((each) => each.startsWith(`${name}|`)),
-);
+const PARENTS = new Set(Object.keys(WITHOUT_HELP).map((name) => /(.*)\|/.exec(name)?.[1]));
+const WITH_SUBCOMMANDS = NAMES.filter((name) => PARENTS.has(name));
 
 export const COMMANDS: Commands = {
   ...WITHOUT_HELP,
