@@ -10,10 +10,14 @@ describe.skipIf(EXECUTABLE === "")("the executable", () => {
   const bytes = EXECUTABLE === "" ? Buffer.alloc(0) : readFileSync(EXECUTABLE);
 
   test("contains none of the simulator's injected bugs", () => {
-    // Searches only the program's source, between two NULs, because the runtime is large.
-    const within = bytes.lastIndexOf('summary:"Open the playground"');
-    const source = bytes.toString("latin1", bytes.lastIndexOf(0, within), bytes.indexOf(0, within));
-    // A string that must be present, to prove that the search looks in the right place.
+    // Searches only the program's chunks, which each end in a NUL, because the runtime is large.
+    const header = "// @bun @bytecode";
+    let source = "";
+    for (let at = bytes.indexOf(header); at !== -1; at = bytes.indexOf(header, at + 1)) {
+      source += bytes.toString("latin1", at, bytes.indexOf(0, at));
+    }
+    // Strings that must be present, to prove that the search looks in the right places.
+    expect(source.includes('summary:"Open the playground"')).toBe(true);
     expect(source.includes("A replicated key-value store in one executable")).toBe(true);
     // The playground has the bugs, but only as compressed data that a node never runs.
     const built = Object.entries(INJECTED_BUGS).filter(([name, sentence]) => {
