@@ -100,6 +100,10 @@ export class Disk {
     return ![...this.#groups.values()].some(({ record }) => (record?.synced ?? 0) > 0);
   }
 
+  sizeOf(group: number): number {
+    return this.#groups.get(group)?.current.size ?? 0;
+  }
+
   /** The stored entry of a key in this group. */
   read(key: string, group = 0): Entry | undefined {
     return this.#groups.get(group)?.current.get(key);

@@ -1,4 +1,4 @@
-/** Large values that make catch-up slow enough to interrupt. */
+/** Large values that make catch-up slow enough to interrupt, and a node write an image. */
 import type { Operation } from "../../../src/lab/linearizability/history.ts";
 import type { Ledger } from "./ledger.ts";
 import type { RestartableNode } from "./restartable-node.ts";

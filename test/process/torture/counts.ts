@@ -13,6 +13,8 @@ export class Counts {
   unansweredReads = 0;
   fullDisks = 0;
   refusedByFullDisks = 0;
+  /** Starts from an image, in the rounds that shut down all nodes. */
+  imageStarts = 0;
   splits = 0;
   disturbances = 0;
   lost = 0;
@@ -48,6 +50,7 @@ export class Counts {
         `${this.settled} resolved with /settle`,
       `increments without idempotency keys: ${this.keyless.applied} applied, the slowest in ` +
         `${Math.round(this.keyless.slowestMs)} ms; ${this.keyless.indeterminate} indeterminate`,
+      ...(this.imageStarts > 0 ? [`starts from an image: ${this.imageStarts}`] : []),
       ...(overload ? [this.overload.describe()] : faults),
     ];
   }

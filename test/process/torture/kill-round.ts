@@ -105,6 +105,9 @@ class KillRound extends GroupRound {
       case "a member is being added":
         await this.#changeMembers(leader);
         return;
+      case "all nodes restart cleanly":
+        await this.#restartAll(leader);
+        return;
       case "a disk is full":
         if (fillable === undefined) return;
         members.logs.mayExit = fillable.member.id;
@@ -114,6 +117,17 @@ class KillRound extends GroupRound {
         if (await reportsStorageFailure(fillable.member)) tally.noticedFullDisks += 1;
         return;
     }
+  }
+
+  async #restartAll(leader: Member): Promise<void> {
+    const { members, ledger, tally } = this.fixture;
+    await writeBallast(leader, ledger, `${this.#label}-image`);
+    await Promise.all(members.all.map((member) => member.stop()));
+    await this.recover();
+    for (const member of members.all) {
+      if (await member.usedImage(RECOVERY_MS_MAX)) tally.imageStarts += 1;
+    }
+    await this.progress();
   }
 
   /** Starts a change that the kill interrupts. The group is back to six members afterwards. */

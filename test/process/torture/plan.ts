@@ -26,6 +26,7 @@ export type ExtraFault =
   | "the quorum changes"
   | "a member is being removed"
   | "a member is being added"
+  | "all nodes restart cleanly"
   | "a disk is full";
 
 export type RoundPlan = { readonly extraFault: ExtraFault } & (
@@ -50,7 +51,7 @@ const FOLLOWER_ENDS: readonly FollowerEnd[] = [
 ] as const;
 const EXTRA_FAULTS: readonly ExtraFault[] = [
   ...["nothing", "nothing", "a follower is paused", "the leader is paused and replaced"],
-  ...["the quorum changes", "a disk is full"],
+  ...["the quorum changes", "a disk is full", "all nodes restart cleanly"],
   ...["a member is being removed", "a member is being added"],
 ] as const;
 
@@ -65,7 +66,9 @@ export function drawPlans(random: Random, possible: Possible): () => RoundPlan {
   const extraFaults = deckOf(
     random,
     EXTRA_FAULTS,
-    (extraFault) => fillable || extraFault !== "a disk is full",
+    (extraFault) =>
+      (fillable || extraFault !== "a disk is full") &&
+      (durable || extraFault !== "all nodes restart cleanly"),
   );
   let rounds = 0;
   return () => {

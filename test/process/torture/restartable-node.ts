@@ -6,6 +6,7 @@ import {
   type KvnodeProcess,
   startKvnode,
 } from "../../support/kvnode-process.ts";
+import { waitUntil } from "../../support/wait-until.ts";
 
 /** The default timeout of a request. */
 const REQUEST_MS_MAX = 2_000;
@@ -71,6 +72,12 @@ export class RestartableNode {
       this.#paused = false;
       this.#options.ended(this.id, end, this.#wanted);
     });
+  }
+
+  /** Waits until the process has started. */
+  async usedImage(timeoutMs: number): Promise<boolean> {
+    await waitUntil(() => this.output.includes("node.started"), { what: this.id, timeoutMs });
+    return this.output.includes("image.loaded");
   }
 
   /** Sends SIGKILL and waits for the process to exit. */

@@ -5,6 +5,7 @@ import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { UsageError } from "../../support/script.ts";
 import { SEED } from "../../support/seed.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
+import { LONG_SUITE } from "../../support/tier.ts";
 import { killScenario } from "./kill-round.ts";
 import { readOptions } from "./options.ts";
 import { describePlan, drawPlans, type RoundPlan } from "./plan.ts";
@@ -62,6 +63,13 @@ test("a group survives leaders that are killed while members change", async () =
   expect(tally.replacedMembers).toBe(2);
 });
 
+test.if(LONG_SUITE)("a group restarts from its images, and then loses its leader", async () => {
+  const plan: RoundPlan = { ...REPLACED, extraFault: "all nodes restart cleanly" };
+  const { found, tally } = await runRounds(true, [plan]);
+  expect(found).toEqual([]);
+  expect(tally.imageStarts).toBeGreaterThan(0);
+});
+
 test("a group in memory survives its leader and a follower losing their data", async () => {
   const { found, tally } = await runRounds(false, [
     { victim: "leader", end: "crashes with a follower", extraFault: "nothing" },
@@ -86,7 +94,7 @@ test("every second round kills the leader, and the same seed gives the same plan
   expect(plans).toEqual(draw());
   expect(plans.filter(({ victim }) => victim === "leader")).toHaveLength(30);
   expect(new Set(plans.map(({ victim, end }) => `${victim} ${end}`)).size).toBe(11);
-  expect(new Set(plans.map(({ extraFault }) => extraFault)).size).toBe(7);
+  expect(new Set(plans.map(({ extraFault }) => extraFault)).size).toBe(8);
 });
 
 test("plans for memory mode omit the faults that it is not guaranteed to survive", () => {

@@ -14,6 +14,7 @@ export const RULES = {
   grows: "monotonic counters never decrease",
   loss: "no node warns of possible loss while the guarantees cover all faults",
   lost: "no acknowledged write is lost",
+  image: "a replica that counts as stored has exactly the entries of its disk",
   rollback: "a node is treated as rolled back if another knows that it was, and never otherwise",
   saved: "an acknowledged write that a rollback has lost is reported and saved",
   linearizable: "writes, deletes and linearizable reads are linearizable",

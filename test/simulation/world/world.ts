@@ -19,6 +19,7 @@ import { Candidates } from "../invariants/candidates.ts";
 import { Changes } from "../invariants/changes.ts";
 import { Proposals } from "../invariants/proposals.ts";
 import { StateWatch } from "../invariants/state-watch.ts";
+import { checkStoredReplicas } from "../invariants/stored-replicas.ts";
 import type { Rule } from "../invariants/violation.ts";
 import type { Parameters } from "../parameters.ts";
 import { Member } from "./member.ts";
@@ -172,6 +173,7 @@ export class World extends SimulatedWorld<Member> {
     }
     // Until a rolled-back node hears from another, it shows the data of its copy.
     if (this.restoring || disk?.outdated) return;
+    checkStoredReplicas(this, node, disk);
     const { leader, follower } = node.group;
     const epoch = leader?.epoch ?? follower.core.holding.epoch;
     const { replica } = node.group;

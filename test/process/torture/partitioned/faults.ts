@@ -3,11 +3,12 @@
  */
 
 import { shuffled } from "../../../../src/simulation/draw.ts";
+import { writeBallast } from "../ballast.ts";
 import type { RestartableNode } from "../restartable-node.ts";
 import type { Scenario } from "../tortured.ts";
 import { describePlan, type Fault, isHarmless, type RoundPlan } from "./plan.ts";
 import { clusterScenario, type End, type Injection } from "./round.ts";
-import type { Fixture, RoundContext } from "./round-context.ts";
+import { type Fixture, RECOVERY_MS_MAX, type RoundContext } from "./round-context.ts";
 
 const STOPPED_MS = 3_000;
 const HEARTBEAT_TIMEOUT_MS = 1_000;
@@ -149,9 +150,14 @@ const FAULTS: Record<Fault, Injection> = {
 
   async "all nodes are shut down"(context) {
     const workers = context.nodes.workers.filter(({ running }) => running);
-    context.fixture.tally.leaves += workers.length;
+    const { ledger, tally } = context.fixture;
+    tally.leaves += workers.length;
+    await writeBallast(context.victim(), ledger, `image${tally.leaves}`);
     await Promise.all([...workers, context.nodes.controller].map((node) => context.stop(node)));
-    return () => startInAnyOrder(context, workers);
+    return async () => {
+      await startInAnyOrder(context, workers);
+      for (const one of workers) if (await one.usedImage(RECOVERY_MS_MAX)) tally.imageStarts += 1;
+    };
   },
 
   async "a worker is shut down"(context) {

@@ -56,6 +56,12 @@ test("a cluster survives two worker crashes, a shutdown and a lost directory", a
   expect(tally.reads).toBeGreaterThan(100);
 });
 
+test("a cluster restarts from its images", async () => {
+  const { found, tally } = await runRounds([["all nodes are shut down"]]);
+  expect(found).toEqual([]);
+  expect(tally.imageStarts).toBeGreaterThan(0);
+});
+
 test("detects keys that are deleted without being recorded in the ledger", async () => {
   const plan = ["the controller is killed"] as const;
   const { found, tally } = await runRounds([plan, plan], async ({ nodes }) => {

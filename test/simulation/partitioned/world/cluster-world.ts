@@ -25,6 +25,7 @@ import { ForwardedClients } from "../../forwarded/clients.ts";
 import { Changes } from "../../invariants/changes.ts";
 import type { LoggedOperation } from "../../invariants/operation-log.ts";
 import { StateWatch } from "../../invariants/state-watch.ts";
+import { checkStoredReplicas } from "../../invariants/stored-replicas.ts";
 import type { Rule } from "../../invariants/violation.ts";
 import { SimulatedWorld } from "../../world/simulated-world.ts";
 import { Decisions } from "../invariants/decisions.ts";
@@ -154,6 +155,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     const { slot, worker, machine } = process;
     this.steps += 1;
     if (this.restoring) return;
+    checkStoredReplicas(this, worker.node, machine.disk);
     const kept = machine.disk && machine.dropped.find(machine.disk);
     if (kept !== undefined) {
       this.broken("dropped", `${machine.id} still stores its dropped replica of partition ${kept}`);
