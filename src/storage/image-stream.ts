@@ -52,7 +52,6 @@ export class FrameWriter implements ImageWriter {
 
 export class FrameReader implements ImageReader {
   readonly #frame = Buffer.alloc(FRAME_BYTES);
-  readonly #number = new Float64Array(1);
   readonly #handle: number;
   #at = DATA_BYTES;
   #hash = 0n;
@@ -62,7 +61,9 @@ export class FrameReader implements ImageReader {
   }
 
   number(): number {
-    return this.fill(this.#number)[0] as number;
+    if (this.#at + 8 > DATA_BYTES) return this.fill(new Float64Array(1))[0] as number;
+    this.#at += 8;
+    return this.#frame.readDoubleLE(this.#at - 8);
   }
 
   integer(): number {

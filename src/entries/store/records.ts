@@ -192,6 +192,11 @@ export class Records {
     return { bytes, bodyStart: this.#bodyStart, bodyEnd };
   }
 
+  copyKey(number: number, to: KeyProbe): void {
+    const { bytes } = this.#segments.at(this.#places.segment(number));
+    to.setBytes(bytes, this.#places.offset(number) + HEADER, this.#places.keyLength(number));
+  }
+
   hasKey(number: number, probe: KeyProbe): boolean {
     const { length, bytes } = probe;
     const stored = this.#locate(number).bytes;

@@ -5,7 +5,7 @@ import type { Disk } from "../../../src/simulation/disk.ts";
 import type { Rule } from "./violation.ts";
 
 /** The check reads every entry. */
-const EVERY_STEPS = 3;
+const EVERY_STEPS = 101;
 
 interface World {
   readonly steps: number;

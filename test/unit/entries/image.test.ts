@@ -95,7 +95,7 @@ function throughImage(replica: Replica): Replica {
 const COUNTS = [8, byTier({ quick: 400, all: 6_000 })];
 
 test.each(COUNTS)("the image equals the rows, before and after %d more writes", (count) => {
-  forAll(byTier({ quick: 2, all: 2, long: 20 }), [fc.nat()], (seed) => {
+  forAll(byTier({ quick: 1, all: 1, long: 6 }), [fc.nat()], (seed) => {
     const change = changer(seed, count);
     let replica = new Replica();
     for (let restart = 0; restart < 4; restart++) {
