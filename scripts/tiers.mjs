@@ -40,6 +40,7 @@ export const LISTED = {
     "unit/redis/growth.test.ts",
     "unit/replication/cache.test.ts",
     "unit/replication/memory.test.ts",
+    "unit/storage/image.test.ts",
   ],
   long: [
     // These search random seeds for each injected bug that has no schedule.
@@ -93,7 +94,6 @@ export const LISTED = {
     "process/torture/overload/torture.test.ts",
     "process/torture/partitioned/network/torture.test.ts",
     "process/torture/partitioned/torture.test.ts",
-    "unit/storage/image.test.ts",
     "process/warm-up.test.ts",
     "redis/collections/expiring-fields.test.ts",
     "redis/collections/many-promotions.test.ts",
@@ -112,6 +112,7 @@ export const EXTENDED = [
   "test/playground/stage.test.ts",
   "test/playground/stories.test.ts",
   "test/process/max-memory.test.ts",
+  "test/process/restart-image.test.ts",
   "test/process/torture/torture.test.ts",
   "test/redis/bits.test.ts",
   "test/redis/collections/compare.test.ts",
@@ -119,6 +120,7 @@ export const EXTENDED = [
   "test/security/secret.test.ts",
   "test/unit/entries/image.test.ts",
   "test/unit/storage/cheap-check.test.ts",
+  "test/unit/storage/image.test.ts",
   "test/upgrade/from-0.5.test.ts",
 ];
 
