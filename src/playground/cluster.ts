@@ -237,5 +237,6 @@ function describeAssignment({ generation, primary, members, learners, earlier }:
       .join(", ");
   const learns = learners.length > 0 ? `; ${lanesOf(learners)} catches up` : "";
   const before = earlier[0] ? `; before: ${lanesOf(earlier[0].members)}` : "";
-  return `epoch ${generation}: leader ${primary[0]}; copies on ${lanesOf(members)}${learns}${before}`;
+  const copies = `copies on ${lanesOf(members)}`;
+  return `epoch ${generation}: leader ${primary[0]}; ${copies}${learns}${before}`;
 }

@@ -128,7 +128,7 @@ function HandIn({ solutions }: { readonly solutions: Solutions | undefined }) {
           <p class={unsaved.size > 0 ? "note note-uncertain" : "hint"}>
             {unsaved.size > 0
               ? "This browser cannot save your progress; copy the link before you close the tab."
-              : "Paste the link into a message to your lecturer. Your solutions are also saved in this browser."}
+              : "Send the link to your lecturer. Your solutions are also saved in this browser."}
           </p>
         </Card>
       )}

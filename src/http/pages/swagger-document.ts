@@ -2,9 +2,9 @@
 import { swagger } from "@elysiajs/swagger";
 import { type DocumentDecoration, Elysia } from "elysia";
 import { type Rule, ruleOf } from "../access/rules.ts";
-import type { Route } from "../route.ts";
 import { ERROR_SCHEMA, errorAnswers } from "../openapi/error-docs.ts";
 import { describeRoute } from "../openapi/openapi.ts";
+import type { Route } from "../route.ts";
 
 export interface DocsOptions {
   /** The executable's version. */
