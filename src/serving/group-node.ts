@@ -1,5 +1,6 @@
 /** Runs a leader or follower process until it is asked to stop. */
 
+import { poll } from "../base/clock.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
 import { MembershipCheck } from "../replication/membership-check.ts";
 import { Node } from "../replication/node.ts";
@@ -11,6 +12,8 @@ import type { ServeInput } from "./process.ts";
 
 /** How long a stopping leader waits for its handover to complete. */
 const HAND_OVER_MS = 2_000;
+/** How long it waits for its own writes, such as expiry, without which it can't leave an image. */
+const OWN_WRITES_MS = 200;
 
 /** Throws CommandError if the port, the directory or a setting is unusable. */
 export function serveGroupNode(options: ServeInput<GroupNodeSettings>): Promise<void> {
@@ -43,6 +46,8 @@ export function serveGroupNode(options: ServeInput<GroupNodeSettings>): Promise<
           membership.stop();
           await node.handOver(HAND_OVER_MS);
           await node.drain(DRAIN_MS);
+          const isSettled = () => node.group.leader === undefined || !node.group.replica.isDirty;
+          await poll(parts.clock, isSettled, { timeoutMs: OWN_WRITES_MS });
           node.stop();
           forward.close();
         },

@@ -81,6 +81,16 @@ test("the image equals the rows, also with other settings and after more writes"
   await waitUntil(() => logged(node, "storage.verified").length > 0, { what: "the verification" });
 });
 
+test.if(LONG_SUITE)("a leader that is stopped as soon as it starts leaves an image", async () => {
+  const env = { DATA_DIR: copy(), WRITE_QUORUM: "0" };
+  for (let starts = 0; starts < 4; starts++) {
+    const node = nodes.start(env);
+    await node.untilPrinted("node.started");
+    await node.stop();
+    expect(logged(node, "image.saved")).toHaveLength(1);
+  }
+});
+
 test.if(LONG_SUITE)("earlier damage is found in the background, and then refused", async () => {
   const DATA_DIR = copy();
   rmSync(imageIn(DATA_DIR));
