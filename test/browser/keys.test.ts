@@ -302,6 +302,7 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     for (const [name, fact] of Object.entries({ ...counts, ...bits })) {
       await page.getByRole("treeitem", { name }).click();
       await untilTexts(page.locator(".keys-facts dd").nth(2), [fact]);
+      expect(await page.locator(".keys-value pre").textContent()).toStartWith("000000  ");
     }
   });
 

@@ -1,14 +1,13 @@
 /** What PFCOUNT or BITCOUNT would say. Both work on strings, so only the bytes tell which fits. */
 import { estimateOf, REGISTERS } from "../../base/cardinality.ts";
-import type { Value } from "./values.ts";
+import { asShown, type Value } from "./values.ts";
 
 const OFFSETS_SHOWN = 8;
 
-export function binaryFacts(value: Value): Record<string, string> {
-  // A sparse bitmap is often valid UTF-8, but text has no such control characters.
-  const isBinary = value.type === "string" && /[^\t\n\r -\uffff]/.test(value.text);
-  const bytes = "bytes" in value ? value.bytes : isBinary && new TextEncoder().encode(value.text);
-  if (!bytes) return {};
+export function binaryFacts(stored: Value): Record<string, string> {
+  const value = asShown(stored);
+  if (value.type !== "bytes") return {};
+  const { bytes } = value;
   const count = cardinalityOf(bytes);
   if (count === undefined) return { "Set bits": setBitsOf(bytes) };
   return { Type: "HyperLogLog", Count: `about ${Math.round(count).toLocaleString("en")}` };

@@ -21,9 +21,9 @@ export function typedOf(value: Value): Typed | undefined {
       return undefined;
     case "string":
       if (value.text.length > EDITABLE_MAX) return undefined;
-      // A text area turns every carriage return into a line feed.
-      if (value.text.includes("\r")) return { as: "json", text: JSON.stringify(value.text) };
-      return { as: "string", text: value.text };
+      // A text area turns every carriage return into a line feed, and hides other controls.
+      if (!/[^\t\n -\uffff]/.test(value.text)) return { as: "string", text: value.text };
+      return typedOf({ type: "json", text: JSON.stringify(value.text) });
     case "json": {
       if (value.text.length > EDITABLE_MAX) return undefined;
       const formatted = formatJson(value.text, EDITABLE_MAX / 4);

@@ -7,7 +7,7 @@ import { Button } from "../parts/controls.tsx";
 import { useSize } from "../parts/layout.tsx";
 import { hexDump } from "./hex.ts";
 import { breakLines, formatJson, splitAtNames } from "./json-format.ts";
-import { previewOf, type Value } from "./values.ts";
+import { asShown, previewOf, type Value } from "./values.ts";
 
 /** The characters shown at first. Each Show more doubles them. */
 const SHOWN_AT_FIRST = 32_768;
@@ -26,7 +26,8 @@ interface ValueProps {
   readonly breaksLines?: boolean;
 }
 
-export function ValueView({ value, label, breaksLines = false }: ValueProps) {
+export function ValueView({ value: stored, label, breaksLines = false }: ValueProps) {
+  const value = useMemo(() => asShown(stored), [stored]);
   const [most, setMost] = useState(SHOWN_AT_FIRST);
   const [isRaw, setRaw] = useState(false);
   const [measured, width] = useSize();

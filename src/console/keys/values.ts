@@ -48,6 +48,12 @@ export function fromJson(json: string): Plain {
   return { type: "json", text: json };
 }
 
+/** A sparse bitmap is often valid UTF-8, but a browser draws its control characters as boxes. */
+export function asShown(value: Value): Value {
+  const isBinary = value.type === "string" && /[^\t\n\r -~\x80-\uffff]/.test(value.text);
+  return isBinary ? { type: "bytes", bytes: new TextEncoder().encode(value.text) } : value;
+}
+
 /** The size in bytes. That of a string does not include quotes or escapes. */
 export function sizeOf(value: Plain): number {
   return (value.type === "bytes" ? value.bytes : new TextEncoder().encode(value.text)).length;
