@@ -1,8 +1,12 @@
 /** `kvnode export`: writes keys and values in formats that other programs can read. */
 
 import type { Command } from "commander";
+import type { DatabaseList } from "../api/answers.ts";
 import { UsageError } from "../base/exit-code.ts";
 import { addKeyOptions, type ClientOptions, clientOf } from "./client-options.ts";
+import { selectedDatabase } from "./database.ts";
+import { asFailure } from "./nodes/errors.ts";
+import type { NodeClient } from "./nodes/node-client.ts";
 import { count, printJson, printNote } from "./output.ts";
 import { staleOption } from "./transfer/download.ts";
 import { type FileFormat, formatOfName, formatOption, writeEntries } from "./transfer/formats.ts";
@@ -60,4 +64,19 @@ async function exportAll(file: string, options: ExportOptions): Promise<void> {
   await saveAs(file, bytes);
   if (options.json && !isStandardOutput(file)) printJson({ file, entries });
   else printNote(`Exported ${count(entries, "entry", "entries")}.`);
+  await noteOtherDatabases(client, form === "resp").catch((error: unknown) =>
+    printNote(`The other databases were not checked for keys. ${asFailure(error).message}`),
+  );
+}
+
+async function noteOtherDatabases(client: NodeClient, isResp: boolean): Promise<void> {
+  for (const { db, keys } of (await client.get<DatabaseList>("/databases")).databases) {
+    if (db === selectedDatabase()) continue;
+    // An export does not record its database, so the receiver must be told too.
+    const load = isResp ? `redis-cli -n ${db} --pipe` : `kvnode import --db ${db}`;
+    printNote(
+      `Database ${db}${keys ? ` (${count(keys, "key")})` : ""} was left out: export it ` +
+        `separately with --db ${db}, and load that with ${load}.`,
+    );
+  }
 }

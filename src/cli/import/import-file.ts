@@ -1,5 +1,7 @@
 /** Imports a file: checks all of it, then writes it. */
 import { CommandError, UsageError } from "../../base/exit-code.ts";
+import { list } from "../../base/words.ts";
+import { selectedDatabase } from "../database.ts";
 import { nameOfInput, readInput } from "../input.ts";
 import { Progress, printNote } from "../output.ts";
 import { type BulkOperation, type BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
@@ -32,6 +34,11 @@ export type FileImportOptions = WriterOptions & ReadOptions;
 export async function importFile(path: string, options: FileImportOptions): Promise<void> {
   const { entries, notes, skipped } = await readEntries(path, options);
   for (const note of notes) printNote(note);
+  const used = [...new Set(entries.map(({ db }) => db ?? selectedDatabase()))];
+  if (used.some((db) => db !== 0)) {
+    const names = list(used.sort((a, b) => a - b).map(String), used.length);
+    printNote(`The keys go to ${used.length === 1 ? "database" : "databases"} ${names}.`);
+  }
   const outcome = { entries: entries.length, skipped, json: options.json };
   const writer = await writerFor(options);
   if (writer === undefined) return printPreview(entries, outcome);
