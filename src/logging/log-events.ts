@@ -45,6 +45,7 @@ const OF_NODES_AND_WORKERS = [
   "replica.rolled_back",
   "call.failed",
   "redis.failed",
+  "redis.files_ignored",
   "storage.slow",
   "storage.fast",
   "node.warming",
