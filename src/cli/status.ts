@@ -27,7 +27,8 @@ export function addStatus(program: Command): void {
         "without a leader. It warns of what needs attention and prints the commands that " +
         "restore writes. In a partitioned " +
         "cluster, it shows the workers and the state of the partitions; --node may be the " +
-        "controller or any worker. If the default node is down, it tries the next five ports.",
+        "controller or any worker. If the default node is down, it tries ports 5001 to 5005 " +
+        "and 8001 to 8005, which kvnode cluster uses.",
     )
     .option("--partitions", "list all partitions, not only the unhealthy ones")
     .action(status);
@@ -57,11 +58,13 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
   showCluster(cluster, reports, { all, json, silent });
 }
 
-/** If the node is not running, looks for the five followers that `kvnode cluster` starts. */
-export async function orNextPorts(first: NodeClient): Promise<NodeClient> {
+/** If the node is not running, looks for the other nodes that `kvnode cluster` starts. */
+export async function orNextPorts(first: NodeClient, gatewayPort = 8000): Promise<NodeClient> {
   const failure = await first.request({ path: "/health" }).catch(asFailure);
   if (!(failure instanceof NeverSentError)) return first;
-  const urls = [1, 2, 3, 4, 5].map((step) => first.url.replace(/\d+$/, (at) => `${+at + step}`));
+  const urls = [Number(new URL(first.url).port), gatewayPort].flatMap((port) =>
+    [1, 2, 3, 4, 5].map((step) => first.url.replace(/\d+$/, `${port + step}`)),
+  );
   const url = await new NodeClient(urls, first.timeoutMs).connect().catch(ignoreFailure);
   if (url === undefined) throw failure;
   printNote(`${first.url} is not running. Using --node ${url} instead.`);

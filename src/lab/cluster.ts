@@ -1,5 +1,6 @@
 /** `kvnode cluster`: runs a whole cluster on this machine, with each node as a child process. */
 import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,6 +11,7 @@ import { readCluster } from "../cli/nodes/discovery.ts";
 import { NodeClient } from "../cli/nodes/node-client.ts";
 import { ignoreClosedOutput, printNote } from "../cli/output.ts";
 import { FOLLOWERS_MAX } from "../config/address.ts";
+import { adviceForRedisFiles } from "../config/redis-files.ts";
 import { httpOnRedisPort } from "../config/redis-habits.ts";
 import { PARTITIONS_MAX, REPLICAS_MAX, variablesOf } from "../config/table.ts";
 import { secureCluster } from "./cluster/cluster-security.ts";
@@ -114,7 +116,7 @@ function addSizes(command: Command): void {
     .option("--port <port>", ports, parseCount(1, 65_535))
     .option(
       "--redis-port <port>",
-      "Redis port of the first node that stores keys; the others use the following ports",
+      "first Redis port; each node that stores keys gets one, and accepts every command",
       parseCount(1, 65_535),
     )
     .option("--host <host>", "the interface to listen on", "127.0.0.1");
@@ -129,11 +131,11 @@ function addSettings(command: Command): void {
     )
     .option(
       "--min-delay <duration>",
-      "minimum simulated network delay (default: 0.1ms; partitioned: 0ms)",
+      "minimum simulated network delay (default: 0.1ms; 0ms with --partitioned or --redis-port)",
     )
     .option(
       "--max-delay <duration>",
-      "maximum simulated network delay (default: 1ms; partitioned: 0ms)",
+      "maximum simulated network delay (default: 1ms; 0ms with --partitioned or --redis-port)",
     )
     .option(
       "--replication-timeout <duration>",
@@ -179,6 +181,9 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
   if (hasGateway && warning) printNote(`kvnode cluster: ${warning}`);
   const security = secureCluster((plan.controller ?? plan.settings).security);
   if (!flags.autoFailover) noteOtherKind(plan);
+  // The nodes look only in their own subdirectories.
+  const advice = plan.directory && adviceForRedisFiles(plan.directory, plan.settings.address);
+  if (advice && !existsSync(plan.nodes[0].env.DATA_DIR ?? "")) printNote(advice);
   const { verbose = false } = flags;
   const running = new RunningCluster(plan, { verbose, breakable: !security.guarded });
   const watch = hasGateway ? new FailoverWatch(running, groupLeaderFinder(running)) : undefined;

@@ -201,7 +201,7 @@ test("after a kill, status finds a follower, and the cluster prints the new lead
   const cluster = await startLocalCluster([]);
   process.kill(cluster.pidOf("leader"), "SIGKILL");
   await cluster.untilPrinted("To start it again");
-  const found = await orNextPorts(new NodeClient(cluster.url, 2_000));
+  const found = await orNextPorts(new NodeClient(cluster.url, 2_000), +new URL(cluster.url).port);
   expect((await found.status()).node).toStartWith("follower");
   await runKvnode(["promote", "--node", cluster.worker(2)]);
   await cluster.untilPrinted(`follower2 is now the leader (process ${cluster.pidOf("follower2")},`);

@@ -1,5 +1,8 @@
 /** The commands that start one node or a cluster in place of Redis. */
 import { expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { NodeClient } from "../../src/cli/nodes/node-client.ts";
+import { orNextPorts } from "../../src/cli/status.ts";
 import { planAutoFailover, planGroup, planPartitioned } from "../../src/lab/cluster/plan.ts";
 import { refuseTakenPorts } from "../../src/lab/cluster/ports.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
@@ -21,8 +24,16 @@ function plannedPorts(flags: Record<string, string>) {
 }
 
 test("every kind of cluster numbers ports up from the flag, and ignores the environment", () => {
-  expect(plannedPorts({ REDIS_PORT: "11" })).toEqual(["11 12", "- 11 12", "11 12 13 14 15 16"]);
+  expect(plannedPorts({ REDIS_PORT: "11" })).toEqual(["11 12", "- 11 12", "13 12 11 14 15 16"]);
   expect(plannedPorts({})).toEqual(["- -", "- - -", "- - - - - -"]);
+});
+
+test("with a Redis port, the nodes have no simulated delay unless it is asked for", () => {
+  const given = [{}, { REDIS_PORT: "11" }, { REDIS_PORT: "11", MAX_DELAY: "5ms" }];
+  for (const plan of [planGroup, planAutoFailover]) {
+    const plans = given.map((flags) => plan({ host, port: 5000, flags, environment: {} }, 2));
+    expect(plans.map(({ settings }) => settings.maxDelayMs)).toEqual([1, 0, 5]);
+  }
 });
 
 test("ports that overlap, are in use or are out of range are rejected", () => {
@@ -49,8 +60,8 @@ test("the table shows the ports, and the fault page does not use them", async ()
   }
 });
 
-test("three nodes print their sentinels, and their data restarts as three nodes", async () => {
-  const [port, , , , , first = 0] = freePorts(12);
+test("three nodes print addresses that outlive the leader, and restart as three", async () => {
+  const [port, , , , , , first = 0] = freePorts(18);
   const line = `cluster --auto-failover --port ${port} --redis-port ${first} --data-dir data`;
   const cwd = directory();
   for (const [index, size] of [" --followers 2", ""].entries()) {
@@ -61,8 +72,16 @@ test("three nodes print their sentinels, and their data restarts as three nodes"
     expect(cluster.stdout()).toContain(
       `sentinels ${[0, 1, 2].map((n) => `${host}:${first + n}`)}\n`,
     );
-    using wire = new Wire(first);
+    const printed = (pattern: RegExp) => Number(pattern.exec(cluster.stdout())?.[1]);
+    const redisPort = printed(/redis:\S+:(\d+)/);
+    if (index === 0) expect(redisPort).toBe(first);
+    process.kill(printed(/kill -9 (\d+)/), "SIGKILL");
+    await cluster.untilPrinted("is now the leader");
+    expect(cluster.stdout()).toMatch(/, epoch \d+\): .* \(tried every 20 ms\)/);
+    using wire = new Wire(redisPort);
     expect(await wire.ask("INCR visits")).toBe(`:${index + 1}\r\n`);
+    const found = await orNextPorts(new NodeClient(`http://${host}:${first + 6}`, 2_000), port);
+    expect((await found.status()).node).toStartWith("worker");
   }
 });
 
@@ -81,4 +100,29 @@ test("one node prints its URL, keeps a password, and is not mistaken for HTTP", 
   expect(await wire.ask("AUTH hunter2")).toBe("+OK\r\n");
   const put = await runKvnode(["put", "a", "b", `--node=${redisPort}`]);
   expect(put).toMatchObject({ code: 3, stderr: expect.stringContaining("is a Redis port") });
+});
+
+test("a node warns of Redis's files only while it is empty", async () => {
+  const [port, cwd] = [freePort(), directory()];
+  writeFileSync(`${cwd}/dump.rdb`, "REDIS0010");
+  for (const isEmpty of [true, false]) {
+    const node = startKvnode([`--host=${host}`, `--port=${port}`, `--data-dir=${cwd}`]);
+    await using _ = { [Symbol.asyncDispose]: async () => void (await node.stop()) };
+    await node.untilPrinted("node.started");
+    expect(/dump.rdb.*redis-server.*kvnode import/.test(node.stdout())).toBe(isEmpty);
+    await fetch(`http://${host}:${port}/kv/a?db=3`, { method: "PUT", body: '{"value":1}' });
+  }
+});
+
+test("an import names its databases, and an export those that it leaves out", async () => {
+  const port = freePort();
+  const node = startKvnode([`--host=${host}`, `--port=${port}`]);
+  await using _ = { [Symbol.asyncDispose]: async () => void (await node.stop()) };
+  await node.untilPrinted("node.started");
+  const said = async (line: string, stdin = "") =>
+    (await runKvnode([...line.split(" "), `--node=${port}`], { stdin })).stderr;
+  const lines = '{"key":"a","value":1,"db":10}\n{"key":"a","value":1}';
+  expect(await said("import - --db 2", lines)).toContain("The keys go to databases 2 and 10.");
+  expect(await said("export --format resp")).toMatch(/Database 2 .* -n 2 .*\nDatabase 10 /);
+  expect(await said("export --format csv --db 2")).toMatch(/entry.\nDatabase 10 .*--db 10.\n$/);
 });

@@ -13,7 +13,7 @@ export interface Leadership {
   readonly leader: string | undefined;
   /** The ID of the designated leader, even if it is not ready yet. */
   readonly named: string | undefined;
-  readonly generation: number | undefined;
+  readonly epoch: number | undefined;
   /** If the known leader is unresponsive, a phrase for when that started. */
   readonly silentSince: string | undefined;
   /** A phrase that explains why the known leader was replaced. */
@@ -97,7 +97,7 @@ export class FailoverWatch {
           const seconds = ((performance.now() - startedAtMs) / 1000).toFixed(2);
           outage =
             `${colors.bold(`${seconds} s without writes`)}, from ${since} until ${via.id} ` +
-            `acknowledged a write (${tries} attempts, one every ${PROBE.everyMs} ms)`;
+            `acknowledged a write (tried every ${PROBE.everyMs} ms)`;
           done.abort();
         }, ignoreFailure);
       }
@@ -107,12 +107,12 @@ export class FailoverWatch {
     return outage;
   }
 
-  #announce(leader: string, { generation }: Leadership, why: string): void {
+  #announce(leader: string, { epoch }: Leadership, why: string): void {
     this.leader = leader;
     const child = this.#running.workers.find(({ plan }) => plan.id === leader);
     const facts = [
       ...(child?.running ? [`process ${child.pid}`] : []),
-      ...(generation === undefined ? [] : [`generation ${generation}`]),
+      ...(epoch === undefined ? [] : [`epoch ${epoch}`]),
     ];
     const known = facts.length === 0 ? "" : ` (${facts.join(", ")})`;
     printLine(`${colors.green(leader)} is now the leader${known}: ${why}.`);

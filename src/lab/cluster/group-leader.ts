@@ -38,7 +38,7 @@ export function groupLeaderFinder(running: RunningCluster): LeaderFinder {
     return {
       leader: id,
       named: id,
-      generation: leader?.status?.epoch,
+      epoch: leader?.status?.epoch,
       silentSince: silent && id === undefined ? "its first missed response" : undefined,
       why: silent ? `${known} is not responding` : "leadership was handed over",
     };

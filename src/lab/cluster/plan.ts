@@ -57,7 +57,7 @@ const WORKERS_OWN = ["MIN_DELAY", "MAX_DELAY", "LINK_QUEUE_BYTES", "REBALANCE_RA
 export function planGroup(options: ClusterOptions, followers: number): ClusterPlan {
   const { host, port } = options;
   const ports = portsAfter(port, followers, `A leader on port ${port} and ${followers} followers`);
-  const shared = withDelays(sharedEnvironment(options));
+  const shared = withDelays(options, sharedEnvironment(options));
   const MEMBERS = [port, ...ports].map((one) => defaultAddress(host, one)).join(",");
   // The stored data may come from a run on different ports.
   const common = shared.DATA_DIR ? { ...shared, MEMBERS } : shared;
@@ -83,7 +83,7 @@ export function planAutoFailover(
   const shared = sharedEnvironment(options);
   const directory = directoryOf(shared);
   const foreign = settingNames().filter((name) => !concerns(name, "leader"));
-  const common = withDelays({
+  const common = withDelays(options, {
     ...without(shared, foreign),
     ...failoverSettings(shared, options.flags, replicas),
     // The same default as for workers, since a client may write to one node and read from another.
@@ -133,7 +133,9 @@ function toPlan(
   options: ClusterOptions,
   planned: NodePlan[],
 ): ClusterPlan {
-  const [first, ...others] = withRedisPorts(planned, options.flags);
+  // Clients use the first port, so it goes to a follower and outlives a kill of the leader.
+  const offsets = kind === "auto-failover" ? [2, 1, 0] : [];
+  const [first, ...others] = withRedisPorts(planned, options.flags, offsets);
   invariant(first !== undefined, "a cluster has a node that stores keys");
   const read = ({ env }: NodePlan) => readPlanned(env, [...GROUP_ROLES, "worker"]);
   others.forEach(read);
@@ -141,8 +143,8 @@ function toPlan(
   return { ...options, kind, nodes: [first, ...others], settings: read(first), directory };
 }
 
-/** Gives the nodes consecutive Redis ports, starting at `--redis-port` if that is set. */
-function withRedisPorts(nodes: NodePlan[], { REDIS_PORT }: Environment): NodePlan[] {
+/** Gives the nodes the ports from `--redis-port` on, in order unless `offsets` says otherwise. */
+function withRedisPorts(nodes: NodePlan[], { REDIS_PORT }: Environment, offsets: number[]) {
   if (REDIS_PORT === undefined) return nodes;
   const first = Number(REDIS_PORT);
   checkLastPort(
@@ -150,7 +152,7 @@ function withRedisPorts(nodes: NodePlan[], { REDIS_PORT }: Environment): NodePla
     `${nodes.length} nodes starting at --redis-port ${first}`,
   );
   return nodes.map((node, index) => {
-    const redisPort = first + index;
+    const redisPort = first + (offsets[index] ?? index);
     return { ...node, redisPort, env: { ...node.env, REDIS_PORT: String(redisPort) } };
   });
 }
@@ -166,8 +168,13 @@ function checkLastPort(lastPort: number, what: string): void {
 }
 
 /** Fills in the default delays. If only one limit is set, the other is adjusted to fit it. */
-export function withDelays(shared: Record<string, string>): Record<string, string> {
+export function withDelays(
+  { flags }: ClusterOptions,
+  shared: Record<string, string>,
+): typeof shared {
   const { MIN_DELAY: min, MAX_DELAY: max } = shared;
+  // Nodes that replace Redis are not a lab, so they have only the delay that was asked for.
+  if (flags.REDIS_PORT !== undefined && (min ?? max) === undefined) return shared;
   if (min !== undefined && max !== undefined) return shared;
   const settings = readPlanned({ MIN_DELAY: min, MAX_DELAY: max }, GROUP_ROLES);
   const minMs = min === undefined ? DEFAULT_MIN_MS : settings.minDelayMs;

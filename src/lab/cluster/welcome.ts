@@ -21,6 +21,8 @@ export interface Welcome {
   readonly url: string;
   readonly examples: readonly string[];
   readonly hint?: string;
+  /** The ID of the node that the examples kill. */
+  readonly victim?: string;
 }
 
 /** `lab` is the URL of the lab's console, if it is served. */
@@ -31,7 +33,7 @@ export function printWelcome({ plan, nodes }: RunningCluster, welcome: Welcome, 
   printNodes(nodes, roleOf);
   const names = removed.map(({ plan }) => plan.id);
   if (names.length > 0) printLine(`Removed from the group: ${names.join(", ")}`);
-  printRedis(plan);
+  printRedis(plan, welcome);
   printLine(
     [`\nTry from another terminal${clientNeeds(plan.settings)}:`, ...examples].join("\n  "),
   );
@@ -101,6 +103,7 @@ export function welcomeToAutoFailover(
     },
     url: addressOf(plan, plan.settings.security.tls),
     examples: failoverExamples(running, leader, others[0]),
+    victim: leader,
     hint: "Faster failover: --heartbeat-timeout 1s",
   };
 }
@@ -116,6 +119,7 @@ export function failoverExamples(running: RunningCluster, leader: string, other?
 }
 
 export function delayOf({ minDelayMs, maxDelayMs }: ClusterPlan["settings"]): string {
+  if (maxDelayMs === 0) return "no simulated delay";
   return `delay ${formatDuration(minDelayMs)} to ${formatDuration(maxDelayMs)}`;
 }
 
@@ -138,14 +142,17 @@ function curlFor({ security: { tls, tokensFile } }: CommonSettings): string {
   return ["curl", ...words.filter(Boolean)].join(" ");
 }
 
-function printRedis({ kind, nodes, settings }: ClusterPlan): void {
-  const { address, redisPort, sentinelName } = settings;
+function printRedis({ kind, nodes, settings }: ClusterPlan, { victim }: Welcome): void {
+  const { address, sentinelName } = settings;
+  const ports = nodes.flatMap((node) => node.redisPort ?? []).sort((a, b) => a - b);
+  // After a restart with stored data, any node may lead, even the one with the first port.
+  const redisPort = ports.find((port) => port !== nodes.find(({ id }) => id === victim)?.redisPort);
   if (redisPort === undefined) return;
-  printLine(`\nRedis clients: ${redisUrlOf(settings)}`);
+  printLine(`\nRedis clients: ${redisUrlOf({ ...settings, redisPort })} (or any node's port)`);
   // Without automatic failover, Sentinel mode would promise too much.
   if (kind === "group") return;
   const { hostname } = new URL(address);
-  const sentinels = nodes.flatMap(({ redisPort: port }) => (port ? `${hostname}:${port}` : []));
+  const sentinels = ports.map((port) => `${hostname}:${port}`);
   printLine(`Sentinel mode: master name ${sentinelName}, sentinels ${sentinels.join(",")}`);
 }
 

@@ -28,7 +28,7 @@ export function planWithController(options: ClusterOptions): ClusterPlan | undef
   const directory = directoryOf(shared);
   const has = (name: string) => directory !== undefined && existsSync(join(directory, name));
   if (has(GROUP_DIRECTORY) || !has("controller")) return undefined;
-  const { MIN_DELAY, MAX_DELAY } = withDelays(shared);
+  const { MIN_DELAY, MAX_DELAY } = withDelays(options, shared);
   const replicas = 6;
   const fixed = { MIN_DELAY, MAX_DELAY, REPLICAS: String(replicas), PARTITIONS: "1" };
   return planPartitioned(
@@ -70,7 +70,7 @@ function leaderFinder(plan: ClusterPlan): LeaderFinder {
     return {
       leader: partition?.state === "taking over" ? undefined : named,
       named,
-      generation: partition?.generation,
+      epoch: partition?.generation,
       silentSince: late && named === known ? "the missed heartbeat" : undefined,
       why: worker?.status === "down" ? `${worker.id} is down` : "leadership was handed over",
     };
