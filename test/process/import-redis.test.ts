@@ -149,6 +149,31 @@ describe.if(has("redis-server"))("an import from Redis", () => {
     expect(await stored("c/")).toEqual([{ key: "c/stays", value: "1" }]);
   });
 
+  test("names function libraries, and the database that the keys go to", async () => {
+    const library = "#!lua name=shop\nredis.register_function('f', function() end)";
+    await redis.call("function", "load", library);
+    const { stderr } = await run(urlOf(port, "6").replace("redis", "valkey"));
+    expect(stderr).toContain("Function libraries are not copied");
+    expect(stderr).toContain("Database 6 of Redis goes to database 0 of kvnode; use --db 6");
+  });
+
+  test("reads a large list alone, and lets no other key wait for its end", async () => {
+    await redis.select(7);
+    await redis.mset("g/1", "1", "g/2", "2");
+    const elements = new Array<string>(4_000).fill("x".repeat(600));
+    for (const key of ["h/1", "h/2"]) await redis.rpush(key, ...elements);
+    const [ranges, written]: [string[], number[]] = [[], []];
+    const isRange = (request: string) => request.includes("lrange") && ranges.push(request) > 0;
+    await runIntercepted("7", isRange, async () => {
+      // A batch may wait for a second.
+      if (ranges.length === 2) await Bun.sleep(1_100);
+      written.push((await stored("g/")).length);
+    });
+    expect(ranges[0]?.match(/lrange/g)).toHaveLength(1);
+    expect(ranges[0]).toContain("$1\r\n0\r\n$1\r\n0\r\n");
+    expect(written[2]).toBe(2);
+  });
+
   test("fails when the connection is lost", async () => {
     await redis.select(4);
     await redis.mset(manyKeys("d/", 2_500));

@@ -37,7 +37,7 @@ const BATCH_MAX = { operations: 1_000, bytes: 1024 * 1024, members: 2_000 };
 const LANE_IN_FLIGHT_MAX = 4;
 /** The most batches in flight overall. With more, workers get so busy that their links time out. */
 export const IN_FLIGHT_MAX = 8;
-const RETRY = { everyMs: 200, forMs: 30_000 };
+export const RETRY = { everyMs: 200, forMs: 30_000 };
 
 /** The buffered operations of one database, for one partition or for the whole group. */
 interface Lane {

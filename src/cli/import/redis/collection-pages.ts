@@ -13,7 +13,9 @@ import type { RedisCommand } from "./connection.ts";
 
 /** A page aims at this size, but Redis limits only the number of members. */
 const PAGE_UNITS = 1024 * 1024;
-export const COUNT = { first: 64, most: 2_000 };
+export const COUNT = { unknown: 64, most: 2_000 };
+/** A collection that takes at most this much of Redis's memory is read in one page. */
+export const SMALL_BYTES = 256 * 1024;
 
 export interface Page {
   readonly members: readonly string[];
@@ -34,9 +36,15 @@ export interface Position {
 export interface Source {
   readonly key: Buffer;
   readonly type: CollectionType;
+  /** By MEMORY USAGE, unless the server forbids that. */
+  readonly bytes: number | undefined;
 }
 
-export const START: Position = { cursor: "0", count: COUNT.first };
+/** The pages of a large collection start with one member, which may itself be large. */
+export function startOf({ bytes }: Source): Position {
+  if (bytes === undefined) return { cursor: "0", count: COUNT.unknown };
+  return { cursor: "0", count: bytes > SMALL_BYTES ? 1 : COUNT.most };
+}
 
 export function pageCommand({ key, type }: Source, { cursor, count }: Position): RedisCommand {
   const command = DESCRIPTORS[type].importCommand;

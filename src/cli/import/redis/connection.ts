@@ -24,14 +24,15 @@ export function parseRedisUrl(text: string, defaultPassword?: string): RedisUrl 
   try {
     const url = new URL(text.trim());
     const path = /^\/?$|^\/(\d{1,9})\/?$/.exec(url.pathname);
-    const isValid = /^rediss?:$/.test(url.protocol) && url.hostname && !url.search && !url.hash;
+    const scheme = /^(?:redis|valkey)(s?):$/.exec(url.protocol);
+    const isValid = scheme && url.hostname && !url.search && !url.hash;
     if (!isValid || path === null) throw new Error("not a Redis URL");
     const [first, second] = [url.username, url.password].map(decodeURIComponent);
     const hasUser = Boolean(second || defaultPassword);
     return {
       host: url.hostname.replace(/^\[|\]$/g, ""),
       port: Number(url.port || DEFAULT_PORT),
-      usesTls: url.protocol === "rediss:",
+      usesTls: scheme[1] === "s",
       username: (hasUser && first) || undefined,
       password: second || defaultPassword || first || undefined,
       database: path[1] === undefined ? undefined : Number(path[1]),
@@ -57,6 +58,16 @@ export interface RedisTarget extends RedisUrl {
 
 export type RedisCommand = readonly [name: string, ...args: (string | Buffer)[]];
 
+/** The server could not be reached, or has stopped replying. */
+export class DisconnectedError extends CommandError {}
+
+/** A key or its consumer group was removed or replaced between two reads. */
+export class KeyChangedError extends CommandError {}
+
+export function isKeyChanged(reply: unknown): boolean {
+  return reply instanceof Error && /^(WRONGTYPE|NOGROUP|ERR no such key)/.test(reply.message);
+}
+
 const CREDENTIALS = "give the user and password in the URL, or the password in REDISCLI_AUTH";
 
 /** What to do about an error reply, by how it starts. */
@@ -72,8 +83,8 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
 export class RedisConnection {
   /** `Redis at host:port`, for messages. */
   readonly name: string;
+  readonly target: RedisTarget;
   readonly #redis: Redis;
-  readonly #target: RedisTarget;
   /** Why the socket closed; ioredis rejects commands with only "Connection is closed". */
   #socketError: Error | undefined;
   #hasReplied = false;
@@ -81,7 +92,7 @@ export class RedisConnection {
   private constructor(redis: Redis, target: RedisTarget) {
     this.name = `Redis at ${showAddress(target)}`;
     this.#redis = redis;
-    this.#target = target;
+    this.target = target;
     redis.on("error", (error: Error) => {
       this.#socketError ??= error;
     });
@@ -144,7 +155,14 @@ export class RedisConnection {
     if (!(reply instanceof Error)) return reply;
     const advice = ADVICE.find(([start]) => start.test(reply.message))?.[1];
     const problem = `${this.name} replied "${reply.message.slice(0, 200)}"`;
+    if (isKeyChanged(reply)) {
+      throw new KeyChangedError(`${problem}; stop the writers first, or add --follow.`);
+    }
     throw new CommandError(advice === undefined ? `${problem}.` : `${problem}; ${advice}.`);
+  }
+
+  onMessage(listener: (message: unknown) => void): void {
+    this.#redis.on("messageBuffer", (_channel, message) => listener(message));
   }
 
   close(): void {
@@ -153,7 +171,7 @@ export class RedisConnection {
 
   /** Not left to ioredis, which carries on in database 0 when SELECT fails. */
   async #handshake(): Promise<void> {
-    const { username, password, database } = this.#target;
+    const { username, password, database } = this.target;
     await this.#redis.connect().catch((error: Error) => {
       throw this.#disconnected(error);
     });
@@ -178,12 +196,12 @@ export class RedisConnection {
     if (/RESP type|Protocol error/.test(message)) cause = "the reply is not in the Redis protocol";
     if (this.#hasReplied) {
       const lost = `The connection to ${this.name} was lost (${cause})`;
-      return new CommandError(`${lost}; run the import again.`);
+      return new DisconnectedError(`${lost}; run the import again.`);
     }
-    const advice = this.#target.usesTls
+    const advice = this.target.usesTls
       ? "check the address, that the port uses TLS, and --from-ca, --from-cert and --from-key"
       : "check the address, and use rediss:// if the port uses TLS";
-    return new CommandError(
+    return new DisconnectedError(
       `Cannot connect to ${this.name} (${cause}); ${advice}.`,
       EXIT.unreachable,
     );

@@ -16,7 +16,7 @@ import {
 import type { PreviewEntry } from "../report.ts";
 import { liveMembers } from "./field-ttls.ts";
 import { LongNameError } from "./group-pages.ts";
-import type { ScannedKey } from "./scan.ts";
+import { type ScannedCollection, type ScannedKey, VALUE_TOO_LARGE } from "./scan.ts";
 
 /**
  * The writer fills a batch for each partition. Flushing them bounds the memory they take, and the
@@ -47,9 +47,8 @@ export class EntrySink {
     return this.#write(loadOperation(target, chunk), bytes, isWhole);
   }
 
-  /** Removes a collection that could not be completed. */
-  async abandon(key: string): Promise<void> {
-    await this.#writer.writeAlone({ key, text: JSON.stringify({ delete: key }), continues: true });
+  async remove(key: string): Promise<void> {
+    await this.#writer.add({ key, text: JSON.stringify({ delete: key }), continues: true });
   }
 
   async #write(operation: BulkOperation, bytes: number, mayWait = true): Promise<boolean> {
@@ -59,6 +58,8 @@ export class EntrySink {
       this.#bufferedBytes += operation.text.length;
       return true;
     }
+    // The keys before a large collection must not wait for all of its chunks.
+    await this.flushIfDue();
     // The largest value so far goes alone, so that its rejection takes no other key with it.
     try {
       await this.#writer.writeAlone(operation);
@@ -76,26 +77,34 @@ export class EntrySink {
   /** Sends the partly filled batches if they have waited too long or grown too large. */
   async flushIfDue(): Promise<void> {
     const waitedMs = performance.now() - this.#flushedAtMs;
-    if (waitedMs < FLUSH.everyMs && this.#bufferedBytes < FLUSH.bytes) return;
+    if (waitedMs >= FLUSH.everyMs || this.#bufferedBytes >= FLUSH.bytes) await this.flush();
+  }
+
+  /** Batches overtake each other, so this must come between two writes of one key. */
+  async flush(): Promise<void> {
     await this.#writer.end();
     this.#bufferedBytes = 0;
     this.#flushedAtMs = performance.now();
   }
 }
 
-type ScannedCollection = Extract<ScannedKey, { readonly kind: "collection" }>;
-
-export type Copied = PreviewEntry | "gone" | "too-large" | "long-name";
+export type Copied = PreviewEntry | "gone" | { readonly skipped: string };
 
 /** Without a sink, it only reads. */
-export async function copyString(
+export async function copyKey(scanned: ScannedKey, sink: EntrySink | undefined): Promise<Copied> {
+  if (scanned.kind === "string") return copyString(scanned, sink);
+  if (scanned.kind === "collection") return copyCollection(scanned, sink);
+  return scanned.kind === "gone" ? "gone" : { skipped: scanned.reason };
+}
+
+async function copyString(
   { key, stored, expiresAtMs }: ScannedKey & { kind: "string" },
   sink: EntrySink | undefined,
 ): Promise<Copied> {
   const ttl = ttlUntil(expiresAtMs);
   if (ttl === null) return "gone";
   const entry = { key: keyOfBytes(key.toString("latin1")), ...stored, ...(ttl && { ttl }) };
-  return (await sink?.add(entry)) === false ? "too-large" : entry;
+  return (await sink?.add(entry)) === false ? { skipped: VALUE_TOO_LARGE } : entry;
 }
 
 /** The TTL that is left. Null if the key has expired. */
@@ -105,8 +114,8 @@ function ttlUntil(expiresAtMs: number | undefined): string | null | undefined {
   return leftMs > 0 ? `${leftMs}ms` : null;
 }
 
-/** Like `copyString`. A collection that can't be completed is not left in part. */
-export async function copyCollection(
+/** A collection that can't be completed is not left in part. */
+async function copyCollection(
   scanned: ScannedCollection,
   sink: EntrySink | undefined,
 ): Promise<Copied> {
@@ -114,8 +123,8 @@ export async function copyCollection(
   const key = keyOfBytes(scanned.key.toString("latin1"));
   let [isFirst, size] = [true, 0];
   let ttl: string | undefined;
-  const giveUp = async <Reason>(reason: Reason) => {
-    if (!isFirst) await sink?.abandon(key);
+  const giveUp = async (reason: Copied) => {
+    if (!isFirst) await sink?.remove(key);
     return reason;
   };
   try {
@@ -126,11 +135,11 @@ export async function copyCollection(
       ttl = left;
       const chunk = { members, isFirst, ...(isLast && { ttl, ...history }) };
       const isWritten = (await sink?.addChunk({ key, type }, chunk, isFirst && isLast)) ?? true;
-      if (!isWritten) return giveUp("too-large");
+      if (!isWritten) return giveUp({ skipped: "a member is larger than MAX_VALUE_BYTES" });
       isFirst = false;
     }
   } catch (error) {
-    if (error instanceof LongNameError) return giveUp("long-name");
+    if (error instanceof LongNameError) return giveUp({ skipped: error.message });
     throw error;
   }
   return { key, value: "null", collection: { type, members: [] }, size, ...(ttl && { ttl }) };

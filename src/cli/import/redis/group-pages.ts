@@ -1,14 +1,29 @@
 /** Reads the consumer groups of a Redis stream in pages, as the members that `load` takes. */
 import { GROUP_NAME_BYTES_MAX } from "../../../entries/collections/group-records.ts";
+import { historyIn } from "../../../entries/collections/stream-history.ts";
 import { COUNT, idAfter, toJson } from "./collection-pages.ts";
 import type { RedisConnection } from "./connection.ts";
 
-export class LongNameError extends Error {}
+export class LongNameError extends Error {
+  override message = "the name of a group or consumer is longer than 1,024 bytes";
+}
 
 type Pending = [id: Buffer, consumer: Buffer, idleMs: number, deliveries: number];
 
+/** What a stream has besides its entries, given the reply of XINFO STREAM. */
+export function streamPartsOf(redis: RedisConnection, key: Buffer, reply: unknown) {
+  const about = infoOf(reply);
+  const history = {
+    lastId: about["last-generated-id"]?.toString(),
+    entriesAdded: about["entries-added"],
+    maxDeletedId: about["max-deleted-entry-id"]?.toString(),
+  };
+  const groups = about.groups ? groupPages(redis, key) : undefined;
+  return { history: historyIn(history, Number(about.length)), groups };
+}
+
 /** Throws LongNameError for a group or consumer that kvnode can't hold. */
-export async function* groupPages(redis: RedisConnection, key: Buffer): AsyncGenerator<object[]> {
+async function* groupPages(redis: RedisConnection, key: Buffer): AsyncGenerator<object[]> {
   const list = async (...args: (string | Buffer)[]) =>
     ((await redis.call("xinfo", ...args)) as unknown[]).map(infoOf);
   for (const info of await list("groups", key)) {
@@ -42,7 +57,7 @@ export async function* groupPages(redis: RedisConnection, key: Buffer): AsyncGen
 }
 
 /** XINFO returns names and values in turn. */
-export function infoOf(reply: unknown): Record<string, unknown> {
+function infoOf(reply: unknown): Record<string, unknown> {
   const items = reply as unknown[];
   return Object.fromEntries(items.flatMap((name, at) => (at % 2 ? [] : [[name, items[at + 1]]])));
 }

@@ -13,8 +13,8 @@ import {
 } from "../report.ts";
 import { type WriterOptions, writerFor } from "../writer.ts";
 import { parseRedisUrl, type RedisTarget, showAddress } from "./connection.ts";
-import { type Copied, copyCollection, copyString, EntrySink } from "./entry-sink.ts";
-import { type ScannedKey, scanKeys, VALUE_TOO_LARGE } from "./scan.ts";
+import { type Copied, copyKey, EntrySink } from "./entry-sink.ts";
+import { scanKeys } from "./scan.ts";
 import { openServers, type RedisServers } from "./servers.ts";
 
 export interface RedisImportOptions extends WriterOptions {
@@ -23,9 +23,6 @@ export interface RedisImportOptions extends WriterOptions {
   readonly fromCert?: string;
   readonly fromKey?: string;
 }
-
-const MEMBER_TOO_LARGE = "a member is larger than MAX_VALUE_BYTES";
-const LONG_NAME = "the name of a group or consumer is longer than 1,024 bytes";
 
 interface Tally {
   entries: number;
@@ -64,11 +61,14 @@ export async function importRedis(url: string, options: RedisImportOptions): Pro
   const outcome = { entries, skipped, json: options.json };
   if (options.dryRun) printPreview(first, outcome);
   else printImported({ from: showAddress(target) }, rate, outcome);
-  if (skipped.total > 0 && !options.skipUnsupported) {
-    throw new CommandError(
-      `${count(skipped.total, "key")} cannot be imported; use --skip-unsupported to accept that.`,
-    );
-  }
+  refuseSkipped(skipped, options);
+}
+
+export function refuseSkipped({ total }: SkippedKeys, options: RedisImportOptions): void {
+  if (total === 0 || options.skipUnsupported) return;
+  throw new CommandError(
+    `${count(total, "key")} cannot be imported; use --skip-unsupported to accept that.`,
+  );
 }
 
 async function copy(
@@ -81,7 +81,7 @@ async function copy(
     for (const scan of scans) {
       const { done, value: group } = await scan.next();
       if (done) scans.delete(scan);
-      else for (const scanned of group) await copyKey(scanned, sink, tally);
+      else for (const each of group) addToTally(each.key, await copyKey(each, sink), tally);
       await sink?.flushIfDue();
       progress.show(tally.entries + tally.gone + tally.skipped.total);
     }
@@ -89,23 +89,16 @@ async function copy(
   await servers.checkUnchanged();
 }
 
-async function copyKey(scanned: ScannedKey, sink: EntrySink | undefined, tally: Tally) {
-  const { kind, key } = scanned;
-  if (kind === "unsupported") return tally.skipped.add(key, scanned.reason);
-  let copied: Copied = "gone";
-  if (kind === "string") copied = await copyString(scanned, sink);
-  if (kind === "collection") copied = await copyCollection(scanned, sink);
-  const tooLarge = kind === "string" ? VALUE_TOO_LARGE : MEMBER_TOO_LARGE;
+function addToTally(key: Buffer, copied: Copied, tally: Tally): void {
   if (copied === "gone") tally.gone += 1;
-  else if (copied === "too-large") tally.skipped.add(key, tooLarge);
-  else if (copied === "long-name") tally.skipped.add(key, LONG_NAME);
+  else if ("skipped" in copied) tally.skipped.add(key, copied.skipped);
   else {
     tally.entries += 1;
     if (tally.first.length < PREVIEW_ENTRIES) tally.first.push(copied);
   }
 }
 
-async function targetOf(text: string, options: RedisImportOptions): Promise<RedisTarget> {
+export async function targetOf(text: string, options: RedisImportOptions): Promise<RedisTarget> {
   const url = parseRedisUrl(text, process.env.REDISCLI_AUTH);
   const { fromCa, fromCert, fromKey } = options;
   if (!url.usesTls && (fromCa ?? fromCert ?? fromKey) !== undefined) {

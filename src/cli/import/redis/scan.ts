@@ -3,27 +3,26 @@
 import { TTL_MS_MAX, TTL_YEARS_MAX } from "../../../api/transaction.ts";
 import { COLLECTION_TYPES, type CollectionType, hasIds } from "../../../base/collection-types.ts";
 import { fromBytes, type JsonValue } from "../../../base/value-bytes.ts";
-import { type HistoryJson, historyIn } from "../../../entries/collections/stream-history.ts";
+import type { HistoryJson } from "../../../entries/collections/stream-history.ts";
 import { keyBytesProblem } from "../check-entries.ts";
 import {
   type Page,
   type Position,
   pageCommand,
   parsePage,
+  SMALL_BYTES,
   type Source,
-  START,
+  startOf,
 } from "./collection-pages.ts";
-import type { RedisCommand, RedisConnection } from "./connection.ts";
+import { isKeyChanged, type RedisCommand, type RedisConnection } from "./connection.ts";
 import { readFieldTtls } from "./field-ttls.ts";
-import { groupPages, infoOf } from "./group-pages.ts";
+import { streamPartsOf } from "./group-pages.ts";
 
 const SCAN_COUNT = "1000";
 /** Values are fetched in groups of about this size. */
 const FETCH_BYTES = 4 * 1024 * 1024;
 /** The highest MAX_VALUE_BYTES that a node can have; larger values are not even fetched. */
 const VALUE_BYTES_MAX = 64 * 1024 * 1024;
-/** The size of their first pages is not known in advance. */
-const COLLECTIONS_TOGETHER = 100;
 const RECENT_KEYS = 20_000;
 const PTTL = { missing: -2, persistent: -1 };
 
@@ -51,6 +50,9 @@ export type ScannedKey = { readonly key: Buffer } & (
   | { readonly kind: "gone" }
 );
 
+export type ScannedCollection = Extract<ScannedKey, { readonly kind: "collection" }>;
+type Sized = Pick<Source, "key" | "bytes">;
+
 /** Yields every key that exists throughout the scan, a group at a time. */
 export async function* scanKeys(redis: RedisConnection): AsyncGenerator<ScannedKey[]> {
   const isNew = duplicateFilter();
@@ -59,7 +61,7 @@ export async function* scanKeys(redis: RedisConnection): AsyncGenerator<ScannedK
     const reply = await redis.call("scan", cursor, "COUNT", SCAN_COUNT);
     const [next, page] = reply as [Buffer, Buffer[]];
     cursor = next.toString();
-    yield* readPage(redis, page.filter(isNew));
+    yield* readKeys(redis, page.filter(isNew));
   } while (cursor !== "0");
 }
 
@@ -78,70 +80,84 @@ export function duplicateFilter(): (key: Buffer) => boolean {
   };
 }
 
-async function* readPage(redis: RedisConnection, keys: Buffer[]): AsyncGenerator<ScannedKey[]> {
+/** Yields each of these keys once, a group at a time. */
+export async function* readKeys(
+  redis: RedisConnection,
+  keys: Buffer[],
+): AsyncGenerator<ScannedKey[]> {
   const lengths = await redis.pipeline(keys.map((key) => ["strlen", key]));
   const otherTypes: Buffer[] = [];
   const unsupported: ScannedKey[] = [];
-  let [group, groupBytes] = [[] as Buffer[], 0];
+  const strings: Sized[] = [];
   for (const [index, key] of keys.entries()) {
-    if (isWrongType(lengths[index])) {
+    if (isKeyChanged(lengths[index])) {
       otherTypes.push(key);
       continue;
     }
-    const length = Number(redis.expect(lengths[index]));
-    const reason = keyBytesProblem(key) ?? (length > VALUE_BYTES_MAX ? VALUE_TOO_LARGE : undefined);
-    if (reason !== undefined) {
-      unsupported.push({ kind: "unsupported", key, reason });
-      continue;
-    }
-    if (groupBytes + length > FETCH_BYTES) {
-      yield await readStrings(redis, group);
-      [group, groupBytes] = [[], 0];
-    }
-    group.push(key);
-    groupBytes += length;
+    const bytes = Number(redis.expect(lengths[index]));
+    if (bytes <= VALUE_BYTES_MAX) strings.push({ key, bytes });
+    else unsupported.push({ kind: "unsupported", key, reason: VALUE_TOO_LARGE });
   }
-  yield await readStrings(redis, group);
-  yield unsupported;
-  for (let at = 0; at < otherTypes.length; at += COLLECTIONS_TOGETHER) {
-    yield await readCollections(redis, otherTypes.slice(at, at + COLLECTIONS_TOGETHER));
-  }
+  for (const group of inGroups(strings)) yield await readStrings(redis, group);
+  const { sources, others } = await findCollections(redis, otherTypes);
+  for (const group of inGroups(sources)) yield await readCollections(redis, group);
+  if (unsupported.length + others.length > 0) yield [...unsupported, ...others];
 }
 
-async function readStrings(redis: RedisConnection, keys: Buffer[]): Promise<ScannedKey[]> {
+function* inGroups<Key extends Sized>(keys: Key[]): Generator<Key[]> {
+  let [start, total] = [0, 0];
+  for (const [at, { bytes = SMALL_BYTES }] of keys.entries()) {
+    if (at > start && total + bytes > FETCH_BYTES) {
+      yield keys.slice(start, at);
+      [start, total] = [at, 0];
+    }
+    total += bytes;
+  }
+  if (keys.length > 0) yield keys.slice(start);
+}
+
+async function readStrings(redis: RedisConnection, keys: Sized[]): Promise<ScannedKey[]> {
   // PTTL comes second: a key that expires in between must not look like one without a TTL.
   const replies = await redis.pipeline(
-    keys.flatMap((key): RedisCommand[] => [
+    keys.flatMap(({ key }): RedisCommand[] => [
       ["get", key],
       ["pttl", key],
     ]),
   );
   const nowMs = performance.now();
-  return keys.map((key, index): ScannedKey => {
+  return keys.map(({ key }, index): ScannedKey => {
     const reply = replies[2 * index];
-    if (isWrongType(reply)) return { kind: "unsupported", key, reason: "no longer a string" };
+    if (isKeyChanged(reply)) return { kind: "unsupported", key, reason: "no longer a string" };
     const value = redis.expect(reply) as Buffer | null;
     const ttlMs = Number(redis.expect(replies[2 * index + 1]));
     if (value === null) return { kind: "gone", key };
     const expiresAtMs = ttlMs === PTTL.persistent ? undefined : nowMs + ttlMs;
-    return ttlProblem(key, ttlMs) ?? { kind: "string", key, stored: fromBytes(value), expiresAtMs };
+    return problemOf(key, ttlMs) ?? { kind: "string", key, stored: fromBytes(value), expiresAtMs };
   });
 }
 
-async function readCollections(redis: RedisConnection, keys: Buffer[]): Promise<ScannedKey[]> {
-  const types = await redis.pipeline(keys.map((key) => ["type", key]));
+async function findCollections(redis: RedisConnection, keys: Buffer[]) {
+  const replies = await redis.pipeline(
+    keys.flatMap((key): RedisCommand[] => [
+      ["type", key],
+      ["memory", "usage", key],
+    ]),
+  );
   const others: ScannedKey[] = [];
   const sources: Source[] = [];
   for (const [index, key] of keys.entries()) {
-    const name = String(redis.expect(types[index]));
+    const [name, usage] = [String(redis.expect(replies[2 * index])), replies[2 * index + 1]];
     const type = COLLECTION_TYPES.find((each) => each === name);
-    const reason = type === undefined ? `type ${name}` : keyBytesProblem(key);
     if (name === "none") others.push({ kind: "gone", key });
-    else if (reason !== undefined) others.push({ kind: "unsupported", key, reason });
-    else if (type !== undefined) sources.push({ key, type });
+    else if (type === undefined) others.push({ kind: "unsupported", key, reason: `type ${name}` });
+    else sources.push({ key, type, bytes: typeof usage === "number" ? usage : undefined });
   }
+  return { sources, others };
+}
+
+async function readCollections(redis: RedisConnection, sources: Source[]): Promise<ScannedKey[]> {
   const commands = sources.map((source): RedisCommand[] => [
-    pageCommand(source, START),
+    pageCommand(source, startOf(source)),
     ["pttl", source.key],
     ...(hasIds(source.type) ? [["xinfo", "stream", source.key] as const] : []),
   ]);
@@ -151,44 +167,35 @@ async function readCollections(redis: RedisConnection, keys: Buffer[]): Promise<
   );
   const pages = read.flatMap((it) => ("first" in it ? { key: it.key, page: it.first } : []));
   await readFieldTtls(redis, pages);
-  return [...others, ...read];
+  return read;
 }
 
 function collectionOf(redis: RedisConnection, source: Source, replies: unknown[]): ScannedKey {
   const { key, type } = source;
-  if (replies.some(isWrongType)) return { kind: "unsupported", key, reason: `no longer a ${type}` };
   const [page, pttl, info = []] = replies;
   const ttlMs = Number(redis.expect(pttl));
-  const problem = ttlProblem(key, ttlMs);
+  const problem = problemOf(key, ttlMs);
   if (problem !== undefined) return problem;
-  const about = infoOf(redis.expect(info));
-  const history = {
-    lastId: about["last-generated-id"]?.toString(),
-    entriesAdded: about["entries-added"],
-    maxDeletedId: about["max-deleted-entry-id"]?.toString(),
-  };
+  if (replies.some(isKeyChanged))
+    return { kind: "unsupported", key, reason: `no longer a ${type}` };
   return {
     kind: "collection",
     key,
     type,
-    first: parsePage(type, redis.expect(page), START),
+    first: parsePage(type, redis.expect(page), startOf(source)),
     async fetch(from) {
       const page = parsePage(type, await redis.call(...pageCommand(source, from)), from);
       await readFieldTtls(redis, [{ key, page }]);
       return page;
     },
-    history: historyIn(history, Number(about.length)),
-    groups: about.groups ? groupPages(redis, key) : undefined,
+    ...streamPartsOf(redis, key, redis.expect(info)),
     expiresAtMs: ttlMs === PTTL.persistent ? undefined : performance.now() + ttlMs,
   };
 }
 
-function ttlProblem(key: Buffer, ttlMs: number): ScannedKey | undefined {
+function problemOf(key: Buffer, ttlMs: number): ScannedKey | undefined {
   if (ttlMs === PTTL.missing) return { kind: "gone", key };
-  if (ttlMs <= TTL_MS_MAX) return undefined;
-  return { kind: "unsupported", key, reason: `the TTL is longer than ${TTL_YEARS_MAX} years` };
-}
-
-function isWrongType(reply: unknown): boolean {
-  return reply instanceof Error && reply.message.startsWith("WRONGTYPE");
+  const reason =
+    ttlMs > TTL_MS_MAX ? `the TTL is longer than ${TTL_YEARS_MAX} years` : keyBytesProblem(key);
+  return reason === undefined ? undefined : { kind: "unsupported", key, reason };
 }

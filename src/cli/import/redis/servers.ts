@@ -1,9 +1,23 @@
 /** Finds the servers that hold the keys: the one in the URL, or every primary of its cluster. */
 import { CommandError, UsageError } from "../../../base/exit-code.ts";
+import { selectedDatabase } from "../../database.ts";
 import { count } from "../../output.ts";
 import { type RedisAddress, RedisConnection, type RedisTarget, showAddress } from "./connection.ts";
 
 const CLUSTER_SLOTS = 16_384;
+
+/** What to say if INFO matches. */
+const OMISSIONS: readonly (readonly [RegExp, string])[] = [
+  [/^$/, "Redis refuses INFO; add the ACL rule +info to learn of other databases and functions."],
+  [
+    /^number_of_libraries:[1-9]/m,
+    "Function libraries are not copied, because kvnode has no FCALL; run their code with EVAL.",
+  ],
+  [
+    /^master_link_status:down/m,
+    "This Redis is a replica that is cut off from its primary; its data may be stale.",
+  ],
+];
 
 /** A row of CLUSTER SLOTS, up to its primary. */
 type SlotRange = [first: number, last: number, primary: [host: Buffer | null, port: number]];
@@ -32,15 +46,16 @@ export async function openServers(target: RedisTarget) {
     let keyCount = 0;
     for (const connection of connections) keyCount += Number(await connection.call("dbsize"));
     // A scan may miss keys if a cluster moves slots meanwhile.
-    const checkUnchanged = async () => {
+    const checkUnchanged = async (at = connections.at(-1) ?? first) => {
       if (cluster === undefined) return;
-      const now = await readCluster(connections.at(-1) ?? first, target);
+      const now = await readCluster(at, target);
       if (now.layout === cluster.layout) return;
       throw new CommandError(
-        "The Redis cluster moved slots during the import, so keys may be missing; run it again.",
+        "The Redis cluster moved slots or failed over, so keys may be missing; import it again.",
       );
     };
-    const notes = cluster === undefined ? notesOf(info.text, target) : [];
+    const infos = await Promise.all(connections.map(readInfo));
+    const notes = notesOf(infos.map(({ text }) => text).join(""), target);
     return { connections, keyCount, notes, checkUnchanged, close };
   } catch (error) {
     close();
@@ -83,18 +98,18 @@ async function readCluster(connection: RedisConnection, target: RedisTarget) {
   return { primaries: [...primaries.values()], layout: ranges.sort().join() };
 }
 
-/** Sentences about keys that a scan does not see. */
+/** Sentences about where the keys go and what stays behind, given the INFO of every primary. */
 function notesOf(info: string, { database = 0 }: RedisTarget): string[] {
-  const all = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)];
-  const notes = all
-    .filter(([, db]) => Number(db) !== database)
-    .map(
-      ([, db, keys]) =>
-        `Database ${db} has ${count(Number(keys), "key")}; to import it, ` +
+  const to = selectedDatabase();
+  const advice = to === database ? "" : `; use --db ${database} to keep its number`;
+  const notes = [`Database ${database} of Redis goes to database ${to} of kvnode${advice}.`];
+  for (const [db, rows] of Map.groupBy(info.matchAll(/^db(\d+):keys=(\d+)/gm), ([, db]) => db)) {
+    if (Number(db) === database) continue;
+    const keys = rows.reduce((sum, row) => sum + Number(row[2]), 0);
+    notes.push(
+      `Database ${db} has ${count(keys, "key")}; to import it, ` +
         `end the URL with /${db}, and choose where it goes with --db.`,
     );
-  if (/^master_link_status:down/m.test(info)) {
-    notes.push("This Redis is a replica that is cut off from its primary; its data may be stale.");
   }
-  return notes;
+  return [...notes, ...OMISSIONS.flatMap(([sign, note]) => (sign.test(info) ? note : []))];
 }
