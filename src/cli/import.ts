@@ -3,13 +3,15 @@
 import { type Command, Option } from "commander";
 import { UsageError } from "../base/exit-code.ts";
 import { addKeyOptions, parseCount } from "./client-options.ts";
+import { type FollowOptions, followRedis } from "./import/follow/follow.ts";
 import { type FileImportOptions, importFile } from "./import/import-file.ts";
-import { importRedis, type RedisImportOptions } from "./import/redis/import-redis.ts";
+import { importRedis } from "./import/redis/import-redis.ts";
 import { formatOption } from "./transfer/formats.ts";
 import { durationOption } from "./writes.ts";
 
-interface ImportOptions extends FileImportOptions, RedisImportOptions {
+interface ImportOptions extends FileImportOptions, FollowOptions {
   readonly from?: string;
+  readonly follow?: boolean;
 }
 
 export function addImport(program: Command): void {
@@ -20,7 +22,8 @@ export function addImport(program: Command): void {
       "Imports CSV, TSV, JSON or JSON Lines, including the output of kvnode list --json, " +
         "etcdctl get -w json and consul kv export. The whole file is checked before anything is " +
         "written. With --from, copies the keys of a running Redis and their TTLs. An " +
-        "interrupted import is safe to rerun.",
+        "interrupted import is safe to rerun. With --follow, applications may keep writing to " +
+        "Redis: stop them, press Ctrl-C, and start them at kvnode.",
     )
     .argument("[file]", "the file, compressed or not, or - for standard input")
     .option("--dry-run", "show the first entries, let --node check all, and write nothing")
@@ -28,6 +31,8 @@ export function addImport(program: Command): void {
   for (const option of fileOptions()) command.addOption(option.conflicts("from"));
   command
     .option("--from <url>", "redis[s]://[user:password@]host[:port][/db] (env: REDISCLI_AUTH)")
+    .addOption(new Option("--follow", "keep the copy current until Ctrl-C").conflicts("dryRun"))
+    .option("--replace", "with --follow, remove the keys here that Redis does not have")
     .option("--from-ca <file>", "the CA certificate of a rediss:// server")
     .option("--from-cert <file>", "a client certificate for a rediss:// server")
     .option("--from-key <file>", "the private key of --from-cert")
@@ -41,6 +46,7 @@ export function addImport(program: Command): void {
     'etcdctl get "" --prefix -w json | kvnode import -',
     "kvnode import --from redis://127.0.0.1:6379/0",
     "kvnode import --from redis://127.0.0.1:6379/3 --db 3",
+    "kvnode import --from redis://old-redis:6379 --follow --node db1:5000",
   ]);
 }
 
@@ -67,12 +73,17 @@ function fileOptions(): Option[] {
 }
 
 async function runImport(file: string | undefined, options: ImportOptions): Promise<void> {
-  const { from } = options;
+  const { from, follow, replace } = options;
   // Caught here because a message about a missing file would repeat the password.
   if (file !== undefined && /^(rediss?|valkeys?):\/\//i.test(file)) {
     throw new UsageError("To import from Redis, put --from before its URL.");
   }
-  if (from !== undefined && file === undefined) return importRedis(from, options);
+  if (replace && !follow) throw new UsageError("--replace needs --follow.");
+  if (follow && from === undefined)
+    throw new UsageError("--follow needs --from redis://HOST:PORT.");
+  if (from !== undefined && file === undefined) {
+    return follow ? followRedis(from, options) : importRedis(from, options);
+  }
   if (from === undefined && file !== undefined) return importFile(file, options);
   throw new UsageError(
     "Specify one source: a file, - for standard input, or --from redis://HOST:PORT.",

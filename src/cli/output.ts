@@ -115,12 +115,17 @@ export class Progress {
   }
 
   show(done: number): void {
+    const total = Math.max(done, this.#total);
+    this.showText(`${Math.floor((100 * done) / Math.max(1, total))} %  ${done} of ${total}`);
+  }
+
+  showText(text: string): void {
     const nowMs = performance.now();
     if (nowMs - this.#shownAtMs < INTERVAL_MS[this.#isTerminal ? "terminal" : "log"]) return;
     this.#shownAtMs = nowMs;
-    const total = Math.max(done, this.#total);
-    const text = `${Math.floor((100 * done) / Math.max(1, total))} %  ${done} of ${total}`;
-    if (this.#isTerminal) process.stderr.write(`\r${colors.dim(text)}`);
+    // Wrapping is turned off, because only the last row of a wrapped line would be replaced.
+    const line = `\r\x1b[K\x1b[?7l${colors.dim(printable(text))}\x1b[?7h`;
+    if (this.#isTerminal) process.stderr.write(line);
     else printNote(text);
   }
 

@@ -1,0 +1,99 @@
+/** Real servers at both ends of `kvnode import --follow`, which end with each test. */
+import { afterEach } from "bun:test";
+import { Cluster, Redis } from "ioredis";
+import { freePort, freePorts } from "../../support/free-port.ts";
+import { type GroupNode, startKvnode, waitUntilReady } from "../../support/kvnode-process.ts";
+import { type Env, processFleet } from "../../support/process-fleet.ts";
+import { REFERENCES, type Reference } from "../../support/references.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+
+export const HOST = "127.0.0.1";
+export const FOLLOWING = "All keys are copied";
+
+export function followServers() {
+  let open = new DisposableStack();
+  afterEach(() => {
+    open.dispose();
+    open = new DisposableStack();
+  });
+  const fleet = processFleet();
+
+  function connect(port: number, db = 0): Redis {
+    const options = { db, protocol: 2, retryStrategy: () => 20 } as const;
+    const client = new Redis(port, HOST, options).on("error", () => {});
+    return open.adopt(client, () => client.disconnect());
+  }
+
+  async function redis(flags = "", reference: Reference = "Redis 7.0", port = freePort()) {
+    const all = `--port ${port} --bind ${HOST} --enable-debug-command yes ${flags}`.trim();
+    const command = [REFERENCES[reference].program, "--save", "", ...all.split(" ")];
+    const child = Bun.spawn(command, { cwd: fleet.newDirectory(), stdout: "ignore" });
+    open.defer(() => child.kill("SIGKILL"));
+    const client = connect(port);
+    await waitUntil(() => client.ping());
+    return { port, child, client, all: [client], url: `redis://${HOST}:${port}` };
+  }
+
+  /** The tag {b} is at the first primary, and {a} at the second. */
+  async function redisCluster() {
+    const [bus, otherBus] = [freePort(), freePort()];
+    const first = await redis(`--cluster-enabled yes --cluster-port ${bus}`);
+    const second = await redis(`--cluster-enabled yes --cluster-port ${otherBus}`);
+    await first.client.call("cluster", "addslotsrange", 0, 8_191);
+    await second.client.call("cluster", "addslotsrange", 8_192, 16_383);
+    await second.client.call("cluster", "meet", HOST, first.port, bus);
+    const all = [first.client, second.client];
+    for (const one of all) await waitUntil(async () => /state:ok/.test(await one.cluster("INFO")));
+    const client = open.adopt(new Cluster([{ host: HOST, port: first.port }]), (it) =>
+      it.disconnect(),
+    );
+    return { first, second, client, all, url: first.url };
+  }
+
+  /** `client` is connected to the last node, and the import to the first, which leads a group. */
+  async function kvnode(kind: "node" | "group" | "cluster" = "node", env: Env = {}) {
+    const ports = freePorts(kind === "node" ? 1 : 3);
+    const group = { MEMBERS: ports.map((it) => `${HOST}:${it}`).join(), FAILOVER_TIMEOUT: "2s" };
+    const shared = kind === "cluster" ? fleet.startController() : kind === "group" ? group : {};
+    const nodes = ports.map((port, at) =>
+      fleet.start({
+        ...shared,
+        ...env,
+        NODE_ID: `n${at}`,
+        PORT: `${port}`,
+        REDIS_PORT: `${freePort()}`,
+      }),
+    );
+    await Promise.all(nodes.map(waitUntilReady));
+    const [first, port] = [nodes[0] as GroupNode, Number(nodes.at(-1)?.env.REDIS_PORT)];
+    await waitUntil(async () =>
+      /"upgraded":true/.test(await (await fetch(`${first.url}/status`)).text()),
+    );
+    return { first, port, client: connect(port), url: first.url };
+  }
+
+  function start(from: { url: string }, to: { url: string }, ...flags: string[]) {
+    const args = ["import", "--follow", "--from", from.url, "--node", to.url, ...flags];
+    return open.adopt(startKvnode(args), (it) => it.kill("SIGKILL"));
+  }
+
+  async function follow(...args: Parameters<typeof start>) {
+    const running = start(...args);
+    await running.untilPrinted(FOLLOWING);
+    return running;
+  }
+
+  return { connect, redis, redisCluster, kvnode, start, follow, fleet };
+}
+
+/** Calls `write` again and again, until the returned function is called. */
+export function keepWriting(write: (turn: number) => Promise<unknown>): () => Promise<void> {
+  let isStopped = false;
+  const done = (async () => {
+    for (let turn = 0; !isStopped; turn++) await Promise.all([write(turn), Bun.sleep(1)]);
+  })();
+  return () => {
+    isStopped = true;
+    return done;
+  };
+}
