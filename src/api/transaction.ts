@@ -80,6 +80,9 @@ export interface Once extends RequestId {
   readonly fingerprint: string;
 }
 
+/** Starts the fingerprint of a request whose client wants no results, so that none are recorded. */
+export const WITHOUT_RESULTS = "~";
+
 export interface Transaction {
   readonly conditions: readonly Condition[];
   readonly operations: readonly Operation[];

@@ -5,7 +5,7 @@
 
 import type { RequestId } from "../../api/idempotency-key.ts";
 import type { Proposer } from "../../api/proposer.ts";
-import type { Once } from "../../api/transaction.ts";
+import { type Once, WITHOUT_RESULTS } from "../../api/transaction.ts";
 import { refusal } from "../../base/errors.ts";
 import { versionOf } from "../../entries/entry.ts";
 import { METADATA_KEY, metadataOf } from "../../entries/group-metadata.ts";
@@ -144,7 +144,8 @@ export function remember(
   view: View,
   leader: Proposer,
 ): void {
-  const { once, results, wrote } = applied;
+  const { once, wrote } = applied;
+  const results = once.fingerprint.startsWith(WITHOUT_RESULTS) ? [] : applied.results;
   const record = { fingerprint: once.fingerprint, results, wrote, required: leader.writeQuorum };
   putRecord({ id: once, record }, view, leader);
 }

@@ -16,6 +16,7 @@ const REQUEST_HEADERS = [
   "accept",
   "last-event-id",
   "idempotency-key",
+  "prefer",
   // The target checks the client's token. A proxied request gets none of this node's privileges.
   "authorization",
 ];

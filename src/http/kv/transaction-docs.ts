@@ -128,7 +128,8 @@ export const BATCH_DOC: RouteDoc = {
     "and `ttl`, `delete`, `add` with `by`, `get`, `renew` with `ttl`, and `load`, " +
     "which adds `members` to a collection of this `type`. The limits are " +
     "1,000 operations. In a partitioned cluster all keys must be in one " +
-    "partition; give them the same tag in braces.",
+    "partition; give them the same tag in braces. With `Prefer: return=minimal`, a batch " +
+    "without a `get` has no results.",
   parameters: [DATABASE_IN_QUERY, KEY_ENCODING_IN_QUERY, IDEMPOTENCY_KEY],
   body: {
     schema: closed({

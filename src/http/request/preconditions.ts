@@ -118,12 +118,17 @@ function versionsOf(tags: readonly EntityTag[]): string[] {
 }
 
 /** The transaction, applied only once if the request has an idempotency key. */
-export function onceOf(request: Request, transaction: Omit<Transaction, "once">): Transaction {
+export function onceOf(
+  request: Request,
+  transaction: Omit<Transaction, "once">,
+  mark = "",
+): Transaction {
   const given = request.headers.get(IDEMPOTENCY_KEY);
   if (given === null) return transaction;
   // A retry must have the same fingerprint across an upgrade.
   const operations = transaction.operations.map(toOldOperation);
-  const fingerprint = sha256Prefix(JSON.stringify({ ...transaction, operations })).toString(36);
+  const fingerprint =
+    mark + sha256Prefix(JSON.stringify({ ...transaction, operations })).toString(36);
   return { ...transaction, once: { ...requestIdOf(request, given), fingerprint } };
 }
 
