@@ -90,7 +90,7 @@ export class FailoverWatch {
       const others = this.#running.workers.filter(({ plan }) => plan.id !== leader);
       const via = others.find(({ running, frozen }) => running && !frozen)?.plan;
       if (via !== undefined) {
-        const body = { value: ++tries };
+        const body = { value: ++tries, ttl: "10s" };
         const write = { method: "PUT", path: PROBE.path, body, signal: done.signal } as const;
         void new NodeClient(via.address, PROBE.timeoutMs).request(write).then(({ ok }) => {
           if (!ok || done.signal.aborted) return;
