@@ -67,6 +67,7 @@ interface WriterOptions {
   readonly distinct: boolean;
   /** Each batch has preconditions that can't hold, so the node checks it but writes nothing. */
   readonly dryRun?: boolean | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 export class BulkWriter {
@@ -76,6 +77,7 @@ export class BulkWriter {
   readonly #inFlight = new Set<Promise<void>>();
   readonly #laneLimit: number;
   readonly #dryRun: boolean;
+  readonly #headers: WriterOptions["headers"];
   #failure: unknown;
   /** The number of keys whose first operation is confirmed. */
   written = 0;
@@ -85,6 +87,7 @@ export class BulkWriter {
     this.#cluster = cluster;
     this.#laneLimit = options.distinct ? LANE_IN_FLIGHT_MAX : 1;
     this.#dryRun = options.dryRun ?? false;
+    this.#headers = options.headers;
   }
 
   /** Fetches the node's partitioning, because a batch must stay within one partition. */
@@ -166,7 +169,7 @@ export class BulkWriter {
   }
 
   async #send(db: number, operations: readonly BulkOperation[]): Promise<void> {
-    const headers = this.#dryRun ? {} : { "idempotency-key": randomUUID() };
+    const headers = this.#dryRun ? {} : { ...this.#headers, "idempotency-key": randomUUID() };
     const isBinary = operations.some(({ key }) => isBinaryKey(key));
     const sent = isBinary ? operations.map(inBase64) : operations;
     const never = [true, false].map((exists) => ({ key: sent[0]?.key, exists }));

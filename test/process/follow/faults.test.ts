@@ -1,13 +1,14 @@
 /** After a fault, a follow ends with an equal copy, or says that it has none and fails. */
 import { describe, expect, test } from "bun:test";
 import type { Redis } from "ioredis";
+import { call } from "../../support/call.ts";
 import { type Finished, waitUntilReady } from "../../support/kvnode-process.ts";
 import { hasReference } from "../../support/references.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { contentsOf } from "./contents.ts";
 import { followServers, HOST, keepWriting } from "./servers.ts";
 
-const { redis, redisCluster, kvnode, start, follow, fleet } = followServers();
+const { redis, redisCluster, kvnode, start, follow, repeating, fleet } = followServers();
 const KEYS = 100;
 
 async function expectFailure(finished: Promise<Finished>, ...texts: string[]) {
@@ -16,8 +17,8 @@ async function expectFailure(finished: Promise<Finished>, ...texts: string[]) {
   expect(code).toBe(1);
 }
 
-const repeat = (client: Redis, times: number, call: string) =>
-  client.eval(`for i = 1, ${times} do redis.call(${call}) end`, 0);
+const repeat = (client: Redis, times: number, args: string) =>
+  client.eval(`for i = 1, ${times} do redis.call(${args}) end`, 0);
 
 async function following(flags = "", ...target: Parameters<typeof kvnode>) {
   const [from, to] = await Promise.all([redis(flags), kvnode(...target)]);
@@ -44,15 +45,16 @@ describe.if(hasReference())("the source", () => {
     await expectKept("has restarted");
   });
 
-  test("becomes the replica of an empty server", async () => {
+  test.each([false, true])("becomes an empty server's replica; briefly: %p", async (isBrief) => {
     const { from, to, running, expectKept } = await following();
     const empty = await redis("--repl-diskless-sync-delay 0");
     running.kill("SIGSTOP");
     await from.client.replicaof(HOST, empty.port);
     await waitUntil(async () => (await from.client.dbsize()) === 0);
-    running.kill("SIGCONT");
-    await expectKept("is no longer the primary");
     await expectFailure(start(from, to).finished, "is a replica");
+    if (isBrief) await from.client.replicaof("NO", "ONE");
+    running.kill("SIGCONT");
+    await expectKept(isBrief ? "was a replica" : "is no longer the primary");
   });
 
   test("swaps its databases", async () => {
@@ -127,7 +129,7 @@ describe.if(hasReference())("a long list that keeps changing", () => {
   async function rotating(length: number, ...flags: string[]) {
     const [from, to] = await Promise.all([redis(), kvnode()]);
     await repeat(from.client, length, "'RPUSH', 'jobs', i");
-    const stopWriting = keepWriting(() => from.client.rpoplpush("jobs", "jobs"));
+    const stopWriting = await repeating(from.port, "rpoplpush", "jobs", "jobs");
     return { from, to, stopWriting, running: await follow(from, to, ...flags) };
   }
 
@@ -188,6 +190,24 @@ describe.if(hasReference())("the target", () => {
     await expectFailure(running.stop(), reason, "The copy is incomplete");
   });
 
+  test.each(["group", "cluster"] as const)(
+    "is a %s that remembers batches cheaply",
+    async (kind) => {
+      const to = await kvnode(kind);
+      const operations = new Array(1_000).fill({ add: "k".repeat(1_000) });
+      const headers = { "idempotency-key": "once", prefer: "return=minimal" };
+      const used = async () =>
+        (await call("GET", `${to.url}/status?data=false`)).body.memory.usedBytes;
+      const before = await used();
+      for (const { url } of [...to.nodes, to.first]) {
+        const { status, body } = await call("POST", `${url}/batch`, { do: operations }, headers);
+        expect([status, body.results]).toEqual([200, []]);
+      }
+      expect(await to.client.get("k".repeat(1_000))).toBe("1000");
+      expect((await used()) - before).toBeLessThan(500_000);
+    },
+  );
+
   test("restarts without its data", async () => {
     const { to, running } = await following();
     await to.first.stop("SIGKILL");
@@ -208,8 +228,8 @@ describe.if(hasReference())("the target", () => {
 describe.if(hasReference())("the operator", () => {
   test("leaves a writer running", async () => {
     const { from, to, running } = await following();
-    const stopWriting = keepWriting(() => from.client.incr("counter"));
-    const before = await from.client.incr("counter");
+    const stopWriting = await repeating(from.port, "incr", "counter");
+    const before = Number(await from.client.get("counter"));
     const { code, stderr } = await running.stop();
     await stopWriting();
     expect([code, stderr]).toEqual([0, expect.stringMatching(/still being written.*"counter"/)]);

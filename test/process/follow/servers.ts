@@ -69,7 +69,7 @@ export function followServers() {
     await waitUntil(async () =>
       /"upgraded":true/.test(await (await fetch(`${first.url}/status`)).text()),
     );
-    return { first, port, client: connect(port), url: first.url };
+    return { nodes, first, port, client: connect(port), url: first.url };
   }
 
   function start(from: { url: string }, to: { url: string }, ...flags: string[]) {
@@ -83,7 +83,22 @@ export function followServers() {
     return running;
   }
 
-  return { connect, redis, redisCluster, kvnode, start, follow, fleet };
+  /** Unlike `keepWriting`, it continues while this process is busy. Returns what stops it. */
+  async function repeating(port: number, ...command: string[]) {
+    const child = Bun.spawn(["redis-cli", "-p", `${port}`, "-r", "-1", "-i", "0.001", ...command], {
+      stdout: "ignore",
+    });
+    open.defer(() => child.kill("SIGKILL"));
+    const client = connect(port);
+    const isConnected = async () => `${await client.client("LIST")}`.includes(`cmd=${command[0]}`);
+    await waitUntil(isConnected);
+    return () => {
+      child.kill("SIGKILL");
+      return waitUntil(async () => !(await isConnected()));
+    };
+  }
+
+  return { repeating, connect, redis, redisCluster, kvnode, start, follow, fleet };
 }
 
 /** Calls `write` again and again, until the returned function is called. */

@@ -19,5 +19,5 @@ export class CopiedNames {
 
 function bitsOf(name: string): number[] {
   const [first, step] = [Bun.hash.murmur32v3(name), Bun.hash.xxHash32(name)];
-  return PROBES.map((probe) => (first + probe * step) % BITS);
+  return PROBES.map((probe) => (first + Math.imul(probe, step)) & (BITS - 1));
 }

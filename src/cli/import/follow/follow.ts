@@ -35,7 +35,9 @@ export async function followRedis(url: string, options: FollowOptions): Promise<
   for (const source of sources) await cleanup.adopt(source, (it) => it.close()).track();
   const target = await Target.open(clientOf(options));
   if (!(await target.names().next()).done) refuseUsedTarget(servers.keyCount, options);
-  const writer = await BulkWriter.at(target.client, { distinct: true });
+  // The nodes would otherwise keep ten minutes of results, which can outgrow the data.
+  const headers = { prefer: "return=minimal" };
+  const writer = await BulkWriter.at(target.client, { distinct: true, headers });
 
   const progress = new Progress(servers.keyCount);
   const note = (text: string) => {

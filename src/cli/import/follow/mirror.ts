@@ -84,15 +84,15 @@ export class Mirror {
     this.slowMs += this.comparison.tookMs;
   }
 
-  /** Removes the keys that belong to this primary but do not exist. Returns those that do. */
-  async removeAbsent(names: readonly string[]): Promise<string[]> {
+  /** The keys of another primary are in neither list. */
+  async lookUp(names: readonly string[]): Promise<{ present: string[]; gone: ScannedKey[] }> {
     const { redis } = this.source;
     const replies = await redis.pipeline(names.map((name) => ["exists", bytesOf(name)]));
     const isForeign = (reply: unknown) => reply instanceof Error && /^MOVED/.test(reply.message);
     const counts = replies.map((reply) => (isForeign(reply) ? undefined : redis.expect(reply)));
     const absent = names.filter((_, at) => counts[at] === 0);
-    await this.write(absent.map((name) => ({ kind: "gone", key: bytesOf(name) })));
-    return names.filter((_, at) => counts[at] === 1);
+    const present = names.filter((_, at) => counts[at] === 1);
+    return { present, gone: absent.map((name) => ({ kind: "gone", key: bytesOf(name) })) };
   }
 
   async write(group: readonly ScannedKey[]): Promise<void> {
@@ -155,7 +155,8 @@ export class Mirror {
       page.next ? page : { ...page, members: [...page.members, ...records] };
     const pages = new Map<Position, Page>();
     const fetch = async (from: Position) => {
-      if (isHurried() && this.source.changed.has(name)) throw new KeyChangedError(name);
+      const isOutdated = isHurried() && this.source.changed.has(name);
+      if (isOutdated && !pages.has(from)) throw new KeyChangedError(name);
       await sink.flushIfDue();
       return pages.get(from) ?? complete(await scanned.fetch(from));
     };

@@ -9,9 +9,11 @@ import type { Source } from "./source.ts";
 import type { Target } from "./target.ts";
 
 /** The time between two passes over changed keys. A longer one saves batches. */
-const PAUSE_MS = { following: 100, scanning: 1_000 };
+const PAUSE_MS = { following: 100, scanning: 5_000 };
 /** The last pass takes at least this long, so that it notices a writer that still runs. */
 const WATCH_MS = 250;
+/** If this many connections in a row end within a full pass, the next one would too. */
+const LOSSES_MAX = 3;
 const CHECK_TARGET_EVERY_MS = 1_000;
 
 export interface PassParts extends Omit<MirrorParts, "isHurried"> {
@@ -38,16 +40,17 @@ export class Passes {
 
   /** Resolves after the stop signal, with the names of keys that changed during the last pass. */
   async run(): Promise<string[]> {
-    for (;;) {
+    for (let losses = 0; ; ) {
       try {
         const isStopping = this.#parts.stop.aborted;
         for (const { source } of this.mirrors) await source.sync();
         if (this.scanned !== undefined || this.#gap) await this.#copyAll();
         if (isStopping) return await this.#finish();
         await this.#copyChanged();
+        losses = 0;
         if (!this.#parts.stop.aborted) await Bun.sleep(PAUSE_MS.following);
       } catch (error) {
-        if (!(error instanceof DisconnectedError)) throw error;
+        if (!(error instanceof DisconnectedError) || ++losses > LOSSES_MAX) throw error;
         [this.#isLast, this.scanned] = [false, 0];
         await this.#parts.sink.flush();
         for (const { source } of this.mirrors) await source.reconnect();
@@ -62,7 +65,8 @@ export class Passes {
       behind += source.changed.size + copying.size;
       lastMs += 2 * comparison.tookMs;
       for (const [name, { tookMs }] of large) {
-        if (source.changed.has(name) || copying.has(name)) hot.push({ name, tookMs });
+        const copies = Number(source.changed.has(name)) + Number(copying.has(name));
+        if (copies > 0) hot.push({ name, tookMs: copies * tookMs });
       }
     }
     hot.sort((one, other) => other.tookMs - one.tookMs);
@@ -89,7 +93,7 @@ export class Passes {
       if (performance.now() > this.#previous.endMs + PAUSE_MS.scanning) await this.#copyChanged();
     };
     for await (const names of target.names()) {
-      for (const mirror of this.mirrors) await mirror.removeAbsent(names);
+      for (const mirror of this.mirrors) await mirror.write((await mirror.lookUp(names)).gone);
       await keepUp();
     }
     await sink.flush();
@@ -123,12 +127,15 @@ export class Passes {
     const { target, sink } = this.#parts;
     this.#isLast = true;
     await Promise.all([this.#copyChanged(), Bun.sleep(WATCH_MS)]);
-    let late: string[] = [];
-    for (const mirror of this.mirrors) {
+    const look = async (mirror: Mirror) => {
       await mirror.findChanges(true);
-      // Keys go on expiring, and other databases may still be in use.
-      late = late.concat(await mirror.removeAbsent(mirror.source.takeChanged()));
-    }
+      return { mirror, ...(await mirror.lookUp(mirror.source.takeChanged())) };
+    };
+    const found = await Promise.all(this.mirrors.map(look));
+    // Absent keys prove no writer: keys go on expiring, and other databases may be in use.
+    const late = found.flatMap(({ present }) => present);
+    // Beside late writes, a removal may be one half of a move.
+    for (const { mirror, gone } of late.length === 0 ? found : []) await mirror.write(gone);
     await sink.flush();
     await target.check();
     const torn = late.filter((name) => this.mirrors.some(({ large }) => large.has(name)));

@@ -13,6 +13,7 @@ const RECONNECT_EVERY_MS = 200;
 const IDENTITY = [
   [/^run_id:\w+/m, "has restarted or was replaced"],
   [/^role:\w+/m, "is no longer the primary"],
+  [/^master_replid2:0*[1-9a-f]\w*/m, "was a replica for a while"],
   [/^cmdstat_swapdb:calls=[1-9]\d*/m, "has run SWAPDB"],
 ] as const;
 
@@ -78,7 +79,7 @@ export class Source {
       throw new CommandError(`${redis.name} is a replica; --follow needs the primary's address.`);
     }
     for (const [fact, event] of IDENTITY) {
-      if (fact.exec(info)?.[0] === fact.exec(first)?.[0]) continue;
+      if (!fact.test(info) || fact.exec(info)?.[0] === fact.exec(first)?.[0]) continue;
       throw new CommandError(`${redis.name} ${event}; check its data before you import again.`);
     }
     await this.#servers.checkUnchanged(redis);

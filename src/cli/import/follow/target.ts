@@ -14,7 +14,7 @@ import { RETRY } from "../../transfer/bulk-writer.ts";
 /** A frozen node must not keep the writers waiting. */
 const SURVEY_MS = 500;
 
-type Status = StatusAnswer & Partial<Pick<WorkerStatus, "cluster">>;
+type Status = StatusAnswer & Partial<Pick<WorkerStatus, "cluster" | "primaries">>;
 
 interface Listing {
   readonly items: readonly { readonly key: string; readonly keyBase64?: string }[];
@@ -57,16 +57,22 @@ export class Target {
 
   /** Throws if keys that were confirmed may be gone. */
   async check(): Promise<void> {
-    const { client } = this;
-    const statuses = await Promise.all([
-      this.#atLeader((node) => node.status<Status>()),
-      ...client.urls.map((url) => client.at(url, SURVEY_MS).status<Status>().catch(ignoreFailure)),
-    ]);
-    for (const status of statuses.filter((each) => each !== undefined)) {
+    for (const status of await this.#atLeader((node) => this.#survey(node))) {
       const loss = lossBetween(this.#seen.get(status.node) ?? status, status);
       if (loss !== undefined) throw new CommandError(`The node ${status.node} ${loss}.`);
       this.#seen.set(status.node, status);
     }
+  }
+
+  /** Only leaders evict, so each of them must answer. */
+  async #survey(node: NodeClient): Promise<Status[]> {
+    const own = await node.status<Status>();
+    const ask = (url: string) => node.at(url, SURVEY_MS).status<Status>().catch(ignoreFailure);
+    const all = [own, ...(await Promise.all(this.client.urls.map(ask)))].flatMap((it) => it ?? []);
+    const statuses = [...new Map(all.map((it) => [it.node, it])).values()];
+    const led = statuses.reduce((sum, { primaries = 0 }) => sum + primaries, 0);
+    if (led >= (own.cluster?.partitions ?? 0)) return statuses;
+    throw new CommandError("Some partitions have no primary that responds: see kvnode status.");
   }
 
   /** A follower may lack keys that were confirmed. Like a write, this waits out a failover. */

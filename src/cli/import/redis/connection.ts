@@ -1,4 +1,6 @@
 /** One connection to a Redis server. No error repeats its URL, which may hold a password. */
+import { isAscii } from "node:buffer";
+import { tracingChannel } from "node:diagnostics_channel";
 import { isIP } from "node:net";
 import type { Redis } from "ioredis";
 import { CommandError, EXIT, UsageError } from "../../../base/exit-code.ts";
@@ -80,6 +82,11 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/^ERR (DB index|SELECT)/, "check the database number in the URL"],
 ];
 
+/** ioredis encodes a command several times faster if it has no Buffer. */
+function preferText(argument: string | Buffer): string | Buffer {
+  return typeof argument !== "string" && isAscii(argument) ? argument.toString() : argument;
+}
+
 export class RedisConnection {
   /** `Redis at host:port`, for messages. */
   readonly name: string;
@@ -102,6 +109,8 @@ export class RedisConnection {
   static async open(target: RedisTarget): Promise<RedisConnection> {
     // With DEBUG set, ioredis logs every command, including AUTH.
     delete process.env.DEBUG;
+    // Bun lacks this property, so ioredis would trace every command for nobody.
+    Object.getPrototypeOf(tracingChannel("kvnode")).hasSubscribers ??= false;
     // Loaded on demand, so that other commands start without it.
     const { Redis } = await import("ioredis");
     const { host, port, timeoutMs } = target;
@@ -139,7 +148,7 @@ export class RedisConnection {
   async pipeline(commands: readonly RedisCommand[]): Promise<unknown[]> {
     if (commands.length === 0) return [];
     const pipeline = this.#redis.pipeline();
-    for (const [name, ...args] of commands) pipeline.callBuffer(name, args);
+    for (const [name, ...args] of commands) pipeline.callBuffer(name, args.map(preferText));
     const results = await pipeline.exec().catch((error: Error) => {
       throw this.#disconnected(error);
     });

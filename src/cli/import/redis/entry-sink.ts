@@ -124,7 +124,7 @@ async function copyCollection(
   let [isFirst, size] = [true, 0];
   let ttl: string | undefined;
   const giveUp = async (reason: Copied) => {
-    if (!isFirst) await sink?.remove(key);
+    if (!isFirst) await sink?.remove(key).then(() => sink.flush());
     return reason;
   };
   try {

@@ -6,6 +6,7 @@ import { fromBytes, type JsonValue } from "../../../base/value-bytes.ts";
 import type { HistoryJson } from "../../../entries/collections/stream-history.ts";
 import { keyBytesProblem } from "../check-entries.ts";
 import {
+  COUNT,
   type Page,
   type Position,
   pageCommand,
@@ -140,7 +141,7 @@ async function findCollections(redis: RedisConnection, keys: Buffer[]) {
   const replies = await redis.pipeline(
     keys.flatMap((key): RedisCommand[] => [
       ["type", key],
-      ["memory", "usage", key],
+      ["memory", "usage", key, "SAMPLES", `${COUNT.most}`],
     ]),
   );
   const others: ScannedKey[] = [];
