@@ -74,7 +74,8 @@ export class Source {
     const { redis } = this;
     const sections = ["server", "replication", "commandstats"];
     const info = String(await demand(redis, ...sections.map((it) => ["info", it] as const)));
-    const first = (this.#firstInfo ??= info);
+    this.#firstInfo ??= info;
+    const first = this.#firstInfo;
     if (!/^role:master/m.test(first)) {
       throw new CommandError(`${redis.name} is a replica; --follow needs the primary's address.`);
     }
