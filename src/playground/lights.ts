@@ -128,6 +128,20 @@ function keeps(history: History, write: ClientOperation, value: string | undefin
   return value === write.value || history.sourcesOf(write.key, value).some(replaces);
 }
 
+/**
+ * The writes that are newer than what was read. Versions alone do not tell: a later write at an old
+ * leader has a lower one, and a delete that finds nothing has none.
+ */
+function missedBy(read: ClientOperation, source: Applied, history: History): Applied[] {
+  const { key, value, returnedAt } = read;
+  const request = history
+    .succeeded("write", "delete")
+    .findLast((it) => it.key === key && it.value === value && it.invokedAt < returnedAt);
+  return history.applied.filter(
+    (it) => it.key === key && compareVersions(it, source) > 0 && it.at > (request?.invokedAt ?? 0),
+  );
+}
+
 function judgeEachClient(history: History): Pick<Findings, "ownWrites" | "monotonic" | "prefix"> {
   let ownWrites: Finding | undefined;
   let monotonic: Finding | undefined;
@@ -160,9 +174,7 @@ function judgeEachClient(history: History): Pick<Findings, "ownWrites" | "monoto
   for (const { operation: read, newest } of facts) {
     if (read.kind !== "read" || newest === undefined) continue;
     const who = `Client ${read.client}`;
-    const missed = history.applied.filter(
-      (it) => it.key === read.key && compareVersions(it, newest) > 0,
-    );
+    const missed = missedBy(read, newest, history);
     for (const { operation: before, oldest } of missed.length > 0 ? facts : []) {
       if (before.client !== read.client || before.returnedAt > read.invokedAt || !oldest) continue;
       const wentBack = missed.includes(oldest) && before.value !== read.value;

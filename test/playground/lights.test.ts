@@ -96,6 +96,16 @@ test("in random sessions, linearizability has a true excuse beside every broken 
   expect(excuses.size).toBeGreaterThanOrEqual(byTier({ quick: 1, all: 3, long: 4 }));
 });
 
+test.each([
+  ["write 1 B x; write 1 A x; read 1 A x local", "2"],
+  ["write 1 A x; delete 1 B x; read 1 B x local", undefined],
+])("with two leaders, a client has read its writes after %s", (moves, value) => {
+  const script = `isolate A; force B; play; ${moves}`;
+  const { findings, world } = new Session({ ...THREE, writeQuorum: 0 }, movesOf(script));
+  expect(world.history.succeeded("read").map((it) => it.value)).toEqual([value]);
+  expect(findings.ownWrites).toBeUndefined();
+});
+
 test("a write that an old leader takes later is not an earlier write", () => {
   const script =
     "isolate A; force B; play; write 1 B x; play; read 1 B x local; read 1 B y local; write 2 A y";
