@@ -1,15 +1,32 @@
 /**
- * The import rules between folders. Dependencies point inward:
+ * The import rules. Each of the five folders of src imports only from those before it:
  *
- *   main → serving → http, redis, worker → routing → replication → links → api → entries → base
+ *   base ← core ← server ← tools ← playground
  *
- * A rule's comment is printed when the rule is violated. Some rules allow `type-only` imports,
- * because those create no dependency at run time. scripts/folder-cycles.mjs adds the rule that
- * folders form no cycle at any depth, which this tool can't express.
+ * The other rules restrict their components further. A rule's comment is printed when the rule is
+ * violated. Some rules allow `type-only` imports, because those create no dependency at run time.
+ * scripts/folder-cycles.mjs adds the rule that folders form no cycle at any depth, which this tool
+ * can't express.
  */
+const { existsSync } = require("node:fs");
 
-/** A pattern that matches the files in these folders of src. */
-const inside = (...names) => `^src/(${names.join("|")})/`;
+const FOLDERS = ["base", "core", "server", "tools", "playground"];
+
+/** The path of a component such as "engine", or of a folder in it. */
+function pathOf(name) {
+  const paths = [...FOLDERS.map((folder) => `src/${folder}/${name}`), `src/${name}`];
+  const path = paths.find((each) => existsSync(`${__dirname}/${each}`));
+  if (path === undefined) throw new Error(`src has no folder named ${name}`);
+  return path;
+}
+
+/** A pattern that matches the files of these components. "utilities" are those directly in base. */
+function inside(...names) {
+  const patterns = names.map((name) =>
+    name === "utilities" ? "src/base/[^/]+$" : `${pathOf(name)}/`,
+  );
+  return `^(${patterns.join("|")})`;
+}
 
 /** Rules that allow `from` to import only `to`, and types from `toTypes`. */
 function only({ name, comment, from, to, toTypes = [] }) {
@@ -40,7 +57,7 @@ const PURE_BASE =
 
 /** The core replication logic. It depends only on its inputs, so a seed reproduces a run. */
 const PURE_REPLICATION =
-  "^src/replication/(" +
+  "^src/core/replication/(" +
   "leader/(leader|progress|pending-writes|sequence-window|lag|admission|write-tracer)|" +
   "clock/reports|membership/(steps|sightings)|" +
   "follower/(follower|before|changes|incoming|own-state|room|snapshot|sorted-staging)|" +
@@ -54,22 +71,22 @@ const OUTSIDE = ["^node_modules/", "^node:", "^bun(:|$)", "^[a-z_/]+$"];
 /** The playground's bundler substitutes these for the runtime's modules and globals. */
 const SHIMS = inside("playground/browser");
 
-const CORE = ["api", "entries", "scheduling", "memory", "logging", "base"];
+const SHARED = ["contracts", "entries", "scheduling", "memory", "logging", "utilities"];
 
 /** The other folders that each of these may import. `outside` adds packages and runtime modules. */
 const LAYERS = {
-  base: { to: [], outside: true },
-  logging: { to: ["base"], outside: true },
-  scheduling: { to: ["base"] },
-  net: { to: ["scheduling", "base"], outside: true },
-  memory: { to: ["net", "scheduling", "base"], outside: true },
-  links: { to: CORE },
-  watching: { to: CORE },
-  storage: { to: ["net", ...CORE], outside: true },
-  controller: { to: CORE },
-  replication: { to: ["links", "watching", ...CORE] },
-  routing: { to: ["replication", "engine", "links", ...CORE] },
-  worker: { to: ["routing", "replication", "engine", "links", "watching", ...CORE] },
+  utilities: { to: [], outside: true },
+  logging: { to: ["utilities"], outside: true },
+  scheduling: { to: ["utilities"] },
+  net: { to: ["scheduling", "utilities"], outside: true },
+  memory: { to: ["net", "scheduling", "utilities"], outside: true },
+  links: { to: SHARED },
+  watching: { to: SHARED },
+  storage: { to: ["net", ...SHARED], outside: true },
+  controller: { to: SHARED },
+  replication: { to: ["links", "watching", ...SHARED] },
+  routing: { to: ["replication", "engine", "links", ...SHARED] },
+  worker: { to: ["routing", "replication", "engine", "links", "watching", ...SHARED] },
   simulation: {
     to: [
       "worker",
@@ -79,11 +96,11 @@ const LAYERS = {
       "links",
       "transport",
       "storage",
-      ...CORE,
+      ...SHARED,
     ],
     outside: true,
   },
-  "redis/lua": { to: ["base"], outside: true },
+  "redis/lua": { to: ["utilities"], outside: true },
   "lab/linearizability": { to: [] },
 };
 
@@ -145,127 +162,148 @@ module.exports = {
       to: { dependencyTypes: ["npm-no-pkg", "npm-unknown"] },
     },
 
+    ...FOLDERS.slice(0, -1).map((folder, at) => ({
+      name: `order-of-${folder}`,
+      comment: `the folders of src import only from earlier ones: ${FOLDERS.join(", ")}`,
+      severity: "error",
+      from: { path: inside(folder) },
+      to: { path: inside(...FOLDERS.slice(at + 1)) },
+    })),
     ...Object.entries(LAYERS).flatMap(([folder, { to, outside }]) =>
       only({
         name: `layer-of-${folder}`,
-        comment: `src/${folder} may import only ${[folder, ...to].join(", ")}; inject the rest`,
+        comment: `${folder} may import only ${[folder, ...to].join(", ")}; inject the rest`,
         from: { path: inside(folder) },
         to: [inside(folder, ...to), ...(outside ? OUTSIDE : [])],
       }),
     ),
     ...only({
       name: "config-only-parses",
-      comment: "src/config may import only base, and the rules that settings share with requests",
+      comment:
+        "src/server/config may import only base, and the rules that settings share with requests",
       from: { path: inside("config") },
-      to: [inside("config", "base"), "^src/api/(default-quorum|event-flags)\\.ts$", ...OUTSIDE],
+      to: [
+        inside("config", "utilities"),
+        "^src/core/contracts/(default-quorum|event-flags)\\.ts$",
+        ...OUTSIDE,
+      ],
     }),
     ...only({
       name: "entries-are-pure",
-      comment: "src/entries holds a replica's in-memory data and may import only PURE_BASE",
+      comment: "src/core/entries holds a replica's in-memory data and may import only PURE_BASE",
       from: { path: inside("entries") },
       to: [inside("entries"), PURE_BASE],
     }),
     ...only({
-      name: "api-declares-interfaces",
-      comment: "src/api declares interfaces and may import only entries and PURE_BASE",
-      from: { path: inside("api") },
+      name: "contracts-declare-interfaces",
+      comment: "src/core/contracts declares interfaces and may import only entries and PURE_BASE",
+      from: { path: inside("contracts") },
       to: [
-        inside("api", "entries"),
+        inside("contracts", "entries"),
         PURE_BASE,
         // The slow log and write traces format times, and the schema of an event lists its types.
-        "^src/(base/(words|duration)|logging/log-events)\\.ts$",
+        "^src/base/(words|duration|logging/log-events)\\.ts$",
         "^node_modules/@sinclair/typebox/",
       ],
       toTypes: ["^src/base/clock\\.ts$"],
     }),
     ...only({
       name: "engine-knows-no-replication",
-      comment: "src/engine reaches its leader through api/proposer.ts, and does no I/O",
+      comment: "src/core/engine reaches its leader through contracts/proposer.ts, and does no I/O",
       from: { path: inside("engine") },
       to: [
-        inside("engine", "api", "entries"),
+        inside("engine", "contracts", "entries"),
         PURE_BASE,
         "^src/base/(json-text|long-double)\\.ts$",
-        "^src/scheduling/time-slice\\.ts$",
+        "^src/base/scheduling/time-slice\\.ts$",
       ],
       toTypes: ["^src/base/clock\\.ts$"],
     }),
     ...only({
       name: "rules-of-replication-are-pure",
-      comment: "the files of PURE_REPLICATION do no I/O: they import each other, entries and api",
+      comment:
+        "the files of PURE_REPLICATION do no I/O: they import each other, entries and contracts",
       from: { path: PURE_REPLICATION },
-      to: [PURE_REPLICATION, inside("entries", "api"), PURE_BASE, "^src/memory/largest-item"],
+      to: [
+        PURE_REPLICATION,
+        inside("entries", "contracts"),
+        PURE_BASE,
+        "^src/base/memory/largest-item",
+      ],
     }),
     ...only({
       name: "transport-implements-ports",
-      comment: "src/transport may import only CORE, net and types from links",
+      comment: "src/server/transport may import only SHARED, net and types from links",
       from: { path: inside("transport") },
-      to: [inside("transport", "net", ...CORE), ...OUTSIDE],
+      to: [inside("transport", "net", ...SHARED), ...OUTSIDE],
       toTypes: [inside("links")],
     }),
     ...only({
       name: "security-is-protocol-independent",
       comment:
-        "src/security serves both HTTP and Redis, and may import only api, utilities and key names",
+        "security serves HTTP and Redis, and may import only contracts, utilities and key names",
       from: { path: inside("security") },
       to: [
-        inside("security", "api", "net", "logging", "base"),
+        inside("security", "contracts", "net", "logging", "utilities"),
         // A token's prefix applies to a key's name in every database.
-        "^src/entries/(databases|internal-keys)\\.ts$",
+        "^src/core/entries/(databases|internal-keys)\\.ts$",
         ...OUTSIDE,
       ],
     }),
     ...only({
       name: "redis-knows-the-service",
-      comment: "src/redis must use the services of src/api, not their implementations",
+      comment:
+        "src/server/redis must use the services of src/core/contracts, not their implementations",
       from: { path: inside("redis") },
       to: [
-        inside("redis", "engine/operations", "engine/types", "security", "net", ...CORE),
+        inside("redis", "engine/operations", "engine/types", "security", "net", ...SHARED),
         // Scripts and the commands on collections are functions over the view.
-        "^src/engine/(view|work|key-events|legacy/old-features)\\.ts$",
+        "^src/core/engine/(view|work|key-events|legacy/old-features)\\.ts$",
         ...OUTSIDE,
       ],
     }),
     ...only({
       name: "http-knows-the-service",
-      comment: "src/http must use the services of src/api, not their implementations",
+      comment:
+        "src/server/http must use the services of src/core/contracts, not their implementations",
       from: { path: inside("http") },
       to: [
-        inside("http", "diagnosis", "engine/operations", "security", "net", ...CORE),
+        inside("http", "diagnosis", "engine/operations", "security", "net", ...SHARED),
         // The address of a new member is parsed like those in MEMBERS.
-        "^src/config/(address|setting)\\.ts$",
+        "^src/server/config/(address|setting)\\.ts$",
         // The files of the console that it serves as they are.
-        "^src/console/.+\\.(css|svg)$",
+        "^src/server/console/.+\\.(css|svg)$",
         ...OUTSIDE,
       ],
     }),
     ...only({
       name: "the-page-stands-alone",
-      comment: "src/console runs in a browser and may import only Preact and the listed helpers",
-      from: { path: inside("console"), pathNot: inside("console/playground") },
+      comment:
+        "src/server/console runs in a browser and may import only Preact and the listed helpers",
+      from: { path: inside("console") },
       to: [
         inside("console"),
         "^src/base/(arrays|databases|json-text|words|collection-types|duration|order-statistic)\\.ts$",
         "^src/base/(binary-keys|cardinality)\\.ts$",
-        "^src/api/quorum-risk\\.ts$",
+        "^src/core/contracts/quorum-risk\\.ts$",
         "^node_modules/preact/",
       ],
       // Response types.
-      toTypes: [inside("api")],
+      toTypes: [inside("contracts")],
     }),
     ...only({
       name: "the-playground-page-only-draws",
-      comment: "src/console/playground reaches the nodes only through the simulation",
-      from: { path: inside("console/playground") },
-      to: [inside("console", "playground", "simulation", "api", "base"), "^node_modules/preact/"],
+      comment: "src/playground/page reaches the nodes only through the simulation",
+      from: { path: inside("playground/page") },
+      to: [inside("console", "playground", "contracts", "utilities"), "^node_modules/preact/"],
       toTypes: ["^src/"],
     }),
     ...only({
       name: "the-playground-runs-anywhere",
-      comment: "src/playground runs in Bun and in browsers, so it has neither UI nor I/O",
-      from: { path: inside("playground"), pathNot: [SHIMS, inside("playground/build")] },
+      comment: "src/playground/course runs in Bun and in browsers, so it has neither UI nor I/O",
+      from: { path: inside("course") },
       to: [
-        inside("playground", "simulation", "lab/linearizability", ...CORE),
+        inside("course", "simulation", "lab/linearizability", ...SHARED),
         inside("controller", "worker", "routing", "replication", "engine", "links", "transport"),
         "^package\\.json$",
       ],
@@ -274,78 +312,84 @@ module.exports = {
       name: "only-its-page-runs-the-playground",
       comment: "a node serves the playground as a finished document, and never loads its code",
       severity: "error",
-      from: { path: "^src/", pathNot: inside("playground", "console/playground") },
-      to: { path: inside("playground", "console/playground") },
+      from: { path: "^src/", pathNot: inside("course", "page", "build", "browser") },
+      to: { path: inside("course", "page", "build", "browser") },
     },
     {
       name: "the-server-runs-no-page-code",
       comment: "the console's styles are served as they are, and its script as a bundle",
       severity: "error",
-      from: { path: "^src/", pathNot: inside("console") },
-      to: { path: "^src/console/.+\\.tsx?$" },
+      from: { path: "^src/", pathNot: inside("console", "page") },
+      to: { path: "^src/server/console/.+\\.tsx?$" },
     },
     {
       name: "compat-is-imported-only-by-the-app",
       comment: "the compatibility endpoints must stay removable: only http/app.ts may import them",
       severity: "error",
-      from: { path: "^(src|bench)/", pathNot: ["^src/http/app\\.ts$", "^src/http/compat/"] },
-      to: { path: "^src/http/compat/" },
+      from: {
+        path: "^(src|bench)/",
+        pathNot: ["^src/server/http/app\\.ts$", "^src/server/http/compat/"],
+      },
+      to: { path: "^src/server/http/compat/" },
     },
     ...only({
       name: "cli-is-a-client",
-      comment: "src/cli and src/lab reach nodes over HTTP and must not import server code",
+      comment:
+        "src/tools/cli and src/tools/lab reach nodes over HTTP and must not import server code",
       from: { path: inside("cli", "lab") },
       to: [
-        inside("cli", "lab", "diagnosis", "client", "net", "logging", "base", "config"),
+        inside("cli", "lab", "diagnosis", "client", "net", "logging", "utilities", "config"),
         // Pure helpers shared with the server, such as key placement and the backup format.
-        "^src/api/(placement|forward-port|backup|idempotency-key|quorum-risk)\\.ts$",
+        "^src/core/contracts/(placement|forward-port|backup|idempotency-key|quorum-risk)\\.ts$",
         // The limits of keys and TTLs, which an import checks before it writes.
-        "^src/api/(keys|transaction)\\.ts$",
+        "^src/core/contracts/(keys|transaction)\\.ts$",
         // The forms of members, which backups, exports and imports read and write.
-        "^src/entries/(value|collections/(member-[a-z]+|metadata|stream-[a-z]+|group-records))\\.ts$",
+        "^src/core/entries/(value|collections/(member-[a-z]+|metadata|stream-[a-z]+|group-records))\\.ts$",
         // The tokens file format, and secure connections to the nodes of `kvnode cluster`.
-        "^src/security/(tokens-file|certificates|secure-dialler)\\.ts$",
+        "^src/server/security/(tokens-file|certificates|secure-dialler)\\.ts$",
         "^package\\.json$",
         ...OUTSIDE,
       ],
       // Response types.
-      toTypes: [inside("api")],
+      toTypes: [inside("contracts")],
     }),
     {
       name: "cli-does-not-import-the-lab",
-      comment: "src/lab builds on src/cli, never the reverse: main.ts registers the lab's commands",
+      comment: "lab builds on cli, never the reverse: main.ts registers the lab's commands",
       severity: "error",
       from: { path: inside("cli") },
       to: { path: inside("lab") },
     },
     ...only({
       name: "diagnosis-only-interprets",
-      comment: "src/diagnosis serves both the CLI and the console, and must not make requests",
+      comment:
+        "src/server/diagnosis serves both the CLI and the console, and must not make requests",
       from: { path: inside("diagnosis") },
       to: [
         inside("diagnosis"),
         "^src/base/(arrays|loopback|words)\\.ts$",
-        "^src/api/quorum-risk\\.ts$",
+        "^src/core/contracts/quorum-risk\\.ts$",
       ],
-      toTypes: [inside("api")],
+      toTypes: [inside("contracts")],
     }),
     ...only({
       name: "the-client-stands-alone",
-      comment: "src/client runs in users' programs and must not import other folders or libraries",
+      comment:
+        "src/tools/client runs in users' programs and must not import other folders or libraries",
       from: { path: inside("client") },
       // These files import nothing, and are bundled with the client.
       to: [inside("client"), "^src/base/(databases|never-sent)\\.ts$"],
       // Response types.
-      toTypes: [inside("api", "base")],
+      toTypes: [inside("contracts", "utilities")],
     }),
 
     library("acorn", inside("playground/build")),
     library("@noble", SHIMS),
-    library("elysia", "^src/http/"),
-    library("@elysiajs", "^src/http/"),
-    library("prom-client", "^src/http/"),
+    library("elysia", "^src/server/http/"),
+    library("@elysiajs", "^src/server/http/"),
+    library("prom-client", "^src/server/http/"),
     library("commander", [inside("cli", "lab"), "^src/main\\.ts$"]),
-    library("picocolors", [inside("cli", "lab"), "^src/logging/log-output\\.ts$"]),
+    library("picocolors", [inside("cli", "lab"), "^src/base/logging/log-output\\.ts$"]),
   ],
   options: {
     doNotFollow: { path: "node_modules" },

@@ -32,7 +32,7 @@ const result = await Bun.build({
     // A node is configured by its environment and flags, never by files in its working directory.
     autoloadDotenv: false,
     autoloadBunfig: false,
-    // See HEADER_BYTES_MAX in src/http/server/server.ts.
+    // See HEADER_BYTES_MAX in src/server/http/server/server.ts.
     execArgv: ["--max-http-header-size=65536"],
   },
   bytecode: true,

@@ -16,9 +16,9 @@ const ARCHITECTURE = [
 const CHECKS = [
   ["types", BUN, TYPES],
   ["types-scripts", BUN, [...TYPES, "-p", "scripts"]],
-  ["types-page", BUN, [...TYPES, "-p", "src/console"]],
-  ["types-play", BUN, [...TYPES, "-p", "src/console/playground"]],
-  ["types-client", BUN, [...TYPES, "-p", "src/client"]],
+  ["types-page", BUN, [...TYPES, "-p", "src/server/console"]],
+  ["types-play", BUN, [...TYPES, "-p", "src/playground/page"]],
+  ["types-client", BUN, [...TYPES, "-p", "src/tools/client"]],
   ["lint", process.execPath, LINT],
   ["architecture", process.execPath, ARCHITECTURE],
   ["folder-cycles", process.execPath, ["scripts/folder-cycles.mjs"]],

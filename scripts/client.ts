@@ -1,8 +1,8 @@
 /** Builds the client: one bundle for `import`, one for `require`, and the type declarations. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join, relative } from "node:path";
 
-const COMMONJS_TYPES = "./types/client/connect.d.ts";
+const COMMONJS_TYPES = "./types/tools/client/connect.d.ts";
 
 /** The package.json fields that export the client. */
 export const CLIENT_MANIFEST = {
@@ -28,7 +28,7 @@ export async function buildClient(folder: string): Promise<void> {
 
 async function bundle(outdir: string, format: "esm" | "cjs", entry: string): Promise<void> {
   const { success, logs } = await Bun.build({
-    entrypoints: ["src/client/connect.ts"],
+    entrypoints: ["src/tools/client/connect.ts"],
     outdir,
     naming: { entry },
     format,
@@ -44,17 +44,19 @@ function declareTypes(folder: string): void {
   const types = join(folder, "types");
   const flags = ["--noEmit", "false", "--declaration", "--emitDeclarationOnly", "--rootDir", "src"];
   const compiler = Bun.spawnSync([
-    ...[process.execPath, "node_modules/typescript/bin/tsc", "-p", "src/client"],
+    ...[process.execPath, "node_modules/typescript/bin/tsc", "-p", "src/tools/client"],
     ...[...flags, "--outDir", types],
   ]);
   if (!compiler.success)
     throw new Error(`Cannot generate the client's type declarations: ${compiler.stdout}`);
-  // The compiler leaves `.ts` in import paths, which not every module resolution accepts.
+  // The compiler leaves `#core/` and `.ts` in import paths, which older module resolutions reject.
   for (const name of readdirSync(types, { recursive: true, encoding: "utf8" })) {
     if (!name.endsWith(".d.ts")) continue;
     const path = join(types, name);
-    writeFileSync(path, readFileSync(path, "utf8").replace(/("\.[^"]*)\.ts"/g, '$1.js"'));
+    const root = relative(dirname(path), types).replaceAll("\\", "/");
+    const text = readFileSync(path, "utf8").replace(/"#(?=[^"]*\.ts")/g, `"${root}/`);
+    writeFileSync(path, text.replace(/("\.[^"]*)\.ts"/g, '$1.js"'));
   }
   writeFileSync(join(types, "package.json"), '{ "type": "commonjs" }\n');
-  writeFileSync(join(folder, "client.d.ts"), 'export * from "./types/client/connect.js";\n');
+  writeFileSync(join(folder, "client.d.ts"), 'export * from "./types/tools/client/connect.js";\n');
 }

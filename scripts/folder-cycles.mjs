@@ -11,8 +11,10 @@ const imports = new Map();
 for (const name of readdirSync("src", { recursive: true, encoding: "utf8" })) {
   if (!/\.tsx?$/.test(name)) continue;
   const file = `src/${name.replaceAll("\\", "/")}`;
-  for (const [, specifier = ""] of readFileSync(file, "utf8").matchAll(/from "(\.[^"]+)"/g)) {
-    const target = posix.join(posix.dirname(file), specifier);
+  for (const [, specifier = ""] of readFileSync(file, "utf8").matchAll(/from "([.#][^"]+)"/g)) {
+    const target = specifier.startsWith("#")
+      ? `src/${specifier.slice(1)}`
+      : posix.join(posix.dirname(file), specifier);
     const [from, to] = [file.split("/"), target.split("/")];
     const depth = from.findIndex((part, at) => part !== to[at]) + 1;
     const unit = from.slice(0, depth).join("/");

@@ -2,13 +2,16 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { wasmUrl } from "../src/redis/lua/wasm-file.ts";
+import { wasmUrl } from "#server/redis/lua/wasm-file.ts";
 
 const PACKAGE = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/;
 const LICENSE_FILE = /^licen[sc]e/i;
 
 /** The licenses of embedded code that no package's license file covers. */
-const NOTICES = ["node_modules/rapidoc/dist/rapidoc-min.js.LICENSE.txt", "src/redis/lua/LICENSE"];
+const NOTICES = [
+  "node_modules/rapidoc/dist/rapidoc-min.js.LICENSE.txt",
+  "src/server/redis/lua/LICENSE",
+];
 
 /** Returns the name, version and license text of every package that contains one of these files. */
 export function licensesOf(files: readonly string[]): string {

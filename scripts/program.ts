@@ -1,9 +1,9 @@
 /** Bundler options shared by the executable and the npm package. */
 import type { BunPlugin } from "bun";
-import { pageScript } from "../src/http/pages/page-script.ts";
-import { gzippedPlayground } from "../src/http/pages/playground-file.ts";
-import { luaModule } from "../src/redis/lua/wasm-file.ts";
-import { sourceHash } from "../src/serving/build-id.ts";
+import { pageScript } from "#server/http/pages/page-script.ts";
+import { gzippedPlayground } from "#server/http/pages/playground-file.ts";
+import { luaModule } from "#server/redis/lua/wasm-file.ts";
+import { sourceHash } from "#server/serving/build-id.ts";
 
 /** The import of the switch that the simulator uses to enable an injected bug. */
 const SWITCH_IMPORT = /^import \{ INJECTED_BUG \} from "[^"]+\/injected-bug\.ts";$/m;
@@ -38,7 +38,9 @@ export const PROGRAM = {
     INJECTED_BUG: "undefined",
     KVNODE_PAGE_SCRIPT: JSON.stringify(await pageScript()),
     KVNODE_PLAYGROUND: JSON.stringify((await gzippedPlayground()).toBase64()),
-    KVNODE_PROGRESS_THREAD: JSON.stringify(await bundleThread("src/serving/progress/thread.ts")),
+    KVNODE_PROGRESS_THREAD: JSON.stringify(
+      await bundleThread("src/server/serving/progress/thread.ts"),
+    ),
     KVNODE_SOURCE_HASH: JSON.stringify(sourceHash()),
     KVNODE_LUA_WASM: JSON.stringify(Buffer.from(luaModule()).toString("base64")),
   },

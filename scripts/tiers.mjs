@@ -35,12 +35,12 @@ export const LISTED = {
     // Each of these takes about ten seconds, with many nodes or much data.
     "playground/experiment.test.ts",
     "playground/stage.test.ts",
-    "unit/engine/repair.test.ts",
-    "unit/redis/discovery.test.ts",
-    "unit/redis/growth.test.ts",
-    "unit/replication/cache.test.ts",
-    "unit/replication/memory.test.ts",
-    "unit/storage/image.test.ts",
+    "unit/core/engine/repair.test.ts",
+    "unit/server/redis/discovery.test.ts",
+    "unit/server/redis/growth.test.ts",
+    "unit/core/replication/cache.test.ts",
+    "unit/core/replication/memory.test.ts",
+    "unit/core/storage/image.test.ts",
   ],
   long: [
     // These search random seeds for each injected bug that has no schedule.
@@ -48,8 +48,8 @@ export const LISTED = {
     // Long simulations, and searches over many states of a group.
     "simulation/simulator.test.ts",
     "simulation/weeks.test.ts",
-    "unit/cli/status-recovery.test.ts",
-    "unit/replication/stale-members.test.ts",
+    "unit/tools/cli/status-recovery.test.ts",
+    "unit/core/replication/stale-members.test.ts",
     // Installs, and deployments with systemd, HAProxy, Prometheus and Kubernetes.
     "package/install.test.ts",
     "deploy/",
@@ -121,9 +121,9 @@ export const EXTENDED = [
   "test/redis/collections/compare.test.ts",
   "test/redis/notifications.test.ts",
   "test/security/secret.test.ts",
-  "test/unit/entries/image.test.ts",
-  "test/unit/storage/cheap-check.test.ts",
-  "test/unit/storage/image.test.ts",
+  "test/unit/core/entries/image.test.ts",
+  "test/unit/core/storage/cheap-check.test.ts",
+  "test/unit/core/storage/image.test.ts",
   "test/upgrade/from-0.5.test.ts",
 ];
 

@@ -1,6 +1,6 @@
 /** The requests of `bench:cache`, and the exact LRU cache that sets the standard. */
-import { countWhile } from "../../src/base/arrays.ts";
-import { createStream } from "../../src/simulation/draw.ts";
+import { countWhile } from "#base/arrays.ts";
+import { createStream } from "#playground/simulation/draw.ts";
 
 export const PATTERNS = ["zipf", "scan", "shift", "failover"] as const;
 export type Pattern = (typeof PATTERNS)[number];

@@ -1,6 +1,6 @@
 /** Configures a running group and compares its nodes, using only the HTTP API. */
-import { durationMs, readDuration } from "../../src/base/duration.ts";
-import { compareDumps, type Differences, type Dump } from "../../src/cli/check/compare.ts";
+import { durationMs, readDuration } from "#base/duration.ts";
+import { compareDumps, type Differences, type Dump } from "#tools/cli/check/compare.ts";
 import { BenchError } from "../runner/bench-error.ts";
 
 /** The leader's key count, and how each follower differs from the leader. */

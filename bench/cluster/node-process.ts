@@ -1,9 +1,9 @@
 /** Starts kvnode processes and finds free ports for them. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { STOP_WITH_STDIN } from "../../src/cli/parent.ts";
-import { SETTINGS, settingNames } from "../../src/config/table.ts";
-import { RUNTIME_ENVIRONMENT } from "../../src/lab/cluster/runtime-environment.ts";
+import { SETTINGS, settingNames } from "#server/config/table.ts";
+import { STOP_WITH_STDIN } from "#tools/cli/parent.ts";
+import { RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import type { Processes } from "./processes.ts";
 

@@ -1,13 +1,13 @@
 /** Creates TLS certificates, a token and a peer secret for the nodes under test. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { issueCertificate } from "../../src/cli/certificates/issue.ts";
 import {
   createToken,
   formatTokenLine,
   hashOfToken,
   TOKENS_HEADING,
-} from "../../src/security/tokens-file.ts";
+} from "#server/security/tokens-file.ts";
+import { issueCertificate } from "#tools/cli/certificates/issue.ts";
 import { HOST } from "./node-process.ts";
 
 const WEEK_MS = 7 * 86_400_000;

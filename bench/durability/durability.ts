@@ -1,7 +1,7 @@
 /** `npm run bench:durability`: counts the acknowledged writes that survive killed nodes. */
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { nodeCommand } from "../cluster/node-process.ts";
 import { defineBenchmark } from "../runner/benchmark.ts";
 import { describeEnvironment } from "../runner/environment.ts";

@@ -5,7 +5,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Random, randomBelow } from "../../src/base/random.ts";
+import { type Random, randomBelow } from "#base/random.ts";
 import { Group } from "../cluster/group.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import {

@@ -1,6 +1,6 @@
 /** `npm run bench:guard`: checks whether the working tree is slower than another build. */
 import { rm } from "node:fs/promises";
-import { NotAllowed, parseTimeout } from "../../src/config/setting.ts";
+import { NotAllowed, parseTimeout } from "#server/config/setting.ts";
 import { createSecurity } from "../cluster/security.ts";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
 import {

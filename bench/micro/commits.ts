@@ -11,11 +11,11 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { bench, group, summary } from "mitata";
-import { blankRecord } from "../../src/api/group-record.ts";
-import type { Storage } from "../../src/api/storage.ts";
-import type { Entry } from "../../src/entries/entry.ts";
-import { createMemoryStorage } from "../../src/storage/memory.ts";
-import { openSqliteStorage } from "../../src/storage/sqlite.ts";
+import { blankRecord } from "#core/contracts/group-record.ts";
+import type { Storage } from "#core/contracts/storage.ts";
+import type { Entry } from "#core/entries/entry.ts";
+import { createMemoryStorage } from "#core/storage/memory.ts";
+import { openSqliteStorage } from "#core/storage/sqlite.ts";
 
 const KEYS = 10_000;
 const VALUE = JSON.stringify("x".repeat(100));

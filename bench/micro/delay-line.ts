@@ -1,9 +1,9 @@
 /** Measures the accuracy of the delay line for delays of 0.1–1 ms on an idle event loop. */
 
 import { quantileSorted } from "simple-statistics";
-import { DelayLine } from "../../src/replication/leader/delay-line.ts";
-import { systemClock } from "../../src/scheduling/system-clock.ts";
-import { sharpenSleeps } from "../../src/serving/timer-slack.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import { DelayLine } from "#core/replication/leader/delay-line.ts";
+import { sharpenSleeps } from "#server/serving/timer-slack.ts";
 
 const ITEMS = 5_000;
 const MIN_DELAY_MS = 0.1;

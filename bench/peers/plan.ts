@@ -1,5 +1,5 @@
 /** The rows of `bench:peers`, its options, and the points that they select. */
-import { NotAllowed } from "../../src/config/setting.ts";
+import { NotAllowed } from "#server/config/setting.ts";
 import {
   asIs,
   type Chosen,

@@ -1,5 +1,5 @@
 /** Kills and freezes a store's leader while queues run, and counts what became of their jobs. */
-import type { Random } from "../../src/base/random.ts";
+import type { Random } from "#base/random.ts";
 import { longestGapMs } from "../partitioned/failover.ts";
 import { Application, type Library } from "./application.ts";
 import type { Fault, Store } from "./store.ts";

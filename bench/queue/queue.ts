@@ -1,7 +1,7 @@
 /** `npm run bench:queue`: job queues through failovers, on kvnode and on Redis with Sentinel. */
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { succeeds } from "../../test/support/needs.ts";
 import { DelayingProxy } from "../cluster/delaying-proxy.ts";
 import { nodeCommand } from "../cluster/node-process.ts";

@@ -1,5 +1,5 @@
 /** Runs the planned steps against a cluster. */
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import type { Lab } from "../cluster/lab.ts";
 import type { Bench } from "../runner/bench.ts";
 import { BenchError } from "../runner/bench-error.ts";

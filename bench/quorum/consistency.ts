@@ -1,5 +1,5 @@
 /** The consistency check: do the followers hold the same data as the leader? */
-import { countDifferences } from "../../src/cli/check/compare.ts";
+import { countDifferences } from "#tools/cli/check/compare.ts";
 import type { Consistency, Lab } from "../cluster/lab.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { type Lag, quorumRows, type Results } from "./results.ts";

@@ -3,7 +3,7 @@
  *
  * With a time limit, a slow machine gets shorter runs and fewer of them, and a fast one more.
  */
-import type { Random } from "../../src/base/random.ts";
+import type { Random } from "#base/random.ts";
 import { shuffled } from "../runner/shuffled.ts";
 import { longDelaySetting, type Series, type Setting } from "./results.ts";
 import { meanLatencyMs } from "./theory.ts";

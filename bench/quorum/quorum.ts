@@ -1,8 +1,8 @@
 /** `npm run bench`: write latency by quorum, and whether the replicas match the leader. */
 import { join } from "node:path";
-import { FOLLOWERS_MAX, parseAddress, parseAddressList } from "../../src/config/address.ts";
-import { parseDelay } from "../../src/config/setting.ts";
-import { DELAY_MS_MAX } from "../../src/config/table.ts";
+import { FOLLOWERS_MAX, parseAddress, parseAddressList } from "#server/config/address.ts";
+import { parseDelay } from "#server/config/setting.ts";
+import { DELAY_MS_MAX } from "#server/config/table.ts";
 import { Group } from "../cluster/group.ts";
 import { Lab } from "../cluster/lab.ts";
 import { nodeCommand } from "../cluster/node-process.ts";

@@ -5,8 +5,8 @@
  * The exact moment of the follower's lookup is unknown, so the midpoint of the read's round trip
  * stands in for it.
  */
-import { randomBelow } from "../../src/base/random.ts";
-import { compareVersions, type Version } from "../../src/entries/version.ts";
+import { randomBelow } from "#base/random.ts";
+import { compareVersions, type Version } from "#core/entries/version.ts";
 import { Client } from "../load/client.ts";
 import { openAll, startSweep } from "../load/load.ts";
 import { toRequest } from "../load/request.ts";

@@ -1,5 +1,5 @@
 /** One run of writes: a closed loop of PUT requests, and the statistics of their responses. */
-import { type Random, randomBelow } from "../../src/base/random.ts";
+import { type Random, randomBelow } from "#base/random.ts";
 import { toTarget } from "../load/load.ts";
 import type { LoadRecord } from "../load/record.ts";
 import { toRequest } from "../load/request.ts";

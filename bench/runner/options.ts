@@ -4,7 +4,7 @@
  */
 import { tmpdir } from "node:os";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
-import { NotAllowed } from "../../src/config/setting.ts";
+import { NotAllowed } from "#server/config/setting.ts";
 import { BenchError, EXIT_USAGE } from "./bench-error.ts";
 
 export interface Choice<Value> {

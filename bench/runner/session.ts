@@ -2,8 +2,8 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { sum } from "simple-statistics";
-import type { Random } from "../../src/base/random.ts";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
+import type { Random } from "#base/random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { LoadProcess } from "../load/load-process.ts";
 import type { LoadResult, Route } from "../load/load-spec.ts";
 import type { LoadWatch } from "../load/run-load.ts";

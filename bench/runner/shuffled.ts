@@ -1,5 +1,5 @@
 /** A random order, so that drift in the machine's speed affects all cases equally. */
-import type { Random } from "../../src/base/random.ts";
+import type { Random } from "#base/random.ts";
 
 export function shuffled<Item>(items: readonly Item[], random: Random): Item[] {
   const keyed = items.map((item) => ({ item, key: random.next() }));

@@ -1,5 +1,5 @@
 /** A counter that is incremented over HTTP. Each increment is retried until it is acknowledged. */
-import { type Client, KvnodeError } from "../../src/client/connect.ts";
+import { type Client, KvnodeError } from "#tools/client/connect.ts";
 import { COUNTER_KEY } from "./keys.ts";
 import type { WorkloadHost } from "./workload-host.ts";
 

@@ -1,5 +1,5 @@
 /** A lock that several clients compete for over HTTP. Some holders never release it. */
-import { KvnodeError } from "../../src/client/connect.ts";
+import { KvnodeError } from "#tools/client/connect.ts";
 import { LOCK_KEY } from "./keys.ts";
 import type { WorkloadHost } from "./workload-host.ts";
 

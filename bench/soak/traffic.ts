@@ -1,5 +1,5 @@
 /** The clients of the long run. They use all active nodes, and check every reply. */
-import { type Client, connect } from "../../src/client/connect.ts";
+import { type Client, connect } from "#tools/client/connect.ts";
 import type { Group } from "../cluster/group.ts";
 import { count } from "../runner/words.ts";
 import type { KvnodeDeployment } from "../systems/kvnode.ts";

@@ -1,5 +1,5 @@
 /** What each workload of the long run needs from traffic.ts. */
-import type { Client } from "../../src/client/connect.ts";
+import type { Client } from "#tools/client/connect.ts";
 
 export interface WorkloadHost {
   /** The real duration of a simulated hour. */

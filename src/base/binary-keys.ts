@@ -1,7 +1,7 @@
 /**
  * Keys of any bytes, as strings. Valid UTF-8 is the text that it encodes, and any other byte is an
  * *escape*: a lone low surrogate, which no text contains. So every key has exactly one string, and
- * prefixes, delimiters and hash tags work on it as on text. See src/entries/DESIGN.md.
+ * prefixes, delimiters and hash tags work on it as on text. See src/core/entries/DESIGN.md.
  *
  * Bytes are passed as byte strings. The console uses this file too, so it imports nothing.
  */
@@ -15,7 +15,7 @@ export const FIRST_ESCAPE = 0xdc00;
 const ESCAPED_ZERO = "\udc80";
 /** The empty string itself is an internal key. */
 export const EMPTY_KEY = "\udc81";
-/** Precedes the size of a key that was cut off; see src/api/keys.ts. */
+/** Precedes the size of a key that was cut off; see src/core/contracts/keys.ts. */
 export const CUT_OFF = " \udc82";
 /** Appended to a prefix, this sorts after every key that starts with it. */
 export const PAST_ALL_KEYS = "\udcff";

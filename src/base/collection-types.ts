@@ -1,6 +1,7 @@
 /**
  * Everything that tells the types of collections apart, outside their Redis commands. It is plain
- * data, so the server, the CLI and the console all read it. See src/engine/DESIGN.md to add a type.
+ * data, so the server, the CLI and the console all read it. See src/core/engine/DESIGN.md to add a
+ * type.
  */
 import { count } from "./words.ts";
 

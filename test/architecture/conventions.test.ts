@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { RUNTIME_ENVIRONMENT } from "../../src/lab/cluster/runtime-environment.ts";
+import { RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 const COLUMNS = 100;
@@ -34,9 +34,9 @@ function withoutComments(text: string): string {
 }
 
 describe("project conventions", () => {
-  test("entries, api and replication use neither Math.random nor dynamic imports", () => {
-    const files = ["entries", "api", "links", "replication", "watching"].flatMap((dir) =>
-      filesIn(`src/${dir}`),
+  test("entries, contracts and replication use neither Math.random nor dynamic imports", () => {
+    const files = ["entries", "contracts", "links", "replication", "watching"].flatMap((dir) =>
+      filesIn(`src/core/${dir}`),
     );
     expect(files.length).toBeGreaterThan(50);
     expect(linesWhere(files, (line) => IMPURE.test(line), false)).toEqual([]);

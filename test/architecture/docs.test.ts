@@ -3,9 +3,9 @@
 import { describe, expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
+import { ERROR_STATUS } from "#base/errors.ts";
+import { EXIT_HELP } from "#base/exit-code.ts";
 import { settingsTable } from "../../scripts/doc-tables.ts";
-import { ERROR_STATUS } from "../../src/base/errors.ts";
-import { EXIT_HELP } from "../../src/base/exit-code.ts";
 import { commandLine } from "../support/command-line.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");

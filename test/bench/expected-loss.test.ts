@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { expectedLoss, isGuaranteed, type LossModel } from "../../bench/durability/theory.ts";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 
 const MODEL: LossModel = { followers: 5, writesPerSecond: 1_000, minDelayMs: 20, maxDelayMs: 200 };
 

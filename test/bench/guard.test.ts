@@ -1,10 +1,10 @@
 import { describe, expect, test } from "bun:test";
+import type { Random } from "#base/random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { judgeRatios } from "../../bench/guard/ratio.ts";
 import { analyze } from "../../bench/guard/verdicts.ts";
 import { toSeries } from "../../bench/runner/samples.ts";
 import { studentT } from "../../bench/runner/student.ts";
-import type { Random } from "../../src/base/random.ts";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { sampleOf } from "./samples.ts";
 
 describe("Student's t matches published tables", () => {

@@ -1,5 +1,6 @@
 /** The pure parts of `bench:partitioned`. */
 import { describe, expect, test } from "bun:test";
+import { Candidates, partitionOf } from "#core/contracts/placement.ts";
 import { targetFor } from "../../bench/load/workload.ts";
 import { clusterCases } from "../../bench/partitioned/cases.ts";
 import {
@@ -17,7 +18,6 @@ import { KeySource } from "../../bench/partitioned/partition-writers.ts";
 import { partitioned } from "../../bench/partitioned/partitioned.ts";
 import { slicesOf } from "../../bench/partitioned/rebalance.ts";
 import { emptyResults } from "../../bench/runner/report.ts";
-import { Candidates, partitionOf } from "../../src/api/placement.ts";
 
 const PARTITIONS = 16;
 

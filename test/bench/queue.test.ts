@@ -1,9 +1,9 @@
 /** The failover experiment of `bench:queue`: its counting, and faults of a real leader. */
 import { expect, test } from "bun:test";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { PYTHON } from "../../bench/queue/application.ts";
 import { runExperiment, toRounds } from "../../bench/queue/experiment.ts";
 import { startKvnodeStore } from "../../bench/queue/kvnode-store.ts";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { has, succeeds } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 

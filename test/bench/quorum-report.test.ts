@@ -1,12 +1,12 @@
 /** The report of `npm run bench` must be true for any run, not only for the expected one. */
 
 import { expect, test } from "bun:test";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { explainLatency, explainQueueing } from "../../bench/quorum/explain-latency.ts";
 import { estimateChange, sideOf } from "../../bench/quorum/noise.ts";
 import type { Run } from "../../bench/quorum/results.ts";
 import { summaryMarkdown } from "../../bench/quorum/summary.ts";
 import { terminalReport } from "../../bench/quorum/terminal.ts";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { at, results, run } from "../support/quorum-results.ts";
 
 const TIMED_OUT = { failures: 3, failureKinds: new Map([["504 quorum_timeout", 3]]) };

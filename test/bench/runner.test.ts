@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { stringify } from "csv-stringify/sync";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { plotsOf } from "../../bench/growth/growth.ts";
 import { analyze } from "../../bench/peers/analysis.ts";
 import { peers } from "../../bench/peers/peers.ts";
@@ -8,7 +9,6 @@ import { bytesPerKey } from "../../bench/runner/memory.ts";
 import { emptyResults, toReport } from "../../bench/runner/report.ts";
 import { readSamples, spreadOf, toRows, toSeries } from "../../bench/runner/samples.ts";
 import { planRounds } from "../../bench/runner/session.ts";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { sampleOf } from "./samples.ts";
 
 const ours = (round: number, perSecond: number) =>

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { stringify } from "csv-stringify/sync";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { latencyRows, runRows, seriesRows } from "../../bench/quorum/csv.ts";
 import { planSteps, type WriteStep } from "../../bench/quorum/plan.ts";
 import { extentOf, quorum } from "../../bench/quorum/quorum.ts";
@@ -7,7 +8,6 @@ import { quorumRows } from "../../bench/quorum/results.ts";
 import { binStaleReads } from "../../bench/quorum/stale-share.ts";
 import { meanLatencyMs } from "../../bench/quorum/theory.ts";
 import type { Rows } from "../../bench/runner/tables.ts";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { results, run, SETTING } from "../support/quorum-results.ts";
 
 function csv(rows: Rows): string {

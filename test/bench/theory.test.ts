@@ -1,7 +1,7 @@
 /** Compares the formulas with sampled random delays. */
 import { describe, expect, test } from "bun:test";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { latencyShareBy, meanLatencyMs, staleShare } from "../../bench/quorum/theory.ts";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 
 const ROUNDS = 60_000;
 /** Four standard errors of a share of one half. */

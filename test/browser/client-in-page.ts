@@ -1,4 +1,4 @@
 /** Exposes the client to the page as the global `connect`. */
-import { connect } from "../../src/client/connect.ts";
+import { connect } from "#tools/client/connect.ts";
 
 Object.assign(globalThis, { connect });

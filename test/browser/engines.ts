@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { bundleForBrowser } from "../../src/playground/build/bundle.ts";
+import { bundleForBrowser } from "#playground/build/bundle.ts";
 import { hasBrowser, newWindow, startBrowser } from "../support/browser.ts";
 import { freePort } from "../support/free-port.ts";
 import { has } from "../support/needs.ts";

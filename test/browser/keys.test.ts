@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { RedisClient } from "bun";
 import type { Locator, Page } from "playwright-core";
-import { pathOfKey } from "../../src/console/keys/paths.ts";
-import { hrefOf, type RouteParameters } from "../../src/console/shell/route.ts";
+import { pathOfKey } from "#server/console/keys/paths.ts";
+import { hrefOf, type RouteParameters } from "#server/console/shell/route.ts";
 import { hasBrowser } from "../support/browser.ts";
 import { call } from "../support/call.ts";
 import {

@@ -1,7 +1,7 @@
 /** The Lab view of a group in real use: it asks first, and its changes are temporary. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
-import { REVERT_AFTER_SECONDS } from "../../src/console/lab/quorum/leader-settings.ts";
+import { REVERT_AFTER_SECONDS } from "#server/console/lab/quorum/leader-settings.ts";
 import { hasBrowser } from "../support/browser.ts";
 import {
   answerDialog,

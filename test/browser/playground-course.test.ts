@@ -1,7 +1,7 @@
 /** The playground's course in Chromium, played by clicks. */
 import { describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
-import { CHALLENGES } from "../../src/playground/challenges/course.ts";
+import { CHALLENGES } from "#playground/course/challenges/course.ts";
 import { RIGHT_REPAIRS } from "../playground/right-repairs.ts";
 import { hasBrowser } from "../support/browser.ts";
 import { cardOf, consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";

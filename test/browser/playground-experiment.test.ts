@@ -1,8 +1,8 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { gzippedPlayground } from "../../src/http/pages/playground-file.ts";
-import { Experiment } from "../../src/playground/experiment.ts";
+import { Experiment } from "#playground/course/experiment.ts";
+import { gzippedPlayground } from "#server/http/pages/playground-file.ts";
 import { hasBrowser } from "../support/browser.ts";
 import { consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
 import { buttonOf } from "../support/playground.ts";

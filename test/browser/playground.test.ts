@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { gzippedPlayground } from "../../src/http/pages/playground-file.ts";
+import { gzippedPlayground } from "#server/http/pages/playground-file.ts";
 import { run } from "../playground/random-moves.ts";
 import { hasBrowser } from "../support/browser.ts";
 import { consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { lowerAsync } from "../../src/playground/build/lower-async.ts";
+import { lowerAsync } from "#playground/build/lower-async.ts";
 import { ENGINES, hasEngine, runIn } from "./engines.ts";
 import { run } from "./shim-cases.ts";
 

@@ -1,6 +1,6 @@
 /** The client finds the leader, also after the leader is killed and another node is promoted. */
 import { describe, expect, test } from "bun:test";
-import { connect } from "../../src/client/connect.ts";
+import { connect } from "#tools/client/connect.ts";
 import { call } from "../support/call.ts";
 import { errorOf } from "../support/client-error.ts";
 import { startHttpGroup } from "../support/http-group.ts";

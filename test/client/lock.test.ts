@@ -1,6 +1,6 @@
 /** Tests locks against a real group. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { connect } from "../../src/client/connect.ts";
+import { connect } from "#tools/client/connect.ts";
 import { errorOf } from "../support/client-error.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 import { waitUntil } from "../support/wait-until.ts";

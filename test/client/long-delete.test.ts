@@ -1,7 +1,7 @@
 /** How the client and the CLI read a prefix delete that is long, fails or is not supported. */
 import { expect, test } from "bun:test";
-import { EXIT } from "../../src/base/exit-code.ts";
-import { connect } from "../../src/client/connect.ts";
+import { EXIT } from "#base/exit-code.ts";
+import { connect } from "#tools/client/connect.ts";
 import { errorOf } from "../support/client-error.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
 import { startScriptedNode } from "../support/scripted-node.ts";

@@ -1,6 +1,6 @@
 /** How the client handles lost responses and delayed requests. */
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
-import { connect } from "../../src/client/connect.ts";
+import { connect } from "#tools/client/connect.ts";
 import { errorOf } from "../support/client-error.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 import { type LosingProxy, startLosingProxy } from "../support/losing-proxy.ts";

@@ -5,8 +5,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { connect } from "#tools/client/connect.ts";
 import { buildClient, CLIENT_MANIFEST } from "../../scripts/client.ts";
-import { connect } from "../../src/client/connect.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 import { endProcesses, startKvnode } from "../support/kvnode-process.ts";
 import { startLosingProxy } from "../support/losing-proxy.ts";

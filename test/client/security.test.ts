@@ -2,7 +2,7 @@
 import { afterAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "../../src/client/connect.ts";
+import { connect } from "#tools/client/connect.ts";
 import { errorOf } from "../support/client-error.ts";
 import { Credentials } from "../support/credentials.ts";
 import { GuardedNodes } from "../support/guarded-nodes.ts";
@@ -34,7 +34,7 @@ const at = {
   mutual: mutual.url,
   controller: controller.url,
 };
-const entrypoints = [join(import.meta.dir, "../../src/client/connect.ts")];
+const entrypoints = [join(import.meta.dir, "../../src/tools/client/connect.ts")];
 const { outputs } = await Bun.build({ entrypoints, target: "browser" });
 writeFileSync(CLIENT, await outputs[0]!.text());
 afterAll(() => stack.disposeAsync());

@@ -4,7 +4,7 @@
  */
 import { afterAll, expect, test } from "bun:test";
 import { runInNewContext } from "node:vm";
-import { connect } from "../../src/client/connect.ts";
+import { connect } from "#tools/client/connect.ts";
 import { errorOf } from "../support/client-error.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 import { startLosingProxy } from "../support/losing-proxy.ts";

@@ -1,9 +1,9 @@
 /** Tests `watch` against real groups. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { connect, type WatchEvent } from "../../src/client/connect.ts";
-import { SILENCE_MS } from "../../src/client/event-stream.ts";
-import { Nodes } from "../../src/client/nodes.ts";
-import { watchKeys } from "../../src/client/watch.ts";
+import { connect, type WatchEvent } from "#tools/client/connect.ts";
+import { SILENCE_MS } from "#tools/client/event-stream.ts";
+import { Nodes } from "#tools/client/nodes.ts";
+import { watchKeys } from "#tools/client/watch.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 import { startHttpWorkers } from "../support/http-workers.ts";
 import { serveLocally } from "../support/local-server.ts";

@@ -1,6 +1,6 @@
 /** Checks that an accepted write stored its key and value exactly as they were sent. */
 import { gunzipSync } from "node:zlib";
-import { pathOfKey } from "../../src/http/request/path.ts";
+import { pathOfKey } from "#server/http/request/path.ts";
 import type { RequestCase } from "./arbitrary-requests.ts";
 import type { RawAnswer } from "./raw-answers.ts";
 

@@ -4,10 +4,10 @@
  * everything that one link delivers, in any order.
  */
 import fc from "fast-check";
-import type { GroupIdentity } from "../../src/api/group-record.ts";
-import type { PeerMessage } from "../../src/api/messages.ts";
-import { QUORUM_KEY } from "../../src/entries/quorum-entry.ts";
-import { FrameEncoder } from "../../src/transport/frames.ts";
+import type { GroupIdentity } from "#core/contracts/group-record.ts";
+import type { PeerMessage } from "#core/contracts/messages.ts";
+import { QUORUM_KEY } from "#core/entries/quorum-entry.ts";
+import { FrameEncoder } from "#server/transport/frames.ts";
 import { arbitraryMessage, arbitraryMessageOf } from "../support/arbitrary-messages.ts";
 import { OPCODE, type WireFrame } from "./web-socket-bytes.ts";
 

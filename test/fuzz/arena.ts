@@ -8,7 +8,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { pathOfKey } from "../../src/http/request/path.ts";
+import { pathOfKey } from "#server/http/request/path.ts";
 import { freePorts } from "../support/free-port.ts";
 import {
   endProcesses,

@@ -3,9 +3,9 @@
  * leader connects to. `drain` waits until the node has processed what was sent.
  */
 import { connect, type Socket } from "node:net";
-import type { PeerMessage } from "../../src/api/messages.ts";
-import { unbundleFrames } from "../../src/transport/frame-bundle.ts";
-import { decodeFrame } from "../../src/transport/frames.ts";
+import type { PeerMessage } from "#core/contracts/messages.ts";
+import { unbundleFrames } from "#server/transport/frame-bundle.ts";
+import { decodeFrame } from "#server/transport/frames.ts";
 import {
   frameBytes,
   OPCODE,

@@ -1,8 +1,8 @@
 /** Any value of a setting is either accepted, or refused in one line that names the setting. */
 import fc from "fast-check";
-import { type ReadSettings, readSettings } from "../../src/config/read-settings.ts";
-import { SettingError } from "../../src/config/setting.ts";
-import { SETTINGS, settingNames } from "../../src/config/table.ts";
+import { type ReadSettings, readSettings } from "#server/config/read-settings.ts";
+import { SettingError } from "#server/config/setting.ts";
+import { SETTINGS, settingNames } from "#server/config/table.ts";
 
 /** Environment variables and their values. */
 export type Texts = Readonly<Record<string, string>>;

@@ -1,7 +1,7 @@
 /** `GET /backup` is consistent as of one moment, even while clients write. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
-import { PROXIED_HEADER } from "../../src/http/forwarding/proxy.ts";
+import { PROXIED_HEADER } from "#server/http/forwarding/proxy.ts";
 import { call } from "../support/call.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 import { startHttpWorkers } from "../support/http-workers.ts";

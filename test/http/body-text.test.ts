@@ -1,8 +1,8 @@
 /** Extracting the value from a request body, which nearly every write does. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { KvError } from "../../src/base/errors.ts";
-import { checkValue, onlyFields, parseFields, valueOfBody } from "../../src/http/request/body.ts";
+import { KvError } from "#base/errors.ts";
+import { checkValue, onlyFields, parseFields, valueOfBody } from "#server/http/request/body.ts";
 import { forAll } from "../support/for-all.ts";
 import { cases } from "../support/tier.ts";
 

@@ -1,7 +1,7 @@
 /** The controller's HTTP API, with a real server, a real store and scripted workers. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
-import { MemoryControllerStore } from "../../src/simulation/memory-controller-store.ts";
-import { openControllerStore } from "../../src/storage/sqlite-controller.ts";
+import { openControllerStore } from "#core/storage/sqlite-controller.ts";
+import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
 import { call } from "../support/call.ts";
 import { expectAnswer } from "../support/expect-outcome.ts";
 import { FailingStore } from "../support/failing-store.ts";

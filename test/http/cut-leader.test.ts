@@ -1,7 +1,7 @@
 /** On a leader that was just cut off, every failed write reports its outcome. */
 import { beforeEach, describe, expect, test } from "bun:test";
-import { createApp } from "../../src/http/app.ts";
-import { silentLogger } from "../../src/logging/log.ts";
+import { silentLogger } from "#base/logging/log.ts";
+import { createApp } from "#server/http/app.ts";
 import { type MemoryCluster, startMemoryCluster } from "../support/memory-cluster.ts";
 
 let group: MemoryCluster;

@@ -1,11 +1,11 @@
 /** `?db=` in a group and in a partitioned cluster. Each test has its own databases. */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { fetchDigest, findDifferences } from "../../src/cli/check/compare.ts";
-import { NodeClient } from "../../src/cli/nodes/node-client.ts";
-import { BackupCheck } from "../../src/cli/transfer/backup-format.ts";
-import { connect } from "../../src/client/connect.ts";
-import { storedKey } from "../../src/entries/databases.ts";
+import { storedKey } from "#core/entries/databases.ts";
+import { fetchDigest, findDifferences } from "#tools/cli/check/compare.ts";
+import { NodeClient } from "#tools/cli/nodes/node-client.ts";
+import { BackupCheck } from "#tools/cli/transfer/backup-format.ts";
+import { connect } from "#tools/client/connect.ts";
 import { call } from "../support/call.ts";
 import { EventReader, type ServerEvent } from "../support/event-stream.ts";
 import { startHttpGroup } from "../support/http-group.ts";

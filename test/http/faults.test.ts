@@ -1,9 +1,9 @@
 /** Internal errors, provoked with a deliberately faulty service. */
 import { describe, expect, test } from "bun:test";
 import { resolve } from "node:path";
-import type { KvService } from "../../src/api/service.ts";
-import { createApp } from "../../src/http/app.ts";
-import { type LogFields, silentLogger } from "../../src/logging/log.ts";
+import { type LogFields, silentLogger } from "#base/logging/log.ts";
+import type { KvService } from "#core/contracts/service.ts";
+import { createApp } from "#server/http/app.ts";
 
 const SECRET = "a detail that is nobody's business";
 
@@ -37,9 +37,9 @@ describe("an unexpected error", () => {
 describe("a violated invariant", () => {
   test("becomes an uncaught exception, not just an error response", async () => {
     const program = `
-      import { silentLogger } from "./src/logging/log.ts";
+      import { silentLogger } from "./src/base/logging/log.ts";
       import { invariant } from "./src/base/invariant.ts";
-      import { createApp } from "./src/http/app.ts";
+      import { createApp } from "./src/server/http/app.ts";
       const service = { nodeId: "broken", digest: () => invariant(false, "one is one") };
       const app = createApp({
         service, logger: silentLogger, version: "0",

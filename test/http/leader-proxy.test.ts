@@ -1,6 +1,6 @@
 /** `/via/leader/kv/{key}`, which a follower's page uses to write, tested on real nodes. */
 import { afterAll, expect, test } from "bun:test";
-import { pathOfKey } from "../../src/console/keys/paths.ts";
+import { pathOfKey } from "#server/console/keys/paths.ts";
 import { call } from "../support/call.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 

@@ -1,9 +1,9 @@
 /** The routes under `/members`, on a real group without automatic failover. */
 import { afterAll, describe, expect, test } from "bun:test";
-import type { MemberStatus } from "../../src/api/members.ts";
-import { refusal } from "../../src/base/errors.ts";
-import { createMemberForwarding } from "../../src/http/forwarding/member-forwarding.ts";
-import type { HttpParts } from "../../src/http/parts.ts";
+import { refusal } from "#base/errors.ts";
+import type { MemberStatus } from "#core/contracts/members.ts";
+import { createMemberForwarding } from "#server/http/forwarding/member-forwarding.ts";
+import type { HttpParts } from "#server/http/parts.ts";
 import { call } from "../support/call.ts";
 import { freePort } from "../support/free-port.ts";
 import { type HttpNode, startHttpGroup, startHttpNode } from "../support/http-group.ts";

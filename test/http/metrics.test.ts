@@ -2,14 +2,14 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { Histogram, Registry } from "prom-client";
-import type { NodeCounters } from "../../src/api/service.ts";
-import type { NodeStatus } from "../../src/api/status.ts";
-import { StorageError } from "../../src/api/storage.ts";
-import { statusFields } from "../../src/http/admin/status.ts";
-import { DurationHistogram } from "../../src/http/metrics/duration-histogram.ts";
-import { Metrics } from "../../src/http/metrics/metrics.ts";
-import { invalidRequest } from "../../src/http/request/body.ts";
-import { createMemoryStorage } from "../../src/storage/memory.ts";
+import type { NodeCounters } from "#core/contracts/service.ts";
+import type { NodeStatus } from "#core/contracts/status.ts";
+import { StorageError } from "#core/contracts/storage.ts";
+import { createMemoryStorage } from "#core/storage/memory.ts";
+import { statusFields } from "#server/http/admin/status.ts";
+import { DurationHistogram } from "#server/http/metrics/duration-histogram.ts";
+import { Metrics } from "#server/http/metrics/metrics.ts";
+import { invalidRequest } from "#server/http/request/body.ts";
 import { call } from "../support/call.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 

@@ -1,7 +1,7 @@
 /** Preconditions, batches, retries and read-your-writes in a partitioned cluster. */
 import { afterAll, describe, expect, spyOn, test } from "bun:test";
-import { FrameError } from "../../src/base/codec.ts";
-import { ANSWER } from "../../src/engine/wire.ts";
+import { FrameError } from "#base/codec.ts";
+import { ANSWER } from "#core/engine/wire.ts";
 import { call } from "../support/call.ts";
 import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
 

@@ -1,7 +1,7 @@
 /** The warnings in a follower's responses while it has no contact with a leader. */
 import { expect, test } from "bun:test";
-import { createApp } from "../../src/http/app.ts";
-import { silentLogger } from "../../src/logging/log.ts";
+import { silentLogger } from "#base/logging/log.ts";
+import { createApp } from "#server/http/app.ts";
 import { startWithKey } from "../support/memory-cluster.ts";
 
 const SETTINGS = { maxValueBytes: 1024, pendingBytes: 1024, forwardTimeoutMs: 1_000, version: "1" };

@@ -1,8 +1,8 @@
 /** Streamed responses, as seen by the client and by the data source. */
 
 import { afterAll, beforeEach, expect, test } from "bun:test";
-import { streamMembers } from "../../src/http/response/stream.ts";
-import { systemClock } from "../../src/scheduling/system-clock.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import { streamMembers } from "#server/http/response/stream.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const VALUE = "x".repeat(1_000);

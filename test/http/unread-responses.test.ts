@@ -3,13 +3,13 @@
 import { afterAll, expect, mock, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
-import type { WatchEvent } from "../../src/api/watch.ts";
-import { jsonText } from "../../src/http/response/answers.ts";
-import { PATIENCE, ResponseMemory } from "../../src/http/response/response-memory.ts";
-import { streamOf } from "../../src/http/watch/watch-stream.ts";
-import { createBudgets } from "../../src/memory/budgets.ts";
-import { systemClock } from "../../src/scheduling/system-clock.ts";
-import { VirtualClock } from "../../src/simulation/virtual-clock.ts";
+import { createBudgets } from "#base/memory/budgets.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import type { WatchEvent } from "#core/contracts/watch.ts";
+import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
+import { jsonText } from "#server/http/response/answers.ts";
+import { PATIENCE, ResponseMemory } from "#server/http/response/response-memory.ts";
+import { streamOf } from "#server/http/watch/watch-stream.ts";
 import { call } from "../support/call.ts";
 import { MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
 

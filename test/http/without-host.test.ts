@@ -1,8 +1,8 @@
 /** HTTP/1.0 requests have no Host header. Simple health checks still send them. */
 import { expect, test } from "bun:test";
-import { Connections } from "../../src/http/connections.ts";
-import { listen } from "../../src/http/server/server.ts";
-import { silentLogger } from "../../src/logging/log.ts";
+import { silentLogger } from "#base/logging/log.ts";
+import { Connections } from "#server/http/connections.ts";
+import { listen } from "#server/http/server/server.ts";
 import { call } from "../support/call.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 import { sendRaw, statusOf } from "../support/raw-http.ts";

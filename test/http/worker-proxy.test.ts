@@ -1,6 +1,6 @@
 /** `/via/{worker}/…`: the controller's proxy to registered workers. */
 import { afterAll, describe, expect, spyOn, test } from "bun:test";
-import { MemoryControllerStore } from "../../src/simulation/memory-controller-store.ts";
+import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
 import { call } from "../support/call.ts";
 import { expectAnswer } from "../support/expect-outcome.ts";
 import { freePort } from "../support/free-port.ts";

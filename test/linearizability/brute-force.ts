@@ -2,7 +2,7 @@
  * A brute-force reference for the checker. It tries every order of a register's operations, with
  * and without each indeterminate one, so it suits only short histories.
  */
-import { byKey, type Operation } from "../../src/lab/linearizability/history.ts";
+import { byKey, type Operation } from "#tools/lab/linearizability/history.ts";
 
 /** Whether some order explains each key's operations. */
 export function isLinearizableByBruteForce(history: readonly Operation[]): boolean {

@@ -1,10 +1,10 @@
 /** Tests the checker on known histories, against the brute-force reference, and for speed. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { randomBelow } from "../../src/base/random.ts";
-import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
-import type { Operation, OperationOutcome } from "../../src/lab/linearizability/history.ts";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
+import { randomBelow } from "#base/random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
+import { checkLinearizable } from "#tools/lab/linearizability/check.ts";
+import type { Operation, OperationOutcome } from "#tools/lab/linearizability/history.ts";
 import { cases } from "../support/tier.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { simulateRegister } from "./simulate-register.ts";

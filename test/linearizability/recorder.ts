@@ -4,12 +4,13 @@
  *
  * A request is never retried, because a late copy of a lost write would be a second write.
  */
+
+import { type Random, randomBelow } from "#base/random.ts";
+import type { Operation } from "#tools/lab/linearizability/history.ts";
+import { type Question, toOperation } from "#tools/lab/linearizability/http-operation.ts";
 import { Connection } from "../../bench/load/connection.ts";
 import type { RequestResult } from "../../bench/load/protocol.ts";
 import { toRequest } from "../../bench/load/request.ts";
-import { type Random, randomBelow } from "../../src/base/random.ts";
-import type { Operation } from "../../src/lab/linearizability/history.ts";
-import { type Question, toOperation } from "../../src/lab/linearizability/http-operation.ts";
 
 export interface RecorderOptions {
   /** Returns the URL of the node for the next operation, such as `http://127.0.0.1:5000`. */

@@ -2,8 +2,8 @@
  * Generates the history of a correct register. Each operation takes effect at one point between its
  * request and its response; an indeterminate one at any point after its request, or never.
  */
-import { type Random, randomBelow } from "../../src/base/random.ts";
-import type { Operation, OperationOutcome } from "../../src/lab/linearizability/history.ts";
+import { type Random, randomBelow } from "#base/random.ts";
+import type { Operation, OperationOutcome } from "#tools/lab/linearizability/history.ts";
 
 export interface SimulationOptions {
   readonly random: Random;

@@ -1,8 +1,8 @@
 /** Tests the general checker against the brute-force reference, and on two keys. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { counts, endOf, type Operation } from "../../src/lab/linearizability/history.ts";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
+import { counts, endOf, type Operation } from "#tools/lab/linearizability/history.ts";
 import { forAll } from "../support/for-all.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { simulateRegister } from "./simulate-register.ts";

@@ -1,8 +1,8 @@
 /** Inspects the bytes of the executable. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { gzippedPlayground } from "../../src/http/pages/playground-file.ts";
-import { INJECTED_BUGS } from "../../src/simulation/injected-bugs.ts";
+import { INJECTED_BUGS } from "#playground/simulation/injected-bugs.ts";
+import { gzippedPlayground } from "#server/http/pages/playground-file.ts";
 
 const EXECUTABLE = process.env.KVNODE_BINARY ?? "";
 

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "bun:test";
-import { isSolved, isTooLate, tryRepair } from "../../src/playground/challenges/attempt.ts";
-import type { Challenge, Choice } from "../../src/playground/challenges/challenge.ts";
-import { CHALLENGES } from "../../src/playground/challenges/course.ts";
-import { movesOf } from "../../src/playground/moves.ts";
-import { Session } from "../../src/playground/session.ts";
-import { runAtOnce } from "../../src/scheduling/time-slice.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import { isSolved, isTooLate, tryRepair } from "#playground/course/challenges/attempt.ts";
+import type { Challenge, Choice } from "#playground/course/challenges/challenge.ts";
+import { CHALLENGES } from "#playground/course/challenges/course.ts";
+import { movesOf } from "#playground/course/moves.ts";
+import { Session } from "#playground/course/session.ts";
 import { byTier, FULL_SUITE, LONG_SUITE } from "../support/tier.ts";
 import { IDEAS, type Idea, logOf } from "./ideas.ts";
 import { OTHER_SOLUTIONS } from "./other-solutions.ts";

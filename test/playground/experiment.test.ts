@@ -4,7 +4,7 @@ import {
   Experiment,
   fieldsOf,
   parseDelays,
-} from "../../src/playground/experiment.ts";
+} from "#playground/course/experiment.ts";
 
 test.each([
   [0.1, 1, 0],

@@ -1,16 +1,16 @@
 /** The page predicts a message's fate before it arrives. This watches what the real code does. */
 import { spyOn } from "bun:test";
-import type { GroupMessage } from "../../src/api/messages.ts";
-import { generationOf } from "../../src/entries/epoch.ts";
-import { Session } from "../../src/playground/session.ts";
-import type { Settings, SteeredWorld } from "../../src/playground/steered-world.ts";
-import { type Fate, sentenceOf } from "../../src/playground/timeline.ts";
-import type { Flight } from "../../src/playground/traffic.ts";
-import { Candidate } from "../../src/replication/election/candidate.ts";
-import { PreVote } from "../../src/replication/election/pre-vote.ts";
-import { VoteCount } from "../../src/replication/election/vote-count.ts";
-import { GroupFollower } from "../../src/replication/follower/group-follower.ts";
-import type { Group } from "../../src/replication/group.ts";
+import type { GroupMessage } from "#core/contracts/messages.ts";
+import { generationOf } from "#core/entries/epoch.ts";
+import { Candidate } from "#core/replication/election/candidate.ts";
+import { PreVote } from "#core/replication/election/pre-vote.ts";
+import { VoteCount } from "#core/replication/election/vote-count.ts";
+import { GroupFollower } from "#core/replication/follower/group-follower.ts";
+import type { Group } from "#core/replication/group.ts";
+import { Session } from "#playground/course/session.ts";
+import type { Settings, SteeredWorld } from "#playground/course/steered-world.ts";
+import { type Fate, sentenceOf } from "#playground/course/timeline.ts";
+import type { Flight } from "#playground/course/traffic.ts";
 
 /** These ask for nothing. */
 const NOTICES = ["positions", "level", "leave"];

@@ -2,7 +2,7 @@
  * What each challenge is meant to teach. Goals look at the clients' history and the lights, so
  * these look at other evidence: the messages, the moves and what the nodes store.
  */
-import type { Session } from "../../src/playground/session.ts";
+import type { Session } from "#playground/course/session.ts";
 
 export interface Idea {
   /** The number of moves in the shortest solution, if it is at most four. */

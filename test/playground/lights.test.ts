@@ -1,12 +1,12 @@
 import { describe, expect, test } from "bun:test";
-import { CLUSTER } from "../../src/playground/cluster.ts";
-import { findNoOrder, type LightName } from "../../src/playground/lights.ts";
-import { gameOf, movesUpTo } from "../../src/playground/link.ts";
-import { movesOf } from "../../src/playground/moves.ts";
-import { Session } from "../../src/playground/session.ts";
-import { THREE } from "../../src/playground/steered-world.ts";
-import { STORIES } from "../../src/playground/stories/stories.ts";
-import { createStream, pick } from "../../src/simulation/draw.ts";
+import { CLUSTER } from "#playground/course/cluster.ts";
+import { findNoOrder, type LightName } from "#playground/course/lights.ts";
+import { gameOf, movesUpTo } from "#playground/course/link.ts";
+import { movesOf } from "#playground/course/moves.ts";
+import { Session } from "#playground/course/session.ts";
+import { THREE } from "#playground/course/steered-world.ts";
+import { STORIES } from "#playground/course/stories/stories.ts";
+import { createStream, pick } from "#playground/simulation/draw.ts";
 import { byTier, FULL_SUITE, LONG_SUITE } from "../support/tier.ts";
 
 const brokenIn = ({ findings }: Session) =>

@@ -1,10 +1,10 @@
 /** Sessions of random moves. This file also runs in browsers. */
-import { CLUSTER } from "../../src/playground/cluster.ts";
-import { BUGS, movesUpTo } from "../../src/playground/link.ts";
-import type { MoveName } from "../../src/playground/moves.ts";
-import { Session } from "../../src/playground/session.ts";
-import { STORIES } from "../../src/playground/stories/stories.ts";
-import { between, chance, createStream, pick } from "../../src/simulation/draw.ts";
+import { CLUSTER } from "#playground/course/cluster.ts";
+import { BUGS, movesUpTo } from "#playground/course/link.ts";
+import type { MoveName } from "#playground/course/moves.ts";
+import { Session } from "#playground/course/session.ts";
+import { STORIES } from "#playground/course/stories/stories.ts";
+import { between, chance, createStream, pick } from "#playground/simulation/draw.ts";
 
 const LEVELS = "local atleast linearizable";
 const ON_NODES = "crash restart restart erase freeze resume resume isolate reconnect promote force";

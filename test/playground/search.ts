@@ -1,11 +1,11 @@
 /** Finds the solutions of a challenge among the moves that its page offers. */
-import { allows, isSolved } from "../../src/playground/challenges/attempt.ts";
-import type { Challenge } from "../../src/playground/challenges/challenge.ts";
-import { openingOf } from "../../src/playground/challenges/course.ts";
-import { isMove, movesOf } from "../../src/playground/moves.ts";
-import { isBusy } from "../../src/playground/pacing.ts";
-import { Session } from "../../src/playground/session.ts";
-import { chance, createStream, pick } from "../../src/simulation/draw.ts";
+import { allows, isSolved } from "#playground/course/challenges/attempt.ts";
+import type { Challenge } from "#playground/course/challenges/challenge.ts";
+import { openingOf } from "#playground/course/challenges/course.ts";
+import { isMove, movesOf } from "#playground/course/moves.ts";
+import { isBusy } from "#playground/course/pacing.ts";
+import { Session } from "#playground/course/session.ts";
+import { chance, createStream, pick } from "#playground/simulation/draw.ts";
 
 export function attempt(challenge: Challenge, moves: readonly string[]): Session {
   return new Session(challenge.settings, [...openingOf(challenge), ...moves]);

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "bun:test";
-import { CLUSTER } from "../../src/playground/cluster.ts";
-import { findNoOrder } from "../../src/playground/lights.ts";
-import { BadLink, fragmentOf, gameOf } from "../../src/playground/link.ts";
-import { isMove, movesOf } from "../../src/playground/moves.ts";
-import { MOVES_MAX, Session } from "../../src/playground/session.ts";
-import { type Settings, THREE } from "../../src/playground/steered-world.ts";
+import { CLUSTER } from "#playground/course/cluster.ts";
+import { findNoOrder } from "#playground/course/lights.ts";
+import { BadLink, fragmentOf, gameOf } from "#playground/course/link.ts";
+import { isMove, movesOf } from "#playground/course/moves.ts";
+import { MOVES_MAX, Session } from "#playground/course/session.ts";
+import { type Settings, THREE } from "#playground/course/steered-world.ts";
 import { byTier, LONG_SUITE } from "../support/tier.ts";
 import { playClusterRandomly, playRandomly } from "./random-moves.ts";
 

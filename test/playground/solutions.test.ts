@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
-import type { Challenge } from "../../src/playground/challenges/challenge.ts";
-import { CHALLENGES } from "../../src/playground/challenges/course.ts";
-import { BadLink, gameOf } from "../../src/playground/link.ts";
-import { handInOf, readHandIn, verdictOf } from "../../src/playground/solutions.ts";
-import { runAtOnce } from "../../src/scheduling/time-slice.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import type { Challenge } from "#playground/course/challenges/challenge.ts";
+import { CHALLENGES } from "#playground/course/challenges/course.ts";
+import { BadLink, gameOf } from "#playground/course/link.ts";
+import { handInOf, readHandIn, verdictOf } from "#playground/course/solutions.ts";
 
 const FIRST = CHALLENGES[0] as Challenge;
 const ATTACK = "write+1+A+x;hold+A-C-entries-1;play;read+1+C+x+local";

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "bun:test";
-import { movesUpTo } from "../../src/playground/link.ts";
-import { movesOf } from "../../src/playground/moves.ts";
-import { votesNeeded } from "../../src/playground/quorums.ts";
-import { Session } from "../../src/playground/session.ts";
-import { statusOf } from "../../src/playground/status.ts";
-import { type Settings, THREE } from "../../src/playground/steered-world.ts";
-import { FIRST_STORIES, STORIES } from "../../src/playground/stories/stories.ts";
+import { movesUpTo } from "#playground/course/link.ts";
+import { movesOf } from "#playground/course/moves.ts";
+import { votesNeeded } from "#playground/course/quorums.ts";
+import { Session } from "#playground/course/session.ts";
+import { statusOf } from "#playground/course/status.ts";
+import { type Settings, THREE } from "#playground/course/steered-world.ts";
+import { FIRST_STORIES, STORIES } from "#playground/course/stories/stories.ts";
 import { byTier, LONG_SUITE } from "../support/tier.ts";
 import { falseFates } from "./false-fates.ts";
 import { playClusterRandomly, playRandomly } from "./random-moves.ts";

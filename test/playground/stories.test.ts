@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test";
-import { layOut } from "../../src/console/playground/diagram-layout.ts";
-import { fragmentOf, gameOf, movesUpTo } from "../../src/playground/link.ts";
-import { movesOf as movesIn } from "../../src/playground/moves.ts";
-import { Session } from "../../src/playground/session.ts";
-import type { SteeredWorld } from "../../src/playground/steered-world.ts";
-import { FIRST_STORIES, STORIES, type Story } from "../../src/playground/stories/stories.ts";
-import { termsOf } from "../../src/playground/stories/terms.ts";
-import { createStream, pick } from "../../src/simulation/draw.ts";
+import { fragmentOf, gameOf, movesUpTo } from "#playground/course/link.ts";
+import { movesOf as movesIn } from "#playground/course/moves.ts";
+import { Session } from "#playground/course/session.ts";
+import type { SteeredWorld } from "#playground/course/steered-world.ts";
+import { FIRST_STORIES, STORIES, type Story } from "#playground/course/stories/stories.ts";
+import { termsOf } from "#playground/course/stories/terms.ts";
+import { layOut } from "#playground/page/diagram-layout.ts";
+import { createStream, pick } from "#playground/simulation/draw.ts";
 import { FULL_SUITE, LONG_SUITE } from "../support/tier.ts";
 
 const movesOf = (story: Story) => movesUpTo(story, story.steps.length);

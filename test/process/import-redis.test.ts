@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { connect, createServer, type Socket } from "node:net";
 import type { Subprocess } from "bun";
 import { Redis } from "ioredis";
-import { duplicateFilter } from "../../src/cli/import/redis/scan.ts";
+import { duplicateFilter } from "#tools/cli/import/redis/scan.ts";
 import { call } from "../support/call.ts";
 import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";

@@ -1,7 +1,7 @@
 /** A real group's writes, deletes and linearizable reads stay linearizable under faults. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
+import { checkLinearizable } from "#tools/lab/linearizability/check.ts";
 import { type Recording, startRecording } from "../linearizability/recorder.ts";
 import { call } from "../support/call.ts";
 import {

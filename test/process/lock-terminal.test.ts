@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { shellWord } from "../../src/base/words.ts";
+import { shellWord } from "#base/words.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
 import { longCommand } from "../support/long-command.ts";
 import { startedFamily, untilEnded, writeFamily } from "../support/process-family.ts";

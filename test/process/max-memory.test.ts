@@ -1,7 +1,7 @@
 /** Real nodes at the lowest MAX_MEMORY, which holds about 11 MiB of data. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { connect } from "../../src/client/connect.ts";
+import { connect } from "#tools/client/connect.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { bulk, OK, times } from "../redis/wire.ts";
 import { type GroupNode, runKvnode, stopAll } from "../support/kvnode-process.ts";

@@ -2,9 +2,9 @@
 import { afterEach, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Redis } from "ioredis";
-import { RUNTIME_ENVIRONMENT } from "../../src/lab/cluster/runtime-environment.ts";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
-import { storedBytes } from "../../src/storage/data-directory.ts";
+import { storedBytes } from "#core/storage/data-directory.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
+import { RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
 import { freePorts } from "../support/free-port.ts";
 import {
   endProcesses,

@@ -1,13 +1,13 @@
 /**
  * The slow log, `GET /clients` and `GET /events` on real nodes. A threshold of 0 logs every
- * request. The exact length of each wait is tested in test/unit/routing/timing.test.ts.
+ * request. The exact length of each wait is tested in test/unit/core/routing/timing.test.ts.
  */
 import { beforeAll, beforeEach, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ClientList, RecentEvent } from "../../src/api/activity.ts";
-import type { SlowRequest } from "../../src/api/answers.ts";
-import { connect } from "../../src/client/connect.ts";
+import type { ClientList, RecentEvent } from "#core/contracts/activity.ts";
+import type { SlowRequest } from "#core/contracts/answers.ts";
+import { connect } from "#tools/client/connect.ts";
 import { freePort } from "../support/free-port.ts";
 import { type GroupNode, runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { FULL_SUITE } from "../support/tier.ts";

@@ -1,7 +1,7 @@
 /** Keys of any bytes, through every layer and tool of a group and of a partitioned cluster. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
-import { connect } from "../../src/client/connect.ts";
+import { connect } from "#tools/client/connect.ts";
 import { freePorts } from "../support/free-port.ts";
 import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";

@@ -1,10 +1,10 @@
 /** The commands that start one node or a cluster in place of Redis. */
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
-import { NodeClient } from "../../src/cli/nodes/node-client.ts";
-import { orNextPorts } from "../../src/cli/status.ts";
-import { planAutoFailover, planGroup, planPartitioned } from "../../src/lab/cluster/plan.ts";
-import { refuseTakenPorts } from "../../src/lab/cluster/ports.ts";
+import { NodeClient } from "#tools/cli/nodes/node-client.ts";
+import { orNextPorts } from "#tools/cli/status.ts";
+import { planAutoFailover, planGroup, planPartitioned } from "#tools/lab/cluster/plan.ts";
+import { refuseTakenPorts } from "#tools/lab/cluster/ports.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
 import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";

@@ -2,7 +2,7 @@
 import { beforeAll, expect, test } from "bun:test";
 import { networkInterfaces } from "node:os";
 import { Redis } from "ioredis";
-import { DOCUMENTED } from "../../src/redis/commands/command.ts";
+import { DOCUMENTED } from "#server/redis/commands/command.ts";
 import { freePort } from "../support/free-port.ts";
 import { type GroupNode, startKvnode } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";

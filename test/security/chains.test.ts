@@ -2,11 +2,11 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ClientTransport } from "../../src/cli/nodes/transport.ts";
-import { silentLogger as logger } from "../../src/logging/log.ts";
-import { connectTo } from "../../src/net/dial.ts";
-import { Certificates } from "../../src/security/certificates.ts";
-import { SecureDialler } from "../../src/security/secure-dialler.ts";
+import { silentLogger as logger } from "#base/logging/log.ts";
+import { connectTo } from "#base/net/dial.ts";
+import { Certificates } from "#server/security/certificates.ts";
+import { SecureDialler } from "#server/security/secure-dialler.ts";
+import { ClientTransport } from "#tools/cli/nodes/transport.ts";
 import { Credentials } from "../support/credentials.ts";
 import { GuardedNodes } from "../support/guarded-nodes.ts";
 import { runKvnode } from "../support/kvnode-process.ts";

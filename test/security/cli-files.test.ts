@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
-import { hashOfToken, parseTokens, TOKENS_HEADING } from "../../src/security/tokens-file.ts";
+import { hashOfToken, parseTokens, TOKENS_HEADING } from "#server/security/tokens-file.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 

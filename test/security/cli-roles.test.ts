@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { COMMAND_RULES } from "../../src/cli/access/roles.ts";
+import { COMMAND_RULES } from "#tools/cli/access/roles.ts";
 import { commandLine } from "../support/command-line.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import { GuardedNodes } from "../support/guarded-nodes.ts";

@@ -1,6 +1,6 @@
 /** The commands and calls on a prefix, with tokens, at a follower that forwards to its leader. */
 import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
-import { EXIT } from "../../src/base/exit-code.ts";
+import { EXIT } from "#base/exit-code.ts";
 import { Credentials, type Holder } from "../support/credentials.ts";
 import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import { type GroupNode, KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";

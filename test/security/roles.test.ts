@@ -1,8 +1,8 @@
 /** Tests every route with every token, on real nodes with TLS, tokens and a secret. */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { RULES, ruleOf } from "#server/http/access/rules.ts";
 import { rulesTable } from "../../scripts/doc-tables.ts";
-import { RULES, ruleOf } from "../../src/http/access/rules.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";

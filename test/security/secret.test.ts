@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
-import { HANDSHAKE_HEADER } from "../../src/security/peer-proof.ts";
+import { HANDSHAKE_HEADER } from "#server/security/peer-proof.ts";
 import { openingRequest } from "../fuzz/web-socket-bytes.ts";
 import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";

@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
-import { connectTo } from "../../src/net/dial.ts";
-import { HttpConnection, requestTo } from "../../src/net/http-connection.ts";
+import { connectTo } from "#base/net/dial.ts";
+import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
 import { Credentials } from "../support/credentials.ts";
 import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";

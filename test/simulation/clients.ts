@@ -3,10 +3,10 @@
  * value, a delete, or a linearizable read. It usually contacts its preferred node, and sometimes a
  * random one. It times out when no response arrives, and never retries a request.
  */
-import type { Random } from "../../src/base/random.ts";
-import type { OperationOutcome } from "../../src/lab/linearizability/history.ts";
-import { chance, createStream, pick, untilNextMs } from "../../src/simulation/draw.ts";
-import type { NodeMachine } from "../../src/simulation/machine.ts";
+import type { Random } from "#base/random.ts";
+import { chance, createStream, pick, untilNextMs } from "#playground/simulation/draw.ts";
+import type { NodeMachine } from "#playground/simulation/machine.ts";
+import type { OperationOutcome } from "#tools/lab/linearizability/history.ts";
 import { type LoggedOperation, nameOf } from "./invariants/operation-log.ts";
 import type { Rule } from "./invariants/violation.ts";
 import { type CallEnd, callNode } from "./world/node-call.ts";

@@ -1,6 +1,6 @@
 /** Measures how long a fault leaves a group without a leader, and how many elections it causes. */
-import type { Random } from "../../src/base/random.ts";
-import { createStream } from "../../src/simulation/draw.ts";
+import type { Random } from "#base/random.ts";
+import { createStream } from "#playground/simulation/draw.ts";
 import { drawParameters } from "./draw-parameters.ts";
 import { GroupClients } from "./group-clients.ts";
 import { Recovery } from "./recovery.ts";

@@ -1,6 +1,6 @@
 /** How soon a group replaces its leader, in simulated time, and when it must not. */
 import { describe, expect, test } from "bun:test";
-import type { Process } from "../../src/simulation/machine.ts";
+import type { Process } from "#playground/simulation/machine.ts";
 import { byTier } from "../support/tier.ts";
 import {
   CRASHES,

@@ -5,12 +5,13 @@
  * A fresh read is compared with the leader that its node followed. A later leader's writes are
  * exempt, because a replaced leader that is cut off cannot know them.
  */
-import type { Freshness } from "../../src/api/service.ts";
-import type { Random } from "../../src/base/random.ts";
-import type { Entry } from "../../src/entries/entry.ts";
-import { compareVersions, formatVersion } from "../../src/entries/version.ts";
-import { between, chance, createStream, pick } from "../../src/simulation/draw.ts";
-import type { SimulatedProcess } from "../../src/simulation/group-machine.ts";
+
+import type { Random } from "#base/random.ts";
+import type { Freshness } from "#core/contracts/service.ts";
+import type { Entry } from "#core/entries/entry.ts";
+import { compareVersions, formatVersion } from "#core/entries/version.ts";
+import { between, chance, createStream, pick } from "#playground/simulation/draw.ts";
+import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import type { AcknowledgedWrite } from "./invariants/acknowledgements.ts";
 import type { Member } from "./world/member.ts";
 import { callNode } from "./world/node-call.ts";

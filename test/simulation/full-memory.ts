@@ -5,11 +5,11 @@
  * the client also fills a cache, and no key outside it may be evicted.
  */
 
-import type { Operation } from "../../src/api/operations.ts";
-import type { Random } from "../../src/base/random.ts";
-import { storedKey } from "../../src/entries/databases.ts";
-import { type Memory, marginOf } from "../../src/replication/memory.ts";
-import { between, chance, createStream, pick, untilNextMs } from "../../src/simulation/draw.ts";
+import type { Random } from "#base/random.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import { storedKey } from "#core/entries/databases.ts";
+import { type Memory, marginOf } from "#core/replication/memory.ts";
+import { between, chance, createStream, pick, untilNextMs } from "#playground/simulation/draw.ts";
 import { CACHE_DATABASE, memorySettingsOf } from "./world/memory-limits.ts";
 import { callNode } from "./world/node-call.ts";
 import type { World } from "./world/world.ts";

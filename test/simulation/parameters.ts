@@ -4,10 +4,10 @@
  * frequent faults find more bugs than a little of everything.
  */
 
-import { defaultWriteQuorum } from "../../src/api/default-quorum.ts";
-import type { Random } from "../../src/base/random.ts";
-import { between, chance, createStream, logUniform, pick } from "../../src/simulation/draw.ts";
-import type { NetworkParameters } from "../../src/simulation/faulty-network.ts";
+import type { Random } from "#base/random.ts";
+import { defaultWriteQuorum } from "#core/contracts/default-quorum.ts";
+import { between, chance, createStream, logUniform, pick } from "#playground/simulation/draw.ts";
+import type { NetworkParameters } from "#playground/simulation/faulty-network.ts";
 import { type CollectionParameters, drawCollections } from "./collections/workload.ts";
 import { FAULTS, type FaultKind, type FaultName } from "./faults/names.ts";
 import { drawForwarded, type ForwardedParameters } from "./forwarded/parameters.ts";

@@ -1,9 +1,9 @@
 /** The liveness checks: a group must form, and must recover and converge after faults heal. */
 
-import type { KvError } from "../../src/base/errors.ts";
-import { runAtOnce } from "../../src/scheduling/time-slice.ts";
-import { createStream } from "../../src/simulation/draw.ts";
-import type { SimulatedProcess } from "../../src/simulation/group-machine.ts";
+import type { KvError } from "#base/errors.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import { createStream } from "#playground/simulation/draw.ts";
+import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { type Clients, isInFlight, RETRY_EVERY_MS } from "./clients.ts";
 import { GroupVictims } from "./faults/group-victims.ts";
 import { Operators } from "./faults/operators.ts";

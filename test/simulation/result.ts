@@ -1,7 +1,7 @@
 /** The result of a run, for groups and clusters alike, and the final checks on its history. */
 
-import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
-import type { TraceLine } from "../../src/simulation/trace.ts";
+import type { TraceLine } from "#playground/simulation/trace.ts";
+import { checkLinearizable } from "#tools/lab/linearizability/check.ts";
 import type { CollectionWorld } from "./collections/sites.ts";
 import { findLoss } from "./invariants/final-state.ts";
 import type { Violation } from "./invariants/violation.ts";

@@ -7,7 +7,7 @@
  * for its seed.
  */
 
-import { chance, pick } from "../../src/simulation/draw.ts";
+import { chance, pick } from "#playground/simulation/draw.ts";
 import type { Clients } from "./clients.ts";
 import { CollectionClients } from "./collections/clients.ts";
 import { canDoWithout, connectToGroup } from "./connected/group.ts";

@@ -4,13 +4,13 @@
  */
 
 import { describe, expect, test } from "bun:test";
-import type { InjectedBug } from "../../src/api/injected-bug.ts";
-import type { PeerMessage } from "../../src/api/messages.ts";
-import type { Operation } from "../../src/api/operations.ts";
-import { type TransactionAnswer, transactionOf } from "../../src/api/transaction.ts";
-import { KvError } from "../../src/base/errors.ts";
-import type { Entry } from "../../src/entries/entry.ts";
-import { INJECTED_BUGS } from "../../src/simulation/injected-bugs.ts";
+import { KvError } from "#base/errors.ts";
+import type { InjectedBug } from "#core/contracts/injected-bug.ts";
+import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import { type TransactionAnswer, transactionOf } from "#core/contracts/transaction.ts";
+import type { Entry } from "#core/entries/entry.ts";
+import { INJECTED_BUGS } from "#playground/simulation/injected-bugs.ts";
 import { type PoolOptions, runPool } from "./command/pool.ts";
 import { BugSearch } from "./command/table.ts";
 import { Workers } from "./command/workers.ts";

@@ -8,12 +8,12 @@
 import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
 import { sum } from "simple-statistics";
-import type { Operation } from "../../src/api/operations.ts";
-import type { KvService } from "../../src/api/service.ts";
-import type { TransactionAnswer } from "../../src/api/transaction.ts";
-import { KvError } from "../../src/base/errors.ts";
-import type { Node } from "../../src/replication/node.ts";
-import { runAtOnce } from "../../src/scheduling/time-slice.ts";
+import { KvError } from "#base/errors.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import type { KvService } from "#core/contracts/service.ts";
+import type { TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { Node } from "#core/replication/node.ts";
 import { KeptStorages } from "../support/kept-storages.ts";
 import { MemoryCluster } from "../support/memory-cluster.ts";
 import { MemoryPartitioned } from "../support/memory-partitioned.ts";

@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Redis } from "ioredis";
-import { connect } from "../../src/client/connect.ts";
+import { connect } from "#tools/client/connect.ts";
 import { dial, portOf, redisNodes } from "../redis/nodes.ts";
 import { playScript, RECORDED } from "../redis/play.ts";
 import { bulk, OK, times } from "../redis/wire.ts";

@@ -3,19 +3,19 @@
  * real nodes on the in-memory network and a virtual clock.
  */
 
+import { silentLogger } from "#base/logging/log.ts";
 import {
   type AssignedReplica,
   type Assignment,
   type ClusterIdentity,
   replicasOf,
-} from "../../src/api/assignment.ts";
-import type { Storage } from "../../src/api/storage.ts";
-import { createEngine } from "../../src/engine/engine.ts";
-import { silentLogger } from "../../src/logging/log.ts";
-import type { Group } from "../../src/replication/group.ts";
-import type { GroupLeader } from "../../src/replication/leader/group-leader.ts";
-import { Node } from "../../src/replication/node.ts";
-import { createMemoryStorage } from "../../src/storage/memory.ts";
+} from "#core/contracts/assignment.ts";
+import type { Storage } from "#core/contracts/storage.ts";
+import { createEngine } from "#core/engine/engine.ts";
+import type { Group } from "#core/replication/group.ts";
+import type { GroupLeader } from "#core/replication/leader/group-leader.ts";
+import { Node } from "#core/replication/node.ts";
+import { createMemoryStorage } from "#core/storage/memory.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 
 /** The one partition. */

@@ -1,6 +1,6 @@
 /** Captures the typed error of a client call. */
 import { expect } from "bun:test";
-import { KvnodeError } from "../../src/client/connect.ts";
+import { KvnodeError } from "#tools/client/connect.ts";
 
 /** The error that the call rejects with. */
 export async function errorOf(call: Promise<unknown>): Promise<KvnodeError> {

@@ -3,8 +3,8 @@
  * entries and the group record, and its number is printed once it is on disk. It runs until it is
  * killed.
  */
-import { blankRecord } from "../../src/api/group-record.ts";
-import { openSqliteStorage } from "../../src/storage/sqlite.ts";
+import { blankRecord } from "#core/contracts/group-record.ts";
+import { openSqliteStorage } from "#core/storage/sqlite.ts";
 
 const ENTRIES = 10;
 

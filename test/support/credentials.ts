@@ -2,16 +2,16 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
-  type CertificateOrder,
-  issueCertificate,
-  type KeyPair,
-} from "../../src/cli/certificates/issue.ts";
-import {
   createToken,
   formatTokenLine,
   hashOfToken,
   TOKENS_HEADING,
-} from "../../src/security/tokens-file.ts";
+} from "#server/security/tokens-file.ts";
+import {
+  type CertificateOrder,
+  issueCertificate,
+  type KeyPair,
+} from "#tools/cli/certificates/issue.ts";
 
 const DAY_MS = 86_400_000;
 

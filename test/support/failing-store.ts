@@ -1,6 +1,6 @@
-import type { RecordChange } from "../../src/api/controller-store.ts";
-import { StorageError } from "../../src/api/storage.ts";
-import { MemoryControllerStore } from "../../src/simulation/memory-controller-store.ts";
+import type { RecordChange } from "#core/contracts/controller-store.ts";
+import { StorageError } from "#core/contracts/storage.ts";
+import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
 
 /** A controller's store that rejects all commits while it is broken. */
 export class FailingStore extends MemoryControllerStore {

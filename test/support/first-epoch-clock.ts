@@ -1,7 +1,8 @@
 /**
  * The real clock, shifted so that a new group starts in epoch 1 and tests can name its versions.
  */
-import { FIRST_EPOCH_MS } from "../../src/entries/epoch.ts";
-import { systemClock } from "../../src/scheduling/system-clock.ts";
+
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import { FIRST_EPOCH_MS } from "#core/entries/epoch.ts";
 
 export const firstEpochClock = { ...systemClock, timeOfDayMs: () => FIRST_EPOCH_MS };

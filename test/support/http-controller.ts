@@ -1,10 +1,10 @@
 /** A real controller with a real server and a real store, in the test's own process. */
 
-import type { ControllerStore } from "../../src/api/controller-store.ts";
-import { systemRandom } from "../../src/base/random.ts";
-import { Controller, type ControllerOptions } from "../../src/controller/controller.ts";
-import { ControllerView } from "../../src/controller/service.ts";
-import { createControllerApp } from "../../src/http/controller/app.ts";
+import { systemRandom } from "#base/random.ts";
+import type { ControllerStore } from "#core/contracts/controller-store.ts";
+import { Controller, type ControllerOptions } from "#core/controller/controller.ts";
+import { ControllerView } from "#core/controller/service.ts";
+import { createControllerApp } from "#server/http/controller/app.ts";
 import { call } from "./call.ts";
 import { firstEpochClock } from "./first-epoch-clock.ts";
 import { MAX_VALUE_BYTES, PENDING_BYTES } from "./http-group.ts";

@@ -3,13 +3,13 @@
  * command line is left out.
  */
 
-import { systemRandom } from "../../src/base/random.ts";
-import { createEngine } from "../../src/engine/engine.ts";
-import { createApp } from "../../src/http/app.ts";
-import { Node } from "../../src/replication/node.ts";
-import { createGroupService } from "../../src/routing/group/service.ts";
-import { createMemoryStorage } from "../../src/storage/memory.ts";
-import { createWebSocketNetwork } from "../../src/transport/web-socket-network.ts";
+import { systemRandom } from "#base/random.ts";
+import { createEngine } from "#core/engine/engine.ts";
+import { Node } from "#core/replication/node.ts";
+import { createGroupService } from "#core/routing/group/service.ts";
+import { createMemoryStorage } from "#core/storage/memory.ts";
+import { createApp } from "#server/http/app.ts";
+import { createWebSocketNetwork } from "#server/transport/web-socket-network.ts";
 import { firstEpochClock } from "./first-epoch-clock.ts";
 import { type HttpMember, HttpServer } from "./http-server.ts";
 import { waitUntil } from "./wait-until.ts";

@@ -1,11 +1,11 @@
 /** The HTTP server of a node that runs in the test's own process. */
 
-import { Connections } from "../../src/http/connections.ts";
-import { listen } from "../../src/http/server/server.ts";
-import type { AcceptLink } from "../../src/links/network.ts";
-import { type LogFields, type Logger, silentLogger } from "../../src/logging/log.ts";
-import { endServer } from "../../src/serving/process.ts";
-import { createPeerSockets } from "../../src/transport/web-socket-network.ts";
+import { type LogFields, type Logger, silentLogger } from "#base/logging/log.ts";
+import type { AcceptLink } from "#core/links/network.ts";
+import { Connections } from "#server/http/connections.ts";
+import { listen } from "#server/http/server/server.ts";
+import { endServer } from "#server/serving/process.ts";
+import { createPeerSockets } from "#server/transport/web-socket-network.ts";
 
 /** What `createApp` and `createControllerApp` return. */
 interface App {

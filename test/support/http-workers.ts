@@ -3,17 +3,17 @@
  * servers and real links between them. Only the executable's command line is left out.
  */
 
-import type { ForwardPort } from "../../src/api/forward-port.ts";
-import { systemRandom } from "../../src/base/random.ts";
-import { createApp } from "../../src/http/app.ts";
-import { Callee } from "../../src/routing/calls/callee.ts";
-import { systemClock } from "../../src/scheduling/system-clock.ts";
-import { createForward } from "../../src/serving/forward.ts";
-import { MemoryControllerStore } from "../../src/simulation/memory-controller-store.ts";
-import { createMemoryStorage } from "../../src/storage/memory.ts";
-import { createHttpController } from "../../src/transport/http-controller.ts";
-import { createWebSocketNetwork } from "../../src/transport/web-socket-network.ts";
-import { Worker, type WorkerSettings } from "../../src/worker/worker.ts";
+import { systemRandom } from "#base/random.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import type { ForwardPort } from "#core/contracts/forward-port.ts";
+import { Callee } from "#core/routing/calls/callee.ts";
+import { createMemoryStorage } from "#core/storage/memory.ts";
+import { Worker, type WorkerSettings } from "#core/worker/worker.ts";
+import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
+import { createApp } from "#server/http/app.ts";
+import { createForward } from "#server/serving/forward.ts";
+import { createHttpController } from "#server/transport/http-controller.ts";
+import { createWebSocketNetwork } from "#server/transport/web-socket-network.ts";
 import { type HttpController, startHttpController } from "./http-controller.ts";
 import { MAX_VALUE_BYTES, PENDING_BYTES, waitUntilReady } from "./http-group.ts";
 import { type HttpMember, HttpServer } from "./http-server.ts";

@@ -1,9 +1,9 @@
 /** Runs the reading side of `kvnode import` on a file with given content. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readEntries } from "../../src/cli/import/import-file.ts";
-import type { ReadOptions } from "../../src/cli/import/input-file.ts";
-import type { StoredEntry } from "../../src/cli/transfer/operations.ts";
+import { readEntries } from "#tools/cli/import/import-file.ts";
+import type { ReadOptions } from "#tools/cli/import/input-file.ts";
+import type { StoredEntry } from "#tools/cli/transfer/operations.ts";
 import { FAST_ROOT, temporaryDirectories } from "./temporary-directory.ts";
 
 type Input = [name: string, content: string | Uint8Array, options?: ReadOptions | undefined];

@@ -5,8 +5,8 @@
 import { afterEach } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { type Storage, StorageError } from "../../src/api/storage.ts";
-import { openSqliteStorage } from "../../src/storage/sqlite.ts";
+import { type Storage, StorageError } from "#core/contracts/storage.ts";
+import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { FAST_ROOT, temporaryDirectories } from "./temporary-directory.ts";
 
 export class KeptStorages {

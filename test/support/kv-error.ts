@@ -1,5 +1,5 @@
 /** Captures a KvError, whether it is thrown or a promise rejects with it. */
-import { KvError } from "../../src/base/errors.ts";
+import { KvError } from "#base/errors.ts";
 
 /** The KvError with which the call fails; anything else fails the test. */
 export async function kvErrorOf(call: () => unknown): Promise<KvError> {

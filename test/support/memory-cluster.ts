@@ -3,14 +3,14 @@
  * seeded randomness. Minutes pass in a moment, and every run is the same.
  */
 
-import type { DraftFile, Storage } from "../../src/api/storage.ts";
-import { createEngine } from "../../src/engine/engine.ts";
-import { type Logger, silentLogger } from "../../src/logging/log.ts";
-import { Node } from "../../src/replication/node.ts";
-import type { NodeSettings } from "../../src/replication/options.ts";
-import { runAtOnce } from "../../src/scheduling/time-slice.ts";
-import { type GroupService, groupServiceOf } from "../../src/simulation/group-service.ts";
-import { createMemoryStorage } from "../../src/storage/memory.ts";
+import { type Logger, silentLogger } from "#base/logging/log.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import type { DraftFile, Storage } from "#core/contracts/storage.ts";
+import { createEngine } from "#core/engine/engine.ts";
+import { Node } from "#core/replication/node.ts";
+import type { NodeSettings } from "#core/replication/options.ts";
+import { createMemoryStorage } from "#core/storage/memory.ts";
+import { type GroupService, groupServiceOf } from "#playground/simulation/group-service.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 import { putAt, type WriteAnswer } from "./writes.ts";
 

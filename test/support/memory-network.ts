@@ -3,11 +3,11 @@
  * the same frames. Messages arrive in order, each in its own turn.
  */
 
-import type { PeerMessage } from "../../src/api/messages.ts";
-import { OLD_PROTOCOL, type Protocol, REFUSED } from "../../src/api/protocol.ts";
-import type { Clock } from "../../src/base/clock.ts";
-import type { AcceptLink, Link, LinkEvents, Network } from "../../src/links/network.ts";
-import { decodeFrame, FrameEncoder } from "../../src/transport/frames.ts";
+import type { Clock } from "#base/clock.ts";
+import type { PeerMessage } from "#core/contracts/messages.ts";
+import { OLD_PROTOCOL, type Protocol, REFUSED } from "#core/contracts/protocol.ts";
+import type { AcceptLink, Link, LinkEvents, Network } from "#core/links/network.ts";
+import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
 
 export interface MemoryNetwork extends Network {
   /** Accepts links for this URL until the returned function is called. */

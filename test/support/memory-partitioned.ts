@@ -3,21 +3,21 @@
  * network, with a virtual clock and seeded randomness.
  */
 
-import type { ForwardPort, Sent } from "../../src/api/forward-port.ts";
-import type { ControllerPort } from "../../src/api/heartbeat.ts";
-import { partitionOf } from "../../src/api/placement.ts";
-import type { KvService } from "../../src/api/service.ts";
-import type { Storage } from "../../src/api/storage.ts";
-import { KvError } from "../../src/base/errors.ts";
-import { Controller, type ControllerOptions } from "../../src/controller/controller.ts";
-import { type Logger, silentLogger } from "../../src/logging/log.ts";
-import type { Node } from "../../src/replication/node.ts";
-import { Callee } from "../../src/routing/calls/callee.ts";
-import type { CalledService } from "../../src/routing/calls/methods.ts";
-import { linkedForward } from "../../src/simulation/linked-forward.ts";
-import { MemoryControllerStore } from "../../src/simulation/memory-controller-store.ts";
-import { createMemoryStorage } from "../../src/storage/memory.ts";
-import { Worker, type WorkerSettings } from "../../src/worker/worker.ts";
+import { KvError } from "#base/errors.ts";
+import { type Logger, silentLogger } from "#base/logging/log.ts";
+import type { ForwardPort, Sent } from "#core/contracts/forward-port.ts";
+import type { ControllerPort } from "#core/contracts/heartbeat.ts";
+import { partitionOf } from "#core/contracts/placement.ts";
+import type { KvService } from "#core/contracts/service.ts";
+import type { Storage } from "#core/contracts/storage.ts";
+import { Controller, type ControllerOptions } from "#core/controller/controller.ts";
+import type { Node } from "#core/replication/node.ts";
+import { Callee } from "#core/routing/calls/callee.ts";
+import type { CalledService } from "#core/routing/calls/methods.ts";
+import { createMemoryStorage } from "#core/storage/memory.ts";
+import { Worker, type WorkerSettings } from "#core/worker/worker.ts";
+import { linkedForward } from "#playground/simulation/linked-forward.ts";
+import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
 import { liveOf } from "./live-entries.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 

@@ -3,8 +3,8 @@ import { beforeAll } from "bun:test";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Locator, Page } from "playwright-core";
-import { gzippedPlayground } from "../../src/http/pages/playground-file.ts";
-import { movesOf } from "../../src/playground/moves.ts";
+import { movesOf } from "#playground/course/moves.ts";
+import { gzippedPlayground } from "#server/http/pages/playground-file.ts";
 import { temporaryDirectories } from "./temporary-directory.ts";
 
 /** Builds the page before a file's tests. The result gives its URL with a fragment. */

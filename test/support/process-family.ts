@@ -1,7 +1,7 @@
 /** A command whose descendants are hard to end, for tests of `lock` and `watch --exec`. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { listProcesses } from "../../src/cli/guard/process-tree.ts";
+import { listProcesses } from "#tools/cli/guard/process-tree.ts";
 import { waitUntil } from "./wait-until.ts";
 
 /** A child, an orphan and an orphan in its own session; the script then runs its arguments. */

@@ -1,5 +1,5 @@
 /** A logger that keeps its lines for a test. */
-import type { LogFields, Logger } from "../../src/logging/log.ts";
+import type { LogFields, Logger } from "#base/logging/log.ts";
 
 export function recordedLog() {
   const lines: { level: keyof Logger; event: string; fields: LogFields }[] = [];

@@ -2,13 +2,13 @@
  * A fake worker that sends heartbeats and holds no data. It follows assignments at once: it leads
  * the partitions assigned to it, and reports every member as synced.
  */
-import type { AssignedReplica, Assignment } from "../../src/api/assignment.ts";
+import type { AssignedReplica, Assignment } from "#core/contracts/assignment.ts";
 import {
   HEARTBEAT_PROTOCOL,
   type Heartbeat,
   type HeartbeatAnswer,
   type ReplicaReport,
-} from "../../src/api/heartbeat.ts";
+} from "#core/contracts/heartbeat.ts";
 
 export const SETTINGS = { partitions: 8, replicas: 3, writeQuorum: 2 };
 

@@ -4,11 +4,11 @@
  * closes the links and notifies both ends.
  */
 
-import type { PeerMessage } from "../../src/api/messages.ts";
-import { OLD_PROTOCOL, type Protocol } from "../../src/api/protocol.ts";
-import type { Clock } from "../../src/base/clock.ts";
-import type { AcceptLink, Link, LinkEvents } from "../../src/links/network.ts";
-import { FrameEncoder } from "../../src/transport/frames.ts";
+import type { Clock } from "#base/clock.ts";
+import type { PeerMessage } from "#core/contracts/messages.ts";
+import { OLD_PROTOCOL, type Protocol } from "#core/contracts/protocol.ts";
+import type { AcceptLink, Link, LinkEvents } from "#core/links/network.ts";
+import { FrameEncoder } from "#server/transport/frames.ts";
 import type { MemoryNetwork } from "./memory-network.ts";
 
 const encoder = new FrameEncoder();

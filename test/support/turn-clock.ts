@@ -1,5 +1,5 @@
 /** A clock for tests of time slices: work spends its time, and the test runs its turns. */
-import { Scheduler } from "../../src/scheduling/scheduler.ts";
+import { Scheduler } from "#base/scheduling/scheduler.ts";
 
 export class TurnClock {
   readonly scheduler: Scheduler = new Scheduler(this);

@@ -3,9 +3,9 @@
  * randomness. Minutes pass in a moment, and every run is the same.
  */
 
-import type { Random } from "../../src/base/random.ts";
-import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
-import { VirtualClock } from "../../src/simulation/virtual-clock.ts";
+import type { Random } from "#base/random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
+import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { createMemoryNetwork } from "./memory-network.ts";
 import { StallableNetwork } from "./stallable-network.ts";
 

@@ -1,5 +1,5 @@
 /** Nodes at fixed addresses, each of which can be restarted with another version of kvnode. */
-import type { FollowerStatus } from "../../src/api/status.ts";
+import type { FollowerStatus } from "#core/contracts/status.ts";
 import { call } from "../support/call.ts";
 import {
   type Finished,

@@ -1,6 +1,6 @@
 /** One rolling upgrade under load, with a downgrade on the way and another that comes too late. */
 import { expect } from "bun:test";
-import { FEATURE_LEVEL_MAX } from "../../src/api/protocol.ts";
+import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol.ts";
 import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";

@@ -1,6 +1,6 @@
 /** One of each kind of entry, written and read through a given node. */
 import { expect } from "bun:test";
-import { partitionIn } from "../../src/api/placement.ts";
+import { partitionIn } from "#core/contracts/placement.ts";
 import { bulk, OK, times, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { untilStatus } from "../support/until-answer.ts";

@@ -7,7 +7,7 @@ import { lowerAsync } from "./lower-async.ts";
 const ROOT = join(import.meta.dir, "../../..");
 const SHIMS = join(import.meta.dir, "../browser");
 /** These keep the browser's promises. Paths are relative, as ROOT may be in a node_modules. */
-const UNCHANGED = /^src.(console|playground.browser)\b|node_modules/;
+const UNCHANGED = /^src.(server.console|playground.(page|browser))\b|node_modules/;
 
 const MODULES: Readonly<Record<string, string>> = {
   "bun:jsc": "promise.ts",

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** A file of `src/replication`, the lines in it, and what they do wrong. */
+/** A file of `src/core/replication`, the lines in it, and what they do wrong. */
 const PLACES = {
   "no-fence": [
     "election/acceptor.ts",
@@ -23,7 +23,7 @@ const PLACES = {
 
 export function faultyLines() {
   return Object.entries(PLACES).map(([bug, [name, pattern, effect]]) => {
-    const file = `src/replication/${name}`;
+    const file = `src/core/replication/${name}`;
     const source = readFileSync(join(import.meta.dir, "../../..", file), "utf8");
     const [code = ""] = pattern.exec(source.replaceAll("\r", "")) ?? [];
     if (!code.includes(`"${bug}"`)) throw new Error(`The bug ${bug} has moved; update PLACES.`);

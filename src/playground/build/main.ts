@@ -3,32 +3,23 @@ import { hash } from "node:crypto";
 import { join } from "node:path";
 import { bundleForBrowser } from "./bundle.ts";
 
-const CONSOLE = join(import.meta.dir, "../../console");
+const CONSOLE = join(import.meta.dir, "../../server/console");
+const PAGE = join(import.meta.dir, "../page");
+const sheets = (folder: string, names: string) =>
+  names.split(" ").map((name) => join(folder, `styles/${name}.css`));
 /** Later style sheets override earlier ones. */
 const STYLES = [
-  "base",
-  "forms",
-  "frame",
-  "tables",
-  "lab",
-  "write-trace",
-  "playground",
-  "node-card",
-  "cluster-map",
-  "diagram",
-  "steering",
-  "experiment",
-  "stories",
-  "course",
+  ...sheets(CONSOLE, "base forms frame tables lab write-trace"),
+  ...sheets(PAGE, "playground node-card cluster-map diagram steering experiment stories course"),
 ];
 
-const read = (path: string) => Bun.file(join(CONSOLE, path)).text();
+const read = (path: string) => Bun.file(path).text();
 /** A browser normalizes line endings before it hashes. */
 const hashOf = (text: string) => `'sha256-${hash("sha256", text.replaceAll("\r", ""), "base64")}'`;
 
-const icon = encodeURIComponent(await read("icon.svg"));
-const style = (await Promise.all(STYLES.map((name) => read(`styles/${name}.css`)))).join("\n");
-const bundle = await bundleForBrowser(join(CONSOLE, "playground/main.tsx"));
+const icon = encodeURIComponent(await read(join(CONSOLE, "icon.svg")));
+const style = (await Promise.all(STYLES.map(read))).join("\n");
+const bundle = await bundleForBrowser(join(PAGE, "main.tsx"));
 // The HTML parser acts on these even inside a string.
 const script = bundle.replace(/<(?=\/script|!--)/gi, "\\x3c");
 

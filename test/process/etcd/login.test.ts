@@ -1,7 +1,7 @@
 /** Logging in to a real etcd that has authentication enabled. */
 import { describe, expect, test } from "bun:test";
-import type { Leadership } from "../../../src/api/shared-store.ts";
-import { EtcdStore } from "../../../src/storage/etcd/store.ts";
+import type { Leadership } from "#core/contracts/shared-store.ts";
+import { EtcdStore } from "#core/storage/etcd/store.ts";
 import { call } from "../../support/call.ts";
 import { type EtcdServer, HAS_ETCD, startEtcdCluster } from "../../support/etcd.ts";
 import { processFleet } from "../../support/process-fleet.ts";

@@ -1,15 +1,15 @@
 /** The controllers' store against a real etcd: atomic commits, fencing, failover and bad input. */
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
-import type { RecordChange } from "../../../src/api/controller-store.ts";
-import type { Leadership } from "../../../src/api/shared-store.ts";
-import { EtcdClient } from "../../../src/storage/etcd/client.ts";
-import { EtcdStore } from "../../../src/storage/etcd/store.ts";
+import type { RecordChange } from "#core/contracts/controller-store.ts";
+import type { Leadership } from "#core/contracts/shared-store.ts";
+import { EtcdClient } from "#core/storage/etcd/client.ts";
+import { EtcdStore } from "#core/storage/etcd/store.ts";
 import { Credentials } from "../../support/credentials.ts";
 import { type EtcdServer, HAS_ETCD, startEtcd, startEtcdCluster } from "../../support/etcd.ts";
 import { freePort } from "../../support/free-port.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { byName, testControllerStore } from "../../unit/storage/controller-contract.ts";
+import { byName, testControllerStore } from "../../unit/core/storage/controller-contract.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 let attempt = 0;

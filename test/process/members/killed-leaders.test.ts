@@ -1,6 +1,6 @@
 /** Leaders are killed in the middle of each change, while clients record a history. */
 import { expect, test } from "bun:test";
-import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import type { Answer } from "../../support/call.ts";
 import type { GroupNode } from "../../support/kvnode-process.ts";
 import { processFleet } from "../../support/process-fleet.ts";

@@ -3,8 +3,8 @@
 import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { SETTINGS } from "../../../src/config/table.ts";
-import { RUNTIME_ENVIRONMENT } from "../../../src/lab/cluster/runtime-environment.ts";
+import { SETTINGS } from "#server/config/table.ts";
+import { RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
 import { KVNODE_COMMAND } from "../../support/kvnode-process.ts";
 import { has } from "../../support/needs.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";

@@ -6,7 +6,7 @@
  */
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
-import { invariant } from "../../../src/base/invariant.ts";
+import { invariant } from "#base/invariant.ts";
 import { freePorts } from "../../support/free-port.ts";
 import { KVNODE_COMMAND, type KvnodeProcess, startKvnode } from "../../support/kvnode-process.ts";
 

@@ -1,5 +1,5 @@
 /** Large values that make catch-up slow enough to interrupt, and a node write an image. */
-import type { Operation } from "../../../src/lab/linearizability/history.ts";
+import type { Operation } from "#tools/lab/linearizability/history.ts";
 import type { Ledger } from "./ledger.ts";
 import type { RestartableNode } from "./restartable-node.ts";
 

@@ -1,7 +1,7 @@
 /** Checks the guarantees after a round, once all nodes are running again. */
 
-import { checkLinearizable } from "../../../src/lab/linearizability/check.ts";
-import type { Operation } from "../../../src/lab/linearizability/history.ts";
+import { checkLinearizable } from "#tools/lab/linearizability/check.ts";
+import type { Operation } from "#tools/lab/linearizability/history.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { Counts } from "./counts.ts";
 import type { Ledger, StoredValue } from "./ledger.ts";

@@ -1,6 +1,6 @@
 /** The statistics that all kinds of torture run share. */
 
-import type { Operation } from "../../../src/lab/linearizability/history.ts";
+import type { Operation } from "#tools/lab/linearizability/history.ts";
 import type { TortureOptions } from "./options.ts";
 import { OverloadCounts } from "./overload/overload.ts";
 

@@ -1,7 +1,7 @@
 /** A round in which a node of a group is killed, and an additional fault is injected. */
 
-import { randomBelow } from "../../../src/base/random.ts";
-import { pick, shuffled } from "../../../src/simulation/draw.ts";
+import { randomBelow } from "#base/random.ts";
+import { pick, shuffled } from "#playground/simulation/draw.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { writeBallast } from "./ballast.ts";
 import { type Fixture, GroupRound } from "./group-round.ts";

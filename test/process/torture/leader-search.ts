@@ -3,7 +3,7 @@
  * leader address in a refusal, and it switches to another node when a request fails.
  */
 
-import { type Random, randomBelow } from "../../../src/base/random.ts";
+import { type Random, randomBelow } from "#base/random.ts";
 import type { Answered } from "../../linearizability/recorder.ts";
 import { isServed, pauseAfter, type Route } from "./load.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import type { Operation } from "../../../src/lab/linearizability/history.ts";
+import type { Operation } from "#tools/lab/linearizability/history.ts";
 import { Ledger } from "./ledger.ts";
 
 type Recorded = readonly [

@@ -3,7 +3,7 @@
  * separately, by version and without timestamps, as a second check besides the linearizability
  * checker.
  */
-import type { Operation } from "../../../src/lab/linearizability/history.ts";
+import type { Operation } from "#tools/lab/linearizability/history.ts";
 
 /** What is stored under a key. */
 export interface StoredValue {

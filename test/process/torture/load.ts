@@ -1,6 +1,6 @@
 /** The clients of one round. Every response is recorded in the ledger and the statistics. */
-import { type Random, randomBelow } from "../../../src/base/random.ts";
-import type { Operation } from "../../../src/lab/linearizability/history.ts";
+import { type Random, randomBelow } from "#base/random.ts";
+import type { Operation } from "#tools/lab/linearizability/history.ts";
 import { type Answered, startRecording } from "../../linearizability/recorder.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { Counts } from "./counts.ts";

@@ -1,5 +1,5 @@
 /** Plays the operator, who promotes nodes and changes the write quorum. */
-import { type Random, randomBelow } from "../../../src/base/random.ts";
+import { type Random, randomBelow } from "#base/random.ts";
 import type { Member, Members } from "./members.ts";
 import type { Tally } from "./tally.ts";
 

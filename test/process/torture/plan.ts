@@ -1,5 +1,5 @@
 /** The faults of a round, drawn from a seed. Every round includes a kill -9. */
-import { type Random, randomBelow } from "../../../src/base/random.ts";
+import { type Random, randomBelow } from "#base/random.ts";
 
 /** What happens to a killed leader. */
 export type LeaderEnd =

@@ -1,10 +1,10 @@
 /** Checks that the lock and counter workloads detect injected client bugs, against a real node. */
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { Client } from "../../../src/client/client.ts";
-import type { Lock, LockOptions } from "../../../src/client/lock.ts";
-import type { AddOptions, Entry } from "../../../src/client/types.ts";
-import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
+import { Client } from "#tools/client/client.ts";
+import type { Lock, LockOptions } from "#tools/client/lock.ts";
+import type { AddOptions, Entry } from "#tools/client/types.ts";
 import type { GroupNode } from "../../support/kvnode-process.ts";
 import { startAlone } from "../../support/long-command.ts";
 import { startLosingProxy } from "../../support/losing-proxy.ts";

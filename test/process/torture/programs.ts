@@ -5,8 +5,8 @@
  * increments. Each node also gets increments without idempotency keys (keyless-counter.ts).
  */
 
-import { type Random, randomBelow } from "../../../src/base/random.ts";
-import { type Client, connect, KvnodeError } from "../../../src/client/connect.ts";
+import { type Random, randomBelow } from "#base/random.ts";
+import { type Client, connect, KvnodeError } from "#tools/client/connect.ts";
 import { CounterChecker } from "./counter-checker.ts";
 import type { Counts } from "./counts.ts";
 import { KeylessCounter } from "./keyless-counter.ts";

@@ -2,8 +2,8 @@
  * One round, on a group or a cluster. While clients write and read, faults are injected. Then the
  * nodes recover, the clients stop, and the result is checked.
  */
-import type { Random } from "../../../src/base/random.ts";
-import type { Operation } from "../../../src/lab/linearizability/history.ts";
+import type { Random } from "#base/random.ts";
+import type { Operation } from "#tools/lab/linearizability/history.ts";
 import type { Counts } from "./counts.ts";
 import type { Ledger } from "./ledger.ts";
 import { Load, type LoadOptions } from "./load.ts";

@@ -2,8 +2,8 @@
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Random } from "../../../src/base/random.ts";
-import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
+import type { Random } from "#base/random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import type { Counts } from "./counts.ts";
 import type { TortureOptions } from "./options.ts";
 import type { Scenario, Tortured } from "./tortured.ts";

@@ -1,7 +1,7 @@
 /** A short run of `npm run torture`, and a check that it detects violations. */
 
 import { expect, test } from "bun:test";
-import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { UsageError } from "../../support/script.ts";
 import { SEED } from "../../support/seed.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";

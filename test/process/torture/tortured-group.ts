@@ -1,5 +1,5 @@
 /** A group under torture. */
-import type { Random } from "../../../src/base/random.ts";
+import type { Random } from "#base/random.ts";
 import type { Fixture } from "./group-round.ts";
 import { Ledger } from "./ledger.ts";
 import { type Member, Members, type MembersOptions } from "./members.ts";

@@ -2,7 +2,7 @@
  * Judges a store after an election that lost writes: a copy of what it shows must from then on give
  * the same replies. The first letter of a key names its type.
  */
-import type { Random } from "../../../src/base/random.ts";
+import type { Random } from "#base/random.ts";
 import { type Line, times } from "../wire.ts";
 
 export type Ask = (line: Line) => Promise<string>;

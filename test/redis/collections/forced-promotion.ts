@@ -1,6 +1,6 @@
 /** Forces the promotion of a real follower in the middle of its catch-up. */
 import { expect, test } from "bun:test";
-import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { CuttingProxy } from "../../support/cutting-proxy.ts";
 import { freePorts } from "../../support/free-port.ts";
 import { type GroupNode, runKvnode } from "../../support/kvnode-process.ts";

@@ -1,6 +1,6 @@
 /** Collections that Redis commands wrote, through the HTTP API, the client and the CLI. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { connect } from "../../../src/client/connect.ts";
+import { connect } from "#tools/client/connect.ts";
 import { call } from "../../support/call.ts";
 import { EventReader, type ServerEvent } from "../../support/event-stream.ts";
 import { type GroupNode, runKvnode } from "../../support/kvnode-process.ts";

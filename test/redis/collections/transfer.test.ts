@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Redis } from "ioredis";
-import { SortedBackup } from "../../../src/cli/transfer/sorted-backup.ts";
+import { SortedBackup } from "#tools/cli/transfer/sorted-backup.ts";
 import { freePort } from "../../support/free-port.ts";
 import { type GroupNode, KVNODE_COMMAND, runKvnode } from "../../support/kvnode-process.ts";
 import { has } from "../../support/needs.ts";

@@ -3,10 +3,11 @@
  * without end, and their nodes repeat a wait whose reply was lost. When a waiter is served depends
  * on timing, so these requests are not replayed. Instead, each element is accounted for.
  */
-import type { RedisCall } from "../../../src/api/operations.ts";
-import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
-import type { Wait } from "../../../src/api/wait.ts";
-import type { Random } from "../../../src/base/random.ts";
+
+import type { Random } from "#base/random.ts";
+import type { RedisCall } from "#core/contracts/operations.ts";
+import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { Wait } from "#core/contracts/wait.ts";
 import {
   between,
   chance,
@@ -14,7 +15,7 @@ import {
   logUniform,
   pick,
   untilNextMs,
-} from "../../../src/simulation/draw.ts";
+} from "#playground/simulation/draw.ts";
 import { isClientError } from "../world/node-call.ts";
 import { anySite, type CollectionWorld, type Site } from "./sites.ts";
 import { call, padded, requestOf } from "./workload.ts";

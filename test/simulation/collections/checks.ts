@@ -1,15 +1,15 @@
 /** Creates the engines of a run, and checks the collections that they write and nodes show. */
 
-import type { Engine } from "../../../src/api/engine.ts";
-import type { Proposer } from "../../../src/api/proposer.ts";
-import { createEngine } from "../../../src/engine/engine.ts";
-import type { Interpreter } from "../../../src/engine/view.ts";
-import { CHUNKED_ABOVE } from "../../../src/entries/chunks.ts";
-import { parseMetadata, TTL_MARK } from "../../../src/entries/collections/metadata.ts";
-import type { Write } from "../../../src/entries/entry.ts";
-import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
-import type { InterpreterParts } from "../../../src/redis/interpreter/script-session.ts";
-import type { Group } from "../../../src/replication/group.ts";
+import type { Engine } from "#core/contracts/engine.ts";
+import type { Proposer } from "#core/contracts/proposer.ts";
+import { createEngine } from "#core/engine/engine.ts";
+import type { Interpreter } from "#core/engine/view.ts";
+import { CHUNKED_ABOVE } from "#core/entries/chunks.ts";
+import { parseMetadata, TTL_MARK } from "#core/entries/collections/metadata.ts";
+import type { Write } from "#core/entries/entry.ts";
+import type { Group } from "#core/replication/group.ts";
+import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
+import type { InterpreterParts } from "#server/redis/interpreter/script-session.ts";
 import { Changes } from "../invariants/changes.ts";
 import type { Rule } from "../invariants/violation.ts";
 import { LossChecks } from "../losses/loss-checks.ts";

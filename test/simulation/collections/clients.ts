@@ -3,9 +3,9 @@
  * pipeline. The replies are recorded at the engines (history.ts).
  */
 
-import type { Transaction } from "../../../src/api/transaction.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { between, createStream, untilNextMs } from "../../../src/simulation/draw.ts";
+import type { Random } from "#base/random.ts";
+import type { Transaction } from "#core/contracts/transaction.ts";
+import { between, createStream, untilNextMs } from "#playground/simulation/draw.ts";
 import { isClientError } from "../world/node-call.ts";
 import { BlockedClients } from "./blocked-clients.ts";
 import { Consumers } from "./consumers.ts";

@@ -3,8 +3,8 @@
  * pop. They also claim each other's entries, and delete an entry as they acknowledge it, so a
  * stream holds only pending and undelivered ones.
  */
-import type { RedisCall } from "../../../src/api/operations.ts";
-import { chance, pick } from "../../../src/simulation/draw.ts";
+import type { RedisCall } from "#core/contracts/operations.ts";
+import { chance, pick } from "#playground/simulation/draw.ts";
 import { BlockedClients, type Sent } from "./blocked-clients.ts";
 import type { Site } from "./sites.ts";
 import { call, padded, requestOf } from "./workload.ts";

@@ -2,11 +2,12 @@
  * Records the requests for collections as they reach an engine, and checks their replies against
  * the model. As with hot keys, they take effect in order of arrival.
  */
-import type { Engine } from "../../../src/api/engine.ts";
-import type { Operation } from "../../../src/api/operations.ts";
-import { keysIn, type Transaction, type TransactionAnswer } from "../../../src/api/transaction.ts";
-import { KvError } from "../../../src/base/errors.ts";
-import { readsKey } from "../../../src/engine/operations/table.ts";
+
+import { KvError } from "#base/errors.ts";
+import type { Engine } from "#core/contracts/engine.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import { keysIn, type Transaction, type TransactionAnswer } from "#core/contracts/transaction.ts";
+import { readsKey } from "#core/engine/operations/table.ts";
 import type { ForgottenLeaders } from "../invariants/forgotten-leaders.ts";
 import { replayInOrder } from "../invariants/replay-in-order.ts";
 import { ABORTED, applyOperation, FAILED, type Keys, setField } from "./model.ts";

@@ -1,9 +1,10 @@
 /** What the collection clients need of a group or a cluster. */
-import type { KvService } from "../../../src/api/service.ts";
-import type { Random } from "../../../src/base/random.ts";
-import type { Group } from "../../../src/replication/group.ts";
-import { pick } from "../../../src/simulation/draw.ts";
-import type { ProcessGate } from "../../../src/simulation/process-gate.ts";
+
+import type { Random } from "#base/random.ts";
+import type { KvService } from "#core/contracts/service.ts";
+import type { Group } from "#core/replication/group.ts";
+import { pick } from "#playground/simulation/draw.ts";
+import type { ProcessGate } from "#playground/simulation/process-gate.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { CollectionChecks } from "./checks.ts";
 

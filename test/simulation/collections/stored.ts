@@ -1,24 +1,24 @@
 /** Reads a collection from a replica's entries, without the engine, and judges its form. */
 
-import type { ReadSource } from "../../../src/api/proposer.ts";
-import { MemberOrder } from "../../../src/engine/collections/member-order.ts";
-import { CHUNK_BYTES, chunkKey, joined } from "../../../src/entries/chunks.ts";
+import type { ReadSource } from "#core/contracts/proposer.ts";
+import { MemberOrder } from "#core/engine/collections/member-order.ts";
+import { CHUNK_BYTES, chunkKey, joined } from "#core/entries/chunks.ts";
 import {
   GROUP_MARK,
   parentOf,
   parseRecord,
   RECORDS,
-} from "../../../src/entries/collections/group-records.ts";
-import { chunkOf, chunkSize, membersIn } from "../../../src/entries/collections/member-chunks.ts";
-import { type CollectionMember, prefixOf } from "../../../src/entries/collections/member-entry.ts";
+} from "#core/entries/collections/group-records.ts";
+import { chunkOf, chunkSize, membersIn } from "#core/entries/collections/member-chunks.ts";
+import { type CollectionMember, prefixOf } from "#core/entries/collections/member-entry.ts";
 import {
   MEMBER_BYTES,
   type Metadata,
   parseMetadata,
   TTL_MARK,
-} from "../../../src/entries/collections/metadata.ts";
-import { nameOfId, parseHistory, splitId } from "../../../src/entries/collections/stream-entry.ts";
-import { hasMetadata } from "../../../src/entries/value.ts";
+} from "#core/entries/collections/metadata.ts";
+import { nameOfId, parseHistory, splitId } from "#core/entries/collections/stream-entry.ts";
+import { hasMetadata } from "#core/entries/value.ts";
 
 export type Replica = ReadSource["replica"];
 type Members = readonly CollectionMember[];

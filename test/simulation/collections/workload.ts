@@ -1,12 +1,12 @@
 /** The requests of the collection clients. */
 
-import type { Operation } from "../../../src/api/operations.ts";
-import type { Transaction } from "../../../src/api/transaction.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { CHUNK_BYTES, CHUNKED_ABOVE } from "../../../src/entries/chunks.ts";
-import { INLINE_LENGTH } from "../../../src/entries/collections/member-entry.ts";
-import { commandOf } from "../../../src/redis/commands/table.ts";
-import { between, chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
+import type { Random } from "#base/random.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import type { Transaction } from "#core/contracts/transaction.ts";
+import { CHUNK_BYTES, CHUNKED_ABOVE } from "#core/entries/chunks.ts";
+import { INLINE_LENGTH } from "#core/entries/collections/member-entry.ts";
+import { between, chance, createStream, logUniform, pick } from "#playground/simulation/draw.ts";
+import { commandOf } from "#server/redis/commands/table.ts";
 
 /**
  * Two lists, a set, a hash and a sorted set, until one is renamed or overwritten. A run with a

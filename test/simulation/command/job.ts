@@ -1,5 +1,5 @@
 /** One run, described so that another process can do it. */
-import { type InjectedBug, injectBug } from "../../../src/api/injected-bug.ts";
+import { type InjectedBug, injectBug } from "#core/contracts/injected-bug.ts";
 import { FAULTS } from "../faults/names.ts";
 import { FAULTS as CLUSTER_FAULTS } from "../partitioned/faults/names.ts";
 import { runClusterSeed } from "../partitioned/run.ts";

@@ -1,8 +1,8 @@
 /** The options and help text of `npm run simulate`. */
 import { availableParallelism } from "node:os";
 import { Command, InvalidArgumentError } from "commander";
-import type { InjectedBug } from "../../../src/api/injected-bug.ts";
-import { CLUSTER_BUGS, INJECTED_BUGS } from "../../../src/simulation/injected-bugs.ts";
+import type { InjectedBug } from "#core/contracts/injected-bug.ts";
+import { CLUSTER_BUGS, INJECTED_BUGS } from "#playground/simulation/injected-bugs.ts";
 
 export interface SimulateOptions {
   readonly seed: number;

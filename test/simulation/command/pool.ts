@@ -3,7 +3,7 @@
  * handed out, but lower ones are completed. The reported failure is therefore the lowest failing
  * seed, regardless of the number of processes.
  */
-import type { InjectedBug } from "../../../src/api/injected-bug.ts";
+import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 import type { RunSums } from "../result.ts";
 import type { JobResult } from "./workers.ts";
 

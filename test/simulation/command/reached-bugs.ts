@@ -3,7 +3,7 @@
  * reaches none of a bug's hooks is the same with that bug, so a search can skip its seed.
  */
 import { readFileSync } from "node:fs";
-import type { InjectedBug } from "../../../src/api/injected-bug.ts";
+import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 
 declare global {
   var reachedBugs: Set<InjectedBug> | undefined;

@@ -1,6 +1,6 @@
 /** Formats the output: totals over all runs, and the trace of a single run. */
 
-import { formatTrace } from "../../../src/simulation/trace.ts";
+import { formatTrace } from "#playground/simulation/trace.ts";
 import { RULES } from "../invariants/violation.ts";
 import type { RunSums, SimulatedRun } from "../result.ts";
 

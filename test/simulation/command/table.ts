@@ -3,7 +3,7 @@
  * Each seed is first run without a bug, which tells whether it fails anyway, and which bugs can
  * change it at all; see reached-bugs.ts.
  */
-import type { InjectedBug } from "../../../src/api/injected-bug.ts";
+import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";
 import type { SimulateOptions } from "./options.ts";

@@ -3,7 +3,7 @@
  * code takes as long as dozens of runs.
  */
 import type { Subprocess } from "bun";
-import type { InjectedBug } from "../../../src/api/injected-bug.ts";
+import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 import type { SimulatedRun } from "../result.ts";
 import type { Job } from "./job.ts";
 

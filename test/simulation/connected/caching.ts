@@ -2,10 +2,10 @@
  * Clients that cache what they read, with CLIENT TRACKING. Each stays at one node until that closes
  * its connection, and is never cut off from it.
  */
-import { delay } from "../../../src/base/clock.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { bytesOf } from "../../../src/entries/value.ts";
-import { chance, logUniform, pick } from "../../../src/simulation/draw.ts";
+import { delay } from "#base/clock.ts";
+import type { Random } from "#base/random.ts";
+import { bytesOf } from "#core/entries/value.ts";
+import { chance, logUniform, pick } from "#playground/simulation/draw.ts";
 import type { ClientParts } from "./client.ts";
 import type { Port } from "./port.ts";
 import { TcpConnection } from "./tcp.ts";

@@ -2,10 +2,10 @@
  * A Redis client that keeps trying. Like redis-py, it keeps its connection after an error, closes
  * it after a timeout, and first asks the sentinel that answered last.
  */
-import { delay } from "../../../src/base/clock.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { between, chance, logUniform, pick, shuffled } from "../../../src/simulation/draw.ts";
-import type { NodeMachine } from "../../../src/simulation/machine.ts";
+import { delay } from "#base/clock.ts";
+import type { Random } from "#base/random.ts";
+import { between, chance, logUniform, pick, shuffled } from "#playground/simulation/draw.ts";
+import type { NodeMachine } from "#playground/simulation/machine.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import { type AbandonedWrites, isCutOff } from "./abandoned-writes.ts";
 import { DEFAULTS, type Port } from "./port.ts";

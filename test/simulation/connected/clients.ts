@@ -1,6 +1,6 @@
 /** The clients with Redis connections of a group or cluster, and the check of their liveness. */
-import { between, chance, createStream } from "../../../src/simulation/draw.ts";
-import type { NodeMachine, Process } from "../../../src/simulation/machine.ts";
+import { between, chance, createStream } from "#playground/simulation/draw.ts";
+import type { NodeMachine, Process } from "#playground/simulation/machine.ts";
 import type { ProcessOf, SimulatedWorld } from "../world/simulated-world.ts";
 import { AbandonedWrites } from "./abandoned-writes.ts";
 import { CachingClients } from "./caching.ts";

@@ -1,5 +1,5 @@
 /** What the connected clients need to know about a group. */
-import { groupDirectory } from "../../../src/routing/peers/directory.ts";
+import { groupDirectory } from "#core/routing/peers/directory.ts";
 import type { Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 import { ConnectedClients, drawConnected } from "./clients.ts";

@@ -3,9 +3,9 @@
  * one. So after the recovery, one node fails until every connected client has been served.
  */
 
-import { routesBetween } from "../../../src/simulation/cuts.ts";
-import { chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
-import type { NodeMachine } from "../../../src/simulation/machine.ts";
+import { routesBetween } from "#playground/simulation/cuts.ts";
+import { chance, createStream, logUniform, pick } from "#playground/simulation/draw.ts";
+import type { NodeMachine } from "#playground/simulation/machine.ts";
 import { keepBusy } from "../faults/busy.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { ConnectedClients } from "./clients.ts";

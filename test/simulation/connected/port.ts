@@ -1,17 +1,17 @@
 /** The real Redis port and Sentinel discovery of a simulated process, on simulated sockets. */
 import type { SocketHandler } from "bun";
-import type { KvService } from "../../../src/api/service.ts";
-import { SlowLog } from "../../../src/api/slow-log.ts";
-import { readSettings } from "../../../src/config/read-settings.ts";
-import type { GroupNodeSettings } from "../../../src/config/settings.ts";
-import { silentLogger } from "../../../src/logging/log.ts";
-import { RedisListener } from "../../../src/redis/connection/listener.ts";
-import type { Node } from "../../../src/replication/node.ts";
-import type { Directory } from "../../../src/routing/peers/directory.ts";
-import { Mesh } from "../../../src/routing/peers/mesh.ts";
-import type { Certificates } from "../../../src/security/certificates.ts";
-import { createCommands, watchGroup } from "../../../src/serving/commands.ts";
-import type { Process } from "../../../src/simulation/machine.ts";
+import { silentLogger } from "#base/logging/log.ts";
+import type { KvService } from "#core/contracts/service.ts";
+import { SlowLog } from "#core/contracts/slow-log.ts";
+import type { Node } from "#core/replication/node.ts";
+import type { Directory } from "#core/routing/peers/directory.ts";
+import { Mesh } from "#core/routing/peers/mesh.ts";
+import type { Process } from "#playground/simulation/machine.ts";
+import { readSettings } from "#server/config/read-settings.ts";
+import type { GroupNodeSettings } from "#server/config/settings.ts";
+import { RedisListener } from "#server/redis/connection/listener.ts";
+import type { Certificates } from "#server/security/certificates.ts";
+import { createCommands, watchGroup } from "#server/serving/commands.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 
 const ENV = { REDIS_PORT: "6379", MAX_MEMORY: "1GiB" };

@@ -4,7 +4,7 @@
  * connection one turn after the data before it.
  */
 import type { Socket } from "bun";
-import type { Clock } from "../../../src/base/clock.ts";
+import type { Clock } from "#base/clock.ts";
 import type { Port } from "./port.ts";
 
 /** TCP's first retransmission timeout, which doubles with each attempt. */

@@ -3,8 +3,8 @@
  * expired before its time, or show one that expired during an outage. No outage may evict the
  * idempotency keys.
  */
-import { recordKeyOf } from "../../../src/engine/once/request-record.ts";
-import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
+import { recordKeyOf } from "#core/engine/once/request-record.ts";
+import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { callNode } from "../world/node-call.ts";
 import { readShown, type World } from "../world/world.ts";
 import { WRONG_CLOCK } from "./outage.ts";

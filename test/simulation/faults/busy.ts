@@ -3,16 +3,16 @@
  * TurnWatch slows its clocks. Only the work itself and the thread that reports it are simulated.
  */
 
-import type { Link } from "../../../src/links/network.ts";
-import { SILENCE_MAX_MS } from "../../../src/links/peer-connection.ts";
-import type { Node } from "../../../src/replication/node.ts";
-import { REPORT_EVERY_MS } from "../../../src/scheduling/long-work.ts";
-import { Account } from "../../../src/scheduling/scheduler.ts";
-import { runInSlices } from "../../../src/scheduling/time-slice.ts";
-import { TurnWatch } from "../../../src/serving/progress/turn-watch.ts";
-import { between, chance, logUniform, pick } from "../../../src/simulation/draw.ts";
-import type { Host, LinkEnd } from "../../../src/simulation/faulty-link.ts";
-import type { NodeMachine, Process } from "../../../src/simulation/machine.ts";
+import { REPORT_EVERY_MS } from "#base/scheduling/long-work.ts";
+import { Account } from "#base/scheduling/scheduler.ts";
+import { runInSlices } from "#base/scheduling/time-slice.ts";
+import type { Link } from "#core/links/network.ts";
+import { SILENCE_MAX_MS } from "#core/links/peer-connection.ts";
+import type { Node } from "#core/replication/node.ts";
+import { between, chance, logUniform, pick } from "#playground/simulation/draw.ts";
+import type { Host, LinkEnd } from "#playground/simulation/faulty-link.ts";
+import type { NodeMachine, Process } from "#playground/simulation/machine.ts";
+import { TurnWatch } from "#server/serving/progress/turn-watch.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { FaultInjector } from "./injector.ts";
 

@@ -3,9 +3,9 @@
  * rarely meets one. This fault sends bursts of writes to a leader, and gives them very different
  * delays. The leader dies just after it has acknowledged one that the foremost follower lacks.
  */
-import { maxOf } from "../../../src/base/arrays.ts";
-import { logUniform } from "../../../src/simulation/draw.ts";
-import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
+import { maxOf } from "#base/arrays.ts";
+import { logUniform } from "#playground/simulation/draw.ts";
+import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import type { Clients } from "../clients.ts";
 import { PROBE_KEY } from "../world/world.ts";
 import type { ScenarioParts } from "./scenarios.ts";

@@ -2,11 +2,12 @@
  * Interrupts the first start of a group or cluster. It takes only a few messages, so faults at
  * random times would miss it. They follow those messages instead, and often hit several nodes.
  */
-import type { PeerMessage } from "../../../src/api/messages.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { routesBetween } from "../../../src/simulation/cuts.ts";
-import { between, chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
-import type { Machine, NodeMachine } from "../../../src/simulation/machine.ts";
+
+import type { Random } from "#base/random.ts";
+import type { PeerMessage } from "#core/contracts/messages.ts";
+import { routesBetween } from "#playground/simulation/cuts.ts";
+import { between, chance, createStream, logUniform, pick } from "#playground/simulation/draw.ts";
+import type { Machine, NodeMachine } from "#playground/simulation/machine.ts";
 import type { Clients } from "../clients.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import { FaultInjector } from "./injector.ts";

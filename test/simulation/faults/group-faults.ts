@@ -1,7 +1,7 @@
 /** The faults of a group; see names.ts. */
 
-import { routesBetween } from "../../../src/simulation/cuts.ts";
-import { createStream, logUniform } from "../../../src/simulation/draw.ts";
+import { routesBetween } from "#playground/simulation/cuts.ts";
+import { createStream, logUniform } from "#playground/simulation/draw.ts";
 import type { Clients } from "../clients.ts";
 import { stepWallClock, switchOff } from "../downtime/outage.ts";
 import { Interruptions } from "../members/interruptions.ts";

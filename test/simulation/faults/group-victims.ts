@@ -5,8 +5,8 @@
  * counts until the others have heard of its removal.
  */
 
-import { defaultWriteQuorum } from "../../../src/api/default-quorum.ts";
-import type { Random } from "../../../src/base/random.ts";
+import type { Random } from "#base/random.ts";
+import { defaultWriteQuorum } from "#core/contracts/default-quorum.ts";
 import type { Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 import { Victims } from "./victims.ts";

@@ -2,11 +2,11 @@
  * Injects individual faults into the machines and the network of a group or cluster. A lasting
  * fault ends after a random time, or when all faults heal.
  */
-import type { Random } from "../../../src/base/random.ts";
-import { formatRoutes, type Route } from "../../../src/simulation/cuts.ts";
-import type { DiskConditions } from "../../../src/simulation/disk.ts";
-import { chance, logUniform, pick } from "../../../src/simulation/draw.ts";
-import type { Death, Machine, NodeMachine } from "../../../src/simulation/machine.ts";
+import type { Random } from "#base/random.ts";
+import { formatRoutes, type Route } from "#playground/simulation/cuts.ts";
+import type { DiskConditions } from "#playground/simulation/disk.ts";
+import { chance, logUniform, pick } from "#playground/simulation/draw.ts";
+import type { Death, Machine, NodeMachine } from "#playground/simulation/machine.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { Victims } from "./victims.ts";
 

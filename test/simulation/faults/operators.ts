@@ -1,9 +1,9 @@
 /** Simulated operators, who promote nodes and change the quorum and delays during faults. */
 
-import type { KvError } from "../../../src/base/errors.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { between, logUniform, pick } from "../../../src/simulation/draw.ts";
-import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
+import type { KvError } from "#base/errors.ts";
+import type { Random } from "#base/random.ts";
+import { between, logUniform, pick } from "#playground/simulation/draw.ts";
+import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { isClientError } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";
 import type { GroupVictims } from "./group-victims.ts";

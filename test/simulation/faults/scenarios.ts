@@ -16,10 +16,10 @@
  *   followers, so that writes have to wait.
  */
 
-import type { Random } from "../../../src/base/random.ts";
-import { routesBetween } from "../../../src/simulation/cuts.ts";
-import { between, chance, logUniform, pick, shuffled } from "../../../src/simulation/draw.ts";
-import { NOWHERE } from "../../../src/simulation/names.ts";
+import type { Random } from "#base/random.ts";
+import { routesBetween } from "#playground/simulation/cuts.ts";
+import { between, chance, logUniform, pick, shuffled } from "#playground/simulation/draw.ts";
+import { NOWHERE } from "#playground/simulation/names.ts";
 import type { Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 import type { GroupVictims } from "./group-victims.ts";

@@ -3,11 +3,11 @@
  * after a node sends a message that others will rely on, it is killed, wiped, paused or cut off.
  */
 
-import type { PeerMessage } from "../../../src/api/messages.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { routesBetween } from "../../../src/simulation/cuts.ts";
-import { chance, createStream, pick } from "../../../src/simulation/draw.ts";
-import type { NodeMachine } from "../../../src/simulation/machine.ts";
+import type { Random } from "#base/random.ts";
+import type { PeerMessage } from "#core/contracts/messages.ts";
+import { routesBetween } from "#playground/simulation/cuts.ts";
+import { chance, createStream, pick } from "#playground/simulation/draw.ts";
+import type { NodeMachine } from "#playground/simulation/machine.ts";
 import type { FaultInjector } from "./injector.ts";
 
 export interface Targeting {

@@ -2,16 +2,17 @@
  * Clients that send each write once, to any node. Only that node's own retries can repeat it. They
  * also break call links, which other faults rarely do during a call.
  */
-import type { Engine } from "../../../src/api/engine.ts";
-import type { Writes } from "../../../src/api/service.ts";
+
+import type { Random } from "#base/random.ts";
+import type { Engine } from "#core/contracts/engine.ts";
+import type { Writes } from "#core/contracts/service.ts";
 import {
   type Once,
   type Transaction,
   type TransactionAnswer,
   transactionOf,
-} from "../../../src/api/transaction.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { bytesOf } from "../../../src/entries/value.ts";
+} from "#core/contracts/transaction.ts";
+import { bytesOf } from "#core/entries/value.ts";
 import {
   between,
   chance,
@@ -19,7 +20,7 @@ import {
   logUniform,
   pick,
   untilNextMs,
-} from "../../../src/simulation/draw.ts";
+} from "#playground/simulation/draw.ts";
 import { type CallEnd, callNode } from "../world/node-call.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import { KINDS, type Kind, Ledger, type LedgerRequest, outcomeOf } from "./ledger.ts";

@@ -1,5 +1,5 @@
 /** The parameters of the clients whose writes are forwarded. */
-import { between, chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
+import { between, chance, createStream, logUniform, pick } from "#playground/simulation/draw.ts";
 
 export interface ForwardedParameters {
   /** 0 disables them. */

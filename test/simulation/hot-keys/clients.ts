@@ -3,14 +3,14 @@
  * for each other and share batches. They ask any node that considers itself the leader.
  */
 
-import type { Operation } from "../../../src/api/operations.ts";
-import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
-import type { KvError } from "../../../src/base/errors.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { mayWrite } from "../../../src/engine/operations/table.ts";
-import { formatVersion } from "../../../src/entries/version.ts";
-import { between, createStream, pick, untilNextMs } from "../../../src/simulation/draw.ts";
-import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
+import type { KvError } from "#base/errors.ts";
+import type { Random } from "#base/random.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
+import { mayWrite } from "#core/engine/operations/table.ts";
+import { formatVersion } from "#core/entries/version.ts";
+import { between, createStream, pick, untilNextMs } from "#playground/simulation/draw.ts";
+import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { callNode, isClientError } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";
 import { resultText, valueText } from "./model.ts";

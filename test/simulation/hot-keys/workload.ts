@@ -1,10 +1,10 @@
 /** The random requests of the hot-key clients. */
 
-import type { Operation } from "../../../src/api/operations.ts";
-import type { Transaction } from "../../../src/api/transaction.ts";
-import type { Random } from "../../../src/base/random.ts";
-import type { PresentValue } from "../../../src/entries/value.ts";
-import { between, chance, pick } from "../../../src/simulation/draw.ts";
+import type { Random } from "#base/random.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import type { Transaction } from "#core/contracts/transaction.ts";
+import type { PresentValue } from "#core/entries/value.ts";
+import { between, chance, pick } from "#playground/simulation/draw.ts";
 import type { HotKeyParameters } from "../parameters.ts";
 
 export const HOT_KEYS = ["h0", "h1"] as const;

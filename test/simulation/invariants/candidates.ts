@@ -4,10 +4,10 @@
  * the one reply that the candidate certainly took into account.
  */
 
-import type { PeerMessage } from "../../../src/api/messages.ts";
-import { memberAt } from "../../../src/entries/membership.ts";
-import { electionInProgress } from "../../../src/replication/election/refusals.ts";
-import type { Node } from "../../../src/replication/node.ts";
+import type { PeerMessage } from "#core/contracts/messages.ts";
+import { memberAt } from "#core/entries/membership.ts";
+import { electionInProgress } from "#core/replication/election/refusals.ts";
+import type { Node } from "#core/replication/node.ts";
 import type { Rule } from "./violation.ts";
 
 /** A lag that is large by any measure that the nodes may use. */

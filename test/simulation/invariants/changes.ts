@@ -2,7 +2,7 @@
  * Most steps of a node store nothing. Decoding its values again after each of them would take more
  * time than the node itself.
  */
-import type { Group } from "../../../src/replication/group.ts";
+import type { Group } from "#core/replication/group.ts";
 
 export class Changes {
   readonly #states = new WeakMap<Group, readonly unknown[]>();

@@ -1,10 +1,10 @@
 /** Unit tests of the invariant checkers: what they must report and what they must allow. */
 import { describe, expect, test } from "bun:test";
-import type { Operation } from "../../../src/api/operations.ts";
-import { transactionOf } from "../../../src/api/transaction.ts";
-import type { Entry } from "../../../src/entries/entry.ts";
-import { Disk } from "../../../src/simulation/disk.ts";
-import type { Process } from "../../../src/simulation/machine.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import { transactionOf } from "#core/contracts/transaction.ts";
+import type { Entry } from "#core/entries/entry.ts";
+import { Disk } from "#playground/simulation/disk.ts";
+import type { Process } from "#playground/simulation/machine.ts";
 import { type Arrival, replay } from "../hot-keys/replay.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
 import { findLoss } from "./final-state.ts";

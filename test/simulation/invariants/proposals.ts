@@ -3,14 +3,14 @@
  * election loses one particular write, which random faults rarely achieve.
  */
 
-import type { Proposer } from "../../../src/api/proposer.ts";
-import { isRecordKey } from "../../../src/engine/once/request-record.ts";
-import { recordedMs } from "../../../src/engine/once/retention.ts";
-import { databaseOf } from "../../../src/entries/databases.ts";
-import type { Entry, Write } from "../../../src/entries/entry.ts";
-import { METADATA_KEY, metadataOf } from "../../../src/entries/group-metadata.ts";
-import { isInternal } from "../../../src/entries/internal-keys.ts";
-import { formatVersion, type Version } from "../../../src/entries/version.ts";
+import type { Proposer } from "#core/contracts/proposer.ts";
+import { isRecordKey } from "#core/engine/once/request-record.ts";
+import { recordedMs } from "#core/engine/once/retention.ts";
+import { databaseOf } from "#core/entries/databases.ts";
+import type { Entry, Write } from "#core/entries/entry.ts";
+import { METADATA_KEY, metadataOf } from "#core/entries/group-metadata.ts";
+import { isInternal } from "#core/entries/internal-keys.ts";
+import { formatVersion, type Version } from "#core/entries/version.ts";
 import { CACHE_DATABASE } from "../world/memory-limits.ts";
 import type { Rule } from "./violation.ts";
 

@@ -1,7 +1,7 @@
 /** Checks the replicas that a node would put into its image if it stopped now. */
-import { type Entry, versionOf } from "../../../src/entries/entry.ts";
-import type { Node } from "../../../src/replication/node.ts";
-import type { Disk } from "../../../src/simulation/disk.ts";
+import { type Entry, versionOf } from "#core/entries/entry.ts";
+import type { Node } from "#core/replication/node.ts";
+import type { Disk } from "#playground/simulation/disk.ts";
 import type { Rule } from "./violation.ts";
 
 /** The check reads every entry. */

@@ -2,8 +2,8 @@
  * Checks what an election that loses writes may do to the contents of a collection. It knows only
  * the states that leaders had, and how far the survivors had confirmed them.
  */
-import type { CollectionMember } from "../../../src/entries/collections/member-entry.ts";
-import { compareVersions, type Version } from "../../../src/entries/version.ts";
+import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
+import { compareVersions, type Version } from "#core/entries/version.ts";
 import { primaryOf, type Stored } from "../collections/stored.ts";
 
 /** What each end of a list or stream may lose. */

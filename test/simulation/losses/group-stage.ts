@@ -1,5 +1,5 @@
 /** How a loss is played in a group. */
-import { createStream } from "../../../src/simulation/draw.ts";
+import { createStream } from "#playground/simulation/draw.ts";
 import type { Clients } from "../clients.ts";
 import { GroupVictims } from "../faults/group-victims.ts";
 import { Operators } from "../faults/operators.ts";

@@ -1,7 +1,7 @@
 /** What the checkers know about a loss, and what they check only then. */
-import type { Proposer } from "../../../src/api/proposer.ts";
-import type { Version } from "../../../src/entries/version.ts";
-import type { Group } from "../../../src/replication/group.ts";
+import type { Proposer } from "#core/contracts/proposer.ts";
+import type { Version } from "#core/entries/version.ts";
+import type { Group } from "#core/replication/group.ts";
 import type { Stored } from "../collections/stored.ts";
 import { isUnexpected } from "../rollback/warnings.ts";
 import type { ConfirmedElements } from "./confirmed-elements.ts";

@@ -4,12 +4,12 @@
  *
  * A step that times out is skipped, because only the recovery at the end is guaranteed.
  */
-import type { Operation } from "../../../src/api/operations.ts";
-import { compareVersions, type Version } from "../../../src/entries/version.ts";
-import type { Group } from "../../../src/replication/group.ts";
-import type { LabSettings } from "../../../src/replication/options.ts";
-import { routesBetween } from "../../../src/simulation/cuts.ts";
-import type { NodeMachine } from "../../../src/simulation/machine.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import { compareVersions, type Version } from "#core/entries/version.ts";
+import type { Group } from "#core/replication/group.ts";
+import type { LabSettings } from "#core/replication/options.ts";
+import { routesBetween } from "#playground/simulation/cuts.ts";
+import type { NodeMachine } from "#playground/simulation/machine.ts";
 import { type Clients, isInFlight } from "../clients.ts";
 import { CollectionClients } from "../collections/clients.ts";
 import type { CollectionWorld, Site } from "../collections/sites.ts";

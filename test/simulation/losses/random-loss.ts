@@ -1,8 +1,9 @@
 /** Plays a loss whose steps are all drawn from the seed. The run's random faults follow it. */
-import type { Operation } from "../../../src/api/operations.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { between, chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
-import type { NodeMachine } from "../../../src/simulation/machine.ts";
+
+import type { Random } from "#base/random.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import { between, chance, createStream, logUniform, pick } from "#playground/simulation/draw.ts";
+import type { NodeMachine } from "#playground/simulation/machine.ts";
 import type { CollectionWorld } from "../collections/sites.ts";
 import { Loss, type LossStage, STEP_MS } from "./loss.ts";
 import { LossWorkload } from "./workload.ts";

@@ -2,13 +2,14 @@
  * The commands before and after a loss. They build collections of several chunks, and then change
  * them at their ends and in the middle. Each is chosen for what the leader has under its key.
  */
-import type { Operation } from "../../../src/api/operations.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { CHUNKED_ABOVE } from "../../../src/entries/chunks.ts";
-import { parseRecord } from "../../../src/entries/collections/group-records.ts";
-import { INLINE_LENGTH } from "../../../src/entries/collections/member-entry.ts";
-import { formatId, idOfName } from "../../../src/entries/collections/stream-entry.ts";
-import { between, chance, pick } from "../../../src/simulation/draw.ts";
+
+import type { Random } from "#base/random.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import { CHUNKED_ABOVE } from "#core/entries/chunks.ts";
+import { parseRecord } from "#core/entries/collections/group-records.ts";
+import { INLINE_LENGTH } from "#core/entries/collections/member-entry.ts";
+import { formatId, idOfName } from "#core/entries/collections/stream-entry.ts";
+import { between, chance, pick } from "#playground/simulation/draw.ts";
 import { primaryOf, type Replica, readStored, type Stored } from "../collections/stored.ts";
 import { COUNTERS, call, LASTING_MS, readAll } from "../collections/workload.ts";
 

@@ -2,10 +2,10 @@
  * Injects a fault just as a leader takes a step of a membership change. A step lasts one round
  * trip, so faults at random times would rarely hit it.
  */
-import { changingMember, type Membership } from "../../../src/entries/membership.ts";
-import { routesBetween } from "../../../src/simulation/cuts.ts";
-import { chance, logUniform, pick } from "../../../src/simulation/draw.ts";
-import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
+import { changingMember, type Membership } from "#core/entries/membership.ts";
+import { routesBetween } from "#playground/simulation/cuts.ts";
+import { chance, logUniform, pick } from "#playground/simulation/draw.ts";
+import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import type { ScenarioParts } from "../faults/scenarios.ts";
 import { type MemberOperators, machineAt } from "./member-operators.ts";
 

@@ -2,9 +2,9 @@
  * Simulated operators, who add, remove, replace and move members during faults. They do not wait
  * for each other, and they leave a removed node running until they need its machine again.
  */
-import { type GroupMember, isVoter } from "../../../src/entries/membership.ts";
-import { chance, logUniform, pick } from "../../../src/simulation/draw.ts";
-import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
+import { type GroupMember, isVoter } from "#core/entries/membership.ts";
+import { chance, logUniform, pick } from "#playground/simulation/draw.ts";
+import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import type { ScenarioParts } from "../faults/scenarios.ts";
 import type { Member } from "../world/member.ts";
 

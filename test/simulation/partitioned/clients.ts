@@ -1,8 +1,8 @@
 /** The plain clients of a cluster. They use any worker, and also send local reads and listings. */
 
-import type { Writes } from "../../../src/api/service.ts";
-import type { Entry } from "../../../src/entries/entry.ts";
-import { chance, pick } from "../../../src/simulation/draw.ts";
+import type { Writes } from "#core/contracts/service.ts";
+import type { Entry } from "#core/entries/entry.ts";
+import { chance, pick } from "#playground/simulation/draw.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 import { Clients } from "../clients.ts";
 import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";

@@ -3,10 +3,10 @@
  * quorum, heartbeats, the network, the clients and the rate of each fault.
  */
 
-import type { Random } from "../../../src/base/random.ts";
-import type { ControllerOptions } from "../../../src/controller/controller.ts";
-import type { CallFaults } from "../../../src/simulation/calls.ts";
-import { between, chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
+import type { Random } from "#base/random.ts";
+import type { ControllerOptions } from "#core/controller/controller.ts";
+import type { CallFaults } from "#playground/simulation/calls.ts";
+import { between, chance, createStream, logUniform, pick } from "#playground/simulation/draw.ts";
 import { drawCollections } from "../collections/workload.ts";
 import { drawForwarded } from "../forwarded/parameters.ts";
 import {

@@ -4,7 +4,7 @@
  * controller.
  */
 
-import { createStream, pick } from "../../../src/simulation/draw.ts";
+import { createStream, pick } from "#playground/simulation/draw.ts";
 import type { Clients } from "../clients.ts";
 import type { Rule } from "../invariants/violation.ts";
 import { findMisplaced } from "./invariants/placement.ts";

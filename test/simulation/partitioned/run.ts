@@ -7,8 +7,8 @@
  * for its seed.
  */
 
-import { partitionOf } from "../../../src/api/placement.ts";
-import { createStream, pick } from "../../../src/simulation/draw.ts";
+import { partitionOf } from "#core/contracts/placement.ts";
+import { createStream, pick } from "#playground/simulation/draw.ts";
 import type { Clients } from "../clients.ts";
 import { CollectionClients } from "../collections/clients.ts";
 import { playLastingFaults } from "../connected/lasting-faults.ts";

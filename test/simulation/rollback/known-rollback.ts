@@ -1,6 +1,6 @@
 /** Decides when a rollback in the middle of other faults is covered by the guarantees. */
-import { compareProgress } from "../../../src/replication/rollback/positions.ts";
-import type { Disk } from "../../../src/simulation/disk.ts";
+import { compareProgress } from "#core/replication/rollback/positions.ts";
+import type { Disk } from "#playground/simulation/disk.ts";
 import type { Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 

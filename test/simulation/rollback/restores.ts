@@ -4,13 +4,13 @@
  * every acknowledged write is kept, or else reported and saved.
  */
 
-import type { Writes } from "../../../src/api/service.ts";
-import type { Random } from "../../../src/base/random.ts";
-import type { Group } from "../../../src/replication/group.ts";
-import type { Disk } from "../../../src/simulation/disk.ts";
-import { between, chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
-import type { NodeMachine } from "../../../src/simulation/machine.ts";
-import type { ProcessGate } from "../../../src/simulation/process-gate.ts";
+import type { Random } from "#base/random.ts";
+import type { Writes } from "#core/contracts/service.ts";
+import type { Group } from "#core/replication/group.ts";
+import type { Disk } from "#playground/simulation/disk.ts";
+import { between, chance, createStream, logUniform, pick } from "#playground/simulation/draw.ts";
+import type { NodeMachine } from "#playground/simulation/machine.ts";
+import type { ProcessGate } from "#playground/simulation/process-gate.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 

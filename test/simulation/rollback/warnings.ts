@@ -1,5 +1,5 @@
 /** Decides which warnings of possible loss end a run. */
-import { INJECTED_BUG } from "../../../src/api/injected-bug.ts";
+import { INJECTED_BUG } from "#core/contracts/injected-bug.ts";
 
 /**
  * A returning node also reports the writes that an injected bug has lost. Such a run continues, so

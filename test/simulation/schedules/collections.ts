@@ -2,7 +2,7 @@
  * Schedules for collections. Each violates an invariant only with the injected bug named in
  * schedules.ts.
  */
-import { PACKED_MAX } from "../../../src/entries/collections/packed-members.ts";
+import { PACKED_MAX } from "#core/entries/collections/packed-members.ts";
 import { call } from "../collections/workload.ts";
 import { RemoteWaiter } from "./remote-waiter.ts";
 import type { Stage } from "./stage.ts";

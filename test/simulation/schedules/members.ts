@@ -1,5 +1,8 @@
-/** Schedules in which the members change. src/replication/membership/DESIGN.md has their traces. */
-import { memberAt } from "../../../src/entries/membership.ts";
+/**
+ * Schedules in which the members change. src/core/replication/membership/DESIGN.md has their
+ * traces.
+ */
+import { memberAt } from "#core/entries/membership.ts";
 import type { Stage } from "./stage.ts";
 
 /** Long enough for several round trips. */

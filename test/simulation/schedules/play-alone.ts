@@ -2,7 +2,7 @@
  * Runs scripted schedules without random faults. For each it prints the violated rule, or `ok`. Use
  * `--define KVNODE_SHORTCUT='"NAME"'` to inject a bug that one of them detects.
  */
-import { formatTrace } from "../../../src/simulation/trace.ts";
+import { formatTrace } from "#playground/simulation/trace.ts";
 import type { SimulatedRun } from "../result.ts";
 
 const SEED = 1;

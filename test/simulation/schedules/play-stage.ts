@@ -4,9 +4,9 @@
  * course of events long before it causes a violation.
  */
 
-import { formatRoutes, type Route } from "../../../src/simulation/cuts.ts";
-import type { Machine, NodeMachine, Process } from "../../../src/simulation/machine.ts";
-import { NOWHERE } from "../../../src/simulation/names.ts";
+import { formatRoutes, type Route } from "#playground/simulation/cuts.ts";
+import type { Machine, NodeMachine, Process } from "#playground/simulation/machine.ts";
+import { NOWHERE } from "#playground/simulation/names.ts";
 import type { Clients } from "../clients.ts";
 import { keepBusy, type Load } from "../faults/busy.ts";
 import type { ForwardedClients } from "../forwarded/clients.ts";

@@ -3,7 +3,7 @@
  * injected bug. Some runs start with one of them before their random faults.
  */
 
-import type { InjectedBug } from "../../../src/api/injected-bug.ts";
+import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 import type { Parameters } from "../parameters.ts";
 import * as collections from "./collections.ts";
 import * as elections from "./elections.ts";

@@ -3,12 +3,12 @@
  * faults are those that the schedule injects. See play-stage.ts for steps that time out.
  */
 
-import type { MemberService } from "../../../src/api/members.ts";
-import type { PeerMessage } from "../../../src/api/messages.ts";
-import type { Operation } from "../../../src/api/operations.ts";
-import type { Membership } from "../../../src/entries/membership.ts";
-import { routesBetween } from "../../../src/simulation/cuts.ts";
-import { createStream } from "../../../src/simulation/draw.ts";
+import type { MemberService } from "#core/contracts/members.ts";
+import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import type { Membership } from "#core/entries/membership.ts";
+import { routesBetween } from "#playground/simulation/cuts.ts";
+import { createStream } from "#playground/simulation/draw.ts";
 import type { Clients } from "../clients.ts";
 import { CollectionClients } from "../collections/clients.ts";
 import { requestOf } from "../collections/workload.ts";

@@ -6,12 +6,12 @@
  * these batches. `tc` is written by plain writes and read by each batch.
  */
 
-import type { Operation } from "../../../src/api/operations.ts";
-import type { Condition, Settled } from "../../../src/api/transaction.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { compareVersions, formatVersion } from "../../../src/entries/version.ts";
-import { between, chance, createStream, untilNextMs } from "../../../src/simulation/draw.ts";
-import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
+import type { Random } from "#base/random.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import type { Condition, Settled } from "#core/contracts/transaction.ts";
+import { compareVersions, formatVersion } from "#core/entries/version.ts";
+import { between, chance, createStream, untilNextMs } from "#playground/simulation/draw.ts";
+import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 import type { Member } from "../world/member.ts";
 import { type CallEnd, callNode } from "../world/node-call.ts";

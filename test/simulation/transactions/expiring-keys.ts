@@ -4,11 +4,11 @@
  * regardless of leader changes.
  */
 
-import type { Operation, Result } from "../../../src/api/operations.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { INLINE_LENGTH } from "../../../src/entries/collections/member-entry.ts";
-import { createStream, logUniform, pick, untilNextMs } from "../../../src/simulation/draw.ts";
-import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
+import type { Random } from "#base/random.ts";
+import type { Operation, Result } from "#core/contracts/operations.ts";
+import { INLINE_LENGTH } from "#core/entries/collections/member-entry.ts";
+import { createStream, logUniform, pick, untilNextMs } from "#playground/simulation/draw.ts";
+import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { call } from "../collections/workload.ts";
 import type { Member } from "../world/member.ts";
 import { callNode } from "../world/node-call.ts";

@@ -4,10 +4,10 @@
  * may get the lock. If one does, the EXEC must fail, regardless of leader changes.
  */
 
-import type { Operation } from "../../../src/api/operations.ts";
-import type { Condition, TransactionAnswer } from "../../../src/api/transaction.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { createStream, logUniform } from "../../../src/simulation/draw.ts";
+import type { Random } from "#base/random.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import type { Condition, TransactionAnswer } from "#core/contracts/transaction.ts";
+import { createStream, logUniform } from "#playground/simulation/draw.ts";
 import type { Member } from "../world/member.ts";
 import { callNode } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";

@@ -1,5 +1,5 @@
 /** Injected bugs that need no schedule, because the random clients find them quickly. */
-import type { InjectedBug } from "../../../src/api/injected-bug.ts";
+import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 
 /** Each is found within about 100 seeds. */
 export const QUICKLY_FOUND: readonly InjectedBug[] = [

@@ -2,10 +2,10 @@
  * Sends operations as a script that declares none of their keys. The simulator tests what the
  * engine does with such a request, so its scripts are lists of operations instead of Lua.
  */
-import type { Operation, RedisCall } from "../../../src/api/operations.ts";
-import type { TransactionAnswer } from "../../../src/api/transaction.ts";
-import { runOperations } from "../../../src/engine/operations/table.ts";
-import type { Interpreter } from "../../../src/engine/view.ts";
+import type { Operation, RedisCall } from "#core/contracts/operations.ts";
+import type { TransactionAnswer } from "#core/contracts/transaction.ts";
+import { runOperations } from "#core/engine/operations/table.ts";
+import type { Interpreter } from "#core/engine/view.ts";
 
 export function asScript(operations: readonly Operation[]): RedisCall {
   return {

@@ -5,14 +5,14 @@
  * store's.
  */
 
-import type { Watch, WatchEvent } from "../../../src/api/watch.ts";
-import { KvError } from "../../../src/base/errors.ts";
-import type { Random } from "../../../src/base/random.ts";
-import type { ReadEntry } from "../../../src/entries/reading.ts";
-import { toJson } from "../../../src/entries/value.ts";
-import { compareVersions, formatVersion } from "../../../src/entries/version.ts";
-import { createStream, pick, untilNextMs } from "../../../src/simulation/draw.ts";
-import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
+import { KvError } from "#base/errors.ts";
+import type { Random } from "#base/random.ts";
+import type { Watch, WatchEvent } from "#core/contracts/watch.ts";
+import type { ReadEntry } from "#core/entries/reading.ts";
+import { toJson } from "#core/entries/value.ts";
+import { compareVersions, formatVersion } from "#core/entries/version.ts";
+import { createStream, pick, untilNextMs } from "#playground/simulation/draw.ts";
+import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { liveOf } from "../../support/live-entries.ts";
 import { collectionKeysOf } from "../collections/workload.ts";
 import { LEDGER } from "../forwarded/clients.ts";

@@ -1,9 +1,9 @@
 /** The keys and random requests of the transaction clients. */
 
-import type { Operation } from "../../../src/api/operations.ts";
-import type { Condition } from "../../../src/api/transaction.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { chance, pick } from "../../../src/simulation/draw.ts";
+import type { Random } from "#base/random.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import type { Condition } from "#core/contracts/transaction.ts";
+import { chance, pick } from "#playground/simulation/draw.ts";
 import { type KeyValue, PAIR } from "./requests.ts";
 
 const [ONE, OTHER] = PAIR;

@@ -1,10 +1,10 @@
 /** Tests of what the simulated disk keeps and loses. */
 import { describe, expect, test } from "bun:test";
-import { blankRecord } from "../../../src/api/group-record.ts";
-import { StorageError } from "../../../src/api/storage.ts";
-import { Disk } from "../../../src/simulation/disk.ts";
-import { ProcessKilled } from "../../../src/simulation/process-gate.ts";
-import { describeStorage } from "../../unit/storage/storage-contract.ts";
+import { blankRecord } from "#core/contracts/group-record.ts";
+import { StorageError } from "#core/contracts/storage.ts";
+import { Disk } from "#playground/simulation/disk.ts";
+import { ProcessKilled } from "#playground/simulation/process-gate.ts";
+import { describeStorage } from "../../unit/core/storage/storage-contract.ts";
 
 const ENTRY = { key: "k", value: "1", epoch: 1, sequence: 1 };
 const RECORD = { ...blankRecord("memory"), synced: 1, watermark: 1 };

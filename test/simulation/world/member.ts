@@ -3,16 +3,16 @@
  * once members change.
  */
 
-import { MembershipCheck } from "../../../src/replication/membership-check.ts";
-import type { Node, NodeParts } from "../../../src/replication/node.ts";
-import type { NodeSettings } from "../../../src/replication/options.ts";
+import { MembershipCheck } from "#core/replication/membership-check.ts";
+import type { Node, NodeParts } from "#core/replication/node.ts";
+import type { NodeSettings } from "#core/replication/options.ts";
 import {
   GroupMachine,
   type GroupWorld,
   type Program,
   type SimulatedProcess,
-} from "../../../src/simulation/group-machine.ts";
-import { createTraceLogger } from "../../../src/simulation/trace-logger.ts";
+} from "#playground/simulation/group-machine.ts";
+import { createTraceLogger } from "#playground/simulation/trace-logger.ts";
 import type { CollectionChecks } from "../collections/checks.ts";
 import type { ForwardedClients } from "../forwarded/clients.ts";
 import type { Candidates } from "../invariants/candidates.ts";

@@ -1,6 +1,6 @@
 /** The memory settings of the simulated nodes. full-memory.ts makes them reach their limits. */
-import type { MemorySettings } from "../../../src/replication/memory.ts";
-import { chance, createStream, pick } from "../../../src/simulation/draw.ts";
+import type { MemorySettings } from "#core/replication/memory.ts";
+import { chance, createStream, pick } from "#playground/simulation/draw.ts";
 import type { Parameters } from "../parameters.ts";
 
 /** The fraction of the eligible runs that have memory limits. */

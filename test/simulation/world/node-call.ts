@@ -2,8 +2,8 @@
  * One client request to a node or worker. After a network delay it ends with a result, an error, or
  * no response, because the node may crash or take too long.
  */
-import { KvError } from "../../../src/base/errors.ts";
-import type { NodeMachine } from "../../../src/simulation/machine.ts";
+import { KvError } from "#base/errors.ts";
+import type { NodeMachine } from "#playground/simulation/machine.ts";
 import type { ProcessOf, SimulatedWorld } from "./simulated-world.ts";
 
 /** The maximum time that a request takes to reach its node. */

@@ -1,5 +1,5 @@
 /** Makes some links use protocol 3, as during a rolling upgrade. */
-import type { Tamper } from "../../../src/simulation/faulty-network.ts";
+import type { Tamper } from "#playground/simulation/faulty-network.ts";
 
 /** The mark of protocol 4 in the `instance` of a `hello`; see replication/links/builds.ts. */
 const MARK = /~4(?=~2$)/;

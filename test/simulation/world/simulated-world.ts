@@ -2,11 +2,11 @@
  * The state shared by group and cluster simulations: the clock, the machines, the trace, the
  * client history and the first violation.
  */
-import type { PeerMessage } from "../../../src/api/messages.ts";
-import type { FaultyNetwork } from "../../../src/simulation/faulty-network.ts";
-import type { Machine, NodeMachine } from "../../../src/simulation/machine.ts";
-import { Trace } from "../../../src/simulation/trace.ts";
-import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
+import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { FaultyNetwork } from "#playground/simulation/faulty-network.ts";
+import type { Machine, NodeMachine } from "#playground/simulation/machine.ts";
+import { Trace } from "#playground/simulation/trace.ts";
+import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { ForgottenLeaders } from "../invariants/forgotten-leaders.ts";
 import { OperationLog } from "../invariants/operation-log.ts";
 import type { StateWatch } from "../invariants/state-watch.ts";

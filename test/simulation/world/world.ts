@@ -2,13 +2,14 @@
  * Connects all parts of a group simulation: the clock, the network, the members, the client history
  * and the invariant checkers.
  */
-import type { Writes } from "../../../src/api/service.ts";
-import { KvError } from "../../../src/base/errors.ts";
-import type { Entry } from "../../../src/entries/entry.ts";
-import { createStream } from "../../../src/simulation/draw.ts";
-import { FaultyNetwork, type Tamper } from "../../../src/simulation/faulty-network.ts";
-import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
-import type { GroupService } from "../../../src/simulation/group-service.ts";
+
+import { KvError } from "#base/errors.ts";
+import type { Writes } from "#core/contracts/service.ts";
+import type { Entry } from "#core/entries/entry.ts";
+import { createStream } from "#playground/simulation/draw.ts";
+import { FaultyNetwork, type Tamper } from "#playground/simulation/faulty-network.ts";
+import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
+import type { GroupService } from "#playground/simulation/group-service.ts";
 import { CollectionChecks } from "../collections/checks.ts";
 import type { Site } from "../collections/sites.ts";
 import { collectionKeysOf } from "../collections/workload.ts";

@@ -1,20 +1,20 @@
 /** Keys of any bytes: their strings, their packed form, and their place among the other keys. */
 import { expect, test } from "bun:test";
 import { isUtf8 } from "node:buffer";
-import { keyOfBytes } from "../../../src/api/keys.ts";
-import { partitionOf } from "../../../src/api/placement.ts";
 import {
   bytesOfKey,
   fromKeyCursor,
   keyFromBytes,
   PAST_ALL_KEYS,
   toKeyCursor,
-} from "../../../src/base/binary-keys.ts";
-import { isPackedKey, packKey, readKey } from "../../../src/base/packed-keys.ts";
-import type { TextBytes } from "../../../src/base/utf8.ts";
-import { databaseOf } from "../../../src/entries/databases.ts";
-import { isInternal } from "../../../src/entries/internal-keys.ts";
-import { compareKeys } from "../../../src/entries/key-order.ts";
+} from "#base/binary-keys.ts";
+import { isPackedKey, packKey, readKey } from "#base/packed-keys.ts";
+import type { TextBytes } from "#base/utf8.ts";
+import { keyOfBytes } from "#core/contracts/keys.ts";
+import { partitionOf } from "#core/contracts/placement.ts";
+import { databaseOf } from "#core/entries/databases.ts";
+import { isInternal } from "#core/entries/internal-keys.ts";
+import { compareKeys } from "#core/entries/key-order.ts";
 
 /** Among them are the characters whose second UTF-16 unit looks like an escape. */
 const TEXTS = [

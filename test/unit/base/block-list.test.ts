@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import { countWhile } from "../../../src/base/arrays.ts";
-import { BlockList } from "../../../src/base/block-list.ts";
-import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
+import { countWhile } from "#base/arrays.ts";
+import { BlockList } from "#base/block-list.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { SEED } from "../../support/seed.ts";
 
 test("a block list agrees with an array while it grows to several blocks and empties", () => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { randomBelow, systemRandom } from "../../../src/base/random.ts";
-import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
+import { randomBelow, systemRandom } from "#base/random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 
 const draw = (seed: number, count: number) => {
   const random = createSeededRandom(seed);

@@ -1,6 +1,6 @@
 /** Builds the faults of the virtual network's links. Nodes are given by number. */
 
-import type { Random } from "../../../../src/base/random.ts";
+import type { Random } from "#base/random.ts";
 import { randomSleep } from "../load.ts";
 import type { Loss } from "./plan.ts";
 import type { Fault } from "./virtual-network.ts";

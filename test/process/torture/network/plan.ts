@@ -1,5 +1,5 @@
 /** The network fault of a round, drawn from a seed. */
-import type { Random } from "../../../../src/base/random.ts";
+import type { Random } from "#base/random.ts";
 import { deckOf } from "../plan.ts";
 
 /** Which nodes are isolated from the others. */

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { createSeededRandom } from "../../../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { has } from "../../../support/needs.ts";
 import { temporaryDirectories } from "../../../support/temporary-directory.ts";
 import { waitUntil } from "../../../support/wait-until.ts";

@@ -1,6 +1,6 @@
 /** A whole run with only network faults, alternating between groups of three and five. */
 
-import { createSeededRandom } from "../../../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { type Run, runRounds, type Verdict } from "../run.ts";
 import { Tally } from "../tally.ts";
 import { TorturedGroup } from "../tortured-group.ts";

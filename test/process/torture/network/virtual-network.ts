@@ -4,7 +4,7 @@
  * node, even one that is isolated from its group.
  */
 import { writeFileSync } from "node:fs";
-import { invariant } from "../../../../src/base/invariant.ts";
+import { invariant } from "#base/invariant.ts";
 import type { Place } from "../members.ts";
 import { isIsolated } from "./namespaces.ts";
 

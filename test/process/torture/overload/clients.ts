@@ -1,6 +1,6 @@
 /** The clients of an overload. They discard the replies, so that the nodes are the bottleneck. */
 import { connect } from "node:net";
-import { type Random, randomBelow } from "../../../../src/base/random.ts";
+import { type Random, randomBelow } from "#base/random.ts";
 import { bytesOf, SELECT } from "./requests.ts";
 
 /** The last reply of each pipeline, by which a client knows its end without parsing it. */

@@ -4,8 +4,8 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { type Random, randomBelow } from "../../../../src/base/random.ts";
-import { pick, shuffled } from "../../../../src/simulation/draw.ts";
+import { type Random, randomBelow } from "#base/random.ts";
+import { pick, shuffled } from "#playground/simulation/draw.ts";
 import { times, Wire } from "../../../redis/wire.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import type { RestartableNode } from "../restartable-node.ts";

@@ -1,6 +1,6 @@
 /** A whole run of overloads, on groups of three or on partitioned clusters. */
 
-import { createSeededRandom } from "../../../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { freePorts } from "../../../support/free-port.ts";
 import { type Fixture, GroupRound } from "../group-round.ts";
 import { onLoopback, type Place } from "../members.ts";

@@ -1,6 +1,6 @@
 /** Sends each client request to a random worker, including dead ones. */
 
-import { type Random, randomBelow } from "../../../../src/base/random.ts";
+import { type Random, randomBelow } from "#base/random.ts";
 import type { Answered } from "../../../linearizability/recorder.ts";
 import { pauseAfter, type Route } from "../load.ts";
 import type { RestartableNode } from "../restartable-node.ts";

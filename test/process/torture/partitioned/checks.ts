@@ -1,8 +1,8 @@
 /** Checks the guarantees after a round, once all replicas are placed. */
 
-import { partitionOf } from "../../../../src/api/placement.ts";
-import type { PartitionView } from "../../../../src/api/status.ts";
-import type { Operation } from "../../../../src/lab/linearizability/history.ts";
+import { partitionOf } from "#core/contracts/placement.ts";
+import type { PartitionView } from "#core/contracts/status.ts";
+import type { Operation } from "#tools/lab/linearizability/history.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import {
   checkConvergence,

@@ -1,7 +1,7 @@
 /** Checks the placement of replicas, independently of the controller's own plan. */
 
-import { partitionSeed, scoreOf, workerSeed } from "../../../../src/api/placement.ts";
-import type { PartitionView } from "../../../../src/api/status.ts";
+import { partitionSeed, scoreOf, workerSeed } from "#core/contracts/placement.ts";
+import type { PartitionView } from "#core/contracts/status.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import type { RestartableNode } from "../restartable-node.ts";
 import type { ClusterNodes, ClusterStatus } from "./cluster-nodes.ts";

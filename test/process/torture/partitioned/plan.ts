@@ -1,5 +1,5 @@
 /** The one or two faults of a round in a cluster, drawn from a seed. */
-import type { Random } from "../../../../src/base/random.ts";
+import type { Random } from "#base/random.ts";
 import { deckOf, type Possible } from "../plan.ts";
 
 /** Faults in which a process exits or stalls without warning. */

@@ -1,7 +1,7 @@
 /** The state and helpers that the faults of a round use. */
 
-import { randomBelow } from "../../../../src/base/random.ts";
-import type { Operation } from "../../../../src/lab/linearizability/history.ts";
+import { randomBelow } from "#base/random.ts";
+import type { Operation } from "#tools/lab/linearizability/history.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import { readAt } from "../checks.ts";
 import type { FillableDisk } from "../fillable-disk.ts";

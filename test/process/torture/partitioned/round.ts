@@ -1,6 +1,6 @@
 /** A round on a cluster, whose clients use random workers. */
 
-import type { Operation } from "../../../../src/lab/linearizability/history.ts";
+import type { Operation } from "#tools/lab/linearizability/history.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import { Round } from "../round.ts";
 import type { Scenario } from "../tortured.ts";

@@ -1,6 +1,6 @@
 /** A short torture run with a cluster, and a check that it detects violations. */
 import { describe, expect, test } from "bun:test";
-import { createSeededRandom } from "../../../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import type { Answered } from "../../../linearizability/recorder.ts";
 import { SEED } from "../../../support/seed.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";

@@ -1,7 +1,7 @@
 /** A run on partitioned clusters with varying settings. */
 
 import { tmpdir } from "node:os";
-import { createSeededRandom } from "../../../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { FAST_ROOT } from "../../../support/temporary-directory.ts";
 import { FillableDisk } from "../fillable-disk.ts";
 import { type Run, runRounds, type Verdict } from "../run.ts";

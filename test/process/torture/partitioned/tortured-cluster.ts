@@ -1,6 +1,6 @@
 /** A partitioned cluster under torture. */
 
-import type { Random } from "../../../../src/base/random.ts";
+import type { Random } from "#base/random.ts";
 import { writeBallast } from "../ballast.ts";
 import { Ledger } from "../ledger.ts";
 import type { RestartableNode } from "../restartable-node.ts";

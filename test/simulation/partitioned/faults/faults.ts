@@ -1,14 +1,8 @@
 /** The faults of a cluster; see names.ts. */
 
-import { routesBetween } from "../../../../src/simulation/cuts.ts";
-import {
-  between,
-  chance,
-  createStream,
-  logUniform,
-  pick,
-} from "../../../../src/simulation/draw.ts";
-import type { Death } from "../../../../src/simulation/machine.ts";
+import { routesBetween } from "#playground/simulation/cuts.ts";
+import { between, chance, createStream, logUniform, pick } from "#playground/simulation/draw.ts";
+import type { Death } from "#playground/simulation/machine.ts";
 import { off } from "../../faults/cut-patterns.ts";
 import { Faults } from "../../faults/faults.ts";
 import type { Targeting } from "../../faults/targeted.ts";

@@ -8,8 +8,8 @@
  *   on both sides crash and restart, and one loses its data, including its votes.
  */
 
-import { routesBetween } from "../../../../src/simulation/cuts.ts";
-import { between, chance, logUniform, pick, shuffled } from "../../../../src/simulation/draw.ts";
+import { routesBetween } from "#playground/simulation/cuts.ts";
+import { between, chance, logUniform, pick, shuffled } from "#playground/simulation/draw.ts";
 import type { FaultInjector } from "../../faults/injector.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
 import type { WorkerMachine } from "../world/worker-machine.ts";

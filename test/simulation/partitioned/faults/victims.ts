@@ -4,8 +4,8 @@
  * toward its quorum, or soon will.
  */
 
-import type { Assignment } from "../../../../src/api/assignment.ts";
-import type { Random } from "../../../../src/base/random.ts";
+import type { Random } from "#base/random.ts";
+import type { Assignment } from "#core/contracts/assignment.ts";
 import { Victims } from "../../faults/victims.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
 import type { WorkerMachine } from "../world/worker-machine.ts";

@@ -4,9 +4,9 @@
  * is stored.
  */
 
-import type { Assignment } from "../../../../src/api/assignment.ts";
-import type { RecordChange } from "../../../../src/api/controller-store.ts";
-import type { HeartbeatAnswer } from "../../../../src/api/heartbeat.ts";
+import type { Assignment } from "#core/contracts/assignment.ts";
+import type { RecordChange } from "#core/contracts/controller-store.ts";
+import type { HeartbeatAnswer } from "#core/contracts/heartbeat.ts";
 import type { Rule } from "../../invariants/violation.ts";
 
 export class Decisions {

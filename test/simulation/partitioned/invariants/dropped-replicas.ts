@@ -3,10 +3,10 @@
  * transaction. If a crash left the data behind, the worker could mistake it for a valid replica
  * when it is assigned the partition again. If it deleted the data first, it would forget its vote.
  */
-import { type Assignment, replicasOf } from "../../../../src/api/assignment.ts";
-import type { Entry } from "../../../../src/entries/entry.ts";
-import type { Disk } from "../../../../src/simulation/disk.ts";
-import { MAP_GROUP } from "../../../../src/worker/worker-map.ts";
+import { type Assignment, replicasOf } from "#core/contracts/assignment.ts";
+import type { Entry } from "#core/entries/entry.ts";
+import { MAP_GROUP } from "#core/worker/worker-map.ts";
+import type { Disk } from "#playground/simulation/disk.ts";
 
 /** Checks one worker's disk. */
 export class DroppedReplicas {

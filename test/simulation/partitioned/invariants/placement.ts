@@ -3,9 +3,9 @@
  * prefers, led by the first of them, with equal replicas and none on any other worker.
  */
 
-import type { Assignment } from "../../../../src/api/assignment.ts";
-import { Candidates } from "../../../../src/api/placement.ts";
-import { runAtOnce } from "../../../../src/scheduling/time-slice.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import type { Assignment } from "#core/contracts/assignment.ts";
+import { Candidates } from "#core/contracts/placement.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
 
 /** Describes the first placement problem, or returns undefined if there is none. */

@@ -2,7 +2,7 @@
  * Scripted schedules for clusters: event orders that random faults rarely or never produce. Most
  * expose one injected bug.
  */
-import type { InjectedBug } from "../../../../src/api/injected-bug.ts";
+import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 import type { ClusterParameters } from "../parameters.ts";
 import * as gray from "./gray-failures.ts";
 import * as plays from "./plays.ts";

@@ -5,11 +5,11 @@
  * step times out, the schedule is abandoned and the run continues normally.
  */
 
-import type { Assignment } from "../../../../src/api/assignment.ts";
-import { Candidates } from "../../../../src/api/placement.ts";
-import type { Group } from "../../../../src/replication/group.ts";
-import { routesBetween } from "../../../../src/simulation/cuts.ts";
-import type { Machine } from "../../../../src/simulation/machine.ts";
+import type { Assignment } from "#core/contracts/assignment.ts";
+import { Candidates } from "#core/contracts/placement.ts";
+import type { Group } from "#core/replication/group.ts";
+import { routesBetween } from "#playground/simulation/cuts.ts";
+import type { Machine } from "#playground/simulation/machine.ts";
 import type { Clients } from "../../clients.ts";
 import { type LoggedOperation, nameOf } from "../../invariants/operation-log.ts";
 import { type Heal, PlayStage } from "../../schedules/play-stage.ts";

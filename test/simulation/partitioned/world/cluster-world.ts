@@ -3,19 +3,19 @@
  * the client history, and a set of invariant checkers for each partition.
  */
 
-import type { RecordChange } from "../../../../src/api/controller-store.ts";
-import type { HeartbeatAnswer } from "../../../../src/api/heartbeat.ts";
-import { partitionOf } from "../../../../src/api/placement.ts";
-import type { Proposer } from "../../../../src/api/proposer.ts";
-import type { Writes } from "../../../../src/api/service.ts";
-import type { Transaction, TransactionAnswer } from "../../../../src/api/transaction.ts";
-import { isSlotKey } from "../../../../src/engine/once/slot-record.ts";
-import type { Entry } from "../../../../src/entries/entry.ts";
-import { Calls } from "../../../../src/simulation/calls.ts";
-import { ControllerMachine } from "../../../../src/simulation/controller-machine.ts";
-import { createStream } from "../../../../src/simulation/draw.ts";
-import { FaultyNetwork } from "../../../../src/simulation/faulty-network.ts";
-import type { Machine } from "../../../../src/simulation/machine.ts";
+import type { RecordChange } from "#core/contracts/controller-store.ts";
+import type { HeartbeatAnswer } from "#core/contracts/heartbeat.ts";
+import { partitionOf } from "#core/contracts/placement.ts";
+import type { Proposer } from "#core/contracts/proposer.ts";
+import type { Writes } from "#core/contracts/service.ts";
+import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
+import { isSlotKey } from "#core/engine/once/slot-record.ts";
+import type { Entry } from "#core/entries/entry.ts";
+import { Calls } from "#playground/simulation/calls.ts";
+import { ControllerMachine } from "#playground/simulation/controller-machine.ts";
+import { createStream } from "#playground/simulation/draw.ts";
+import { FaultyNetwork } from "#playground/simulation/faulty-network.ts";
+import type { Machine } from "#playground/simulation/machine.ts";
 import { removeAnswerOf, type WriteAnswer, writeAnswerOf } from "../../../support/writes.ts";
 import { CollectionChecks } from "../../collections/checks.ts";
 import type { Site } from "../../collections/sites.ts";

@@ -1,13 +1,13 @@
 /** Request forwarding between simulated workers: real calls for keys, and simulated HTTP. */
 
-import type { ForwardPort, Sent } from "../../../../src/api/forward-port.ts";
-import type { KvService } from "../../../../src/api/service.ts";
-import type { Version } from "../../../../src/entries/version.ts";
-import { silentLogger } from "../../../../src/logging/log.ts";
-import type { Node } from "../../../../src/replication/node.ts";
-import { Callee } from "../../../../src/routing/calls/callee.ts";
-import type { Returned } from "../../../../src/simulation/calls.ts";
-import { linkedForward } from "../../../../src/simulation/linked-forward.ts";
+import { silentLogger } from "#base/logging/log.ts";
+import type { ForwardPort, Sent } from "#core/contracts/forward-port.ts";
+import type { KvService } from "#core/contracts/service.ts";
+import type { Version } from "#core/entries/version.ts";
+import type { Node } from "#core/replication/node.ts";
+import { Callee } from "#core/routing/calls/callee.ts";
+import type { Returned } from "#playground/simulation/calls.ts";
+import { linkedForward } from "#playground/simulation/linked-forward.ts";
 import { liveOf } from "../../../support/live-entries.ts";
 import { isClientError } from "../../world/node-call.ts";
 import type { Surroundings, WorkerProcess } from "./surroundings.ts";

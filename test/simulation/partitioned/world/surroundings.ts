@@ -1,10 +1,10 @@
 /** The interfaces through which the parts of a cluster simulation use each other. */
 
-import type { Proposer } from "../../../../src/api/proposer.ts";
-import type { Writes } from "../../../../src/api/service.ts";
-import type { Transaction, TransactionAnswer } from "../../../../src/api/transaction.ts";
-import type { ClusterProcess, WorkerWorld } from "../../../../src/simulation/cluster-machine.ts";
-import type { NodeMachine } from "../../../../src/simulation/machine.ts";
+import type { Proposer } from "#core/contracts/proposer.ts";
+import type { Writes } from "#core/contracts/service.ts";
+import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { ClusterProcess, WorkerWorld } from "#playground/simulation/cluster-machine.ts";
+import type { NodeMachine } from "#playground/simulation/machine.ts";
 import type { CollectionChecks } from "../../collections/checks.ts";
 import type { ForwardedClients } from "../../forwarded/clients.ts";
 import type { ForgottenLeaders } from "../../invariants/forgotten-leaders.ts";

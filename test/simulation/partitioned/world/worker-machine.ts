@@ -1,8 +1,8 @@
 /** A worker of the simulated cluster. */
 
-import { ClusterMachine, type WorkerProgram } from "../../../../src/simulation/cluster-machine.ts";
-import { createTraceLogger } from "../../../../src/simulation/trace-logger.ts";
-import type { WorkerSettings } from "../../../../src/worker/worker.ts";
+import type { WorkerSettings } from "#core/worker/worker.ts";
+import { ClusterMachine, type WorkerProgram } from "#playground/simulation/cluster-machine.ts";
+import { createTraceLogger } from "#playground/simulation/trace-logger.ts";
 import { DroppedReplicas } from "../invariants/dropped-replicas.ts";
 import type { ClusterParameters } from "../parameters.ts";
 import { createCallee, createForwardPort } from "./forward-port.ts";

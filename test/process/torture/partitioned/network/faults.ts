@@ -1,6 +1,6 @@
 /** Injects network faults into a cluster, and checks what must keep working while they last. */
 
-import { randomBelow } from "../../../../../src/base/random.ts";
+import { randomBelow } from "#base/random.ts";
 import { cutBetween, flap, lossAmong } from "../../network/link-faults.ts";
 import type { Loss } from "../../network/plan.ts";
 import type { VirtualNetwork } from "../../network/virtual-network.ts";

@@ -1,5 +1,5 @@
 /** The network fault of a round in a cluster, drawn from a seed. */
-import type { Random } from "../../../../../src/base/random.ts";
+import type { Random } from "#base/random.ts";
 import { LOSSES, type Loss } from "../../network/plan.ts";
 import { deckOf } from "../../plan.ts";
 

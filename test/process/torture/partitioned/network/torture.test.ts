@@ -1,7 +1,7 @@
 /** Short runs of `npm run torture -- --partitioned --network`, if the machine allows them. */
 import { expect, test } from "bun:test";
 import { resolve } from "node:path";
-import { createSeededRandom } from "../../../../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { startKvnode } from "../../../../support/kvnode-process.ts";
 import { has } from "../../../../support/needs.ts";
 import { temporaryDirectories } from "../../../../support/temporary-directory.ts";

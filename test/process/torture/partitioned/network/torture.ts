@@ -1,6 +1,6 @@
 /** A whole run with only network faults, on partitioned clusters. */
 
-import { createSeededRandom } from "../../../../../src/simulation/seeded-random.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualNetwork } from "../../network/virtual-network.ts";
 import type { Run, Verdict } from "../../run.ts";
 import { NODES, NODES_WITH_ETCD } from "../cluster-nodes.ts";

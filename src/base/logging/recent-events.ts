@@ -1,0 +1,119 @@
+/**
+ * The most recent log events that tell a node's story, for `GET /events`. Any token with the `read`
+ * role may see them, so audit lines, failed logins, security gaps and stack traces are left out.
+ */
+
+import { duration } from "../words.ts";
+import type { LogEvent } from "./log-events.ts";
+
+export const EVENTS_KEPT = 200;
+
+type Level = "info" | "warn" | "error";
+
+export interface NodeEvent {
+  readonly number: number;
+  readonly at: string;
+  readonly type: LogEvent;
+  readonly message: string;
+  readonly level: Level;
+  readonly partition?: number;
+}
+
+/** The notable events. Each `{field}` is replaced, and the `reason` field is appended. */
+const SENTENCES: Partial<Record<LogEvent, string>> = {
+  "node.started": "The node started, with version {version}.",
+  "node.stopping": "The node is stopping.",
+  "node.stalled": "The node answered nobody for {durationMs}.",
+  "settings.differ": "A setting differs from the stored one.",
+  "address.misleading": "A node advertises the wrong address.",
+  "storage.failed": "The disk is full or failing.",
+  "storage.recovered": "The disk works again.",
+  "storage.slow": "Commits take {commitMs} on average.",
+  "storage.fast": "The disk is fast again.",
+  "storage.compacted": "The database was rewritten without its unused space.",
+  "storage.uncompacted": "The database could not be made smaller.",
+  "upgrade.complete": "All nodes run this release.",
+  "connections.crowded": "{open} connections exceeded MAX_CONNECTIONS, so idle ones were closed.",
+  "certificate.renewed": "The node loaded a certificate that is valid until {validUntil}.",
+  "certificate.unusable": "The new TLS files can't be used.",
+  "certificate.expiring": "The node's certificate is valid only until {validUntil}.",
+  "peer.untrusted": "The node can't establish trust with {address}.",
+  "peer.outdated": "{peer} runs an earlier release and was rejected.",
+  "possible.loss": "Acknowledged writes may be lost.",
+  "keys.repaired": "Keys that lacked part of their changes were repaired: {count}.",
+  "lost_writes.unsaved": "The writes that the group has lost can't be saved to a file.",
+  "replica.rolled_back": "The node's data was rolled back.",
+  "memory.full": "The node has reached MAX_MEMORY.",
+  "memory.available": "The node is well below MAX_MEMORY again.",
+  "memory.differs": "The nodes have different memory limits.",
+  "replication.paused": "The leader has stopped sending data to this node.",
+  "group.founded": "The node created a new group.",
+  "quorum.changed": "The write quorum changes from {from} to {to}.",
+  "config.reverted": "A temporary write quorum or delay has ended.",
+  "config.revert_delayed": "The write quorum can't return to {writeQuorum} yet.",
+  "takeover.waits": "The node can't win the election yet.",
+  "takeover.defers": "The node lets a better candidate go first.",
+  "clock.advanced": "The group clock advanced by {downtimeMs} of downtime.",
+  "clock.unconfirmed": "Too few nodes reported the downtime, so keys expire that much later.",
+  "leader.leads": "The node became leader in epoch {epoch}.",
+  "leader.deposed": "The node stepped down, because epoch {promised} has begun.",
+  "leader.handed_over": "The node handed over its leadership of epoch {epoch}.",
+  "leader.slow": "The node is handing over to {follower}, because its commits take {commitMs}.",
+  "leader.gave_up": "The node stepped down, because it could not commit writes.",
+  "leader.lost": "The link to the leader {leader} broke.",
+  "leader.missing": "No leader has contacted the node.",
+  "leader.fenced": "The node rejected a leader from the earlier epoch {epoch}.",
+  "leader.foreign": "{leader}, the leader of another group, connected.",
+  "follower.connected": "The link to {follower} at {address} is up.",
+  "follower.lost": "The link to {address} broke.",
+  "follower.unreachable": "{address} is unreachable.",
+  "follower.behind": "{follower} fell behind and is catching up.",
+  "follower.paused": "{follower} is sent no data, because it would exceed its MAX_MEMORY.",
+  "follower.resumed": "{follower} has room again and is catching up.",
+  "follower.stale": "The node missed purged deletes and is being rebuilt from a snapshot.",
+  "follower.admitted": "The empty node {address} was admitted.",
+  "follower.rejected": "{address} does not belong to this group.",
+  "member.promoted": "{address} became a voter, and the write quorum is {writeQuorum}.",
+  "member.demoted": "{address} is no longer a voter, and the write quorum is {writeQuorum}.",
+  "member.moved": "A member moved from {from} to {address}.",
+  "member.removed": "The node is no longer a member.",
+  "controller.heard": "The controller accepted this worker.",
+  "controller.lost": "The controller is not responding.",
+  "controller.back": "The controller is responding again.",
+  "controller.refuses": "The controller rejects this worker.",
+};
+
+export class RecentEvents {
+  readonly #events: NodeEvent[] = [];
+
+  /** Keeps the event if it is notable. */
+  add(level: Level, type: LogEvent, fields: Readonly<Record<string, unknown>> = {}): void {
+    const sentence = SENTENCES[type];
+    if (sentence === undefined) return;
+    const { partition, reason } = fields;
+    const filled = sentence.replace(/\{(\w+)\}/g, (_, name) => shown(name, fields[name]));
+    this.#events.push({
+      number: (this.#events.at(-1)?.number ?? 0) + 1,
+      at: new Date().toISOString(),
+      type,
+      message: typeof reason === "string" ? `${filled} ${asSentence(reason)}` : filled,
+      level,
+      ...(typeof partition === "number" && { partition }),
+    });
+    if (this.#events.length > EVENTS_KEPT) this.#events.shift();
+  }
+
+  /** The events with a higher number, oldest first. */
+  after(number: number): readonly NodeEvent[] {
+    return this.#events.filter((event) => event.number > number);
+  }
+}
+
+function shown(name: string, value: unknown): string {
+  return name.endsWith("Ms") ? duration(Number(value)) : String(value ?? "a node");
+}
+
+/** Some reasons are phrases. They may start with a name, which must not be capitalized. */
+function asSentence(reason: string): string {
+  return /^[A-Z].*\.$/s.test(reason) ? reason : `Reason: ${reason.replace(/\.$/, "")}.`;
+}

@@ -1,0 +1,226 @@
+/**
+ * TCP connections to other nodes.
+ *
+ * On a network that drops packets, a connection attempt hangs for two minutes. So abandoned
+ * attempts are closed, only a few run at once per address, and after a failure they run one at a
+ * time with exponential backoff. Each attempt resolves the host name again, because the node may
+ * have moved; the runtime's `fetch` and `WebSocket` cache addresses for 30 s.
+ */
+
+import { connect, type Socket } from "node:net";
+import { type ConnectionOptions, connect as connectTls } from "node:tls";
+import { hostnameOf } from "../loopback.ts";
+import { systemRandom } from "../random.ts";
+import type { TimeoutClock } from "../scheduling/long-work.ts";
+import { systemClock } from "../scheduling/system-clock.ts";
+import { tlsFailureOf } from "./tls-failure.ts";
+
+/** The most concurrent connection attempts to a reachable address. */
+export const DIALS_MAX = 16;
+const PROBE_MS = 500;
+const PAUSE_FIRST_MS = 10;
+const PAUSE_MAX_MS = 500;
+
+/** Returns a URL to connect to instead of `address`. Rejects if the node itself is unreachable. */
+export type Detour = (address: string, signal: AbortSignal) => Promise<string>;
+
+/** Process-wide, because a process is one node. Set only when fault injection is enabled. */
+let detour: Detour | undefined;
+
+/** Routes all later connections from this process to other nodes through `next`. */
+export function takeDetour(next: Detour): void {
+  detour = next;
+}
+
+/** Opens one connection to the node, using TLS if options are given. */
+export type Connect = (tls: ConnectionOptions | undefined) => Promise<Socket>;
+
+/** Sets up each connection to another node (TLS, authentication) before it is used. */
+export interface Dialer {
+  open(address: string, connect: Connect, signal: AbortSignal): Promise<Socket>;
+  /** Returns undefined if this node is not configured to verify certificates. */
+  tlsFor(address: string): ConnectionOptions | undefined;
+}
+
+/**
+ * The other node is reachable, but one side rejects the other. The message is a clause of advice.
+ */
+export class DialError extends Error {}
+
+let dialer: Dialer = { open: (_, connect) => connect(undefined), tlsFor: () => undefined };
+
+/** Makes `next` open all later connections from this process to other nodes. */
+export function useDialer(next: Dialer): void {
+  dialer = next;
+}
+
+/** The TLS options for clients that open their own connection to a URL from `locate`. */
+export function tlsFor(address: string): ConnectionOptions | undefined {
+  return dialer.tlsFor(address);
+}
+
+/** Connects to the host and port of this URL. A failed attempt leaves no socket open. */
+export function dial(address: string, signal: AbortSignal): Promise<Socket> {
+  const connect: Connect = async (tls) =>
+    connectTo(detour === undefined ? address : await detour(address, signal), signal, tls);
+  return dialer.open(address, connect, signal);
+}
+
+/** Like `dial`, but ignores any detour. */
+export function dialDirectly(address: string, signal: AbortSignal): Promise<Socket> {
+  return dialer.open(address, (tls) => connectTo(address, signal, tls), signal);
+}
+
+/** Opens a raw connection, without authenticating or sending anything. */
+export function connectTo(
+  address: string,
+  signal: AbortSignal,
+  tls?: ConnectionOptions,
+): Promise<Socket> {
+  if (signal.aborted) return Promise.reject(signal.reason);
+  const { promise, resolve, reject } = Promise.withResolvers<Socket>();
+  const place = { host: hostnameOf(address), port: Number(new URL(address).port || 80) };
+  const socket = tls === undefined ? connect(place) : connectTls({ ...tls, ...place });
+  const abort = () => {
+    socket.destroy();
+    reject(signal.reason);
+  };
+  signal.addEventListener("abort", abort, { once: true });
+  // This listener outlives the handover of the socket: an unhandled error would crash the node.
+  socket.on("error", reject);
+  socket.once(tls === undefined ? "connect" : "secureConnect", () => {
+    socket.setNoDelay(true);
+    resolve(socket);
+  });
+  return promise.finally(() => signal.removeEventListener("abort", abort));
+}
+
+/**
+ * Returns the node's URL with its host name replaced by an IP address that currently accepts
+ * connections, for clients that open their own.
+ */
+export async function locate(url: string, signal: AbortSignal): Promise<string> {
+  const socket = await dial(url, signal);
+  const { remoteAddress = "", remoteFamily, remotePort } = socket;
+  socket.destroy();
+  const host = remoteFamily === "IPv6" ? `[${remoteAddress}]` : remoteAddress;
+  return `${overTls(socket) ? "https" : "http"}://${host}:${remotePort}`;
+}
+
+export function overTls(socket: Socket): boolean {
+  return (socket as { encrypted?: boolean }).encrypted === true;
+}
+
+/** Whether the port of this URL answers a TLS handshake. Nothing else is sent to it. */
+export async function speaksTls(url: string): Promise<boolean> {
+  try {
+    (await connectTo(url, AbortSignal.timeout(PROBE_MS), {})).destroy();
+    return true;
+  } catch (error) {
+    return (tlsFailureOf(error) ?? "plain") !== "plain";
+  }
+}
+
+/** Whether the port of this URL answers a PING as Redis does, if only to ask for a password. */
+export async function speaksRedis(url: string, tls?: ConnectionOptions): Promise<boolean> {
+  const signal = AbortSignal.timeout(PROBE_MS);
+  const socket = await connectTo(url, signal, tls).catch(() => undefined);
+  if (socket === undefined) return false;
+  return new Promise<boolean>((resolve) => {
+    socket.once("data", (reply) => resolve(/^(\+PONG|-[A-Z]+ )/.test(String(reply))));
+    socket.once("close", () => resolve(false));
+    signal.addEventListener("abort", () => resolve(false));
+    socket.write("*1\r\n$4\r\nPING\r\n");
+  }).finally(() => socket.destroy());
+}
+
+/** Explains why a node closed a new connection silently. Returns a DialError if TLS may be why. */
+export async function whyClosed(address: string, socket?: Socket): Promise<Error> {
+  const { host } = new URL(address);
+  if (!(await speaksTls(address))) return new Error(`${host} closed the connection`);
+  const triedTls = socket === undefined ? tlsFor(address) !== undefined : overTls(socket);
+  return new DialError(
+    triedTls
+      ? `${host} closed the connection: if it has TLS_CLIENT_CA, give this node a certificate ` +
+          "with clientAuth from the nodes' CA, followed by any intermediate CA certificates"
+      : `${host} uses TLS, but this node uses plain HTTP: set TLS_CA, TLS_CERT and TLS_KEY on ` +
+          "this node",
+  );
+}
+
+/** Limits the connection attempts to one node, and backs off after failures. */
+export class DialBackoff {
+  readonly #address: string;
+  #inFlight = 0;
+  /** The number of consecutive failed attempts. */
+  #failures = 0;
+  #pauseEndsMs = 0;
+  /** Why the last attempt failed, if the operator has to fix the cause. */
+  refusal: DialError | undefined;
+  #located: Promise<string | undefined> | undefined;
+
+  constructor(address: string) {
+    this.#address = address;
+  }
+
+  /** Whether the last attempt failed. */
+  get fails(): boolean {
+    return this.#failures > 0;
+  }
+
+  /** Whether another attempt may start now. */
+  get free(): boolean {
+    return this.fails
+      ? this.#inFlight === 0 && performance.now() >= this.#pauseEndsMs
+      : this.#inFlight < DIALS_MAX;
+  }
+
+  /** Resolves to undefined if no connection is made in time. Call it only while `free` is true. */
+  dial(
+    timeoutMs: number,
+    clock: TimeoutClock = systemClock.longWork.sharedClock,
+  ): Promise<Socket | undefined> {
+    return this.#attempt(dial, timeoutMs, clock);
+  }
+
+  /**
+   * Like `locate`, but concurrent callers share one attempt. Resolves to undefined on failure, on
+   * timeout and during the backoff.
+   */
+  locate(timeoutMs: number): Promise<string | undefined> {
+    if (this.#located === undefined && this.free) {
+      const located = this.#attempt(locate, timeoutMs, systemClock.longWork.sharedClock);
+      this.#located = located.finally(() => {
+        this.#located = undefined;
+      });
+    }
+    return this.#located ?? Promise.resolve(undefined);
+  }
+
+  async #attempt<T>(
+    open: (address: string, signal: AbortSignal) => Promise<T>,
+    timeoutMs: number,
+    clock: TimeoutClock,
+  ): Promise<T | undefined> {
+    const timeout = new AbortController();
+    const cancelTimer = clock.after(timeoutMs, () => timeout.abort());
+    const failures = this.#failures;
+    this.#inFlight += 1;
+    try {
+      const connected = await open(this.#address, timeout.signal);
+      this.#failures = 0;
+      this.refusal = undefined;
+      return connected;
+    } catch (error) {
+      this.refusal = error instanceof DialError ? error : undefined;
+      // Concurrent failures count as one.
+      this.#failures = failures + 1;
+      const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_FIRST_MS * 2 ** failures);
+      this.#pauseEndsMs = performance.now() + pauseMs * (0.5 + systemRandom.next() / 2);
+      return undefined;
+    } finally {
+      cancelTimer();
+      this.#inFlight -= 1;
+    }
+  }
+}

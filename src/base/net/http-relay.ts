@@ -1,0 +1,22 @@
+/** Passes a client's request on to another node, with both bodies as they are. */
+import type { ConnectionOptions } from "node:tls";
+import { wasNeverSent } from "../never-sent.ts";
+
+/** Sends the request at most once. If it is `lost`, the node may have applied it. */
+export function relay(
+  url: string,
+  request: Pick<BunFetchRequestInit, "method" | "headers" | "body" | "signal" | "decompress">,
+  tls: ConnectionOptions = {},
+): Promise<Response | "unsent" | "lost"> {
+  // If a reused connection closed, the runtime would resend the request by itself.
+  const once = { redirect: "manual", keepalive: false } as const;
+  return fetch(url, { ...request, ...once, tls: tls as BunFetchRequestInitTLS }).catch((error) =>
+    wasNeverSent(error) ? "unsent" : "lost",
+  );
+}
+
+/** Creates another request with the credentials of a client's request. */
+export function onBehalfOf({ url, headers }: Request, init: RequestInit): Request {
+  const authorization = headers.get("authorization");
+  return new Request(url, { ...init, headers: authorization ? { authorization } : {} });
+}

@@ -1,0 +1,82 @@
+/**
+ * Manages the listeners on one port. The runtime can't change a listener's certificate, and closing
+ * a listener resets the connections that are being established. So a new listener shares the port
+ * and gets all new connections, and the old one stops once its connections have drained.
+ */
+import { hostAndPort } from "../loopback.ts";
+import { sharePort, steerPort } from "./shared-port.ts";
+
+interface Listener {
+  readonly port: number | undefined;
+  stop(closeConnections?: boolean): void | Promise<void>;
+}
+
+export class Listeners<L extends Listener> {
+  readonly port: number;
+  /** The listeners that may still have connections. */
+  readonly all = new Set<L>();
+  /** The listeners that still accept, in the kernel's order; see `steerPort`. */
+  readonly #listening: L[] = [];
+  #newest: L;
+  #stopped = false;
+
+  constructor(first: L) {
+    this.port = first.port ?? 0;
+    this.#newest = this.#add(first);
+  }
+
+  get newest(): L {
+    return this.#newest;
+  }
+
+  /** Replaces the listener with one from `open`. If `shared`, the old one stays for `drainMs`. */
+  replace(open: (shared: boolean) => L, drainMs: number): void {
+    if (this.#stopped) return;
+    const old = this.#newest;
+    const shared = sharePort(this.port);
+    if (!shared) this.#retire(old);
+    this.#newest = this.#add(open(shared));
+    if (!shared) return;
+    setTimeout(() => this.#retire(old), this.#steer() ? drainMs : 0).unref();
+  }
+
+  /** Resolves when all listeners have stopped. */
+  async stop(closeConnections = false): Promise<void> {
+    this.#stopped = true;
+    await Promise.all([...this.all].map((listener) => listener.stop(closeConnections)));
+  }
+
+  #add(listener: L): L {
+    this.all.add(listener);
+    this.#listening.push(listener);
+    return listener;
+  }
+
+  #steer(): boolean {
+    return steerPort(this.port, this.#listening.indexOf(this.#newest));
+  }
+
+  #retire(old: L): void {
+    const index = this.#listening.indexOf(old);
+    if (this.#stopped || index < 0) return;
+    this.#listening.copyWithin(index, -1).pop();
+    void Promise.resolve(old.stop()).then(() => this.all.delete(old));
+    if (this.#listening.length > 0) this.#steer();
+  }
+}
+
+/** The port is in use or can't be bound. The message says what to do. */
+export class PortError extends Error {
+  constructor(place: { host: string; port: number; setting: string }, cause: unknown) {
+    const { host, port, setting } = place;
+    const code = (cause as { code?: string } | null)?.code;
+    super(
+      code === "EADDRINUSE"
+        ? `port ${port} is in use by another process; stop it or choose another ${setting}.`
+        : `can't listen on ${hostAndPort(host, port)} (${code ?? String(cause)}); check HOST and ` +
+            `${setting}.`,
+      { cause },
+    );
+    this.name = "PortError";
+  }
+}

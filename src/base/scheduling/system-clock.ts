@@ -1,0 +1,86 @@
+/** The clock of a real process. The other files of this folder also run in a browser. */
+import type { Cancel, Clock } from "../clock.ts";
+import { withScheduling } from "./process-clock.ts";
+
+/** Closer to the deadline than this, `setTimeout` could be late, as its resolution is 1 ms. */
+const FINE_WITHIN_MS = 2;
+/** How early a sleep ends, because a busy system takes this long to wake the thread. */
+const WAKE_UP_MS = 0.06;
+/** Closer to the deadline than this, a sleep would be late, so each event loop turn polls. */
+const POLL_WITHIN_MS = 0.03;
+
+/** Never changed or notified, so a wait on it always times out. */
+const never = new Int32Array(new SharedArrayBuffer(4));
+
+/**
+ * JavaScript timers have a resolution of 1 ms, so `setTimeout(…, 0.1)` waits 1.1 ms.
+ * `Atomics.waitAsync` accepts fractions and really sleeps: sockets are still served and the core is
+ * free. (It busy-waits only in a program with no open socket, where the event loop has nothing to
+ * wait on.) The short time that remains after the sleep is polled.
+ *
+ * Measured on two cores (error at p50, error at p99, share of a core):
+ * - sleeping only, in a listening process: 0.04 ms, 0.12 ms, 6%
+ * - polling only, without a socket: 0.001 ms, 0.15 ms, 100%
+ * - a Worker in `Atomics.wait`, without a socket: 0.14 ms, 3.6 ms, 12%
+ *
+ * Polling alone would take a core from the followers whenever an entry is in flight.
+ */
+function wakeAt(deadlineMs: number, run: () => void): Cancel {
+  let cancelled = false;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const check = () => {
+    if (cancelled) {
+      return;
+    }
+    const leftMs = deadlineMs - performance.now();
+    if (leftMs <= 0) {
+      run();
+    } else {
+      wait(leftMs);
+    }
+  };
+  const wait = (leftMs: number) => {
+    if (leftMs > FINE_WITHIN_MS) {
+      timer = setTimeout(check, leftMs - FINE_WITHIN_MS);
+    } else if (leftMs > POLL_WITHIN_MS) {
+      sleep(leftMs - WAKE_UP_MS, check);
+    } else {
+      setImmediate(check);
+    }
+  };
+  // Never call `run` synchronously: the caller does not have the cancel function yet.
+  wait(deadlineMs - performance.now());
+  return () => {
+    cancelled = true;
+    clearTimeout(timer);
+  };
+}
+
+/** The shortest sleep. A timeout of 0 would return at once, without yielding to the event loop. */
+const SLEEP_MIN_MS = 0.001;
+
+function sleep(durationMs: number, run: () => void): void {
+  const wait = Atomics.waitAsync(never, 0, 0, Math.max(SLEEP_MIN_MS, durationMs));
+  if (wait.async) {
+    wait.value.then(run);
+  } else {
+    setImmediate(run);
+  }
+}
+
+export const systemClock = withScheduling<Clock>({
+  nowMs: () => performance.now(),
+  timeOfDayMs: () => Date.now(),
+  after(delayMs, run) {
+    const timer = setTimeout(run, delayMs);
+    return () => clearTimeout(timer);
+  },
+  at: wakeAt,
+  every(intervalMs, run) {
+    const timer = setInterval(run, intervalMs);
+    return () => clearInterval(timer);
+  },
+  endOfTurn(run) {
+    setImmediate(run);
+  },
+});

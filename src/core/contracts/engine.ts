@@ -1,0 +1,56 @@
+/** The interface of the engine (src/core/engine). Replication does not know what requests mean. */
+
+import type { KvError } from "#base/errors.ts";
+import type { ReadEntry } from "../entries/reading.ts";
+import type { Evictor } from "./memory.ts";
+import type { Proposer } from "./proposer.ts";
+import type { SlotUse } from "./slot.ts";
+import type { Timing } from "./timing.ts";
+import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
+import type { Wait, Waiting } from "./wait.ts";
+
+/** Decides what becomes of a request that has failed, such as a retry at the next leader. */
+export interface Recovery<Answer> {
+  /** Must not call the engine before it returns. */
+  recover(error: unknown): Promise<Answer>;
+}
+
+/** Runs the requests of clients for one leadership. */
+export interface Engine {
+  /**
+   * Applies a transaction atomically, and resolves when its outcome is committed. Throws or rejects
+   * with a refusal if nothing was applied. Any other rejection is indeterminate. With `recovery`,
+   * the promise follows its result instead of rejecting.
+   */
+  execute(
+    transaction: Transaction,
+    timing?: Timing,
+    recovery?: Recovery<TransactionAnswer>,
+  ): Promise<TransactionAnswer>;
+  /** Runs a blocking command. It fails like `execute`, and does not make the engine `busy`. */
+  block(wait: Wait): Waiting;
+  /** Releases the recorded reply of a request that its node will not send again. */
+  received(receipt: SlotUse): void;
+  /** Determines the final outcome of a request with an idempotency key (`POST /settle`). */
+  settle(request: InDoubtRequest, timing?: Timing): Promise<Settled>;
+  /** A linearizable read. A tombstone's value is undefined. */
+  read(key: string, timing?: Timing): Promise<ReadEntry | undefined>;
+
+  // Called by the leader.
+
+  /** Lets the other groups of the process evict keys from this one. */
+  readonly evictor: Evictor;
+  /** Whether any request is waiting for earlier writes to commit. */
+  readonly busy: boolean;
+  committed(): void;
+  /** Called about twice a second. */
+  tick(): void;
+  /** Replicates the group clock now, even while writes are refused. */
+  storeClock(): void;
+  /** Refuses the waiting requests whose deadline has passed. */
+  expire(nowMs: number): void;
+  /** Refuses all waiting requests, because the leadership has ended. */
+  end(error: () => KvError): void;
+}
+
+export type CreateEngine = (leader: Proposer) => Engine;

@@ -1,0 +1,102 @@
+/**
+ * The interface for forwarding a request to another node, which handles it without forwarding it
+ * again. This layer never retries: the caller decides whether a retry is safe.
+ */
+
+import type { KvError } from "#base/errors.ts";
+import type { Entry } from "../entries/entry.ts";
+import type { ListOptions } from "../entries/replica.ts";
+import type { Held, HoldCall } from "./hold.ts";
+import type { DeletedBatch, DeleteStep, UsagePage, UsageStep } from "./prefixes.ts";
+import type {
+  ConfigureOptions,
+  CurrentConfig,
+  FoundEntry,
+  LabConfig,
+  ListPage,
+  ReadLevel,
+} from "./service.ts";
+import type { Receipt } from "./slot.ts";
+import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
+import type { Wait, WaitAnswer, Waiting } from "./wait.ts";
+import type { ReplicasWatch, ReplicasWatchOptions } from "./watch.ts";
+
+/** The path for links and handshakes between nodes. */
+export const PEER_PATH = "/peer";
+/** On a request to PEER_PATH, names a node that is making progress with a long command. */
+export const PROGRESS_HEADER = "x-kvnode-progress";
+
+/** Extra time to wait for the leader's response, whose error is more precise than a timeout. */
+export const FORWARD_MARGIN_MS = 500;
+
+/** Marks a request forwarded by another node. Its value is the sender's ID. */
+export const FORWARDED_HEADER = "x-kvnode-forwarded";
+
+/** Returns that header line for the given node. */
+export function forwardedBy(nodeId: string): string {
+  return `${FORWARDED_HEADER}: ${encodeURIComponent(nodeId)}`;
+}
+
+/** The result of forwarding a request. */
+export type Sent<T> =
+  | { readonly kind: "answer"; readonly answer: T }
+  /** The other node returned an error, whose outcome is authoritative. */
+  | { readonly kind: "error"; readonly error: KvError }
+  /** Nothing was sent: the connection was refused or timed out. */
+  | { readonly kind: "unsent" }
+  /** The request was at least partly sent but got no response, so it may have been applied. */
+  | { readonly kind: "lost" };
+
+export interface Sender {
+  /** Asked just before a call leaves the node. If it returns true, the call ends as `unsent`. */
+  withdraws(): boolean;
+  /** Asked while a call has no reply. If it returns true, the leader is told not to start it. */
+  isUnwanted(nowMs: number): boolean;
+}
+
+/** Forwards the requests on keys. `to` is the other node's URL. The promises never reject. */
+export interface KeyForward {
+  execute(to: string, transaction: Transaction, sender?: Sender): Promise<Sent<TransactionAnswer>>;
+  settle(to: string, request: InDoubtRequest): Promise<Sent<Settled>>;
+  read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>>;
+}
+
+/** Like Sent. `heardAtMs` is when the other node was last known to hold the wait. */
+export type SentWait =
+  | Exclude<Sent<WaitAnswer>, { kind: "lost" }>
+  | { readonly kind: "lost"; readonly heardAtMs: number };
+
+export interface ForwardedWait extends Waiting<SentWait> {
+  /** Like `cancel`, but ends it at once, as `lost` if it was sent. */
+  abandon(): void;
+}
+
+/** Forwards every kind of request. */
+export interface ForwardPort extends KeyForward {
+  /** Makes one attempt of a blocking command. It lasts while the other node responds. */
+  block(to: string, wait: Wait): ForwardedWait;
+  /** Needs feature level 2. It is not answered, and may get lost. */
+  confirm(to: string, receipt: Receipt): void;
+  /** Returns a page of keys from the partitions that the worker leads, in key order. */
+  list(to: string, options: ListOptions): Promise<Sent<ListPage>>;
+  usagePage(to: string, step: UsageStep): Promise<Sent<UsagePage>>;
+  deleteBatch(to: string, step: DeleteStep): Promise<Sent<DeletedBatch>>;
+  /**
+   * Yields the live entries in the worker's replica of the partition, in no particular order and in
+   * parts. Anything but an answer is the last item.
+   */
+  dump(to: string, partition: number): AsyncIterable<Sent<readonly Entry[]>>;
+  hold(to: string, call: HoldCall): Promise<Sent<Held>>;
+  /** Watches the worker's replicas. Ends if the worker is unreachable or silent for too long. */
+  watch(to: string, options: ReplicasWatchOptions): ReplicasWatch;
+  close(): void;
+}
+
+/** Forwarding within a group, where settings changes must also go to the leader. */
+export interface LeaderForward extends ForwardPort {
+  configure(
+    to: string,
+    change: Partial<LabConfig>,
+    options: ConfigureOptions,
+  ): Promise<Sent<CurrentConfig>>;
+}

@@ -1,0 +1,101 @@
+/**
+ * What the engine needs from replication. The engine knows nothing about followers, links or disks.
+ */
+
+import type { Cancel } from "#base/clock.ts";
+import type { KvError } from "#base/errors.ts";
+import type { Entry, Write } from "../entries/entry.ts";
+import type { GroupMetadata } from "../entries/group-metadata.ts";
+import type { Replica } from "../entries/replica.ts";
+import type { CommitTimes } from "./disk.ts";
+import type { MemoryPressure } from "./memory.ts";
+
+/** Receives the outcome of a proposed batch, exactly once and never from within `propose`. */
+export interface Waiter {
+  /** `acks` followers have the batch, and `required` had to. */
+  committed(acks: number, required: number): void;
+  /** The batch may or may not survive. */
+  indeterminate(error: KvError): void;
+  /** The `client` of the transactions that have written in the batch, if they all have the same. */
+  readonly client?: number | undefined;
+}
+
+/** Learns at a leader what outdates the caches of clients (redis/tracking). */
+export interface ChangeObserver {
+  wrote(writes: readonly Write[], client: number | undefined): void;
+  /** A script of this client has read the key. */
+  read(key: string, client: number): void;
+  /** All keys with this stored prefix are about to be deleted. */
+  flushes(prefix: string): void;
+}
+
+/** The time that passed while the whole group was down (replication/clock). */
+export interface Downtime {
+  /** How much of the group clock is downtime, in ms. */
+  readonly totalMs: number;
+  /** Throws `recovering` while it is undecided whether this expiry time passed during downtime. */
+  checkExpiry(expiresAtMs: number): void;
+  /** Rules out any further advance, because the clock is being stored with the returned fields. */
+  fix(): Pick<GroupMetadata, "epoch" | "originMs">;
+}
+
+export interface Proposer {
+  readonly replica: Replica;
+  readonly epoch: number;
+  /** The sequence number of the newest write. */
+  readonly sequence: number;
+  readonly commitWatermark: number;
+  /** How many followers must acknowledge a write. */
+  readonly writeQuorum: number;
+  /** The group's number if it is one partition of a cluster. */
+  readonly partition: number | undefined;
+  /** The reason why writes are rejected right now, if they are. */
+  readonly refusal: KvError | undefined;
+  /** Not part of `refusal`, because a full group still accepts deletes. */
+  readonly memory: MemoryPressure;
+  /** Set while any node has tracking clients. It is told about every proposal. */
+  observer?: ChangeObserver | undefined;
+  /**
+   * Applies writes to different keys under the next sequence number, which it returns, and
+   * replicates them atomically. The caller has checked `refusal`.
+   */
+  propose(writes: readonly Write[], waiter: Waiter | undefined): number;
+  isCommitted(sequence: number): boolean;
+  /** Resolves once enough nodes have confirmed, after this call, that this node is the leader. */
+  confirmLeadership(): Promise<void>;
+  /** Resolves to the key's committed entry after such a confirmation. */
+  readCommitted(key: string): Promise<Entry | undefined>;
+  /** How many followers have every write up to this sequence number. */
+  holdersOf(sequence: number): number;
+  /**
+   * Throws `upgrade_first` unless every member can store batches and TTLs. With `wereAll`, they all
+   * could at some time, so one that is offline does not count.
+   */
+  checkUpgraded(wereAll: boolean): void;
+  /** A feature of a higher level must be refused with `upgrade_first`. */
+  readonly featureLevel: number;
+  /** Replaces `upgrade_first` while the group has only just started. */
+  readonly levelPending?: KvError | undefined;
+  /** The disk commit that will store what is proposed now. */
+  readonly nextCommit: CommitTimes;
+  /** The node's own time, for timings only. */
+  monotonicMs(): number;
+  clockMs(): number;
+  timeOfDayMs(): number;
+  readonly downtime: Downtime;
+  /** The deadline for a request that starts to wait now. `Engine.expire` will be called for it. */
+  deadlineMs(): number;
+  after(delayMs: number, run: () => void): Cancel;
+}
+
+/** What reading keys takes. A follower can provide it too. */
+export type ReadSource = Pick<Proposer, "replica" | "partition" | "clockMs" | "isCommitted"> & {
+  timeOfDayMs(): number;
+  readonly downtime: Pick<Downtime, "checkExpiry">;
+  /** Absent if the reader never waits for uncommitted writes. */
+  readonly commitWatermark?: number;
+  /** These limit the size of a request. By default, only the fixed limits apply. */
+  readonly featureLevel?: number;
+  readonly workBytesMax?: number;
+  readonly observer?: ChangeObserver | undefined;
+};

@@ -1,0 +1,104 @@
+/**
+ * The storage interface, implemented in src/core/storage. It is declared here because the
+ * replication engine owns the order *persist, send, apply, reply*.
+ *
+ * For each group, a storage keeps a record and two sets of entries. The *live* state is the one
+ * that the record describes. The *staging* state (`incoming`) is a snapshot being received. `adopt`
+ * replaces the live state with it, in the same transaction as the rest of that change. A staging
+ * state that was never adopted is dropped when the storage is opened.
+ */
+import type { Entry } from "../entries/entry.ts";
+import { blankRecord, type GroupRecord } from "./group-record.ts";
+
+/** One group's changes in one event loop turn. The fields are applied in the order listed. */
+export interface GroupChange {
+  readonly group: number;
+  /** Clears the staging state. */
+  readonly clearIncoming?: boolean;
+  /** Each replaces its key's entry in the staging state, unless that entry is newer. */
+  readonly incoming?: readonly Entry[];
+  /** Makes the staging state the live state. */
+  readonly adopt?: boolean;
+  /** Keys to remove from the live state, leaving no tombstone. */
+  readonly forgotten?: readonly string[];
+  /** Each replaces its key's entry in the live state, in order. */
+  readonly entries?: readonly Entry[];
+  readonly record?: GroupRecord;
+  /** Part of a burst that the group may be waiting for, so the storage should put off upkeep. */
+  readonly urgent?: boolean;
+}
+
+export type Change = Omit<GroupChange, "group" | "record">;
+
+/** The feature level is stored as an empty group whose number no partition can have. */
+export const LEVEL_GROUP = 2 ** 31 - 2;
+
+/** A storage keeps the format of the previous level until it gets this change. */
+export function levelChange(featureLevel: number) {
+  return { group: LEVEL_GROUP, record: { ...blankRecord(""), featureLevel } } satisfies GroupChange;
+}
+
+/** Throws StorageError if the level is above `levelMax`. */
+export function storedLevelOf(stored: StoredGroup | undefined, levelMax: number): number {
+  // Release 0.3 stores the record without a level.
+  const level = stored === undefined ? 0 : (stored.record.featureLevel ?? 1);
+  if (level <= levelMax) return level;
+  throw new StorageError(
+    `The data in DATA_DIR has feature level ${level}, and this kvnode supports only ${levelMax}; ` +
+      "start the newer kvnode that wrote it.",
+  );
+}
+
+export interface StoredGroup {
+  readonly group: number;
+  readonly record: GroupRecord;
+  /** The live state, in no particular order. */
+  readonly entries: Iterable<Entry>;
+}
+
+export interface Storage {
+  /** Whether data survives a restart. If not, callers may omit the entries from commits. */
+  readonly durable: boolean;
+  /** Returns every stored group. Call it once, before the first commit. */
+  load(): Iterable<StoredGroup>;
+  /**
+   * Stores the changes atomically, and returns once they are as durable as this storage allows.
+   * Throws StorageError if the disk fails; nothing is stored then, and the call may be retried.
+   */
+  commit(changes: readonly GroupChange[]): void;
+  /**
+   * Yields a group's staging state. Commits may run between two entries, and an entry may be
+   * yielded twice. Throws StorageError if the disk fails.
+   */
+  staged(group: number): Iterable<Entry>;
+  /**
+   * Returns unused disk space to the system, in short steps between which commits may run. Call it
+   * about once a second, one pass at a time. `liveBytes` is the size of all live states in memory,
+   * if it is stable. Throws StorageError if the disk fails, which loses nothing.
+   */
+  compacting?(liveBytes: number | undefined): Compacting;
+  close(): void;
+}
+
+/** What became of a rewrite of the whole file, if one was due. */
+export type CompactionResult =
+  | { readonly type: "rewritten"; readonly beforeBytes: number; readonly afterBytes: number }
+  | { readonly type: "no-room"; readonly neededBytes: number }
+  | undefined;
+
+export type Compacting = Generator<undefined, CompactionResult>;
+/** A text file that a node writes for its operator. Its methods throw StorageError. */
+export interface DraftFile {
+  append(text: string): void;
+  /** Makes the file durable under its name, and returns its path. */
+  finish(): string;
+  /** Deletes the file unless it was finished. Never throws. */
+  close(): void;
+}
+
+export type CreateFile = (name: string) => DraftFile;
+
+/** The disk is full or failing. The message tells the operator what to do. */
+export class StorageError extends Error {
+  override readonly name = "StorageError";
+}

@@ -1,0 +1,181 @@
+/**
+ * Every write is a transaction, which applies atomically under one version. HTTP, Redis, the CLI
+ * and the client library all use this model.
+ */
+
+import { KvError, refusal } from "#base/errors.ts";
+import { type PresentValue, sizeOf } from "../entries/value.ts";
+import type { Version } from "../entries/version.ts";
+import type { RequestId } from "./idempotency-key.ts";
+import type { Operation, Result } from "./operations.ts";
+import type { SlotAttempt } from "./slot.ts";
+
+const MIB = 1024 * 1024;
+
+/** It reaches beyond the year 9999, and release 0.3 accepts it in a forwarded request. */
+export const TTL_YEARS_MAX = 8_000;
+export const TTL_MS_MAX = TTL_YEARS_MAX * 365 * 24 * 3_600_000;
+
+/** What a batch or a Redis command may always contain besides one value of the maximum size. */
+export const BATCH_BYTES_MAX = 4 * MIB;
+
+/**
+ * Limits the values that a Redis command or MULTI reads and writes. It is above the largest value
+ * and below the frame limit.
+ */
+export const TOUCHED_BYTES_MAX = 80 * MIB;
+
+/** The same limit for every other transaction, which blocks the node while it is evaluated. */
+export const BATCH_TOUCHED_BYTES_MAX = 128 * MIB;
+
+export function touchesTooMuch(bytesMax: number, bytes: number): KvError {
+  const limit = `${Math.floor(bytesMax / MIB)} MiB`;
+  return refusal(
+    "too_large",
+    `These values exceed ${limit} in total, with at least ${bytes} bytes; request fewer at once.`,
+  );
+}
+
+/** The error has no field of its own, because a leader of release 0.3 would not send it. */
+export function isTouchesTooMuch(error: unknown): boolean {
+  return error instanceof KvError && error.message.startsWith("These values exceed");
+}
+
+/** Throws `too_large` unless a value of this size may be stored. */
+export function checkValueBytes(bytes: number, maxValueBytes: number): void {
+  if (bytes <= maxValueBytes) return;
+  throw refusal(
+    "too_large",
+    `A value of ${bytes} bytes exceeds the limit of ${maxValueBytes}; shorten it, or raise ` +
+      "MAX_VALUE_BYTES.",
+    { maxValueBytes },
+  );
+}
+
+/** Like `checkValueBytes`, but measures the value only if it may be too large. */
+export function checkValueSize(value: PresentValue, maxValueBytes: number): void {
+  // A UTF-16 unit takes at most three bytes.
+  if (3 * value.value.length > maxValueBytes) checkValueBytes(sizeOf(value), maxValueBytes);
+}
+
+/** A precondition of a transaction. Every field that is set must hold. */
+export interface Condition {
+  readonly key: string;
+  /** The required version, in the client format: `1.42`. */
+  readonly version?: string | undefined;
+  /** The key exists and has one of these versions. */
+  readonly versionIn?: readonly string[] | undefined;
+  /** The key is absent or has none of these versions. */
+  readonly versionNotIn?: readonly string[] | undefined;
+  readonly exists?: boolean | undefined;
+  /** The required value as JSON text. It is compared as a JSON value. */
+  readonly value?: string | undefined;
+  /** The key was not written or deleted after this sequence number. */
+  readonly unchangedSince?: number | undefined;
+}
+
+/** Identifies a request that is applied only once, however often it is sent. */
+export interface Once extends RequestId {
+  /** Distinguishes this request from others with the same idempotency key. */
+  readonly fingerprint: string;
+}
+
+/** Starts the fingerprint of a request whose client wants no results, so that none are recorded. */
+export const WITHOUT_RESULTS = "~";
+
+export interface Transaction {
+  readonly conditions: readonly Condition[];
+  readonly operations: readonly Operation[];
+  /** Where it runs if it names no key. */
+  readonly partition?: number | undefined;
+  readonly once?: Once | undefined;
+  /**
+   * Set if the client is told no versions. Later writers of the same keys may then share the
+   * transaction's version, and with it one round of replication.
+   */
+  readonly unversioned?: boolean | undefined;
+  /** Fails with `wrong_type` if a result would be a collection, which HTTP can't return. */
+  readonly valuesOnly?: boolean | undefined;
+  /** Limits the total size of the values that it reads and writes, instead of the default. */
+  readonly bytesMax?: number | undefined;
+  /** If it writes nothing, makes `acks` count the followers that have all writes up to here. */
+  readonly holdersOf?: number | undefined;
+  /** Set by the node that forwards it, from feature level 2 on, so that it can be sent again. */
+  readonly attempt?: SlotAttempt | undefined;
+  /** It has the writes of several clients, and fails if its results are too large to record. */
+  readonly shared?: boolean | undefined;
+  /** The ID of its Redis connection, if that tracks its scripts' reads or uses NOLOOP. */
+  readonly client?: number | undefined;
+  /** It causes no keyspace events. This field is not forwarded. */
+  readonly silent?: true;
+}
+
+const NO_CONDITIONS: readonly Condition[] = [];
+
+export function transactionOf(operation: Operation): Transaction {
+  return { conditions: NO_CONDITIONS, operations: [operation] };
+}
+
+/** The keys that a transaction names. They may repeat, and a script may name none. */
+export function keysIn({ conditions, operations }: Pick<Transaction, "conditions" | "operations">) {
+  const keys: string[] = [];
+  for (const { key } of conditions) keys.push(key);
+  for (const operation of operations) {
+    if (operation.do !== "call") keys.push(operation.key);
+    else for (const key of operation.keys) keys.push(key);
+  }
+  return keys;
+}
+
+export function runsScript(operations: readonly Operation[]): boolean {
+  return operations.some((operation) => operation.do === "call" && operation.script !== undefined);
+}
+
+const SEARCHED_OPERATIONS_MAX = 5_000;
+
+/** Names the script, command or operation that decides what these operations cost. */
+export function kindOf(operations: readonly Operation[]): string {
+  if (operations.length > SEARCHED_OPERATIONS_MAX) return "very many";
+  const last = operations.findLast((operation) => operation.do === "call");
+  if (last !== undefined) return last.script?.sha ?? last.args[0] ?? "";
+  return operations.length > 1 ? "several" : (operations[0]?.do ?? "");
+}
+
+/** When a transaction was evaluated, as a range of the leader's sequence numbers. */
+export interface Span {
+  /** It saw every write up to this committed sequence number. */
+  readonly from: number;
+  /** It saw no write after this version. */
+  readonly to: Version;
+}
+
+export interface TransactionAnswer {
+  /** The version of its writes, or null if it wrote nothing. */
+  readonly version: Version | null;
+  /** One result per operation, in order. */
+  readonly results: readonly Result[];
+  readonly acks: number;
+  readonly required: number;
+  /** Set if it wrote nothing. A leader of 0.2 may omit it. */
+  readonly span?: Span | undefined;
+  /** The node that handled the request, if it was forwarded. */
+  readonly node?: string | undefined;
+  /** Set if an earlier attempt made the writes, perhaps at another leader. */
+  readonly replayed?: true;
+}
+
+/** A request whose response was lost. */
+export interface InDoubtRequest extends RequestId {
+  /** Any key that the request used. In a partitioned cluster it selects the partition. */
+  readonly key: string;
+  /** How long ago it was sent, in ms, if the client knows. */
+  readonly ageMs?: number | undefined;
+}
+
+/** The final outcome of a request whose response was lost. */
+export type Settled =
+  | { readonly outcome: "applied"; readonly version: Version | null }
+  /** It was not applied, and never will be. */
+  | { readonly outcome: "void" }
+  /** Its idempotency key may have expired since it was sent. */
+  | { readonly outcome: "unknown" };

@@ -1,0 +1,366 @@
+/**
+ * The controller of a partitioned cluster. It feeds heartbeats and time to the pure `plan`
+ * function, stores the resulting decisions, and only then publishes them. While the disk fails,
+ * heartbeats are refused but still count for liveness, and workers keep their current map.
+ *
+ * The clock, randomness and store are injected, so that the simulator runs the same code.
+ */
+
+import type { Cancel } from "#base/clock.ts";
+import { KvError } from "#base/errors.ts";
+import type { Logger } from "#base/logging/log.ts";
+import type { Random } from "#base/random.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import { isoTime } from "#base/words.ts";
+import type { ClusterIdentity } from "../contracts/assignment.ts";
+import type { ControllerCounters } from "../contracts/controller-service.ts";
+import type { ControllerStore, RecordChange } from "../contracts/controller-store.ts";
+import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "../contracts/heartbeat.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import { FEATURE_LEVEL_MAX } from "../contracts/protocol.ts";
+import { StorageError } from "../contracts/storage.ts";
+import { firstEpoch } from "../entries/epoch.ts";
+import type { ClusterState, PlanSettings } from "./cluster-state.ts";
+import { createCluster } from "./create-cluster.ts";
+import { type ClusterEvent, EventLog } from "./events.ts";
+import { assignmentsSince, expectsChange, hasSuccessors, sparesOf } from "./heartbeat-answer.ts";
+import {
+  ClusterSettingError,
+  type ClusterSettings,
+  checkSettings,
+  identityOfFirst,
+  identityOfSettings,
+} from "./identity.ts";
+import { enablesHashTags } from "./legacy/hash-tags.ts";
+import { apply, isEmpty, plan } from "./plan.ts";
+import { receiveHeartbeat, setDraining } from "./receive-heartbeat.ts";
+import {
+  decisionRecords,
+  fromRecords,
+  identityRecord,
+  levelRecord,
+  type StoredCluster,
+} from "./records.ts";
+import { Refusals, refused, stopping, storageFailed, unknownWorker } from "./refusals.ts";
+import { Rounds } from "./rounds.ts";
+import { excuseLongWork, tick } from "./tick.ts";
+import { reachableLevel } from "./upgrade.ts";
+
+/** A former member that is down for longer than this is forgotten, and comes back empty. */
+const RETAIN_MS = 3_600_000;
+
+export interface ControllerOptions extends ClusterSettings {
+  readonly nodeId: string;
+  /** The addresses of the workers that are expected at the first start. */
+  readonly workers: readonly string[];
+  readonly heartbeatTimeoutMs: number;
+  readonly checkIntervalMs: number;
+  /** How many partitions may be moving at once in the whole cluster. */
+  readonly rebalancePartitions: number;
+  /** How long tombstones are kept for a former member that is down. The default is one hour. */
+  readonly retainMs?: number;
+  /** Replaces FEATURE_LEVEL_MAX in tests. */
+  readonly featureLevelMax?: number | undefined;
+}
+
+export interface ControllerParts {
+  readonly settings: ControllerOptions;
+  readonly clock: ProcessClock;
+  readonly random: Random;
+  /** The controller does not close it. */
+  readonly store: ControllerStore;
+  readonly logger: Logger;
+  /** The totals to add to, if this process had a controller before. */
+  readonly counters?: Counters;
+}
+
+type Counters = ReturnType<typeof createCounters>;
+
+export function createCounters() {
+  return {
+    heartbeats: {} as Record<string, number>,
+    events: {} as Record<string, number>,
+    assignments: 0,
+    commits: 0,
+    failures: 0,
+  } satisfies ControllerCounters;
+}
+
+/** How long the injected bug `generation-reissued` delays storing a decision. */
+const LATE_MS = 200;
+
+/** A controller, which makes decisions between `start` and `stop`. */
+export class Controller implements ControllerPort {
+  readonly settings: ControllerOptions;
+  readonly refusals = new Refusals();
+  readonly counters: Counters;
+  readonly #parts: ControllerParts;
+  readonly #stored: StoredCluster;
+  readonly #events: EventLog;
+  #startedMs: number;
+  #state: ClusterState | undefined;
+  readonly #rounds: Rounds;
+  #stopped = false;
+  #cancelTimer: Cancel = () => {};
+
+  /**
+   * Reads the store. Throws ClusterSettingError if the settings conflict with the stored cluster,
+   * and StorageError if the store can't be read.
+   */
+  constructor(parts: ControllerParts) {
+    const { settings, store, clock, logger } = parts;
+    this.#parts = parts;
+    this.settings = settings;
+    this.counters = parts.counters ?? createCounters();
+    this.#stored = fromRecords(store.load());
+    if (this.#stored.moved !== undefined) {
+      throw new ClusterSettingError(
+        "The cluster in DATA_DIR has moved into etcd; set CONTROLLER_STORE to that etcd.",
+      );
+    }
+    this.#events = new EventLog(this.#stored.events);
+    this.#rounds = new Rounds({ clock, logger, run: () => this.#decide() });
+    this.#startedMs = clock.nowMs();
+    if (this.#stored.identity !== undefined) {
+      checkSettings(this.#stored.identity, settings);
+    }
+  }
+
+  /** Throws StorageError if a new cluster can't be stored. */
+  start(): void {
+    const { clock, settings, random } = this.#parts;
+    this.#startedMs = clock.nowMs();
+    const { identity } = this.#stored;
+    if (identity !== undefined) {
+      this.#load(identity);
+    } else {
+      const own = identityOfSettings(settings, random);
+      if (own !== undefined) {
+        this.#bootstrap(own);
+      }
+    }
+    this.#cancelTimer = clock.every(settings.checkIntervalMs, () => this.#check());
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#cancelTimer();
+    this.#rounds.stop();
+  }
+
+  /** Undefined until the cluster is bootstrapped. */
+  get state(): ClusterState | undefined {
+    return this.#state;
+  }
+
+  get failure(): StorageError | undefined {
+    return this.#rounds.failure;
+  }
+
+  /** A message that explains why the controller can't make decisions, if it can't. */
+  get problem(): string | undefined {
+    const { failure } = this;
+    return failure === undefined
+      ? this.#state?.behind
+      : `The controller can't store its decisions: ${failure.message}`;
+  }
+
+  /** The most recent events, oldest first. */
+  get events(): readonly ClusterEvent[] {
+    return this.#events.all;
+  }
+
+  get uptimeMs(): number {
+    return this.nowMs - this.#startedMs;
+  }
+
+  get featureLevelMax(): number {
+    return this.#parts.settings.featureLevelMax ?? FEATURE_LEVEL_MAX;
+  }
+
+  get nowMs(): number {
+    return this.#parts.clock.nowMs();
+  }
+
+  /** Converts a monotonic time to an ISO 8601 timestamp. */
+  timeOf(momentMs: number): string {
+    return isoTime(this.#parts.clock.timeOfDayMs() - (this.nowMs - momentMs));
+  }
+
+  /**
+   * Processes a heartbeat, and responds once the resulting decisions are stored. Rejects with
+   * `invalid_request`, `not_member`, `id_taken` or `storage_failed`.
+   */
+  async heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer> {
+    try {
+      const { state, wantsAll, challenge } = this.#receive(heartbeat);
+      await this.#rounds.next();
+      this.#count("taken");
+      this.refusals.forget(heartbeat.id, heartbeat.address);
+      return {
+        cluster: state.identity,
+        // A worker that is back must not act on the map that was made without it.
+        ...(challenge === undefined
+          ? {
+              mapVersion: state.mapVersion,
+              assignments: assignmentsSince(state, heartbeat.mapVersion),
+            }
+          : { mapVersion: heartbeat.mapVersion, assignments: [], challenge }),
+        wantsAll,
+        ...(expectsChange(state) && { expectsChange: true }),
+        ...(heartbeat.stopping && { successors: hasSuccessors(state, heartbeat.id) }),
+        ...(state.featureLevel >= 1 && {
+          upgraded: true,
+          featureLevel: state.featureLevel,
+          ...sparesOf(state),
+        }),
+      };
+    } catch (error) {
+      if (error instanceof KvError) {
+        this.#refused(heartbeat, error);
+      }
+      throw error;
+    }
+  }
+
+  /**
+   * Starts or stops draining a worker, and resolves when that is stored. Rejects with `not_found`
+   * or `unsafe`.
+   */
+  async drain(worker: string, draining: boolean): Promise<void> {
+    const message = this.#state?.behind;
+    if (message !== undefined) {
+      throw refused({ code: "controller_behind", message });
+    }
+    if (this.#state === undefined || !setDraining(this.#state, worker, draining)) {
+      throw unknownWorker(worker, [...(this.#state?.byId.keys() ?? [])]);
+    }
+    await this.#rounds.next();
+  }
+
+  #receive(heartbeat: Heartbeat) {
+    if (this.#stopped) {
+      throw stopping();
+    }
+    const state = this.#stateFor(heartbeat);
+    const answer = receiveHeartbeat(state, heartbeat, this.nowMs);
+    if (answer.refused !== undefined) {
+      throw refused(answer.refused);
+    }
+    return { state, ...answer };
+  }
+
+  /** The first worker's heartbeat may create or complete the cluster's identity. */
+  #stateFor(heartbeat: Heartbeat): ClusterState {
+    const state = this.#state;
+    if (state !== undefined && (state.workers.length > 0 || !enablesHashTags(heartbeat))) {
+      return state;
+    }
+    try {
+      if (state === undefined) {
+        return this.#bootstrap(identityOfFirst(this.settings, heartbeat, this.#parts.random));
+      }
+      if (!state.identity.hashTags) {
+        const identity = { ...state.identity, hashTags: true } as const;
+        this.#commit([identityRecord(identity)]);
+        return this.#load(identity);
+      }
+      return state;
+    } catch (error) {
+      if (error instanceof StorageError) {
+        throw storageFailed(error);
+      }
+      throw error;
+    }
+  }
+
+  /** Bootstraps a cluster. Its ID is stored before any worker can learn it. */
+  #bootstrap(identity: ClusterIdentity): ClusterState {
+    this.#commit([identityRecord(identity)]);
+    const { name, partitions, replicas, writeQuorum } = identity;
+    this.#parts.logger.info("cluster.founded", { name, partitions, replicas, writeQuorum });
+    return this.#load(identity);
+  }
+
+  #load(identity: ClusterIdentity): ClusterState {
+    const { clock, settings } = this.#parts;
+    const planSettings: PlanSettings = {
+      heartbeatTimeoutMs: settings.heartbeatTimeoutMs,
+      checkIntervalMs: settings.checkIntervalMs,
+      movesAtOnce: settings.rebalancePartitions,
+      retainMs: settings.retainMs ?? RETAIN_MS,
+      expected: settings.workers,
+      firstGeneration: firstEpoch({ timeOfDayMs: clock.timeOfDayMs(), seen: 0 }),
+      shared: settings.shared ?? false,
+    };
+    const { workers, assignments, featureLevel } = this.#stored;
+    const stored = { identity, workers, assignments, featureLevel };
+    this.#state = createCluster({ ...stored, settings: planSettings, nowMs: this.nowMs });
+    return this.#state;
+  }
+
+  #check(): void {
+    if (this.#state !== undefined) {
+      const work = this.#parts.clock.longWork;
+      excuseLongWork(this.#state, (worker) => work.reportedAtMs(worker));
+      tick(this.#state, this.nowMs);
+      this.#rounds.soon();
+    }
+  }
+
+  /** Runs one round. If its decisions can't be stored, it throws StorageError and applies none. */
+  #decide(): void {
+    const state = this.#state;
+    if (state === undefined) {
+      return;
+    }
+    const decisions = plan(state, this.nowMs);
+    const at = isoTime(this.#parts.clock.timeOfDayMs());
+    const events = this.#events.number(decisions.events, at);
+    if (!isEmpty(decisions)) {
+      const changes = [...decisionRecords(decisions), ...this.#events.changesFor(events)];
+      if (INJECTED_BUG === "generation-reissued") {
+        this.#parts.clock.after(LATE_MS, () => this.#commit(changes));
+      } else {
+        this.#commit(changes);
+      }
+      this.counters.assignments += decisions.assignments.length;
+    }
+    apply(state, decisions, this.nowMs);
+    this.#events.add(events);
+    for (const { number: _number, at: _at, type, ...fields } of events) {
+      this.counters.events[type] = (this.counters.events[type] ?? 0) + 1;
+      this.#parts.logger.info(`cluster.${type}`, fields);
+    }
+    const featureLevel = reachableLevel(state, this.featureLevelMax);
+    if (featureLevel > state.featureLevel) {
+      this.#commit([levelRecord(featureLevel)]);
+      state.featureLevel = featureLevel;
+      this.#parts.logger.info("upgrade.complete", { featureLevel });
+    }
+  }
+
+  #commit(changes: readonly RecordChange[]): void {
+    try {
+      this.#parts.store.commit(changes);
+    } catch (error) {
+      this.counters.failures += 1;
+      throw error;
+    }
+    this.counters.commits += 1;
+  }
+
+  #refused(heartbeat: Heartbeat, error: KvError): void {
+    this.#count(error.code);
+    const { id, address } = heartbeat;
+    const at = this.timeOf(this.nowMs);
+    if (this.refusals.add({ id, address, error: error.code, message: error.message, at })) {
+      this.#parts.logger.warn("heartbeat.refused", { worker: id, address, reason: error.message });
+    }
+  }
+
+  #count(outcome: string): void {
+    const { heartbeats } = this.counters;
+    heartbeats[outcome] = (heartbeats[outcome] ?? 0) + 1;
+  }
+}

@@ -1,0 +1,37 @@
+/**
+ * Recognizes a crashed primary before its heartbeats time out. A mistake costs only a change of
+ * primary: the worker still counts as up, so none of its replicas moves.
+ */
+import type { AssignedReplica } from "../contracts/assignment.ts";
+import { FAST_INTERVAL_MS } from "../contracts/heartbeat.ts";
+import { canElect, hasData, type View, workerOf } from "./view.ts";
+
+/**
+ * A firewall can refuse connections too, but a primary without a quorum then sends heartbeats at
+ * the fast interval. This is less than two intervals, so that a witness's third report decides.
+ */
+const SILENCE_MS = 1.75 * FAST_INTERVAL_MS;
+
+/** Whether this member reports that the primary refuses connections, and the primary is silent. */
+export function isWitness(view: View, copy: AssignedReplica): boolean {
+  const { primary, state } = view;
+  const sinceMs = workerOf(view, copy).refusedSinceMs.get(primary);
+  if (sinceMs === undefined || !hasData(view, copy)) return false;
+  return state.nowMs - Math.max(sinceMs, primary.lastHeartbeatMs) >= SILENCE_MS;
+}
+
+/**
+ * Whether the witnesses form a write quorum and leave none for the primary. That takes at least two
+ * of them, so one broken link is never enough. A worker that is `unheard` may still be starting.
+ */
+export function hasCrashed(view: View): boolean {
+  const { assignment, primary, state } = view;
+  const { writeQuorum } = state.identity;
+  const witnesses = assignment.members.filter((copy) => isWitness(view, copy)).length;
+  return (
+    primary.liveness === "up" &&
+    witnesses >= writeQuorum &&
+    assignment.members.length - witnesses < writeQuorum &&
+    canElect(view, { votes: (copy) => copy.worker !== assignment.primary && hasData(view, copy) })
+  );
+}

@@ -1,0 +1,169 @@
+/** The service of a controller that shares its store with others, and leads only at times. */
+
+import { KvError, refusal } from "#base/errors.ts";
+import type { ControllerCounters, ControllerService } from "../../contracts/controller-service.ts";
+import type { Heartbeat, HeartbeatAnswer, Presence } from "../../contracts/heartbeat.ts";
+import type { Readiness } from "../../contracts/service.ts";
+import type {
+  ControllerStatus,
+  ElectionStatus,
+  EventView,
+  PartitionView,
+  WorkerView,
+} from "../../contracts/status.ts";
+import { type ControllerView, readinessAfter } from "../service.ts";
+import { Election, type ElectionParts } from "./election.ts";
+import { Presences } from "./presences.ts";
+import type { Term } from "./term.ts";
+
+export class ElectedController implements ControllerService {
+  readonly nodeId: string;
+  readonly #parts: Omit<ElectionParts, "onElected">;
+  readonly #election: Election;
+  readonly #presences = new Presences();
+  readonly #startedMs: number;
+
+  /** Throws ClusterSettingError if the settings conflict with the former store. */
+  constructor(parts: Omit<ElectionParts, "onElected">) {
+    this.nodeId = parts.settings.nodeId;
+    this.#parts = parts;
+    this.#startedMs = parts.clock.nowMs();
+    this.#election = new Election({
+      ...parts,
+      onElected: ({ controller: { state } }) => state && this.#presences.applyTo(state),
+    });
+  }
+
+  start(): Promise<void> {
+    return this.#election.start();
+  }
+
+  stop(): Promise<void> {
+    return this.#election.stop();
+  }
+
+  election(): ElectionStatus {
+    const { term, other, problem } = this.#election;
+    const { address, store } = this.#parts;
+    return {
+      leads: term !== undefined,
+      leader: term === undefined ? (other ?? null) : { id: this.nodeId, address },
+      etcd: { endpoints: store.endpoints, problem: problem ?? null },
+    };
+  }
+
+  async whenStored<T>(read: () => T | Promise<T>): Promise<T> {
+    const term = this.#term();
+    try {
+      return await read();
+    } catch (error) {
+      if (error instanceof KvError && error.code === "stopping") throw this.#unavailable();
+      // To a leader that was replaced without knowing it, every worker's map is too new.
+      if (error instanceof KvError && error.code === "unsafe") term.confirm();
+      throw error;
+    } finally {
+      await term.stored().catch(() => Promise.reject(this.#lostLead()));
+    }
+  }
+
+  heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer> {
+    return this.whenStored(() => this.#view().heartbeat(heartbeat));
+  }
+
+  presence(presence: Presence): boolean {
+    const { term } = this.#election;
+    this.#presences.note(presence, this.#parts.clock.nowMs(), term?.controller.state);
+    return term !== undefined;
+  }
+
+  heardWorkers(): readonly Presence[] {
+    return this.#presences.workers;
+  }
+
+  drain(worker: string, draining: boolean): Promise<WorkerView> {
+    return this.whenStored(() => this.#view().drain(worker, draining));
+  }
+
+  status(): ControllerStatus {
+    const status = this.#view().status();
+    const problem = this.problem() ?? null;
+    const election = { ...this.election(), standbys: this.#election.standbys };
+    return { ...status, uptimeMs: Math.round(this.uptimeMs()), problem, election };
+  }
+
+  workers(): readonly WorkerView[] {
+    return this.#election.term?.view.workers() ?? [];
+  }
+
+  partitionOf(key: string): PartitionView {
+    return this.#view().partitionOf(key);
+  }
+
+  partitions(): readonly PartitionView[] {
+    return this.#election.term?.view.partitions() ?? [];
+  }
+
+  mapVersion(): number {
+    return this.#view().mapVersion();
+  }
+
+  events(after: number): readonly EventView[] {
+    return this.#view().events(after);
+  }
+
+  addressOf(worker: string): string | undefined {
+    return this.#view().addressOf(worker);
+  }
+
+  problem(): string | undefined {
+    return this.#election.problem ?? this.#election.term?.view.problem();
+  }
+
+  /** A standby is ready too, because it forwards. A takeover does not interrupt readiness. */
+  readiness(): Readiness {
+    const { term, other, problem } = this.#election;
+    if (problem !== undefined || (term === undefined && other === undefined)) {
+      const { code: error, message: reason } = this.#unavailable();
+      return { ready: false, reason, error };
+    }
+    const behind = term?.view.problem();
+    if (behind !== undefined) return { ready: false, reason: behind, error: "unsafe" };
+    return readinessAfter(this.uptimeMs(), this.#parts.settings.heartbeatTimeoutMs);
+  }
+
+  counters(): ControllerCounters {
+    return this.#election.counters;
+  }
+
+  uptimeMs(): number {
+    return this.#parts.clock.nowMs() - this.#startedMs;
+  }
+
+  #view(): ControllerView {
+    return this.#term().view;
+  }
+
+  #term(): Term {
+    const { term } = this.#election;
+    if (term === undefined) throw this.#unavailable();
+    return term;
+  }
+
+  #unavailable(): KvError {
+    const { problem } = this.#election;
+    return refusal(
+      "controller_unavailable",
+      problem === undefined
+        ? "The controllers are electing a leader; try again in a few seconds."
+        : `The controller can't make decisions: ${problem}`,
+    );
+  }
+
+  #lostLead(): KvError {
+    return new KvError({
+      code: "controller_unavailable",
+      message: "The controller lost the lead while it stored a decision; send the request again.",
+      outcome: "indeterminate",
+    });
+  }
+}

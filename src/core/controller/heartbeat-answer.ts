@@ -1,0 +1,62 @@
+/** Builds the parts of the response to a heartbeat. */
+import type { Assignment } from "../contracts/assignment.ts";
+import type { HeartbeatAnswer } from "../contracts/heartbeat.ts";
+import type { ClusterState } from "./cluster-state.ts";
+import { isSynced, viewOf } from "./view.ts";
+
+/** The assignments that are newer than this version of the map. */
+export function assignmentsSince(state: ClusterState, mapVersion: number): Assignment[] {
+  return state.mapLog
+    .since(mapVersion)
+    .flatMap((number) => state.partitions[number]?.assignment ?? []);
+}
+
+/**
+ * Whether a primary may be declared down at the next check. Workers that share no partition with it
+ * can't tell, and would leave their forwarded requests there for another heartbeat interval.
+ */
+export function expectsChange({ workers, settings, lastTickMs, nowMs }: ClusterState): boolean {
+  const { checkIntervalMs, heartbeatTimeoutMs } = settings;
+  const dueMs = lastTickMs + checkIntervalMs - heartbeatTimeoutMs;
+  const silentSinceMs = Math.min(dueMs, nowMs - heartbeatTimeoutMs / 2);
+  return workers.some(({ liveness, primaries, lastHeartbeatMs }) => {
+    return liveness !== "down" && primaries > 0 && lastHeartbeatMs < silentSinceMs;
+  });
+}
+
+/** The workers that the map does not name. They serve clients too, so they need every message. */
+export function sparesOf(state: ClusterState): Pick<HeartbeatAnswer, "spares"> {
+  const spares: [id: string, address: string][] = [];
+  for (const { record, partitions, liveness } of state.byId.values()) {
+    if (partitions.size === 0 && liveness !== "down") spares.push([record.id, record.address]);
+  }
+  return spares.length === 0 ? {} : { spares: Object.fromEntries(spares) };
+}
+
+/**
+ * Whether a stopping worker should wait to be replaced. It should if another worker that is up and
+ * not stopping can become primary of one of its partitions, or will catch up on one whose quorum
+ * depends on it. If all workers stop at once, there is none, and waiting would only delay shutdown.
+ */
+export function hasSuccessors(state: ClusterState, id: string): boolean {
+  const leaving = state.byId.get(id);
+  if (leaving === undefined) return false;
+  const { writeQuorum } = state.identity;
+  const stays = ({ worker }: { readonly worker: string }): boolean => {
+    const other = state.byId.get(worker);
+    return other !== leaving && other?.liveness === "up" && !other.stopping;
+  };
+  return [...leaving.partitions].some((number) => {
+    const partition = state.partitions[number];
+    if (partition?.assignment === undefined) return false;
+    const { primary, members, learners } = partition.assignment;
+    const own = partition.copies.find(({ slot }) => slot === leaving.record.slot);
+    const leads = own?.report.leads !== undefined || primary === leaving.record.id;
+    if (leads) return [...members, ...learners].some(stays);
+    // Writes would fail without this member until a remaining one has caught up.
+    const view = viewOf(state, partition, partition.assignment);
+    const others = members.filter(stays);
+    const synced = others.filter((copy) => isSynced(view, copy));
+    return others.length >= writeQuorum && synced.length < writeQuorum;
+  });
+}

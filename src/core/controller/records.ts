@@ -1,0 +1,68 @@
+/** Converts the controller's state to and from stored records. */
+import type { ClusterIdentity } from "../contracts/assignment.ts";
+import type { RecordChange, StoredRecord } from "../contracts/controller-store.ts";
+import type { StoredAssignment, WorkerRecord } from "./cluster-state.ts";
+import type { ClusterEvent } from "./events.ts";
+import type { Decisions } from "./plan.ts";
+
+export interface StoredCluster {
+  /** Undefined if no cluster has been bootstrapped yet. */
+  readonly identity: ClusterIdentity | undefined;
+  readonly workers: readonly WorkerRecord[];
+  readonly assignments: readonly StoredAssignment[];
+  readonly events: readonly ClusterEvent[];
+  readonly featureLevel: number;
+  /** Set in a data directory whose cluster has moved into etcd. */
+  readonly moved: Moved | undefined;
+}
+
+export type Moved = "started" | "done";
+
+/** Releases 0.1 and 0.2 would ignore this record, so they must reject its file. */
+export function movedRecord(value: Moved): RecordChange {
+  return { kind: "moved", id: "marker", value, since: 3 };
+}
+
+/**
+ * A release that lacks the level would admit workers that the others reject, so it must refuse the
+ * file. Levels 1 to 4 have the file versions 3 to 6. In etcd, a standby of release 0.3 takes any
+ * level for 1. That is safe, because the workers keep their own level.
+ */
+export function levelRecord(featureLevel: number): RecordChange {
+  return { kind: "upgrade", id: "marker", value: featureLevel, since: featureLevel + 2 };
+}
+
+/** The store's checksums have verified each record, so their shape is not validated again. */
+export function fromRecords(records: Iterable<StoredRecord>): StoredCluster {
+  const byKind = Map.groupBy(records, ({ kind }) => kind);
+  const valuesOf = <T>(kind: StoredRecord["kind"]) =>
+    (byKind.get(kind) ?? []).map(({ value }) => value as T);
+  return {
+    identity: valuesOf<ClusterIdentity>("cluster")[0],
+    workers: valuesOf<WorkerRecord>("worker"),
+    assignments: valuesOf<StoredAssignment>("partition"),
+    events: valuesOf<ClusterEvent>("event"),
+    // Release 0.3 stores `true` for level 1.
+    featureLevel: Number(valuesOf<number | true>("upgrade")[0] ?? 0),
+    moved: valuesOf<Moved>("moved")[0],
+  };
+}
+
+export function identityRecord(identity: ClusterIdentity): RecordChange {
+  const since = identity.hashTags ? { since: 2 } : {};
+  return { kind: "cluster", id: "identity", value: identity, ...since };
+}
+
+/** The record changes for these decisions, excluding their events. */
+export function decisionRecords(decisions: Decisions): readonly RecordChange[] {
+  const { mapVersion } = decisions;
+  return [
+    ...decisions.workers.map(
+      (worker): RecordChange => ({ kind: "worker", id: worker.id, value: worker }),
+    ),
+    ...decisions.assignments.map((assignment): RecordChange => {
+      const value: StoredAssignment = { assignment, mapVersion };
+      return { kind: "partition", id: String(assignment.partition), value };
+    }),
+  ];
+}

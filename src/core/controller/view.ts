@@ -1,0 +1,182 @@
+/** One partition, with everything that the rules need to know about it. */
+
+import { allWants, type Want } from "#base/words.ts";
+import {
+  type AssignedReplica,
+  type Assignment,
+  type Configuration,
+  isFirst,
+} from "../contracts/assignment.ts";
+import type { LeadReport, ReplicaReport } from "../contracts/heartbeat.ts";
+import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
+
+export interface View {
+  readonly state: ClusterState;
+  readonly partition: Partition;
+  readonly assignment: Assignment;
+  readonly lead: LeadReport | undefined;
+  readonly primary: Worker;
+  /** The slots of the ideal placement, best first. */
+  readonly ideal: readonly number[];
+}
+
+export function viewOf(state: ClusterState, partition: Partition, assignment: Assignment): View {
+  const primary = state.byId.get(assignment.primary) as Worker;
+  const ideal = state.ideals.of(partition.partition);
+  return { state, partition, assignment, lead: partition.lead, primary, ideal };
+}
+
+export function workerOf(view: View, copy: AssignedReplica): Worker {
+  return view.state.workers[copy.slot] as Worker;
+}
+
+/** What the replica's own worker last reported about this partition, whatever its copy number. */
+export function reportOf({ partition }: View, copy: AssignedReplica): ReplicaReport | undefined {
+  return partition.copies.find(({ slot }) => slot === copy.slot)?.report;
+}
+
+export function isCopy(
+  one: { readonly worker: string; readonly copy: number },
+  other: { readonly worker: string; readonly copy: number },
+): boolean {
+  return one.worker === other.worker && one.copy === other.copy;
+}
+
+/** How many members are not known to be down. */
+export function livingMembers(view: View): number {
+  return view.assignment.members.filter((copy) => workerOf(view, copy).liveness !== "down").length;
+}
+
+/** How many members are known to be up. */
+export function membersUp(view: View): number {
+  return view.assignment.members.filter((copy) => workerOf(view, copy).liveness === "up").length;
+}
+
+/** Whether the first primary has not led yet, so that there is no data to lose. */
+export function isBootstrapping({ assignment, partition }: View): boolean {
+  return isFirst(assignment) && !partition.led;
+}
+
+/** Whether the worker is up and has reported this replica, with this copy number, as not empty. */
+export function hasData(view: View, copy: AssignedReplica): boolean {
+  const report = reportOf(view, copy);
+  return workerOf(view, copy).liveness === "up" && report?.copy === copy.copy && !report.blank;
+}
+
+/** Whether the worker has reported that it has no data for this copy number. */
+export function reportsEmpty(view: View, copy: AssignedReplica): boolean {
+  const report = reportOf(view, copy);
+  return report === undefined
+    ? workerOf(view, copy).reported
+    : report.copy < copy.copy || (report.copy === copy.copy && report.blank);
+}
+
+/** Whether the primary reports this replica as connected and synced. Its own always is. */
+export function isSynced(view: View, copy: AssignedReplica): boolean {
+  if (view.lead === undefined) {
+    return false;
+  }
+  return (
+    copy.worker === view.assignment.primary ||
+    view.lead.followers.some((one) => isCopy(one, copy) && one.connected && one.synced)
+  );
+}
+
+/** Whether the primary reports that this replica has everything except the writes in flight. */
+export function isUpToDate(view: View, copy: AssignedReplica): boolean {
+  return isSynced(view, copy) && lagOf(view, copy) === 0;
+}
+
+/**
+ * How many writes this replica would have to fetch as primary, according to the last primary. Those
+ * in flight do not count. Infinity means that it may have to fetch everything.
+ */
+export function lagOf({ partition }: View, copy: AssignedReplica): number {
+  const report = partition.lastFollowers.find((one) => isCopy(one, copy));
+  if (report?.synced !== true) {
+    return Number.POSITIVE_INFINITY;
+  }
+  return report.connected && report.lagging !== true ? 0 : report.lagEntries;
+}
+
+export function isSlow(view: View, copy: AssignedReplica): boolean {
+  return workerOf(view, copy).disk?.slow === true;
+}
+
+/**
+ * The generations that may hold acknowledged writes that the next one lacks. Generations with the
+ * same members count only once.
+ */
+export function nextEarlier({ assignment, lead }: View): readonly Configuration[] {
+  const { generation, members } = assignment;
+  const own = { generation, members };
+  if (assignment.earlier.length === 0 || lead?.open === true) {
+    return [own];
+  }
+  const hasSameMembers = (earlier: Configuration) =>
+    earlier.members.length === members.length &&
+    earlier.members.every((one) => members.some((other) => isCopy(one, other)));
+  return [...assignment.earlier.filter((one) => !hasSameMembers(one)), own];
+}
+
+/** An election for these members, in which the replicas that pass `votes` take part. */
+interface Ballot {
+  readonly members?: readonly AssignedReplica[];
+  readonly votes?: (copy: AssignedReplica) => boolean;
+}
+
+/** By default, whether enough of the current members are up and have their data. */
+export function canElect(view: View, ballot: Ballot = {}): boolean {
+  return shortfalls(view, ballot).length === 0;
+}
+
+/** Whether no primary can be elected, and no outstanding report could change that. */
+export function isLost(view: View): boolean {
+  // A partition that was never open is elected as soon as all of its members reply.
+  if (!view.assignment.begun && view.primary.liveness !== "down") {
+    return false;
+  }
+  const unknown = view.assignment.members.some((copy) => {
+    const { liveness, reported } = workerOf(view, copy);
+    return liveness === "unheard" || (liveness === "up" && !reported);
+  });
+  return !unknown && !canElect(view);
+}
+
+/** The workers that must come back, with their data, before an election can succeed. */
+export function missingForElection(view: View): Want {
+  return allWants(shortfalls(view, {}));
+}
+
+/**
+ * The generations that lack votes. Some voter holds each acknowledged write as long as fewer than
+ * a write quorum of each generation's members are missing.
+ */
+function shortfalls(view: View, ballot: Ballot): Want[] {
+  const { members = view.assignment.members, votes = (copy) => hasData(view, copy) } = ballot;
+  return [...nextEarlier(view).map((one) => one.members), members].flatMap((set) => {
+    const missing = set.filter((copy) => !votes(copy)).map(({ worker }) => worker);
+    const needed = missing.length - view.state.identity.writeQuorum + 1;
+    return needed > 0 ? { missing, needed } : [];
+  });
+}
+
+/**
+ * Whether the replica is a good choice for primary. Its own report is required, because the leader
+ * may report it synced first. If it were assigned then, its last report would still say that it is
+ * empty, and it would be replaced immediately.
+ */
+export function isFit(view: View, copy: AssignedReplica): boolean {
+  const worker = workerOf(view, copy);
+  const avoided = view.partition.avoided.some((one) => one.slot === copy.slot);
+  return hasData(view, copy) && !worker.stopping && !worker.record.draining && !avoided;
+}
+
+/** Sorts replicas in the order of the ideal placement, followed by the rest. */
+export function inIdealOrder(view: View, copies: readonly AssignedReplica[]): AssignedReplica[] {
+  const place = (copy: AssignedReplica) => {
+    const index = view.ideal.indexOf(copy.slot);
+    return index < 0 ? view.ideal.length : index;
+  };
+  return copies.toSorted((one, other) => place(one) - place(other));
+}

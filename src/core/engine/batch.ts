@@ -1,0 +1,349 @@
+/**
+ * Requests that are evaluated in order and commit together, under one version.
+ *
+ * Sequence numbers commit, and survive elections, independently of each other. So a request may see
+ * an uncommitted write only if both are in the same batch, and it is answered only when that batch
+ * is committed, even if it failed or wrote nothing.
+ */
+
+import { KvError, refusal } from "#base/errors.ts";
+import { madeProgress } from "#base/progress.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { Proposer, Waiter } from "../contracts/proposer.ts";
+import { CHUNKED_ABOVE } from "../entries/chunks.ts";
+import { chunkSize } from "../entries/collections/member-chunks.ts";
+import { isMemberKey } from "../entries/collections/member-entry.ts";
+import type { Write } from "../entries/entry.ts";
+import type { Waiters } from "./blocking/waiters.ts";
+import type { ByKey } from "./by-key.ts";
+import type { Cleanup } from "./collections/cleanup.ts";
+import { PendingMembers } from "./collections/pending-members.ts";
+import type { KeyEvents, RequestEvents } from "./key-events.ts";
+import type { KeyQueues } from "./key-queues.ts";
+import { checkOldFeatures, checkOldKeys, isUpgradeFirst } from "./legacy/old-features.ts";
+import { type MemoryGuard, SMALL_WRITE_BYTES } from "./memory-guard.ts";
+import type { Receipts } from "./once/receipts.ts";
+import { isSlotKey } from "./once/slot-record.ts";
+import { type KeyFilter, type Outcome, type Request, rejectOrThrow } from "./request.ts";
+import type { StoredClock } from "./stored-clock.ts";
+import { type Interpreter, type OpenBatch, View } from "./view.ts";
+
+/** A batch takes no further request after this much work, so that its frame stays small. */
+const BYTES_MAX = 1024 * 1024;
+/** The work counted on top of the values, for each key that a request writes and at least once. */
+const KEY_BYTES = 1024;
+/** The same for each member that it reads, and for each that it only passes over. */
+const READ_BYTES = 64;
+const EXAMINED_BYTES = 8;
+/** Fewer writes are too far apart in an index to gain from sorting. */
+const SORTED_ABOVE = 512;
+
+/** About how long a node takes to index, send and store one entry, after the evaluation. */
+const COMMIT_MS_PER_WRITE = 0.004;
+
+const UNWRITTEN: Outcome = { version: null, acks: 0, required: 0 };
+
+interface Participant {
+  readonly request: Request;
+  readonly wrote: boolean;
+  /** The error that its evaluation ended with, if any. */
+  readonly error: KvError | undefined;
+}
+
+export interface BatchParts {
+  readonly leader: Proposer;
+  readonly clock: StoredClock;
+  readonly guard: MemoryGuard;
+  readonly queues: KeyQueues;
+  readonly interpreter: Interpreter;
+  readonly cleanup: Cleanup;
+  readonly waiters: Waiters;
+  readonly receipts: Receipts;
+  readonly events: KeyEvents;
+}
+
+export class Batch implements Waiter, KeyFilter, OpenBatch {
+  client: number | undefined;
+  readonly #parts: BatchParts;
+  readonly #leader: Proposer;
+  readonly #participants: Participant[] = [];
+  /** Undefined until a request has written something. */
+  #writes: ByKey<Write> | undefined;
+  /** Undefined until a request has used a collection. */
+  #pending: PendingMembers | undefined;
+  #needsClock = false;
+  /** Whether all of its writers are plain, so that nothing has checked the nodes' releases. */
+  #isPlain = true;
+  /** The work done so far. It is infinite once a request has learned the batch's version. */
+  #bytes = 0;
+  /** How many bytes must be evicted to make room for its writes. */
+  #evictBytes = 0;
+  #sequence = 0;
+
+  constructor(parts: BatchParts) {
+    this.#parts = parts;
+    this.#leader = parts.leader;
+  }
+
+  get writes(): ByKey<Write> | undefined {
+    return this.#writes;
+  }
+
+  get pending(): PendingMembers {
+    this.#pending ??= new PendingMembers(this.#leader.sequence + 1);
+    return this.#pending;
+  }
+
+  /**
+   * Whether the request may be added. One that learns versions joins only if it would otherwise
+   * have to wait, and is the last to do so: a version never names two values of a key.
+   */
+  accepts(request: Request): boolean {
+    if (this.#writes === undefined) return true;
+    if (this.#bytes > BYTES_MAX || !request.mayJoin) return false;
+    const writes = this.#writes;
+    // Release 0.1 cannot store two keys under one version.
+    if (this.#isPlain && request.isPlain() && !request.keys().every((key) => writes.get(key))) {
+      return false;
+    }
+    return !request.versioned || !request.readsOnly({ passes: (key) => !writes.get(key) });
+  }
+
+  /** Whether a request in this batch may read the key. */
+  passes(key: string): boolean {
+    madeProgress();
+    if (this.#writes?.get(key) !== undefined) return true;
+    return this.#leader.isCommitted(this.#leader.replica.sequenceOf(key));
+  }
+
+  isFree(key: string): boolean {
+    return this.passes(key) && !this.#parts.waiters.ready.has(key) && !this.#parts.queues.has(key);
+  }
+
+  /**
+   * Evaluates a request whose reads all pass. Throws if writes are being refused. Returns false if
+   * it turned out to need other keys, for which it must wait. That evaluation has no effect.
+   */
+  add(request: Request): boolean {
+    const view = this.#newView(request.isSilent ? undefined : this.#parts.events.begin());
+    const { expensive } = request;
+    const startedAtMs = expensive ? this.#leader.monotonicMs() : 0;
+    let error: KvError | undefined;
+    try {
+      request.evaluate(view, this.#leader);
+      view.work.checkFrame(view.writes.items);
+    } catch (thrown) {
+      if (!(thrown instanceof KvError) || thrown.status >= 500) throw thrown;
+      this.#checkPending(thrown);
+      error = thrown;
+    }
+    if (expensive) {
+      const laterMs = error === undefined ? view.writes.items.length * COMMIT_MS_PER_WRITE : 0;
+      this.#parts.interpreter.ran?.(expensive, this.#leader.monotonicMs() - startedAtMs + laterMs);
+    }
+    if (request.staysOut && error === undefined) return true;
+    if (view.discovered !== undefined && error === undefined) {
+      const awaited = this.#awaited(view.discovered, request);
+      request.readsAlso?.(awaited);
+      if (awaited.length > 0) return false;
+    }
+    try {
+      if (error === undefined) this.#join(request, view, undefined);
+      else this.#refuse(request, error);
+    } catch (thrown) {
+      this.#checkPending(thrown);
+      const isFull = thrown instanceof KvError && thrown.code === "out_of_memory";
+      if (!isFull || !request.isInDoubt) throw thrown;
+      this.#refuse(request, thrown);
+    }
+    return true;
+  }
+
+  #checkPending(error: unknown): void {
+    const { levelPending } = this.#leader;
+    if (levelPending && isUpgradeFirst(error)) throw levelPending;
+  }
+
+  #newView(events?: RequestEvents): View {
+    // An earlier evaluation may have left changes without joining the batch.
+    this.#pending?.endRequest(false);
+    return new View(this.#leader, this.#parts.interpreter, this, events);
+  }
+
+  #refuse(request: Request, error: KvError): void {
+    const view = this.#newView();
+    this.#join(request, view, request.recordRefusal?.(error, view) ?? error);
+  }
+
+  #join(request: Request, view: View, error: KvError | undefined): void {
+    const wrote = view.writes.items.length > 0;
+    if (INJECTED_BUG === "round-split" && wrote) {
+      const earlier = new Batch(this.#parts);
+      for (const one of this.#participants.splice(0)) earlier.#participants.push(one);
+      [earlier.#writes, earlier.#needsClock] = [this.#writes, this.#needsClock];
+      earlier.propose();
+      this.#writes = undefined;
+    }
+    if (wrote) {
+      this.#take(request, view);
+      if (request.expensive) this.#parts.cleanup.written(request.expensive, view.writes.items);
+    } else if (this.#writes === undefined || INJECTED_BUG === "answered-in-batch") {
+      void this.#answerUnwritten(request, error);
+      return;
+    }
+    request.timing?.startQuorum(this.#leader);
+    this.#participants.push({ request, wrote, error });
+    const { touchedBytes, writtenBytes, membersRead, membersExamined } = view.work;
+    const bytes =
+      Math.max(touchedBytes, writtenBytes) +
+      READ_BYTES * membersRead +
+      EXAMINED_BYTES * membersExamined +
+      KEY_BYTES * (view.writes.items.length || 1);
+    const isLast = request.versioned && INJECTED_BUG !== "version-shared";
+    this.#bytes += isLast ? Number.POSITIVE_INFINITY : bytes;
+  }
+
+  /** Replicates the writes, if there are any. Nothing may be added afterwards. */
+  propose(): void {
+    const writes = this.#writes;
+    if (writes === undefined) return;
+    if (this.#needsClock) writes.set(this.#parts.clock.store());
+    const pending = this.#pending;
+    const items = pending
+      ? withMembersSorted(writes.items.filter((write) => this.#hasEffect(write)))
+      : writes.items;
+    if (INJECTED_BUG === "record-apart") {
+      const at = items.findIndex(({ key }) => isSlotKey(key));
+      if (at > 0) this.#leader.propose(items.splice(0, at), new Batch(this.#parts));
+    }
+    if (INJECTED_BUG === "chunk-apart") {
+      const at = items.findIndex(({ key }) => isMemberKey(key) && chunkSize(key) > 0);
+      if (at >= 0) this.#leader.propose(items.splice(at, 1), new Batch(this.#parts));
+    }
+    this.#sequence = this.#leader.propose(items, this);
+    if (INJECTED_BUG === "pop-unconfirmed" && items.some(removesMember)) this.committed(0, 0);
+    // The replica never saw the key of a collection that was created and deleted in this batch.
+    if (pending) for (const id of pending.created) this.#parts.cleanup.suspect(id);
+    this.#pending = undefined;
+    // A batch lives until it commits, but its values are in the replica now.
+    this.#writes = undefined;
+    if (this.#evictBytes > 0) this.#parts.guard.charge(this.#evictBytes);
+  }
+
+  committed(acks: number, required: number): void {
+    const version = { epoch: this.#leader.epoch, sequence: this.#sequence };
+    const outcome = { version, acks, required };
+    for (const { request, error } of this.#participants) {
+      if (error === undefined) request.resolve(outcome);
+      else request.reject(error);
+    }
+  }
+
+  indeterminate(error: KvError): void {
+    for (const { request, wrote } of this.#participants) {
+      request.reject(wrote ? error : asRefusal(error));
+    }
+  }
+
+  /** A member that was added and removed within the batch needs no tombstone. */
+  #hasEffect(write: Write): boolean {
+    madeProgress();
+    return !removesMember(write) || this.#leader.replica.sequenceOf(write.key) > 0;
+  }
+
+  /** The keys that are uncommitted, or that other requests have been waiting for. */
+  #awaited(discovered: ReadonlySet<string>, request: Request): string[] {
+    if (INJECTED_BUG === "undeclared-unchecked") return [];
+    let own: ReadonlySet<string> | undefined;
+    return [...discovered].filter((key) => {
+      if (!this.passes(key) || this.#parts.waiters.ready.has(key)) return true;
+      if (this.#writes?.get(key) !== undefined || !this.#parts.queues.has(key)) return false;
+      own ??= new Set(request.keys());
+      return !own.has(key);
+    });
+  }
+
+  #take(request: Request, view: View): void {
+    const leader = this.#leader;
+    const mayFill = leader.memory.tight || view.work.writtenBytes > SMALL_WRITE_BYTES;
+    const evictBytes = mayFill ? this.#parts.guard.admit(request, view, this.#writes) : 0;
+    const refused = leader.refusal;
+    if (refused !== undefined) throw refused;
+    if (leader.featureLevel < 2) checkOldKeys(view.writes.items.map(({ key }) => key));
+    if (leader.featureLevel < 1) checkOldFeatures(view.writes.items);
+    // Finding out whether a large value is plain reads all of it, and only level 0 needs to know.
+    const isLarge = leader.featureLevel > 0 && view.work.writtenBytes > CHUNKED_ABOVE;
+    if (isLarge || !request.isPlain()) {
+      leader.checkUpgraded(this.#parts.clock.exists);
+      this.#isPlain = false;
+      this.#needsClock ||= !this.#parts.clock.isCommitted(view.clockMs);
+    }
+    this.#evictBytes += evictBytes;
+    this.#pending?.endRequest(true);
+    this.#parts.waiters.written(view.writes.items);
+    this.#parts.events.written(view.writes, view.events);
+    this.#parts.receipts.written(view.writes.items);
+    if (this.#writes === undefined) {
+      this.#writes = view.writes;
+      this.client = view.client;
+    } else {
+      if (this.client !== view.client) this.client = undefined;
+      for (const write of view.writes.items) {
+        this.#writes.set(write);
+        madeProgress();
+      }
+    }
+  }
+
+  /** Even an error reveals the current state, so it needs proof that this node is the leader. */
+  async #answerUnwritten(request: Request, error: KvError | undefined): Promise<void> {
+    request.timing?.startQuorum(this.#leader);
+    try {
+      await this.#leader.confirmLeadership();
+    } catch (unconfirmed) {
+      // A plain HTTP delete of an absent key fails like a read, since a newer leader may have the
+      // key. Its listener adds the outcome (see withOutcome).
+      const isRead = request.versioned && request.isPlain();
+      const isRefusal = unconfirmed instanceof KvError && !isRead;
+      request.reject(isRefusal ? asRefusal(unconfirmed) : unconfirmed);
+      return;
+    }
+    if (error === undefined) request.resolve(UNWRITTEN);
+    else request.reject(error);
+  }
+}
+
+/**
+ * Inserting many members in key order makes each search of an index follow almost the same path as
+ * the one before, in memory and on disk.
+ */
+function withMembersSorted(writes: Write[]): Write[] {
+  if (writes.length <= SORTED_ABOVE) return writes;
+  const members = writes.filter(({ key }) => isMemberKey(key));
+  members.sort((one, other) => {
+    madeProgress();
+    return one.key < other.key ? -1 : 1;
+  });
+  return members.concat(writes.filter(({ key }) => !isMemberKey(key)));
+}
+
+function removesMember({ key, value }: Write): boolean {
+  return value === undefined && isMemberKey(key);
+}
+
+/** Like `add`, but a refusal fails only the request. */
+export function addOrReject(batch: Batch, request: Request): boolean {
+  try {
+    return batch.add(request);
+  } catch (error) {
+    rejectOrThrow(request, error);
+    return true;
+  }
+}
+
+/** The error for a request that changed nothing, whatever happens to its batch. */
+function asRefusal({ code, message, details, outcome }: KvError): KvError {
+  return outcome === "indeterminate"
+    ? refusal(code, "An earlier write to these keys was not confirmed in time; try again.")
+    : refusal(code, message, details);
+}

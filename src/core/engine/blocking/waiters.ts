@@ -1,0 +1,102 @@
+/** The blocked requests of one leadership, in order of arrival for each key. */
+
+import type { KvError } from "#base/errors.ts";
+import type { Proposer } from "../../contracts/proposer.ts";
+import type { Wait, Waiting } from "../../contracts/wait.ts";
+import type { Write } from "../../entries/entry.ts";
+import { isCollection } from "../../entries/value.ts";
+import { type Request, rejectOrThrow } from "../request.ts";
+import { type WaitLists, WaitRequest } from "./wait-request.ts";
+
+/** A key that was written while requests waited for it. No other request may use it yet. */
+export interface ReadyKey {
+  readonly key: string;
+  readonly type: Write["type"];
+  /** The requests that have not been tried since the write, apart from `next`. */
+  readonly untried: Iterator<WaitRequest, undefined>;
+  /** The one whose turn it is, if it had to wait for a commit. */
+  next: WaitRequest | undefined;
+  /** The consumer groups without new entries, whose other consumers need not try. */
+  drained?: Set<string>;
+}
+
+export class Waiters implements WaitLists {
+  /** By key, in the order of the writes. */
+  readonly ready = new Map<string, ReadyKey>();
+  readonly #leader: Proposer;
+  readonly #submit: (request: Request) => void;
+  /** By key. */
+  readonly #lists = new Map<string, Set<WaitRequest>>();
+  /** The latest request of each slot, until it ends. */
+  readonly #slots = new Map<string, WaitRequest>();
+
+  constructor(leader: Proposer, submit: (request: Request) => void) {
+    this.#leader = leader;
+    this.#submit = submit;
+  }
+
+  start(wait: Wait): Waiting {
+    const request = new WaitRequest(wait, this.#leader, this);
+    const { attempt } = wait;
+    const rival = attempt && this.#slots.get(attempt.slot);
+    if (attempt !== undefined && (rival?.wait.attempt?.serial ?? 0) > attempt.serial) {
+      request.cancel();
+      return request;
+    }
+    // Its node has given up on the earlier attempt, perhaps on a link that looks alive from here.
+    rival?.cancel();
+    if (attempt !== undefined) this.#slots.set(attempt.slot, request);
+    this.submit(request);
+    return request;
+  }
+
+  /** Called with the writes of each request, and with the keys that expire or are evicted. */
+  written(writes: readonly Write[]): void {
+    if (this.#lists.size === 0) return;
+    for (const { key, type } of writes) {
+      const list = this.#lists.get(key);
+      if (list === undefined) continue;
+      // Its own waiters' pops write a key too, which must not restart its turn.
+      const ready = this.ready.get(key);
+      const mayBePop = ready?.type !== "stream" && !isCollection(type);
+      if (ready !== undefined && (ready.type === type || mayBePop)) continue;
+      this.ready.set(key, { key, type, untried: list.values(), next: undefined });
+    }
+  }
+
+  end(error: () => KvError): void {
+    this.ready.clear();
+    if (this.#lists.size === 0) return;
+    const refused = error();
+    for (const list of this.#lists.values()) for (const request of list) request.reject(refused);
+  }
+
+  submit(request: WaitRequest): void {
+    try {
+      this.#submit(request);
+    } catch (error) {
+      rejectOrThrow(request, error);
+    }
+  }
+
+  park(request: WaitRequest): void {
+    for (const key of request.wait.awaited) {
+      const list = this.#lists.get(key);
+      if (list === undefined) this.#lists.set(key, new Set([request]));
+      else list.add(request);
+    }
+  }
+
+  unpark(request: WaitRequest): void {
+    for (const key of request.wait.awaited) {
+      const list = this.#lists.get(key);
+      list?.delete(request);
+      if (list?.size === 0) this.#lists.delete(key);
+    }
+  }
+
+  ended(request: WaitRequest): void {
+    const slot = request.wait.attempt?.slot;
+    if (slot !== undefined && this.#slots.get(slot) === request) this.#slots.delete(slot);
+  }
+}

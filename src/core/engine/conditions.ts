@@ -1,0 +1,94 @@
+/** Checks a transaction's preconditions. A key that has expired counts as absent. */
+
+import { type KvError, refusal } from "#base/errors.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { Condition } from "../contracts/transaction.ts";
+import type { Replica } from "../entries/replica.ts";
+import { isCollection, summaryOf, toJson } from "../entries/value.ts";
+import { formatVersion } from "../entries/version.ts";
+import { isSameJson } from "./same-json.ts";
+import { type Item, type View, wrongType } from "./view.ts";
+
+/** Throws `condition_failed` unless all hold. The view must contain no uncommitted writes. */
+export function checkConditions(
+  conditions: readonly Condition[],
+  view: View,
+  replica: Replica,
+): void {
+  checkUnchanged(conditions, replica);
+  for (const condition of conditions) {
+    const { key, value } = condition;
+    const item = value === undefined ? view.live(view.outline(key)) : view.get(key);
+    if (value !== undefined && isCollection(item?.type)) throw wrongType(key);
+    if (!holds(condition, item)) throw conditionFailed(key, view.get(key));
+  }
+}
+
+/** A key counts as changed if a relevant tombstone may have been dropped. */
+function checkUnchanged(conditions: readonly Condition[], replica: Replica): void {
+  let removed: ReadonlyMap<string, number> | undefined;
+  const removedAt = (key: string) => {
+    if (INJECTED_BUG === "removal-unseen") return 0;
+    removed ??= removalsFor(conditions, replica);
+    return removed.get(key) ?? replica.removals.keys.floor;
+  };
+  for (const { key, unchangedSince } of conditions) {
+    if (unchangedSince === undefined) {
+      continue;
+    }
+    if ((replica.sequenceOf(key) || removedAt(key)) > unchangedSince) {
+      throw refusal("condition_failed", "The key may have changed; read it and try again.", {
+        key,
+      });
+    }
+  }
+}
+
+/** The recent deletes, by key. A condition on a version fails without them. */
+function removalsFor(conditions: readonly Condition[], replica: Replica): Map<string, number> {
+  const { newest } = replica;
+  const after = conditions
+    .filter(({ version }) => version === undefined)
+    .reduce((least, each) => Math.min(least, each.unchangedSince ?? least), newest);
+  return new Map(
+    replica.removals.keys.between(after, newest).map((each) => [each.key, each.sequence]),
+  );
+}
+
+function holds(condition: Condition, item: Item | undefined): boolean {
+  const { version, versionIn, versionNotIn, exists, value } = condition;
+  const current = versionText(item);
+  const isAmong = (versions: readonly string[]) => current !== null && versions.includes(current);
+  return (
+    (exists === undefined || exists === (item !== undefined)) &&
+    (version === undefined || version === current) &&
+    (versionIn === undefined || isAmong(versionIn)) &&
+    (versionNotIn === undefined || !isAmong(versionNotIn)) &&
+    (value === undefined || (item !== undefined && hasValue(item, value)))
+  );
+}
+
+function hasValue(item: Item, wanted: string): boolean {
+  const { value, raw } = toJson(item);
+  return !raw && isSameJson(value, wanted);
+}
+
+function conditionFailed(key: string, item: Item | undefined): KvError {
+  const version = versionText(item);
+  const what = item === undefined ? "there is no such key" : `its current version is ${version}`;
+  return refusal(
+    "condition_failed",
+    `The condition on the key failed: ${what}. Nothing was changed; read the key and try again.`,
+    { key, version, ...(item && (summaryOf(item) ?? valueDetail(item))) },
+  );
+}
+
+function valueDetail(item: Item) {
+  const { value, raw } = toJson(item);
+  return { [raw ? "base64" : "value"]: JSON.parse(value) };
+}
+
+/** Null if the key is absent. */
+function versionText(item: Item | undefined): string | null {
+  return item?.clientVersion === undefined ? null : formatVersion(item.clientVersion);
+}

@@ -1,0 +1,243 @@
+/**
+ * The one write path. A request is evaluated as soon as every key that it reads is committed and no
+ * earlier request is waiting for one of its keys. A write that reads nothing is therefore appended
+ * at once. The requests that had to wait for the same key share one batch.
+ */
+
+import { type KvError, refusal } from "#base/errors.ts";
+import type { Engine, Recovery } from "../contracts/engine.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { Proposer } from "../contracts/proposer.ts";
+import type { SlotUse } from "../contracts/slot.ts";
+import type { Timing } from "../contracts/timing.ts";
+import type {
+  InDoubtRequest,
+  Settled,
+  Transaction,
+  TransactionAnswer,
+} from "../contracts/transaction.ts";
+import type { Wait, Waiting } from "../contracts/wait.ts";
+import type { Entry } from "../entries/entry.ts";
+import { type ReadEntry, readAt } from "../entries/reading.ts";
+import { addOrReject, Batch, type BatchParts } from "./batch.ts";
+import { Waiters } from "./blocking/waiters.ts";
+import { Cleanup } from "./collections/cleanup.ts";
+import { Eviction } from "./eviction.ts";
+import { Expiry } from "./expiry.ts";
+import { KeyEvents } from "./key-events.ts";
+import { KeyQueues, type Ticket } from "./key-queues.ts";
+import { needsUpgrade } from "./legacy/old-features.ts";
+import { MemoryGuard } from "./memory-guard.ts";
+import { Receipts } from "./once/receipts.ts";
+import { SettleRequest } from "./once/settle-request.ts";
+import type { Request } from "./request.ts";
+import { Serving } from "./serving.ts";
+import { StoredClock } from "./stored-clock.ts";
+import { TransactionRequest } from "./transaction-request.ts";
+import { type Interpreter, isHidden, NO_INTERPRETER } from "./view.ts";
+
+/** Without an interpreter, the engine refuses `call` operations. */
+export function createEngine(leader: Proposer, interpreter = NO_INTERPRETER): Engine {
+  return new LeaderEngine(leader, interpreter);
+}
+
+class LeaderEngine implements Engine {
+  readonly evictor: Eviction;
+  readonly #leader: Proposer;
+  readonly #expiry: Expiry;
+  readonly #queues = new KeyQueues();
+  readonly #parts: BatchParts;
+  readonly #serving: Serving;
+  /** The tickets that are first in all their queues, and wait for a commit or a pause to end. */
+  #blocked: Ticket[] = [];
+  /** Deadlines up to this time have passed. */
+  #expiredMs = Number.NEGATIVE_INFINITY;
+
+  constructor(leader: Proposer, interpreter: Interpreter) {
+    this.#leader = leader;
+    const queues = this.#queues;
+    const events = new KeyEvents(leader, interpreter.eventSink);
+    const waiters = new Waiters(leader, (request) => this.#submit(request));
+    this.evictor = new Eviction(leader, queues, events, waiters);
+    const clock = new StoredClock(leader);
+    const receipts = new Receipts(leader, clock);
+    const guard = new MemoryGuard(leader, this.evictor, receipts);
+    const cleanup = new Cleanup(leader);
+    this.#parts = { leader, clock, guard, queues, interpreter, cleanup, waiters, receipts, events };
+    this.#expiry = new Expiry(this.#parts, (request) => this.#submit(request));
+    this.#serving = new Serving(this.#parts, this.#advance);
+  }
+
+  get busy(): boolean {
+    return !this.#queues.empty;
+  }
+
+  execute(
+    transaction: Transaction,
+    timing?: Timing,
+    recovery?: Recovery<TransactionAnswer>,
+  ): Promise<TransactionAnswer> {
+    const request = new TransactionRequest(transaction, this.#leader, recovery, timing);
+    this.#submit(request);
+    return request.answer;
+  }
+
+  block(wait: Wait): Waiting {
+    const { featureLevel, levelPending } = this.#leader;
+    if (featureLevel < 1) throw levelPending ?? needsUpgrade("Blocking commands", "0.3");
+    return this.#parts.waiters.start(wait);
+  }
+
+  received(receipt: SlotUse): void {
+    this.#parts.receipts.add(receipt);
+  }
+
+  settle(inDoubt: InDoubtRequest, timing?: Timing): Promise<Settled> {
+    const request = new SettleRequest(inDoubt, this.#leader, timing);
+    this.#submit(request);
+    return request.answer;
+  }
+
+  async read(key: string, timing?: Timing): Promise<ReadEntry | undefined> {
+    const leader = this.#leader;
+    let entry: Entry | undefined;
+    timing?.startQuorum(leader);
+    try {
+      entry = await leader.readCommitted(key);
+    } finally {
+      timing?.stop(leader.monotonicMs());
+    }
+    leader.replica.usage?.read(key);
+    if (entry?.expiresAtMs !== undefined) leader.downtime.checkExpiry(entry.expiresAtMs);
+    return entry && isHidden(entry, leader) ? undefined : readAt(entry, () => leader.clockMs());
+  }
+
+  committed(): void {
+    this.#parts.events.committed();
+    if (this.#blocked.length + this.#parts.waiters.ready.size > 0) this.#advance();
+    this.#parts.guard.retry();
+  }
+
+  tick(): void {
+    this.#parts.receipts.release();
+    this.#expiry.sweep();
+    this.#parts.cleanup.step();
+    // The request for which a key is held may have timed out.
+    if (this.#parts.waiters.ready.size > 0) this.#advance();
+    this.#parts.guard.retry();
+  }
+
+  storeClock(): void {
+    this.#leader.propose([this.#parts.clock.store()], undefined);
+  }
+
+  expire(nowMs: number): void {
+    this.#expiredMs = nowMs;
+    if (this.#blocked.some(({ deadlineMs }) => deadlineMs <= nowMs)) this.#advance();
+  }
+
+  end(error: () => KvError): void {
+    this.#expiry.stop();
+    this.#parts.events.end();
+    this.#parts.cleanup.stop();
+    this.#blocked = [];
+    this.#serving.stop();
+    this.#parts.waiters.end(error);
+    for (const { request } of this.#queues.clear()) request.reject(error());
+  }
+
+  #submit(request: Request): void {
+    const batch = new Batch(this.#parts);
+    const isFirst = this.#queues.empty || !request.keys().some(this.#isQueued);
+    const overtakes =
+      INJECTED_BUG === "blind-overtakes" && request.readsOnly({ passes: () => false });
+    if ((isFirst || overtakes) && this.#isReady(request, batch) && batch.add(request)) {
+      this.#serving.serve(batch);
+      batch.propose();
+      return;
+    }
+    // Without a quorum, the wait would only delay the reason why the write cannot succeed.
+    const refused = this.#leader.refusal;
+    if (refused !== undefined && request.isPlain()) throw refused;
+    this.#enqueue(request, this.#leader.deadlineMs());
+  }
+
+  readonly #isQueued = (key: string): boolean => this.#queues.has(key);
+
+  #isReady(request: Request, batch: Batch): boolean {
+    const { expensive } = request;
+    // This comes first, because checking very many keys would use up every slice that it is given.
+    if (expensive && this.#parts.interpreter.admits?.(expensive, this.#advance) === false) {
+      return false;
+    }
+    if (!request.readsOnly(batch) || this.#serving.holdsKeyOf(request)) return false;
+    return !expensive || !this.#parts.cleanup.holdsBack(expensive);
+  }
+
+  /** Whether the client of an expensive request has left, or probably has. */
+  #isUnwanted({ request: { expensive, timing }, queuedAtMs }: Ticket): boolean {
+    if (expensive === undefined) return false;
+    if (timing?.isUnwanted(this.#leader.monotonicMs())) return true;
+    return this.#parts.interpreter.isFlooded?.(expensive, queuedAtMs) === true;
+  }
+
+  /** A request that is first in all its queues is one that can't run yet. */
+  #enqueue(request: Request, deadlineMs: number): void {
+    const ticket = this.#queues.add(request, deadlineMs, this.#leader.monotonicMs());
+    request.timing?.start("queue", ticket.queuedAtMs);
+    if (ticket.behind === 0) this.#blocked.push(ticket);
+  }
+
+  readonly #advance = (): void => {
+    this.#serving.resume();
+    const blocked = this.#blocked;
+    this.#blocked = [];
+    for (const ticket of blocked) this.#run(ticket);
+  };
+
+  /** Runs a ticket if it is ready, and then those that were waiting behind it. */
+  #run(head: Ticket): void {
+    let batch = new Batch(this.#parts);
+    // The list grows during the loop.
+    const first = [head];
+    for (const ticket of first) {
+      const { request, deadlineMs } = ticket;
+      if (!batch.accepts(request)) {
+        batch.propose();
+        batch = new Batch(this.#parts);
+      }
+      const isLate = deadlineMs <= this.#expiredMs || this.#isUnwanted(ticket);
+      // A queue of expensive requests would otherwise keep running long after their clients left.
+      const isReady = !(isLate && request.expensive) && this.#isReady(request, batch);
+      if (!isReady && !isLate) {
+        this.#blocked.push(ticket);
+        continue;
+      }
+      request.timing?.stop(this.#leader.monotonicMs());
+      const isDone = isReady && addOrReject(batch, request);
+      this.#queues.remove(ticket, first);
+      this.#serving.serve(batch);
+      if (isDone) continue;
+      const isPaused = isLate && request.expensive && request.readsOnly(batch);
+      if (isLate) request.reject(isPaused ? leaderBusy() : undecided());
+      // Moving to the end of all its queues keeps two requests from waiting for each other.
+      else this.#enqueue(request, deadlineMs);
+    }
+    batch.propose();
+  }
+}
+
+function leaderBusy(): KvError {
+  return refusal(
+    "overloaded",
+    "The leader is busy with slow requests, so this one did not run; try again, and see SLOWLOG.",
+  );
+}
+
+function undecided(): KvError {
+  return refusal(
+    "quorum_timeout",
+    "Too few followers confirmed the current values of these keys in time, so the " +
+      "conditions could not be checked. Nothing was changed; try again.",
+  );
+}

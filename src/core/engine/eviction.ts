@@ -1,0 +1,105 @@
+/**
+ * Frees memory with ordinary deletes, of the keys that expire soonest or are least worth keeping.
+ *
+ * As in expiry.ts, a key is skipped if its newest entry is uncommitted: the TTL on which the
+ * eviction rests could be lost in an election while the deletion survives. A key is also skipped if
+ * a request is waiting for it, because that request may remove its TTL.
+ */
+
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { Evictor } from "../contracts/memory.ts";
+import type { Proposer } from "../contracts/proposer.ts";
+import { countedBytes } from "../entries/counted-bytes.ts";
+import type { Write } from "../entries/entry.ts";
+import type { Waiters } from "./blocking/waiters.ts";
+import type { KeyEvents } from "./key-events.ts";
+import type { KeyQueues } from "./key-queues.ts";
+
+/** How many keys are considered at first, and at most. The most take about 40 ms. */
+const CANDIDATES = { first: 64, most: 4_096 };
+/** Each round takes the worst of a sample. Hot keys are safe unless nearly all keys are hot. */
+const ROUND = { samples: 256, share: 1 / 12 };
+/** Keeps the tombstones of long keys well within a frame. */
+const KEY_UNITS_MAX = 16 * 1024 * 1024;
+
+export class Eviction implements Evictor {
+  readonly #leader: Proposer;
+  readonly #queues: KeyQueues;
+  readonly #events: KeyEvents;
+  readonly #waiters: Waiters;
+  #round = 0;
+
+  constructor(leader: Proposer, queues: KeyQueues, events: KeyEvents, waiters: Waiters) {
+    this.#leader = leader;
+    this.#queues = queues;
+    this.#events = events;
+    this.#waiters = waiters;
+  }
+
+  get evictableKeys(): number {
+    return this.#evictable.size;
+  }
+
+  evictableBytes(enough: number): number {
+    return this.#evictable.bytesUpTo(enough);
+  }
+
+  get #evictable() {
+    return this.#leader.replica.evictable(this.#leader.memory.scope);
+  }
+
+  /** Must not be called while a batch is open, because the batch may have read these keys. */
+  evict(bytes: number): number {
+    const leader = this.#leader;
+    if (this.evictableKeys === 0 || leader.refusal !== undefined) return 0;
+    const tombstones: Write[] = [];
+    let freed = 0;
+    let keyUnits = 0;
+    const victims = leader.memory.eviction === "expiring" ? this.#soonest() : this.#leastUsed();
+    for (const key of victims) {
+      tombstones.push({ key, value: undefined });
+      freed += countedBytes(leader.replica.outline(key));
+      keyUnits += key.length;
+      if (freed >= bytes || keyUnits > KEY_UNITS_MAX) break;
+    }
+    if (tombstones.length > 0) {
+      leader.propose(tombstones, undefined);
+      this.#events.removed("e evicted", tombstones);
+      this.#waiters.written(tombstones);
+      leader.memory.evicted(tombstones.length);
+    }
+    return freed;
+  }
+
+  #mayEvict(key: string): boolean {
+    const leader = this.#leader;
+    if (this.#queues.has(key)) return false;
+    if (INJECTED_BUG === "evicted-uncommitted") return true;
+    return leader.isCommitted(leader.replica.sequenceOf(key));
+  }
+
+  *#soonest(): Generator<string> {
+    let taken = 0;
+    for (let limit = CANDIDATES.first; limit <= CANDIDATES.most; limit *= 4) {
+      const keys = this.#evictable.soonest(limit);
+      yield* keys.slice(taken).filter((key) => this.#mayEvict(key));
+      if (keys.length < limit) return;
+      taken = limit;
+    }
+  }
+
+  *#leastUsed(): Generator<string> {
+    const evictable = this.#evictable;
+    const seen = new Set<string>();
+    const most = Math.min(CANDIDATES.most, evictable.size);
+    const share = Math.ceil(ROUND.share * Math.min(ROUND.samples, evictable.size));
+    for (let before = -1; before < seen.size && seen.size < most; ) {
+      before = seen.size;
+      const sample = evictable.leastUsed(this.#round++, ROUND.samples);
+      for (const key of sample.filter((each) => !seen.has(each)).take(share)) {
+        seen.add(key);
+        if (this.#mayEvict(key)) yield key;
+      }
+    }
+  }
+}

@@ -1,0 +1,173 @@
+/** Collects keyspace events, and holds them until their commit; see redis/pubsub/DESIGN.md. */
+
+import { expandEventFlags } from "../contracts/event-flags.ts";
+import type { Operation } from "../contracts/operations.ts";
+import type { Proposer } from "../contracts/proposer.ts";
+import type { Write } from "../entries/entry.ts";
+import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
+import type { ByKey } from "./by-key.ts";
+
+/** Holds the value of the last CONFIG SET. */
+export const EVENT_FLAGS_KEY = `${INTERNAL_PREFIX}notify`;
+
+/** The letter of an event's class, and its name. */
+export type EventType = `${string} ${string}`;
+
+export interface KeyEvent {
+  readonly type: EventType;
+  readonly key: string;
+}
+
+/** `off` means that notifications were turned off, and `ended` that the leadership is over. */
+export const EVENT_STATES = ["on", "off", "ended"] as const;
+
+/** How far the events of one leadership have got. */
+export interface EventPosition {
+  /** 0 in a group. */
+  readonly partition: number;
+  readonly epoch: number;
+  /** The last sequence number of earlier leaders; -1 if notifications were off at its start. */
+  readonly start: number;
+  /** The events of all its writes up to this one have gone to the sink. */
+  readonly sequence: number;
+  /** How long it has lasted. */
+  readonly ageMs: number;
+  readonly state: (typeof EVENT_STATES)[number];
+}
+
+export type EventSource = Pick<KeyEvents, "position">;
+
+export interface EventSink {
+  /** They apply until the first CONFIG SET. */
+  readonly defaultFlags: string;
+  send(events: readonly KeyEvent[], flags: string): void;
+  /** A source is open while it leads and notifications are on. Both calls may be repeated. */
+  opened(source: EventSource): void;
+  closed(source: EventSource): void;
+}
+
+/** A script may write one key again and again, so the limits on writes do not bound its events. */
+export const REQUEST_EVENTS_MAX = 1_000_000;
+
+const OF_OPERATIONS: Partial<Record<Operation["do"], EventType>> = {
+  put: "$ set",
+  append: "$ append",
+  add: "$ incrby",
+  increment: "$ incrby",
+  addDecimal: "$ incrbyfloat",
+  load: "g restore",
+};
+
+export class RequestEvents {
+  readonly list: KeyEvent[] = [];
+  /** The keys that the current command has written, with what they held if they existed. */
+  readonly changed = new Map<string, Write | undefined>();
+  readonly #flags: string;
+
+  constructor(flags: string) {
+    this.#flags = flags;
+  }
+
+  add(type: EventType, key: string): void {
+    const isWanted = this.#flags.includes(type.charAt(0));
+    if (isWanted && this.list.length < REQUEST_EVENTS_MAX) this.list.push({ type, key });
+  }
+
+  /** Like `add`, for a write that may have created the key. */
+  stored(type: EventType, key: string): void {
+    if (this.changed.get(key) === undefined) this.add("n new", key);
+    this.add(type, key);
+  }
+
+  /** Adds the events of an operation that has just run. The interpreter adds those of a call. */
+  ran(operation: Operation): void {
+    const { key } = operation;
+    if (this.changed.has(key)) {
+      const [type, before] = [OF_OPERATIONS[operation.do], this.changed.get(key)];
+      const ttlMs = "ttlMs" in operation ? operation.ttlMs : undefined;
+      if (type !== undefined) this.stored(type, key);
+      if (operation.do === "delete" && before) this.add("g del", key);
+      else if (typeof ttlMs === "number") this.add("g expire", key);
+      else if (operation.do === "renew" && before?.expiresAtMs) this.add("g persist", key);
+    }
+    this.changed.clear();
+  }
+}
+
+/** The events of one leadership. Those that are uncommitted when it ends are never sent. */
+export class KeyEvents {
+  readonly #leader: Proposer;
+  readonly #sink: EventSink | undefined;
+  readonly #held: { sequence: number; list: readonly KeyEvent[]; flags: string }[] = [];
+  readonly #start: number;
+  readonly #startedAtMs: number;
+  /** Empty while notifications are off. */
+  #flags = "";
+
+  constructor(leader: Proposer, sink: EventSink | undefined) {
+    this.#leader = leader;
+    this.#sink = sink;
+    this.#use(leader.replica.get(EVENT_FLAGS_KEY)?.value ?? sink?.defaultFlags ?? "");
+    // An election moves the entries that it finds uncommitted behind the last old sequence number.
+    const moved = leader.replica.firstAbove(leader.commitWatermark, leader.sequence);
+    this.#start = this.#flags === "" ? -1 : (moved ?? leader.sequence + 1) - 1;
+    this.#startedAtMs = leader.monotonicMs();
+  }
+
+  position(isClosed: boolean): EventPosition {
+    const { partition = 0, epoch, sequence: newest } = this.#leader;
+    const sequence = (this.#held[0]?.sequence ?? newest + 1) - 1;
+    const ageMs = this.#leader.monotonicMs() - this.#startedAtMs;
+    const closedAs = this.#flags === "" ? "off" : "ended";
+    const state = isClosed ? closedAs : "on";
+    return { partition, epoch, start: this.#start, sequence, ageMs, state };
+  }
+
+  end(): void {
+    this.#sink?.closed(this);
+  }
+
+  /** Returns undefined while notifications are off. */
+  begin(): RequestEvents | undefined {
+    const isOn = this.#flags !== "" && this.#leader.featureLevel >= 2;
+    return isOn ? new RequestEvents(this.#flags) : undefined;
+  }
+
+  /** Takes the events of a request whose writes will be in the next proposal. */
+  written(writes: ByKey<Write>, events: RequestEvents | undefined): void {
+    this.#hold(events, this.#leader.sequence + 1);
+    const flags = writes.get(EVENT_FLAGS_KEY)?.value;
+    if (flags !== undefined) this.#use(flags);
+  }
+
+  /** Adds an event for each of the tombstones that were just proposed. */
+  removed(type: EventType, tombstones: readonly Write[]): void {
+    const events = this.begin();
+    if (events) for (const { key } of tombstones) events.add(type, key);
+    this.#hold(events, this.#leader.sequence);
+  }
+
+  /** Batches commit in any order, so the watermark keeps their events in the order of writes. */
+  committed(): void {
+    const held = this.#held;
+    if (held.length === 0) return;
+    const end = held.findIndex(({ sequence }) => sequence > this.#leader.commitWatermark);
+    const due = held.splice(0, end < 0 ? held.length : end);
+    for (const { list, flags } of due) this.#sink?.send(list, flags);
+    this.#closeIfOff();
+  }
+
+  #hold(events: RequestEvents | undefined, sequence: number): void {
+    if (events?.list.length) this.#held.push({ sequence, list: events.list, flags: this.#flags });
+  }
+
+  #use(flags: string): void {
+    this.#flags = /[KE]/.test(flags) ? expandEventFlags(flags) : "";
+    if (this.#flags !== "") this.#sink?.opened(this);
+    this.#closeIfOff();
+  }
+
+  #closeIfOff(): void {
+    if (this.#flags === "" && this.#held.length === 0) this.end();
+  }
+}

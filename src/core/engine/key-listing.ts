@@ -1,0 +1,103 @@
+/**
+ * Lists keys and members within a request. Each of its writes is put in order once, at the next
+ * listing that it concerns, so a script that scans and writes in turn takes linear time.
+ *
+ * Expired keys and uncommitted tombstones are listed too, because a failover could bring them back.
+ */
+
+import { PAST_ALL_KEYS } from "#base/binary-keys.ts";
+import { madeProgress } from "#base/progress.ts";
+import type { ReadSource } from "../contracts/proposer.ts";
+import { isMemberKey, PREFIX_LENGTH } from "../entries/collections/member-entry.ts";
+import { databaseOf, storedKey } from "../entries/databases.ts";
+import type { Write } from "../entries/entry.ts";
+import { covers, isInternal } from "../entries/internal-keys.ts";
+import { compareKeys } from "../entries/key-order.ts";
+import { OrderedKeys } from "./collections/ordered-keys.ts";
+
+interface Lister {
+  written(key: string): Write | undefined;
+  discover(key: string): void;
+}
+
+export class KeyListing {
+  readonly #view: Lister;
+  readonly #source: ReadSource;
+  /** By the prefix of a database or collection. */
+  readonly #orders = new Map<string, OrderedKeys>();
+  readonly #unordered = new Map<string, string[]>();
+  /** The replica's client keys that the request has yet to wait for, if it lists them. */
+  #uncommitted: Set<string> | undefined;
+
+  constructor(view: Lister, source: ReadSource, writes: readonly Write[]) {
+    this.#view = view;
+    this.#source = source;
+    for (const { key } of writes) this.changed(key);
+  }
+
+  changed(key: string): void {
+    madeProgress();
+    if (isInternal(key) && !isMemberKey(key)) return;
+    this.#unordered.getOrInsertComputed(rootOf(key), () => []).push(key);
+  }
+
+  /** Yields the keys with the prefix that are not before `first`, until the next listing. */
+  from(prefix: string, first = prefix): Generator<string> {
+    const order = this.#orderOf(prefix);
+    const start = order.rank(compareKeys(first, prefix) > 0 ? first : prefix);
+    return order.slice(start, order.rank(prefix + PAST_ALL_KEYS));
+  }
+
+  /** Like `from`, but starts at this fraction of the keys, and wraps around. */
+  *around(prefix: string, fraction: number): Generator<string> {
+    const order = this.#orderOf(prefix);
+    const isAll = prefix === rootOf(prefix);
+    const start = isAll ? 0 : order.rank(prefix);
+    const end = isAll ? order.size : order.rank(prefix + PAST_ALL_KEYS);
+    const first = start + Math.floor(fraction * (end - start));
+    yield* order.slice(first, end);
+    yield* order.slice(start, first);
+  }
+
+  count(prefix: string): number {
+    const order = this.#orderOf(prefix);
+    for (const key of this.#uncommitted ?? []) if (covers(prefix, key)) this.reveal(key);
+    return order.rank(prefix + PAST_ALL_KEYS) - order.rank(prefix);
+  }
+
+  /** Must be called for a listed key before the reply depends on it. */
+  reveal(key: string): void {
+    if (this.#uncommitted?.delete(key)) this.#view.discover(key);
+  }
+
+  #orderOf(prefix: string): OrderedKeys {
+    if (!isMemberKey(prefix)) this.#uncommitted ??= this.#findUncommitted();
+    const root = rootOf(prefix);
+    const { replica } = this.#source;
+    const order = this.#orders.getOrInsertComputed(
+      root,
+      () => new OrderedKeys(replica.ranks(root)),
+    );
+    for (const key of this.#unordered.get(root)?.splice(0) ?? []) {
+      const write = this.#view.written(key);
+      order.change(key, write === undefined || write.value !== undefined ? key : undefined);
+      madeProgress();
+    }
+    return order;
+  }
+
+  #findUncommitted(): Set<string> {
+    const { replica, commitWatermark = replica.newest } = this.#source;
+    const keys = new Set<string>();
+    for (const { key, value, sequence } of replica.outlinesAbove(commitWatermark)) {
+      if (this.#source.isCommitted(sequence)) continue;
+      keys.add(key);
+      if (value === undefined) this.changed(key);
+    }
+    return keys;
+  }
+}
+
+function rootOf(key: string): string {
+  return isMemberKey(key) ? key.slice(0, PREFIX_LENGTH) : storedKey(databaseOf(key), "");
+}

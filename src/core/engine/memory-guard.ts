@@ -1,0 +1,194 @@
+/**
+ * Decides which requests a full group accepts, and how much it evicts for them.
+ *
+ * Without eviction, a request is refused if it adds data. With eviction, it is accepted on credit,
+ * and keys of the same size are evicted right after its batch is proposed. Eviction thus follows
+ * the writes and not the memory, which tombstones and lagging followers keep high for a while. So
+ * it can never run away, and an idle group evicts nothing. A request gets no credit unless the
+ * evictable keys are large enough to repay it.
+ *
+ * A command or script that starts with a removal may add data within an *overdraft* above the
+ * limit. Otherwise no worker could take a job from the queue that has filled the memory.
+ */
+
+import type { Evictor } from "../contracts/memory.ts";
+import type { Proposer } from "../contracts/proposer.ts";
+import { isMemberKey } from "../entries/collections/member-entry.ts";
+import { countedBytes } from "../entries/counted-bytes.ts";
+import { databaseOf } from "../entries/databases.ts";
+import type { Write } from "../entries/entry.ts";
+import { isInternal } from "../entries/internal-keys.ts";
+import { isCollection } from "../entries/value.ts";
+import type { ByKey } from "./by-key.ts";
+import type { Receipts } from "./once/receipts.ts";
+import { isSlotKey } from "./once/slot-record.ts";
+import type { Request } from "./request.ts";
+import type { View } from "./view.ts";
+
+/** The size of an idempotency record without values, for each key of its request. */
+const RECORD_BYTES_PER_KEY = 256;
+/** Small writes share one eviction of this share of the replica, up to CHUNK_BYTES_MAX. */
+const CHUNK_SHARE = 1 / 1_024;
+const CHUNK_BYTES_MAX = 64 * 1024;
+/** A larger write is checked even below the limit, because it may take the node far above it. */
+export const SMALL_WRITE_BYTES = 16 * 1024;
+/** Well above the limit, each write evicts this many times its size, so that memory falls. */
+const OVERFULL_FACTOR = 2;
+/** A script whose removal found nothing gets this share of the overdraft. Workers get the rest. */
+const UNEARNED_SHARE = 1 / 2;
+
+export class MemoryGuard {
+  readonly #leader: Proposer;
+  readonly #eviction: Evictor;
+  readonly #receipts: Receipts;
+  /** The bytes that were accepted but not evicted yet. It is negative after evicting ahead. */
+  #owedBytes = 0;
+  /** Set if the last eviction fell short. Until more is committed, another one would too. */
+  #fellShort = false;
+
+  constructor(leader: Proposer, eviction: Evictor, receipts: Receipts) {
+    this.#receipts = receipts;
+    this.#leader = leader;
+    this.#eviction = eviction;
+  }
+
+  /**
+   * Called for a request's writes if memory is tight or they are large. Throws `out_of_memory`, or
+   * returns how many bytes to pass to `charge`. `earlier` holds the other writes of its batch.
+   */
+  admit(request: Request, view: View, earlier: ByKey<Write> | undefined): number {
+    const { memory } = this.#leader;
+    const evicts = memory.eviction !== "none";
+    if (!evicts && !memory.tight) return 0;
+    const growth = growthOf(view.writes.items, this.#leader, earlier);
+    const bytes = growth.dataBytes + growth.recordBytes;
+    const mayCross = evicts && !memory.full && bytes > SMALL_WRITE_BYTES;
+    const excess = mayCross ? bytes - Math.max(0, memory.roomBytes) : bytes;
+    const isFull = memory.full || (mayCross && excess > 0);
+    const needsRoom = isFull && this.#addsData(request, growth) && !this.#mayOwe(excess, growth);
+    if (needsRoom && !this.#hasRoom(view, growth)) throw memory.refuse();
+    if (!evicts || !growth.stores) return 0;
+    return Math.max(0, memory.tight ? bytes : isFull ? excess : 0);
+  }
+
+  /** Evicts for a batch that has just been proposed. */
+  charge(bytes: number): void {
+    this.#owedBytes += this.#leader.memory.overfull ? OVERFULL_FACTOR * bytes : bytes;
+    if (!this.#fellShort) this.#evict();
+  }
+
+  /** Continues an eviction that fell short. Called periodically and when writes are committed. */
+  retry(): void {
+    // An evicted collection can be far larger than what was owed. Once its memory is free, that
+    // credit would let later writes exceed the limit by as much.
+    if (this.#owedBytes < -CHUNK_BYTES_MAX && !this.#leader.memory.tight) this.#owedBytes = 0;
+    if (!this.#fellShort) return;
+    this.#fellShort = false;
+    if (this.#leader.memory.tight) this.#evict();
+    else this.#owedBytes = 0;
+  }
+
+  /** Idempotency records are temporary, so they count only well above the limit. */
+  #addsData(request: Request, { dataBytes, recordBytes, stores }: Growth): boolean {
+    if (dataBytes > 0) return true;
+    if (recordBytes === 0 || !this.#leader.memory.overfull) return false;
+    const freeBytes = stores
+      ? 0
+      : request.keys().reduce((sum, key) => sum + RECORD_BYTES_PER_KEY + key.length, 0);
+    return dataBytes + recordBytes > freeBytes;
+  }
+
+  #hasRoom({ work, writes }: View, { dataBytes }: Growth): boolean {
+    const { memory } = this.#leader;
+    const { creditBytes } = this.#receipts;
+    const isChecked = memory.eviction !== "none" && dataBytes > SMALL_WRITE_BYTES;
+    if (memory.fits((isChecked ? dataBytes : 0) - creditBytes, 0)) return true;
+    const { addsFirst, hasRemovedPacked } = work.removals;
+    const hasRemoved = hasRemovedPacked || writes.items.some(({ value }) => value === undefined);
+    const share = hasRemoved ? 1 : UNEARNED_SHARE;
+    return !addsFirst && memory.fits(dataBytes - creditBytes, share);
+  }
+
+  /** Whether eviction is likely to make room for this many bytes. */
+  #mayOwe(bytes: number, { isEvictable, replacedBytes }: Growth): boolean {
+    const { memory } = this.#leader;
+    if (memory.eviction === "none") return false;
+    // While eviction is behind, the rest of the overdraft is kept for keys outside the cache.
+    if (this.#fellShort && memory.overfull && (isEvictable || !memory.fits(bytes, 1))) return false;
+    // Counting enough keys for a large debt would take too long to do it for every small write.
+    const owedBytes = bytes > SMALL_WRITE_BYTES ? this.#owedBytes : Math.min(0, this.#owedBytes);
+    let lacking = owedBytes + bytes + replacedBytes;
+    lacking -= this.#eviction.evictableBytes(lacking);
+    for (const other of lacking > 0 ? memory.otherEvictors() : []) {
+      lacking -= other.evictableBytes(lacking);
+      if (lacking <= 0) break;
+    }
+    return lacking <= 0;
+  }
+
+  #evict(): void {
+    const { memory, replica } = this.#leader;
+    if (this.#owedBytes <= 0) return;
+    const chunkBytes = Math.min(CHUNK_BYTES_MAX, CHUNK_SHARE * replica.bytes);
+    this.#owedBytes -= memory.largerEvictor()?.evict(chunkBytes) ?? 0;
+    if (this.#owedBytes > 0) {
+      this.#owedBytes -= this.#eviction.evict(Math.max(this.#owedBytes, chunkBytes));
+    }
+    for (const other of memory.otherEvictors()) {
+      if (this.#owedBytes <= 0) break;
+      this.#owedBytes -= other.evict(this.#owedBytes);
+    }
+    this.#fellShort = this.#owedBytes > 0;
+  }
+}
+
+interface Growth {
+  /** The change in the clients' keys and values. It is negative if they shrink. */
+  readonly dataBytes: number;
+  /** The size of the request's idempotency record, if it has one. */
+  readonly recordBytes: number;
+  /** Whether it writes a value, as opposed to only deleting keys and changing TTLs. */
+  readonly stores: boolean;
+  /** Whether a value that it writes is evictable. */
+  readonly isEvictable: boolean;
+  /** The evictable strings that it replaces or deletes, which can't make further room for it. */
+  readonly replacedBytes: number;
+}
+
+/**
+ * How much memory the writes would add. A full store must remain operable, so what is bounded per
+ * key does not count: a TTL, a renewal, and more digits in a counter. A tombstone does not count
+ * either, because it is soon dropped.
+ */
+function growthOf(
+  writes: readonly Write[],
+  { replica, memory: { scope } }: Proposer,
+  earlier: ByKey<Write> | undefined,
+): Growth {
+  let dataBytes = 0;
+  let recordBytes = 0;
+  let replacedBytes = 0;
+  let stores = false;
+  let isEvictable = false;
+  const inScope = ({ key, value, expiresAtMs }: Write) =>
+    value !== undefined &&
+    (expiresAtMs !== undefined || !scope.needsTtl) &&
+    scope.databases.includes(databaseOf(key));
+  for (const write of writes) {
+    // Members are counted through their collection's metadata.
+    if (isMemberKey(write.key)) continue;
+    // A slot's record replaces the previous one, and a large reply in it is soon released.
+    if (isSlotKey(write.key)) continue;
+    if (isInternal(write.key)) {
+      recordBytes += countedBytes(write);
+    } else if (write.clientVersion === undefined) {
+      // Only a change of the TTL keeps the version.
+      stores ||= write.value !== undefined;
+      isEvictable ||= inScope(write);
+      const old = earlier?.get(write.key) ?? replica.outline(write.key);
+      dataBytes += countedBytes(write) - countedBytes(old);
+      if (old && inScope(old) && !isCollection(old.type)) replacedBytes += countedBytes(old);
+    }
+  }
+  return { dataBytes, recordBytes, stores, isEvictable, replacedBytes };
+}

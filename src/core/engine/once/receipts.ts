@@ -1,0 +1,77 @@
+/**
+ * Releases the replies in slot records once their nodes have confirmed receipt. The record keeps
+ * its serial number, so that an attempt which is still on its way has no effect.
+ *
+ * A busy node overwrites a slot's record within moments, so a release waits, and is usually never
+ * written. The others share one batch, for which no client waits.
+ */
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { Proposer } from "../../contracts/proposer.ts";
+import type { SlotUse } from "../../contracts/slot.ts";
+import type { Write } from "../../entries/entry.ts";
+import type { StoredClock } from "../stored-clock.ts";
+import { encodeSlot, slotKeyOf, storedSerial } from "./slot-record.ts";
+
+/** How long a release waits for its slot to be used again, unless memory is tight. */
+const DELAY_MS = 1_000;
+/** A full group releases this much at once. Until then it counts as free. */
+const TIGHT_BYTES_MAX = 256 * 1024;
+
+export class Receipts {
+  readonly #leader: Proposer;
+  readonly #clock: StoredClock;
+  /** By the record's key, oldest first. */
+  readonly #due = new Map<string, { write: Write; bytes: number; atMs: number }>();
+  #bytes = 0;
+
+  constructor(leader: Proposer, clock: StoredClock) {
+    this.#leader = leader;
+    this.#clock = clock;
+  }
+
+  /** The memory that the next release frees, as far as writes may already use it. */
+  get creditBytes(): number {
+    return Math.min(this.#bytes, TIGHT_BYTES_MAX);
+  }
+
+  /** Must not be called while a batch is open. */
+  add(receipt: SlotUse): void {
+    const { replica, memory } = this.#leader;
+    const key = slotKeyOf(receipt);
+    const serial = storedSerial(replica, key);
+    if (serial === undefined) return;
+    if (serial !== receipt.serial && INJECTED_BUG !== "receipt-outdated") return;
+    const { expiresAtMs, valueBytes = 0 } = replica.outline(key) ?? {};
+    const value = encodeSlot({ serial, reply: "" });
+    const bytes = valueBytes - value.length;
+    if (bytes === 0 || this.#due.has(key)) return;
+    const kept = INJECTED_BUG === "release-deletes" ? undefined : value;
+    const write = { key, value: kept, type: "bytes", expiresAtMs } as const;
+    this.#due.set(key, { write, bytes, atMs: this.#leader.monotonicMs() });
+    this.#bytes += bytes;
+    if (memory.tight && this.#bytes > TIGHT_BYTES_MAX) this.release();
+  }
+
+  /** Must be called with every write that may replace a record. */
+  written(writes: readonly Write[]): void {
+    if (this.#due.size === 0 || INJECTED_BUG === "release-overwrites") return;
+    for (const { key } of writes) {
+      this.#bytes -= this.#due.get(key)?.bytes ?? 0;
+      this.#due.delete(key);
+    }
+  }
+
+  /** Called periodically. */
+  release(): void {
+    const leader = this.#leader;
+    const [oldest] = this.#due.values();
+    if (oldest === undefined || leader.refusal !== undefined) return;
+    if (!leader.memory.tight && leader.monotonicMs() - oldest.atMs < DELAY_MS) return;
+    const writes = Array.from(this.#due.values(), ({ write }) => write);
+    this.#due.clear();
+    this.#bytes = 0;
+    // The records keep their TTLs.
+    if (!this.#clock.isCommitted(leader.clockMs())) writes.push(this.#clock.store());
+    leader.propose(writes, undefined);
+  }
+}

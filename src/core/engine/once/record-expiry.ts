@@ -1,0 +1,61 @@
+/** Deletes old records of both kinds, in one batch with the cutoffs that tell of their deletion. */
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { Proposer } from "../../contracts/proposer.ts";
+import type { Entry, Write } from "../../entries/entry.ts";
+import type { StoredClock } from "../stored-clock.ts";
+import type { Receipts } from "./receipts.ts";
+import { isRecordKey } from "./request-record.ts";
+import {
+  REMEMBERED_MAX,
+  REMEMBERED_MS,
+  REMEMBERED_MS_MIN,
+  recordedMs,
+  requestClockMs,
+} from "./retention.ts";
+import { isSlotKey, raiseSlotCutoff } from "./slot-record.ts";
+
+/** Above this fraction of REMEMBERED_MAX, records are deleted early. */
+const FULL = 0.75;
+
+interface Parts {
+  readonly leader: Proposer;
+  readonly clock: StoredClock;
+  readonly receipts: Receipts;
+}
+
+export class RecordExpiry {
+  readonly #parts: Parts;
+  readonly #startedAtMs: number;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#startedAtMs = parts.leader.monotonicMs();
+  }
+
+  /** Returns the keys of the records that are due, which is earlier if room is short. */
+  due(limit: number): readonly string[] {
+    const { leader } = this.#parts;
+    const isFull = leader.memory.tight || leader.replica.internalKeys > FULL * REMEMBERED_MAX;
+    const earlyMs = isFull ? REMEMBERED_MS - REMEMBERED_MS_MIN : 0;
+    const nowMs = requestClockMs(leader.clockMs(), leader.downtime);
+    const keys = leader.replica.expiredInternalKeys(nowMs + earlyMs, limit);
+    // A new leader first lets the nodes repeat their requests, however long there was no leader.
+    const isNew = leader.monotonicMs() - this.#startedAtMs < REMEMBERED_MS_MIN;
+    return isNew ? keys.filter((key) => !isSlotKey(key)) : keys;
+  }
+
+  delete(tombstones: readonly Write[]): void {
+    const { leader, clock, receipts } = this.#parts;
+    const newestMs = (isOfKind: (key: string) => boolean) =>
+      tombstones
+        .filter(({ key }) => isOfKind(key))
+        .reduce((ms, { key }) => Math.max(ms, recordedMs(leader.replica.outline(key) as Entry)), 0);
+    receipts.written(tombstones);
+    // A later leader whose clock was behind a cutoff would take every new record for deleted.
+    const cutoffs = [clock.store(newestMs(isRecordKey))];
+    const slotsMs = newestMs(isSlotKey);
+    if (slotsMs > 0) cutoffs.push(raiseSlotCutoff(slotsMs, leader.replica));
+    if (INJECTED_BUG === "cutoff-apart") leader.propose(cutoffs.splice(0), undefined);
+    leader.propose([...cutoffs, ...tombstones], undefined);
+  }
+}

@@ -1,0 +1,54 @@
+/**
+ * A renewal over HTTP and GETEX reply with the value whose TTL they set. A record of that reply
+ * would replicate the value each time, so it leaves out one that is in chunks. A retry finds it
+ * under its key again.
+ */
+import type { Transaction } from "../../contracts/transaction.ts";
+import { CHUNK_BYTES, joined } from "../../entries/chunks.ts";
+import type { Write } from "../../entries/entry.ts";
+import { compareVersions } from "../../entries/version.ts";
+import type { DraftResult } from "../results.ts";
+import type { View } from "../view.ts";
+
+/** Gives renewals their whole value. No Redis command needs it. */
+export function completeRenewals(results: DraftResult[], asked: Transaction, view: View): void {
+  for (let at = 0; at < results.length; at++) {
+    if (asked.operations[at]?.do !== "renew") continue;
+    const result = results[at] as DraftResult;
+    if (asked.unversioned) results[at] = { ...result, value: undefined, type: undefined };
+    else {
+      results[at] = joined(result, view.chunks);
+      view.work.touched(results[at]?.value?.length ?? 0);
+      view.work.checkTouched();
+    }
+  }
+}
+
+export function forRecord(results: readonly DraftResult[], asked: Transaction, view: View) {
+  return results.map((result, at) => {
+    const isLarge = (result.value?.length ?? 0) > CHUNK_BYTES && showsValue(asked, at);
+    const isRenewed = isLarge && view.writes.get(result.key) && chunksOf(result, view);
+    return isRenewed ? { ...result, value: undefined } : result;
+  });
+}
+
+/** The opposite of `forRecord`. A result stays without its value if the key has changed since. */
+export function fromRecord(results: readonly DraftResult[], asked: Transaction, view: View) {
+  return results.map((result, at) => {
+    const stored = result.value === undefined && showsValue(asked, at) && chunksOf(result, view);
+    if (!stored) return result;
+    const { value, type } = joined(stored, view.chunks);
+    return { ...result, value, type };
+  });
+}
+
+function showsValue({ operations, unversioned }: Transaction, at: number): boolean {
+  return operations[at]?.do === (unversioned ? "get" : "renew");
+}
+
+/** The metadata of the result's key, if that has the same version and is in chunks. */
+function chunksOf({ key, version }: DraftResult, view: View): Write | undefined {
+  const stored = version === null ? undefined : view.outline(key);
+  const own = stored?.type === "chunks" && stored.clientVersion;
+  return own && version && compareVersions(own, version) === 0 ? stored : undefined;
+}

@@ -1,0 +1,39 @@
+/** How long records of both kinds are kept, and when a missing one proves nothing. */
+
+import { KvError } from "#base/errors.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { Downtime } from "../../contracts/proposer.ts";
+import type { Entry } from "../../entries/entry.ts";
+
+/** How long a record is kept if memory allows. */
+export const REMEMBERED_MS = 600_000;
+/** The minimum time that a record is kept. */
+export const REMEMBERED_MS_MIN = 60_000;
+/**
+ * The maximum number of records. Each takes about 200 bytes plus the values that its batch read.
+ */
+export const REMEMBERED_MAX = 500_000;
+
+/**
+ * Returns the time by which records age: the group clock without downtime. A client cannot retry
+ * while the group is down, so its record must still be there afterward.
+ */
+export function requestClockMs(clockMs: number, downtime: Downtime): number {
+  return INJECTED_BUG === "downtime-ages-records" ? clockMs : clockMs - downtime.totalMs;
+}
+
+/** Returns when the recorded request was applied, in ms by the request clock. */
+export function recordedMs({ expiresAtMs = 0 }: Entry): number {
+  return expiresAtMs - REMEMBERED_MS;
+}
+
+/** Its code is one that the router does not retry. */
+export function forgotten(): KvError {
+  return new KvError({
+    code: "interrupted",
+    message:
+      "This node was cut off from the leader for so long that it is unknown whether this " +
+      "request was applied.",
+    outcome: "indeterminate",
+  });
+}

@@ -1,0 +1,100 @@
+/**
+ * The outcome of the latest request in a slot, a forwarded write or a blocking pop. It is written
+ * in the batch of the request, so any later leader has both or neither, and can repeat the reply.
+ */
+
+import { refusal } from "#base/errors.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { Proposer } from "../../contracts/proposer.ts";
+import type { SlotAttempt, SlotUse } from "../../contracts/slot.ts";
+import { valueStartAt } from "../../entries/body.ts";
+import type { Write } from "../../entries/entry.ts";
+import { INTERNAL_PREFIX } from "../../entries/internal-keys.ts";
+import type { Replica } from "../../entries/replica.ts";
+import type { View } from "../view.ts";
+import { forgotten, REMEMBERED_MS, requestClockMs } from "./retention.ts";
+
+const PREFIX = `${INTERNAL_PREFIX}pop/`;
+/** Holds the time of the newest record that was deleted, by the request clock. */
+const CUTOFF_KEY = `${INTERNAL_PREFIX}pop-cutoff`;
+const SPACE = 0x20;
+const ZERO = 0x30;
+
+/** For an attempt that its node has given up, so that no client sees it. */
+export const OUTDATED = refusal("recovering", "A later attempt has replaced this one; try again.");
+
+export interface SlotRecord {
+  readonly serial: number;
+  /** The encoded reply. It is empty if a wait timed out, if it is too large, or once released. */
+  readonly reply: string;
+}
+
+export function slotKeyOf({ slot }: Pick<SlotUse, "slot">): string {
+  return PREFIX + slot;
+}
+
+export function isSlotKey(key: string): boolean {
+  return key.startsWith(PREFIX);
+}
+
+export function encodeSlot({ serial, reply }: SlotRecord): string {
+  return `${serial} ${reply}`;
+}
+
+export function decodeSlot(value: string): SlotRecord {
+  const space = value.indexOf(" ");
+  return { serial: Number(value.slice(0, space)), reply: value.slice(space + 1) };
+}
+
+/** The serial number in a record, without decoding its reply. */
+export function storedSerial(replica: Replica, key: string): number | undefined {
+  const body = replica.peek(key);
+  if (body === undefined) return undefined;
+  const { bytes, bodyStart, bodyEnd } = body;
+  let serial = 0;
+  for (let at = valueStartAt(bytes, bodyStart); at < bodyEnd; at++) {
+    if (bytes[at] === SPACE) return serial;
+    serial = 10 * serial + (bytes[at] as number) - ZERO;
+  }
+  return undefined;
+}
+
+/**
+ * Returns the reply that an earlier attempt got. Throws if this attempt is outdated, or if its
+ * record may have expired.
+ */
+export function recordedReply(
+  attempt: SlotAttempt,
+  view: View,
+  { replica, downtime }: Proposer,
+): string | undefined {
+  const { serial, doubtMs } = attempt;
+  const value = view.getMember(slotKeyOf(attempt))?.value;
+  const record = value === undefined ? undefined : decodeSlot(value);
+  if (record?.serial === serial) return record.reply;
+  if (record && record.serial > serial && INJECTED_BUG !== "serial-outdated") throw OUTDATED;
+  // An older record shows that this request has never overwritten it.
+  if (record !== undefined || doubtMs === undefined) return undefined;
+  if (requestClockMs(view.clockMs, downtime) - doubtMs > slotCutoffMs(replica)) return undefined;
+  throw forgotten();
+}
+
+/** Adds the record to the request's writes. */
+export function putSlot(key: string, record: SlotRecord, view: View, leader: Proposer): void {
+  const value = encodeSlot(record);
+  // Equal times make it cheap to replace a record in the expiry index.
+  const seconds = Math.ceil(requestClockMs(view.clockMs, leader.downtime) / 1_000);
+  const expiresAtMs = 1_000 * seconds + REMEMBERED_MS;
+  // It is no key of the client, so it does not count toward the limits of the request.
+  view.writes.set({ key, value, type: "bytes", expiresAtMs, clientVersion: undefined });
+  view.work.touched(value.length);
+}
+
+/** Records up to this time may have been deleted. It need not be committed, as it only rises. */
+function slotCutoffMs(replica: Replica): number {
+  return Number(replica.get(CUTOFF_KEY)?.value ?? Number.NEGATIVE_INFINITY);
+}
+
+export function raiseSlotCutoff(recordedMs: number, replica: Replica): Write {
+  return { key: CUTOFF_KEY, value: String(Math.max(slotCutoffMs(replica), recordedMs)) };
+}

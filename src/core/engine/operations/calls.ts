@@ -1,0 +1,96 @@
+/**
+ * Redis commands that run at the leader as functions of the view, such as a script or `RENAME`.
+ * The engine needs only their keys. It leaves their meaning to an interpreter (src/server/redis).
+ */
+
+import {
+  BYTE_STRING,
+  type Codec,
+  FLAG,
+  FrameError,
+  fields,
+  list,
+  NAME,
+  oneOf,
+  optional,
+  TEXT,
+} from "#base/codec.ts";
+import type { CalledScript, Grant, RedisCall } from "../../contracts/operations.ts";
+import { DATABASES } from "../../entries/databases.ts";
+import { absent } from "../results.ts";
+import { type Handlers, KEY } from "./handler.ts";
+
+export const KEYS = list(KEY, 5);
+const ARGS = list(BYTE_STRING, 4);
+const PROTOCOL = oneOf([2, 3]);
+const SOURCE = optional(BYTE_STRING);
+
+const GRANT = optional(
+  fields<Grant>({ name: NAME, role: oneOf(["read", "write", "admin"]), prefix: TEXT }),
+);
+
+const DATABASE: Codec<number> = {
+  write: (to, database) => to.byte(database),
+  read(from) {
+    const database = from.byte();
+    if (database >= DATABASES) throw new FrameError("a database is out of range");
+    return database;
+  },
+};
+
+const SCRIPT = optional<CalledScript>({
+  write(to, { sha, source, sendsSource }) {
+    NAME.write(to, sha);
+    SOURCE.write(to, sendsSource ? source : undefined);
+  },
+  read(from) {
+    const [sha, source] = [NAME.read(from), SOURCE.read(from)];
+    return { sha, source, sendsSource: source !== undefined };
+  },
+});
+
+export const CALL_HANDLERS: Handlers<RedisCall> = {
+  call: {
+    run(call, view) {
+      const { work } = view;
+      const touchedBefore = work.touchedBytes;
+      const { reply, messages } = view.interpreter.run(call, view);
+      work.endCommand();
+      // The key tells the caller which partition has the write.
+      const result = absent(call.key || (view.discovered?.values().next().value ?? ""));
+      result.value = reply;
+      result.type = "string";
+      result.messages = messages;
+      // Most replies consist of what the command has read, which is counted already.
+      work.touched(Math.max(0, touchedBefore + reply.length - work.touchedBytes));
+      return result;
+    },
+    codec: {
+      write(to, call) {
+        KEYS.write(to, call.keys);
+        ARGS.write(to, call.args);
+        FLAG.write(to, call.writes);
+        PROTOCOL.write(to, call.protocol);
+        DATABASE.write(to, call.database);
+        SCRIPT.write(to, call.script);
+        GRANT.write(to, call.grant);
+        FLAG.write(to, call.pins === true);
+      },
+      read(from) {
+        const keys = KEYS.read(from);
+        return {
+          do: "call",
+          key: keys[0] ?? "",
+          keys,
+          args: ARGS.read(from),
+          writes: FLAG.read(from),
+          protocol: PROTOCOL.read(from),
+          database: DATABASE.read(from),
+          script: SCRIPT.read(from),
+          grant: GRANT.read(from),
+          pins: FLAG.read(from) || undefined,
+        };
+      },
+    },
+  },
+};

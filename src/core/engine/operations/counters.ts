@@ -1,0 +1,137 @@
+/**
+ * Operations on numbers. An absent key counts as 0. A counter is stored as a JSON number, and
+ * beyond 2^53 as a JSON string, because JSON parsers would round it.
+ */
+
+import { type Codec, constant, FrameError, fields, NUMBER, TEXT } from "#base/codec.ts";
+import { type KvError, refusal } from "#base/errors.ts";
+import { wholeNumberOf } from "#base/json-text.ts";
+import { addDecimals, digitsOf, isDecimal } from "#base/long-double.ts";
+import type { CounterOperation, Failure } from "../../contracts/operations.ts";
+import { bytesOf, isCollection, type PresentValue } from "../../entries/value.ts";
+import { failed, shown } from "../results.ts";
+import { type View, wrongType } from "../view.ts";
+import { type Handlers, KEY, TTL } from "./handler.ts";
+
+/** An integer as Redis accepts it. */
+const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
+const JSON_INTEGER = /^-?\d{1,19}$/;
+/** Two integers of this many characters can be added exactly as doubles. */
+const EXACT_LENGTH_MAX = 15;
+
+const INTEGER_TEXT: Codec<string> = {
+  write: TEXT.write,
+  read(from) {
+    const text = from.text();
+    if (!INTEGER.test(text)) throw new FrameError("an increment is not an integer");
+    return text;
+  },
+};
+
+export const COUNTER_HANDLERS: Handlers<CounterOperation> = {
+  add: {
+    run({ key, by, ttlMs }, view) {
+      const item = view.get(key);
+      const total = sum(item, String(by), view);
+      if (total === "wrong type") throw wrongType(key);
+      if (typeof total !== "number") throw notAdded(key, total === "no number");
+      const expiresAtMs = ttlMs === undefined ? item?.expiresAtMs : view.expiryOf(ttlMs);
+      return shown(view.put(key, { value: String(total) }, expiresAtMs), view);
+    },
+    codec: {
+      write(to, { key, by, ttlMs }) {
+        KEY.write(to, key);
+        NUMBER.write(to, by);
+        TTL.write(to, ttlMs);
+      },
+      read(from) {
+        const [key, by] = [KEY.read(from), NUMBER.read(from)];
+        if (!Number.isSafeInteger(by)) throw new FrameError("an increment is not an integer");
+        return { do: "add", key, by, ttlMs: TTL.read(from) };
+      },
+    },
+  },
+  increment: {
+    run({ key, by, safe }, view) {
+      const item = view.get(key);
+      const total = sum(item, by, view);
+      if (typeof total === "string") return failed(key, total);
+      if (safe && typeof total === "bigint") return failed(key, "overflow");
+      const value = typeof total === "number" ? String(total) : `"${total}"`;
+      return shown(view.put(key, { value }, item?.expiresAtMs), view);
+    },
+    codec: {
+      write(to, { key, by, safe }) {
+        KEY.write(to, key);
+        INTEGER_TEXT.write(to, by);
+        to.flag(safe === true);
+      },
+      read: (from) => ({
+        do: "increment",
+        key: KEY.read(from),
+        by: INTEGER_TEXT.read(from),
+        safe: from.flag(),
+      }),
+    },
+  },
+  addDecimal: {
+    run({ key, by }, view) {
+      const item = view.get(key);
+      if (isCollection(item?.type)) return failed(key, "wrong type");
+      const result = decimalSum(item === undefined ? "0" : bytesOf(item), by, view);
+      if (typeof result === "string") return failed(key, result);
+      return shown(view.put(key, { value: `"${result.total}"` }, item?.expiresAtMs), view);
+    },
+    codec: fields({ do: constant("addDecimal"), key: KEY, by: TEXT }),
+  },
+};
+
+export function decimalSum(current: string, by: string, view: View): { total: string } | Failure {
+  view.work.touched(current.length);
+  view.work.addedDigits(digitsOf(current) + digitsOf(by));
+  const total = addDecimals(current, by);
+  if (total !== undefined) return { total };
+  return isDecimal(current) && isDecimal(by) ? "overflow" : "no number";
+}
+
+/** Returns a number if the sum is within ±2^53, and otherwise a bigint. */
+export function sum(
+  item: PresentValue | undefined,
+  by: string,
+  view: View,
+): number | bigint | Failure {
+  if (isCollection(item?.type)) return "wrong type";
+  view.work.touched(item?.value.length ?? 0);
+  const current = item === undefined ? "0" : integerIn(item);
+  if (current === undefined) return "no number";
+  if (current.length <= EXACT_LENGTH_MAX && by.length <= EXACT_LENGTH_MAX) {
+    return Number(current) + Number(by);
+  }
+  if (!isInt64(BigInt(current))) return "no number";
+  const total = BigInt(current) + BigInt(by);
+  if (!isInt64(total)) return "overflow";
+  return Number.isSafeInteger(Number(total)) ? Number(total) : total;
+}
+
+/** The digits of an integer, or of a string that contains one. JSON may also write 1000 as 1e3. */
+function integerIn(item: PresentValue): string | undefined {
+  const { value, type } = item;
+  if (type === "bytes") return undefined;
+  if (type === undefined && !value.startsWith('"')) {
+    return JSON_INTEGER.test(value) ? value : wholeNumberOf(value)?.toString();
+  }
+  const text = bytesOf(item);
+  return INTEGER.test(text) ? text : undefined;
+}
+
+function isInt64(number: bigint): boolean {
+  return BigInt.asIntN(64, number) === number;
+}
+
+function notAdded(key: string, isNoNumber: boolean): KvError {
+  const message = isNoNumber
+    ? "The key's value is not an integer, so nothing can be added to it; store an integer " +
+      "there first."
+    : "The sum would exceed 2^53 and lose precision; nothing was added.";
+  return refusal("invalid_request", message, { key });
+}

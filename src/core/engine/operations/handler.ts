@@ -1,0 +1,70 @@
+/** What the engine defines for each operation, and the codecs that they share. */
+
+import { type Codec, FrameError, oneOf } from "#base/codec.ts";
+import { COLLECTION_TYPES } from "#base/collection-types.ts";
+import { KvError } from "#base/errors.ts";
+import { checkStoredKey } from "../../contracts/keys.ts";
+import type { Operation, TimeToLive } from "../../contracts/operations.ts";
+import type { PresentValue } from "../../entries/value.ts";
+import type { DraftResult } from "../results.ts";
+import type { View } from "../view.ts";
+
+export interface Handler<Own extends Operation> {
+  /** Set if it never changes anything. */
+  readonly readOnly?: true;
+  /** Whether the outcome is independent of the key's current entry. By default it is not. */
+  isBlind?(operation: Own): boolean;
+  /** Runs at the leader. Throws a refusal to abort the whole transaction. */
+  run(operation: Own, view: View): DraftResult;
+  /** How many of the following operations are skipped after this result. */
+  skips?(operation: Own, result: DraftResult): number;
+  /** Encodes the operation for forwarding, without its name. */
+  readonly codec: Codec<Own>;
+}
+
+export type Handlers<Some extends Operation> = {
+  readonly [Name in Some["do"]]: Handler<Extract<Some, { readonly do: Name }>>;
+};
+
+/** A key that clients may use. */
+export const KEY: Codec<string> = {
+  write: (to, key) => to.key(key),
+  read(from) {
+    try {
+      return checkStoredKey(from.key());
+    } catch (error) {
+      throw error instanceof KvError ? new FrameError("a key is invalid") : error;
+    }
+  },
+};
+
+const TTL_KIND = oneOf([undefined, null, "ms"]);
+
+export const TTL: Codec<TimeToLive | undefined> = {
+  write(to, ttlMs) {
+    TTL_KIND.write(to, typeof ttlMs === "number" ? "ms" : ttlMs);
+    if (typeof ttlMs === "number") to.count(ttlMs);
+  },
+  read(from) {
+    const kind = TTL_KIND.read(from);
+    if (kind !== "ms") return kind;
+    const ttlMs = from.number();
+    // The limit keeps expiry times valid. The user's limit, TTL_MS_MAX, is lower.
+    if (ttlMs < 0 || ttlMs > 2 ** 48) throw new FrameError("a TTL is out of range");
+    return ttlMs;
+  },
+};
+
+const VALUE_TYPE = oneOf<PresentValue["type"]>([undefined, "string", "bytes", ...COLLECTION_TYPES]);
+
+export const VALUE: Codec<PresentValue> = {
+  write(to, { value, type }) {
+    VALUE_TYPE.write(to, type);
+    if (type === undefined) to.text(value);
+    else to.byteString(value);
+  },
+  read(from) {
+    const type = VALUE_TYPE.read(from);
+    return { value: type === undefined ? from.text() : from.byteString(), type };
+  },
+};

@@ -1,0 +1,76 @@
+/** Reads a fact about a string, or a part of it, without copying the rest. */
+
+import { constant, fields, NUMBER, oneOf, optional } from "#base/codec.ts";
+import { FACTS, type Inspect, type Operation, type Result } from "../../contracts/operations.ts";
+import type { ReadSource } from "../../contracts/proposer.ts";
+import { bodyLength } from "../../entries/body.ts";
+import { CHUNKED_ABOVE, outlined } from "../../entries/chunks.ts";
+import { memoryOfMembers } from "../../entries/collections/metadata.ts";
+import type { Outline } from "../../entries/entry.ts";
+import { type Bytes, bytesOf, isCollection, sliceOf } from "../../entries/value.ts";
+import { absent, shown } from "../results.ts";
+import { View } from "../view.ts";
+import { type Handlers, KEY } from "./handler.ts";
+
+export const INSPECT_HANDLERS: Handlers<Inspect> = {
+  inspect: {
+    readOnly: true,
+    run(inspect, view) {
+      // As in Redis, a tool that lists the types, TTLs and sizes of all keys makes none hot.
+      const isUse = view.inspectsAsUse || inspect.fact === "length" || inspect.fact === "range";
+      const item = view.live(view.outline(inspect.key, isUse));
+      if (item === undefined) return absent(inspect.key);
+      const result = shown(item, view);
+      if (isCollection(item.type)) return result;
+      result.value = factOf(inspect, item, () => view.bytesOf(item));
+      result.type = "string";
+      view.work.touched(result.value.length);
+      return result;
+    },
+    codec: fields({
+      do: constant("inspect"),
+      key: KEY,
+      fact: oneOf(FACTS),
+      start: optional(NUMBER),
+      end: optional(NUMBER),
+    }),
+  },
+};
+
+/** Runs these in a local replica. */
+export function inspectAt(operations: readonly Inspect[], source: ReadSource): Result[] {
+  const view = new View(source);
+  view.inspectsAsUse = true;
+  return operations.map((inspect) => INSPECT_HANDLERS.inspect.run(inspect, view));
+}
+
+/** The result of an operation, given that of a `get` in its place if it is an `inspect`. */
+export function narrowed<Found extends Partial<Result>>(operation: Operation, found: Found): Found {
+  const { value, type } = found;
+  if (operation.do !== "inspect" || value === undefined || isCollection(type)) return found;
+  const whole = { key: operation.key, value, type };
+  return { ...found, value: factOf(operation, whole, () => bytesOf(whole)), type: "string" };
+}
+
+function factOf(inspect: Inspect, stored: Outline, read: () => Bytes): string {
+  const { fact, start = 0, end = -1 } = inspect;
+  if (fact === "type") {
+    const { type = "json", valueBytes = 0 } = outlined(stored);
+    return valueBytes > CHUNKED_ABOVE ? `${type} ${valueBytes}` : "";
+  }
+  if (fact === "size" && stored.type === "chunks") {
+    return String(memoryOfMembers(stored.value as string));
+  }
+  if (fact === "size") {
+    const { key, value, type, valueBytes = 0 } = stored;
+    return String(bodyLength({ key, value, type }) - bodyLength({ key, value: "" }) + valueBytes);
+  }
+  const bytes = read();
+  const { length } = bytes;
+  if (fact === "length") return String(length);
+  const placeOf = (offset: number) => (offset < 0 ? Math.max(0, length + offset) : offset);
+  const [from, to] = [placeOf(start), Math.min(length, placeOf(end) + 1)];
+  // Without the second test, two offsets before the start would both select the first byte.
+  if (from >= to || (end < start && start < 0)) return "";
+  return sliceOf(bytes, from, to);
+}

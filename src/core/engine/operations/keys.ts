@@ -1,0 +1,93 @@
+/** Operations on a key of any type. */
+
+import { COUNT, constant, fields, NUMBER, oneOf, optional } from "#base/codec.ts";
+import { refusal } from "#base/errors.ts";
+import { KEY_STATES, type KeyOperation, type KeyTest } from "../../contracts/operations.ts";
+import type { Version } from "../../entries/version.ts";
+import { absent, described, failed, OWN_VERSION, shown } from "../results.ts";
+import { putAgain } from "../types/strings.ts";
+import type { Item } from "../view.ts";
+import { type Handlers, KEY, TTL } from "./handler.ts";
+
+export const KEY_HANDLERS: Handlers<KeyOperation> = {
+  delete: {
+    run({ key }, view) {
+      const stored = view.outline(key);
+      const result = absent(key);
+      result.existed = view.live(stored) !== undefined;
+      // An expired key gets a tombstone too: the next leader's clock may be behind and revive it.
+      if (stored?.value !== undefined) view.delete(key);
+      else if (stored !== undefined) result.tombstone = stored.clientVersion ?? OWN_VERSION;
+      return result;
+    },
+    codec: fields({ do: constant("delete"), key: KEY }),
+  },
+  watch: {
+    readOnly: true,
+    run({ key }, view) {
+      const item: (Item & Partial<Version>) | undefined = view.live(view.outline(key));
+      if (item === undefined) return absent(key);
+      const result = described(item, view);
+      const { epoch, sequence } = item;
+      const isInBatch = epoch === undefined || sequence === undefined;
+      result.written = isInBatch ? OWN_VERSION : { epoch, sequence };
+      return result;
+    },
+    codec: fields({ do: constant("watch"), key: KEY }),
+  },
+  renew: {
+    run({ key, ttlMs }, view) {
+      const item = view.live(view.outline(key));
+      if (item === undefined) {
+        throw refusal("not_found", "There is no such key, so its TTL cannot be renewed.", { key });
+      }
+      const as = { key, expiresAtMs: view.expiryOf(ttlMs), clientVersion: item.clientVersion };
+      return shown(putAgain(view, item, as), view);
+    },
+    codec: {
+      write(to, { key, ttlMs }) {
+        KEY.write(to, key);
+        TTL.write(to, ttlMs);
+      },
+      read: (from) => ({ do: "renew", key: KEY.read(from), ttlMs: TTL.read(from) ?? null }),
+    },
+  },
+  test: {
+    readOnly: true,
+    skips: ({ guards }, result) => (result.failed ? guards : 0),
+    run(test, view) {
+      const item = view.live(view.outline(test.key));
+      if (item === undefined ? test.is === "absent" : passes(test, item, view.clockMs)) {
+        return item === undefined ? absent(test.key) : described(item, view);
+      }
+      return failed(test.key, "skipped");
+    },
+    codec: fields({
+      do: constant("test"),
+      key: KEY,
+      is: oneOf(KEY_STATES),
+      ttlMs: optional(NUMBER),
+      guards: COUNT,
+    }),
+  },
+};
+
+function passes({ is, ttlMs = 0 }: KeyTest, { expiresAtMs }: Item, clockMs: number): boolean {
+  // Expiry times are rounded up. Without the same rounding here, equal TTLs would compare as
+  // different.
+  const leftMs = (expiresAtMs ?? Number.POSITIVE_INFINITY) - Math.ceil(clockMs);
+  switch (is) {
+    case "absent":
+      return false;
+    case "present":
+      return true;
+    case "endless":
+      return expiresAtMs === undefined;
+    case "ending":
+      return expiresAtMs !== undefined;
+    case "sooner":
+      return leftMs < ttlMs;
+    case "later":
+      return leftMs > ttlMs;
+  }
+}

@@ -1,0 +1,142 @@
+/** Adds a chunk of members to a collection of any type, for restores and imports. */
+
+import {
+  BYTE_STRING,
+  type Codec,
+  constant,
+  FLAG,
+  fields,
+  list,
+  NUMBER,
+  oneOf,
+} from "#base/codec.ts";
+import { COLLECTION_TYPES, hasIds, hasPositions } from "#base/collection-types.ts";
+import { hasFieldTtls } from "../../contracts/check-load.ts";
+import { fromOldHistory } from "../../contracts/legacy/transact.ts";
+import type { Load } from "../../contracts/operations.ts";
+import { type GroupRecord, parseRecord } from "../../entries/collections/group-records.ts";
+import { isRecord } from "../../entries/collections/member-json.ts";
+import { idOfName, MIN_ID, nameOfId, splitId } from "../../entries/collections/stream-entry.ts";
+import type { LoadedHistory } from "../../entries/collections/stream-history.ts";
+import { needsUpgrade } from "../legacy/old-features.ts";
+import { absent, described } from "../results.ts";
+import { Collection } from "../types/collection.ts";
+import { ConsumerGroup } from "../types/consumer-group.ts";
+import { List } from "../types/lists.ts";
+import { Stream } from "../types/streams.ts";
+import type { View } from "../view.ts";
+import { type Handlers, KEY, TTL } from "./handler.ts";
+
+/** The form with fields needs feature level 3. */
+const FORM = oneOf([undefined, "text", "fields"]);
+const FIELDS = fields({ lastId: BYTE_STRING, entriesAdded: NUMBER, maxDeletedId: BYTE_STRING });
+
+const HISTORY: Codec<LoadedHistory | undefined> = {
+  write(to, history) {
+    const form = history && (history.entriesAdded === undefined ? "text" : "fields");
+    FORM.write(to, form);
+    if (form === "fields") FIELDS.write(to, history as Required<LoadedHistory>);
+    else if (history) to.byteString(history.lastId);
+  },
+  read(from) {
+    const form = FORM.read(from);
+    return form && (form === "text" ? fromOldHistory(from.byteString()) : FIELDS.read(from));
+  },
+};
+
+/** A "timed hash" needs feature level 4. It is followed by the TTL of each field, or 0. */
+const TYPES = [...COLLECTION_TYPES, "timed hash"] as const;
+const TTLS = list(NUMBER, 8);
+const LOAD = fields<Omit<Load, "type"> & { type: (typeof TYPES)[number] }>({
+  do: constant("load"),
+  key: KEY,
+  type: oneOf(TYPES),
+  members: list(fields({ name: BYTE_STRING, value: BYTE_STRING }), 8),
+  replaces: FLAG,
+  history: HISTORY,
+  ttlMs: TTL,
+});
+
+export const LOAD_HANDLERS: Handlers<Load> = {
+  load: {
+    run(load, view) {
+      const { key, ttlMs } = load;
+      if (load.replaces && view.outline(key)?.value !== undefined) view.delete(key);
+      if (hasIds(load.type)) addEntries(load, view);
+      else addMembers(load, view);
+      const item = view.get(key);
+      if (item === undefined) return absent(key);
+      return described(
+        ttlMs === undefined ? item : view.put(key, item, view.expiryOf(ttlMs)),
+        view,
+      );
+    },
+    codec: {
+      write(to, load) {
+        const ttlsMs = hasFieldTtls(load) && load.members.map(({ ttlMs = 0 }) => ttlMs);
+        LOAD.write(to, { ...load, type: ttlsMs ? "timed hash" : load.type });
+        if (ttlsMs) TTLS.write(to, ttlsMs);
+      },
+      read(from) {
+        const load = LOAD.read(from);
+        if (load.type !== "timed hash") return load as Load;
+        const ttlsMs = TTLS.read(from);
+        const members = load.members.map((it, at) => ({ ...it, ttlMs: ttlsMs[at] || undefined }));
+        return { ...load, type: "hash", members };
+      },
+    },
+  },
+};
+
+function addMembers({ key, type, members }: Load, view: View): void {
+  if (hasPositions(type)) {
+    const elements = new List(view, key, type);
+    if (members.every(({ name }) => name !== "")) elements.setAll(members);
+    else if (members.every(({ name }) => name === "")) {
+      const values = members.map(({ value }) => value);
+      elements.push("last", values);
+    } else {
+      for (const { name, value } of members) {
+        if (name === "") elements.push("last", [value]);
+        else elements.set(name, value);
+      }
+    }
+    return;
+  }
+  const collection = new Collection(view, key, type);
+  for (const { name, value, ttlMs } of members) collection.set(name, value, view.expiryOf(ttlMs));
+}
+
+function addEntries({ key, type, members, history: loaded }: Load, view: View): void {
+  const stream = new Stream(view, key, type);
+  const { history, size } = stream;
+  let last = loaded?.lastId ?? "";
+  for (const member of members) {
+    if (!isRecord(type, member)) {
+      stream.set(member.name, member.value);
+      last = higher(last, member.name);
+    } else if (view.featureLevel < 2) throw needsUpgrade("Consumer groups");
+    else addRecord(stream, parseRecord(member));
+  }
+  stream.update({
+    lastId: idOfName(higher(last, nameOfId(history.lastId))),
+    entriesAdded: Math.max(loaded?.entriesAdded ?? 0, history.entriesAdded + stream.size - size),
+    maxDeletedId: idOfName(higher(loaded?.maxDeletedId ?? "", nameOfId(history.maxDeletedId))),
+  });
+}
+
+/** A backup has records in any order, so each creates its group and consumer if they are absent. */
+function addRecord(stream: Stream, record: GroupRecord): void {
+  const group = new ConsumerGroup(stream, record.group);
+  if ("lastId" in record) group.position = { ...record, lastId: splitId(record.lastId) };
+  else if (!group.exists) group.position = { lastId: MIN_ID, entriesRead: undefined };
+  if ("seenAtMs" in record) group.setSeen(record.consumer, record.seenAtMs);
+  if ("id" in record) {
+    if (!group.hasConsumer(record.consumer)) group.setSeen(record.consumer, record.deliveredAtMs);
+    group.deliver(splitId(record.id), record);
+  }
+}
+
+function higher(one: string, other: string): string {
+  return one > other ? one : other;
+}

@@ -1,0 +1,159 @@
+/**
+ * A page of any collection's members, for `GET /kv/{key}`. Pages follow the collection's order, and
+ * a cursor is a position in that order, so it is valid at every node and after other writes.
+ */
+
+import { BYTE_STRING, COUNT, constant, FLAG, fields, oneOf } from "#base/codec.ts";
+import { type CollectionType, hasIds } from "#base/collection-types.ts";
+import { shownTtlMs } from "#base/duration.ts";
+import { refusal } from "#base/errors.ts";
+import { type Browse, GROUP_PARTS, type ReadMembers } from "../../contracts/operations.ts";
+import type { ReadSource } from "../../contracts/proposer.ts";
+import { RECORDS } from "../../entries/collections/group-records.ts";
+import {
+  type CollectionMember,
+  memberKey,
+  PREFIX_LENGTH,
+  prefixOf,
+  sortKeyOf,
+} from "../../entries/collections/member-entry.ts";
+import { memberToJson, partsOf } from "../../entries/collections/member-json.ts";
+import { parseMetadata } from "../../entries/collections/metadata.ts";
+import { PackedMembers } from "../../entries/collections/packed-members.ts";
+import { formatId, idOfName, splitFields } from "../../entries/collections/stream-entry.ts";
+import { historyToJson } from "../../entries/collections/stream-history.ts";
+import { isCollection } from "../../entries/value.ts";
+import { formatVersion, type Version } from "../../entries/version.ts";
+import { absent } from "../results.ts";
+import { Collection } from "../types/collection.ts";
+import { Stream } from "../types/streams.ts";
+import { View } from "../view.ts";
+import { groupRows, type Rows } from "./group-rows.ts";
+import { type Handlers, KEY } from "./handler.ts";
+
+/** A page ends early once it has read this many bytes, or searched this many members. */
+const PAGE_BYTES_MAX = 1024 * 1024;
+const SEARCHED_MAX = 2_000;
+/** A cursor must fit in a URL, but a sorted set's position includes the whole member. */
+const POSITION_LENGTH_MAX = 512;
+
+type Cursor = Pick<ReadMembers, "position" | "skip">;
+
+export type PageRead = ReadMembers | Browse;
+
+const PAGE = { key: KEY, position: BYTE_STRING, skip: COUNT, limit: COUNT };
+
+export const MEMBER_HANDLERS: Handlers<PageRead> = {
+  members: { readOnly: true, run, codec: fields({ do: constant("members"), ...PAGE }) },
+  browse: {
+    readOnly: true,
+    run,
+    codec: fields({
+      do: constant("browse"),
+      ...PAGE,
+      reverse: FLAG,
+      contains: BYTE_STRING,
+      part: oneOf([undefined, ...GROUP_PARTS]),
+      group: BYTE_STRING,
+    }),
+  },
+};
+
+function run(operation: PageRead, view: View) {
+  const result = absent(operation.key);
+  result.value = pageText(operation, view);
+  return result;
+}
+
+/** Returns undefined if the text is not the `next` of a page. */
+export function parseCursor(text: string): Cursor | undefined {
+  const [, skip, hex = ""] = /^(\d{1,15})\.((?:[\da-f]{2})*)$/.exec(text) ?? [];
+  if (skip === undefined) return undefined;
+  const position = hex.replace(/../g, (pair) => String.fromCharCode(Number.parseInt(pair, 16)));
+  return { position, skip: Number(skip) };
+}
+
+/** The operation's result at a replica without gaps. Undefined if the key has another version. */
+export function pageAt(version: Version, operation: PageRead, source: ReadSource) {
+  const view = new View(source);
+  const own = view.outline(operation.key)?.clientVersion;
+  const isSame = own !== undefined && formatVersion(own) === formatVersion(version);
+  return isSame ? pageText(operation, view) : undefined;
+}
+
+function pageText(asked: PageRead, view: View) {
+  const item = view.live(view.outline(asked.key));
+  if (item === undefined || !isCollection(item.type)) return undefined;
+  const history = historyToJson(item.type, item.value);
+  const groups = hasIds(item.type) && new Stream(view, asked.key).countRecords(RECORDS.groups);
+  const rows = rowsOf(asked, view, item.type, item.value);
+  return JSON.stringify({ ...history, groups: groups || undefined, ...pageOf(rows, asked, view) });
+}
+
+function rowsOf(asked: PageRead, view: View, type: CollectionType, metadata: string): Rows {
+  if (asked.do === "browse" && asked.part !== undefined) {
+    if (hasIds(type)) return groupRows(new Stream(view, asked.key), asked.part, asked.group);
+    throw refusal("wrong_type", "Only a stream has consumer groups; leave out the parameter part.");
+  }
+  const { isPacked } = parseMetadata(metadata);
+  return {
+    order: isPacked ? inStoredOrder(metadata) : new Collection(view, asked.key, type),
+    positionOf: (row) => positionOf(row, metadata),
+    textsOf: (row) =>
+      hasIds(type) ? [formatId(idOfName(row.name)), ...splitFields(row.value)] : partsOf(type, row),
+    toJson(row) {
+      const ttlMs = row.expiresAtMs && shownTtlMs(row.expiresAtMs - view.clockMs);
+      return memberToJson(type, { ...row, ttlMs });
+    },
+  };
+}
+
+/** A cursor lies between two rows, so it serves both directions. */
+function pageOf({ order, ...rows }: Rows, asked: PageRead, view: View) {
+  const browse = asked.do === "browse" ? asked : undefined;
+  const { reverse, contains } = browse ?? {};
+  const { length } = order;
+  const start = Math.min(length, order.rank(asked.position) + asked.skip);
+  const offset = reverse ? length - start : start;
+  const { work } = view;
+  const touchedMax = work.touchedBytes + PAGE_BYTES_MAX;
+  const members = [];
+  let next: string | null = null;
+  for (let step = 0; offset + step < length && next === null; step++) {
+    const index = reverse ? start - step - 1 : start + step;
+    if (members.length < asked.limit && step < SEARCHED_MAX && work.touchedBytes < touchedMax) {
+      const row = order.at(index);
+      if (view.hasExpired(row)) continue;
+      if (contains && !rows.textsOf(row).some((text) => text.includes(contains))) continue;
+      members.push(browse ? { index, ...rows.toJson(row) } : rows.toJson(row));
+    } else {
+      const rank = reverse ? index + 1 : index;
+      const position = rows.positionOf(order.at(rank)).slice(0, POSITION_LENGTH_MAX);
+      next = formatCursor({ position, skip: rank - order.rank(position) });
+    }
+  }
+  return { total: browse && length, offset, members, next };
+}
+
+/** Orders packed members as their entries would be, so a cursor survives the change of form. */
+function inStoredOrder(metadata: string): Rows["order"] {
+  const placed = new PackedMembers(parseMetadata(metadata).extra)
+    .all()
+    .map((member) => ({ member, position: positionOf(member, metadata) }))
+    .sort((one, other) => (one.position < other.position ? -1 : 1));
+  return {
+    length: placed.length,
+    rank: (position) => placed.filter((each) => each.position < position).length,
+    at: (rank) => placed[rank]?.member as CollectionMember,
+  };
+}
+
+function formatCursor({ position, skip }: Cursor): string {
+  const hex = position.replace(/./gs, (byte) => byte.charCodeAt(0).toString(16).padStart(2, "0"));
+  return `${skip}.${hex}`;
+}
+
+function positionOf(member: CollectionMember, metadata: string): string {
+  const key = memberKey(prefixOf(parseMetadata(metadata).id), member.name);
+  return sortKeyOf(key, member).slice(PREFIX_LENGTH);
+}

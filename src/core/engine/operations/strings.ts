@@ -1,0 +1,101 @@
+/** Operations on whole values: what Redis calls strings, and any JSON over HTTP. */
+
+import { BYTE_STRING, COUNT, constant, FLAG, fields } from "#base/codec.ts";
+import type { StringOperation } from "../../contracts/operations.ts";
+import { checkValueBytes } from "../../contracts/transaction.ts";
+import { bytesOf, isCollection, sliceOf } from "../../entries/value.ts";
+import { comparisonsNeedUpgrade } from "../legacy/old-features.ts";
+import { absent, described, failed, shown } from "../results.ts";
+import { StringValue } from "../types/strings.ts";
+import type { Item } from "../view.ts";
+import { type Handlers, KEY, TTL, VALUE } from "./handler.ts";
+
+export const STRING_HANDLERS: Handlers<StringOperation> = {
+  get: {
+    readOnly: true,
+    skips: ({ guards = 0 }, { type }) => (isCollection(type) ? guards : 0),
+    run({ key }, view) {
+      const item = view.get(key);
+      if (item === undefined) return absent(key);
+      view.touch(item);
+      return shown(item, view);
+    },
+    codec: {
+      write(to, { key, guards = 0 }) {
+        KEY.write(to, key);
+        to.byte(guards);
+      },
+      read: (from) => ({ do: "get", key: KEY.read(from), guards: from.byte() || undefined }),
+    },
+  },
+  put: {
+    isBlind: ({ keepsTtl }) => !keepsTtl,
+    run(put, view) {
+      const { key, ttlMs, keepsTtl } = put;
+      const expiresAtMs = keepsTtl
+        ? view.live(view.outline(key))?.expiresAtMs
+        : view.expiryOf(ttlMs);
+      return described(view.put(key, put, expiresAtMs), view);
+    },
+    codec: {
+      write(to, put) {
+        KEY.write(to, put.key);
+        VALUE.write(to, put);
+        TTL.write(to, put.ttlMs);
+        to.flag(put.keepsTtl === true);
+      },
+      read(from) {
+        const key = KEY.read(from);
+        const { value, type } = VALUE.read(from);
+        return { do: "put", key, value, type, ttlMs: TTL.read(from), keepsTtl: from.flag() };
+      },
+    },
+  },
+  append: {
+    run(append, view) {
+      const { key, bytesMax } = append;
+      if (isCollection(view.outline(key)?.type) && view.has(key)) return failed(key, "wrong type");
+      const [string, added] = [new StringValue(view, key), bytesOf(append)];
+      checkValueBytes(string.bytes.length + added.length, bytesMax);
+      string.write(string.bytes.length, added);
+      const result = described(view.outline(key) as Item, view);
+      result.value = String(string.bytes.length);
+      return result;
+    },
+    codec: {
+      write(to, append) {
+        KEY.write(to, append.key);
+        VALUE.write(to, append);
+        to.count(append.bytesMax);
+      },
+      read: (from) => ({
+        do: "append",
+        key: KEY.read(from),
+        ...VALUE.read(from),
+        bytesMax: from.count(),
+      }),
+    },
+  },
+  compare: {
+    readOnly: true,
+    skips: ({ guards }, result) => (result.failed ? guards : 0),
+    run({ key, value, equal }, view) {
+      // It would work here, but not at the other nodes, and no longer after a failover.
+      if (view.featureLevel < 4) throw comparisonsNeedUpgrade();
+      const item = view.live(view.outline(key));
+      if (isCollection(item?.type)) return failed(key, "wrong type");
+      const bytes = item && view.bytesOf(item);
+      view.work.scanned(value.length);
+      const isEqual = bytes?.length === value.length && sliceOf(bytes, 0, bytes.length) === value;
+      return isEqual === equal ? absent(key) : failed(key, "skipped");
+    },
+    codec: fields({
+      do: constant("compare"),
+      key: KEY,
+      value: BYTE_STRING,
+      type: constant("string"),
+      equal: FLAG,
+      guards: COUNT,
+    }),
+  },
+};

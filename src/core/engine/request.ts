@@ -1,0 +1,58 @@
+/** A request on its way through the engine: queued, evaluated in a batch, and answered. */
+
+import type { KvError } from "#base/errors.ts";
+import { InvariantError } from "#base/invariant.ts";
+import type { Operation } from "../contracts/operations.ts";
+import type { Proposer } from "../contracts/proposer.ts";
+import type { Timing } from "../contracts/timing.ts";
+import type { Version } from "../entries/version.ts";
+import type { View } from "./view.ts";
+
+/** How a request that was evaluated has ended. */
+export interface Outcome {
+  /** The version of its batch, or null if the batch wrote nothing. */
+  readonly version: Version | null;
+  readonly acks: number;
+  readonly required: number;
+}
+
+export interface Request {
+  /** The engine starts its waits, and `resolve` and `reject` stop the last one. */
+  readonly timing: Timing | undefined;
+  /** The keys that it reads or writes. They may repeat. */
+  keys(): readonly string[];
+  /** Its operations, if they may use many entries, so that it must wait for time to run them. */
+  readonly expensive?: readonly Operation[] | undefined;
+  /** Adds keys that its scripts used without declaring them to those that it reads. */
+  readsAlso?(keys: readonly string[]): void;
+  /** Whether every key that it reads passes the test. */
+  readsOnly(test: KeyFilter): boolean;
+  /** Whether it may be evaluated against the uncommitted writes of its own batch. */
+  readonly mayJoin: boolean;
+  /** Whether its client learns versions, so that no later request may share its batch. */
+  readonly versioned: boolean;
+  /** Whether it sends no keyspace events. */
+  readonly isSilent?: boolean;
+  /** Whether release 0.1 could store what it writes. */
+  isPlain(): boolean;
+  /** Runs it against the view. Throws a refusal if it must not be applied. */
+  evaluate(view: View, leader: Proposer): void;
+  /** Whether an earlier attempt was lost, so that a refusal counts only if it is recorded. */
+  readonly isInDoubt?: boolean;
+  /** May write a record of the refusal to this new view. Returns the error to answer with. */
+  recordRefusal?(error: KvError, view: View): KvError;
+  /** Set if its evaluation decided nothing, because it is blocked or was canceled. */
+  readonly staysOut?: boolean;
+  resolve(outcome: Outcome): void;
+  reject(error: unknown): void;
+}
+
+export interface KeyFilter {
+  passes(key: string): boolean;
+}
+
+/** Fails a request with what its evaluation threw, unless that must crash the node. */
+export function rejectOrThrow(request: Request, error: unknown): void {
+  if (error instanceof InvariantError) throw error;
+  request.reject(error);
+}

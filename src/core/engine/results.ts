@@ -1,0 +1,55 @@
+/** Builds results. They all have the same shape, which keeps property access fast. */
+
+import type { Failure, Result } from "../contracts/operations.ts";
+import type { Version } from "../entries/version.ts";
+import type { Item, View } from "./view.ts";
+
+export type DraftResult = { -readonly [Field in keyof Result]: Result[Field] };
+
+/** Stands for the version of the request's own batch until the leader has assigned it. */
+export const OWN_VERSION: Version = { epoch: 0, sequence: 0 };
+
+export function absent(key: string): DraftResult {
+  return {
+    key,
+    value: undefined,
+    type: undefined,
+    version: null,
+    ttlMs: undefined,
+    existed: undefined,
+    tombstone: undefined,
+    failed: undefined,
+    written: undefined,
+    messages: undefined,
+  };
+}
+
+export function failed(key: string, failure: Failure): DraftResult {
+  const result = absent(key);
+  result.failed = failure;
+  return result;
+}
+
+/** The version and TTL of a key, without its value. */
+export function described({ key, clientVersion, expiresAtMs }: Item, view: View): DraftResult {
+  const result = absent(key);
+  result.version = clientVersion ?? OWN_VERSION;
+  if (expiresAtMs !== undefined) result.ttlMs = Math.max(0, expiresAtMs - view.clockMs);
+  return result;
+}
+
+/** Like `described`, with the value. */
+export function shown(item: Item, view: View): DraftResult {
+  const result = described(item, view);
+  result.value = item.value;
+  result.type = item.type;
+  return result;
+}
+
+export function assignVersion(results: readonly DraftResult[], version: Version | null): void {
+  for (const result of results) {
+    if (result.version === OWN_VERSION) result.version = version;
+    if (result.tombstone === OWN_VERSION) result.tombstone = version ?? undefined;
+    if (result.written === OWN_VERSION) result.written = version ?? undefined;
+  }
+}

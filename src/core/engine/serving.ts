@@ -1,0 +1,95 @@
+/**
+ * Serves the requests that wait for a key right after the request that wrote it, in its batch. If
+ * some must wait for another batch, the key is held for them, so that no later request overtakes.
+ */
+import type { Cancel } from "#base/clock.ts";
+import { SLICE_MS } from "#base/scheduling/time-slice.ts";
+import { addOrReject, Batch, type BatchParts } from "./batch.ts";
+import type { WaitRequest } from "./blocking/wait-request.ts";
+import type { ReadyKey } from "./blocking/waiters.ts";
+import type { Request } from "./request.ts";
+
+export class Serving {
+  readonly #parts: BatchParts;
+  readonly #ready: Map<string, ReadyKey>;
+  readonly #advance: () => void;
+  #cancelNext: Cancel | undefined;
+
+  /** `advance` calls `resume`, and then runs the requests that were held back. */
+  constructor(parts: BatchParts, advance: () => void) {
+    this.#parts = parts;
+    this.#ready = parts.waiters.ready;
+    this.#advance = advance;
+  }
+
+  holdsKeyOf(request: Request): boolean {
+    return this.#ready.size > 0 && request.keys().some((key) => this.#ready.has(key));
+  }
+
+  /** Continues with the held keys, after a commit or a pause. */
+  resume(): void {
+    if (this.#ready.size === 0) return;
+    const batch = new Batch(this.#parts);
+    this.#serveAll(batch, true);
+    batch.propose();
+  }
+
+  /** Called after each request, to serve the keys that it has written. */
+  serve(batch: Batch): void {
+    if (this.#ready.size > 0) this.#serveAll(batch, false);
+  }
+
+  stop(): void {
+    this.#cancelNext?.();
+  }
+
+  #serveAll(batch: Batch, resumes: boolean): void {
+    const untilMs = this.#parts.leader.monotonicMs() + SLICE_MS;
+    // A request that moves an element makes another key ready during the loop.
+    for (const ready of this.#ready.values()) {
+      // Only `resume` releases a held key, because the requests behind it must run then.
+      if (ready.next !== undefined && !resumes) continue;
+      if (this.#serveKey(ready, batch, untilMs)) this.#ready.delete(ready.key);
+    }
+  }
+
+  /** Returns false if the key must be held. */
+  #serveKey(ready: ReadyKey, batch: Batch, untilMs: number): boolean {
+    const { leader } = this.#parts;
+    const { key, type } = ready;
+    while ((batch.writes?.get(key) ?? leader.replica.outline(key))?.type === type) {
+      const request = ready.next?.isParked ? ready.next : nextToTry(ready);
+      if (request === undefined) break;
+      ready.next = request;
+      request.readyKey = key;
+      if (!batch.accepts(request) || !request.readsOnly(batch)) return false;
+      // A batch with writes is limited by its size, and the next one follows its commit.
+      if (batch.writes === undefined && leader.monotonicMs() > untilMs) {
+        this.#advanceSoon();
+        return false;
+      }
+      ready.next = undefined;
+      addOrReject(batch, request);
+      if (request.isParked && request.group !== undefined) {
+        ready.drained = (ready.drained ?? new Set<string>()).add(request.group);
+      }
+    }
+    return true;
+  }
+
+  #advanceSoon(): void {
+    this.#cancelNext ??= this.#parts.leader.after(0, () => {
+      this.#cancelNext = undefined;
+      this.#advance();
+    });
+  }
+}
+
+/** A consumer is tried whatever the key holds, so that it learns when its stream is gone. */
+function nextToTry({ type, untried, drained }: ReadyKey): WaitRequest | undefined {
+  for (let next = untried.next(); !next.done; next = untried.next()) {
+    const { group, wait } = next.value;
+    if (group === undefined ? wait.type === type : !drained?.has(group)) return next.value;
+  }
+  return undefined;
+}

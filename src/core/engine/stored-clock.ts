@@ -1,0 +1,78 @@
+/**
+ * Replicates the group clock in the metadata entry.
+ *
+ * An expiry time means nothing without the clock that it was computed from, and the next leader
+ * continues from the last clock that it finds. So a write must rest on a recent clock of this
+ * leader: one that is already committed, or one in the write's own batch. It never waits for one.
+ *
+ * The entry also marks a group whose data release 0.1 cannot handle, and whose versions must
+ * survive elections for preconditions to work. So everything but a plain write rests on it.
+ */
+
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { Proposer } from "../contracts/proposer.ts";
+import type { Write } from "../entries/entry.ts";
+import { METADATA_KEY, metadataOf, metadataToValue } from "../entries/group-metadata.ts";
+
+/** How often the clock is stored. After an election, keys may expire this much too late. */
+const CLOCK_EVERY_MS = 1_000;
+
+type Leader = Pick<Proposer, "replica" | "sequence" | "isCommitted" | "clockMs" | "downtime">;
+
+export class StoredClock {
+  readonly #leader: Leader;
+  /** The newest time of this leader that is known to be committed. */
+  #committedMs = Number.NEGATIVE_INFINITY;
+  /** The oldest later one that was proposed. Newer ones are ignored until it commits. */
+  #proposed: { readonly sequence: number; readonly clockMs: number } | undefined;
+  #proposedMs = Number.NEGATIVE_INFINITY;
+  #exists: boolean;
+
+  constructor(leader: Leader) {
+    this.#leader = leader;
+    this.#exists = leader.replica.get(METADATA_KEY)?.value !== undefined;
+  }
+
+  /** Whether the group has a metadata entry. */
+  get exists(): boolean {
+    return this.#exists;
+  }
+
+  /** Whether a write at this time can rest on a committed clock. */
+  isCommitted(clockMs: number): boolean {
+    const proposed = this.#proposed;
+    if (proposed !== undefined && this.#leader.isCommitted(proposed.sequence)) {
+      this.#committedMs = proposed.clockMs;
+      this.#proposed = undefined;
+    }
+    if (INJECTED_BUG === "clock-uncommitted") return !this.isDue(clockMs);
+    if (INJECTED_BUG === "clock-old") return this.#committedMs > 0;
+    return clockMs - this.#committedMs < CLOCK_EVERY_MS;
+  }
+
+  /** Whether it is time to store the clock again, although no write needs it. */
+  isDue(clockMs: number): boolean {
+    return clockMs - this.#proposedMs >= CLOCK_EVERY_MS;
+  }
+
+  /**
+   * Returns the metadata entry, which the caller must include in the very next proposal.
+   * `forgottenMs` raises the cutoff of request records.
+   */
+  store(forgottenMs = 0): Write {
+    const leader = this.#leader;
+    const clockMs = Math.max(1, leader.clockMs());
+    const known = metadataOf(leader.replica.get(METADATA_KEY));
+    this.isCommitted(clockMs);
+    this.#proposed ??= { sequence: leader.sequence + 1, clockMs };
+    this.#proposedMs = clockMs;
+    this.#exists = true;
+    const metadata = {
+      ...leader.downtime.fix(),
+      clockMs,
+      downtimeMs: leader.downtime.totalMs,
+      forgottenMs: Math.max(forgottenMs, known.forgottenMs),
+    };
+    return { key: METADATA_KEY, value: metadataToValue(metadata) };
+  }
+}

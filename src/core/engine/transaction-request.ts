@@ -1,0 +1,252 @@
+/** Evaluates a transaction: its records, its preconditions, and then its operations. */
+
+import type { KvError } from "#base/errors.ts";
+import type { Recovery } from "../contracts/engine.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { Operation } from "../contracts/operations.ts";
+import type { Proposer } from "../contracts/proposer.ts";
+import { RecordedRefusal, type SlotAttempt } from "../contracts/slot.ts";
+import type { Timing } from "../contracts/timing.ts";
+import { keysIn, type Transaction, type TransactionAnswer } from "../contracts/transaction.ts";
+import { type Entry, versionOf } from "../entries/entry.ts";
+import { isCollection, isText } from "../entries/value.ts";
+import { checkConditions } from "./conditions.ts";
+import { decodeOutcome, encodeError, encodeResults, notKept } from "./once/recorded-outcome.ts";
+import { completeRenewals, forRecord, fromRecord } from "./once/renewals.ts";
+import {
+  type Earlier,
+  findEarlier,
+  mayBeForgotten,
+  recordKeysOf,
+  remember,
+} from "./once/request-record.ts";
+import { forgotten } from "./once/retention.ts";
+import { OUTDATED, putSlot, recordedReply, slotKeyOf, storedSerial } from "./once/slot-record.ts";
+import { readsKey, runOperations } from "./operations/table.ts";
+import type { KeyFilter, Outcome, Request } from "./request.ts";
+import { assignVersion, type DraftResult } from "./results.ts";
+import { type View, wrongType } from "./view.ts";
+
+const NO_RESULTS: readonly DraftResult[] = [];
+const NO_KEYS: readonly string[] = [];
+
+function allPass(keys: readonly string[], test: KeyFilter): boolean {
+  return keys.every((key) => test.passes(key));
+}
+
+export class TransactionRequest implements Request {
+  readonly timing: Timing | undefined;
+  readonly #transaction: Transaction;
+  readonly #leader: Proposer;
+  readonly #recovery: Recovery<TransactionAnswer> | undefined;
+  readonly #answer = Promise.withResolvers<TransactionAnswer>();
+  /** The commit watermark on arrival. The request sees every write up to it. */
+  readonly #from: number;
+  /** Empty unless it was forwarded. */
+  readonly #slotKey: string;
+  /** The undeclared keys that an earlier run of its scripts had to wait for. */
+  #discovered = NO_KEYS;
+  #results = NO_RESULTS;
+  /** Whether it wrote a key that clients can see. */
+  #wrote = false;
+  /** Set if it was already applied. */
+  #earlier: Earlier | undefined;
+
+  constructor(
+    transaction: Transaction,
+    leader: Proposer,
+    recovery?: Recovery<TransactionAnswer>,
+    timing?: Timing,
+  ) {
+    this.timing = timing;
+    this.#transaction = transaction;
+    this.#leader = leader;
+    this.#recovery = recovery;
+    this.#from = leader.commitWatermark;
+    this.#slotKey = transaction.attempt ? slotKeyOf(transaction.attempt) : "";
+  }
+
+  get answer(): Promise<TransactionAnswer> {
+    return this.#answer.promise;
+  }
+
+  keys(): readonly string[] {
+    const { once } = this.#transaction;
+    const keys = keysIn(this.#transaction);
+    for (const key of this.#discovered) keys.push(key);
+    // Every waiting request is in some queue. No client can use the empty key.
+    if (keys.length === 0) keys.push("");
+    return once === undefined ? keys : [...keys, ...recordKeysOf(once)];
+  }
+
+  get expensive(): readonly Operation[] | undefined {
+    const { operations } = this.#transaction;
+    // A write with a condition, such as that of a lock, costs no more than one without.
+    const first = operations[0]?.do;
+    const count = operations.length - Number(first === "test" || first === "compare");
+    return count > 1 || operations.at(-1)?.do === "call" ? operations : undefined;
+  }
+
+  readsAlso(keys: readonly string[]): void {
+    this.#discovered = [...new Set([...this.#discovered, ...keys])];
+  }
+
+  readsOnly(test: KeyFilter): boolean {
+    const { conditions, operations, once } = this.#transaction;
+    if (once !== undefined && !allPass(recordKeysOf(once), test)) return false;
+    const readsSlot = this.isInDoubt && INJECTED_BUG !== "record-uncommitted";
+    if (readsSlot && !test.passes(this.#slotKey)) return false;
+    if (INJECTED_BUG === "decided-on-uncommitted") return true;
+    for (const { key } of conditions) {
+      if (!test.passes(key)) return false;
+    }
+    if (INJECTED_BUG === "read-in-batch") return true;
+    for (const operation of operations) {
+      if (operation.do !== "call") {
+        if (readsKey(operation) && !test.passes(operation.key)) return false;
+      } else if (!allPass(operation.keys, test)) return false;
+    }
+    return this.#discovered === NO_KEYS || allPass(this.#discovered, test);
+  }
+
+  /**
+   * A failed precondition reports the key's version, and a record stores the versions it saw. A
+   * request that reads a key and then writes it would report the batch's version for both values.
+   */
+  get mayJoin(): boolean {
+    const { conditions, operations, once } = this.#transaction;
+    if (INJECTED_BUG === "checked-in-batch" && conditions.length > 0) return once === undefined;
+    if (conditions.length > 0 || once !== undefined) return false;
+    if (!this.versioned || operations.length === 1) return true;
+    return new Set(this.keys()).size === operations.length;
+  }
+
+  get versioned(): boolean {
+    return this.#transaction.unversioned !== true;
+  }
+
+  isPlain(): boolean {
+    const { operations, attempt } = this.#transaction;
+    if (attempt !== undefined) return false;
+    const only = operations.length === 1 && this.mayJoin ? operations[0] : undefined;
+    if (only?.do !== "put") return only?.do === "delete";
+    return typeof only.ttlMs !== "number" && !only.keepsTtl && isText(only);
+  }
+
+  evaluate(view: View, leader: Proposer): void {
+    const { conditions, operations, once, bytesMax, valuesOnly, attempt } = this.#transaction;
+    if (INJECTED_BUG === "record-after-conditions" && attempt) {
+      checkConditions(conditions, view, leader.replica);
+    }
+    // This comes before the preconditions, which the request's own writes have made false.
+    if (attempt !== undefined && this.#replays(attempt, view)) return;
+    this.#earlier = once && findEarlier(once, leader.replica);
+    if (this.#earlier !== undefined) {
+      this.#results = fromRecord(this.#earlier.results, this.#transaction, view);
+      return;
+    }
+    // An earlier attempt may have left only its idempotency record.
+    if (once !== undefined && this.isInDoubt && mayBeForgotten(attempt?.doubtMs, view, leader)) {
+      throw forgotten();
+    }
+    if (conditions.length > 0) checkConditions(conditions, view, leader.replica);
+    if (bytesMax !== undefined) view.work.limitTouched(bytesMax);
+    view.client = this.#transaction.client;
+    view.inspectsAsUse = !this.#transaction.unversioned;
+    const results = runOperations(operations, view);
+    const collection = valuesOnly && results.find(({ type }) => isCollection(type));
+    if (collection) throw wrongType(collection.key);
+    completeRenewals(results, this.#transaction, view);
+    this.#results = results;
+    this.#wrote = view.writes.items.length > 0;
+    if (once !== undefined) remember({ once, ...this.#toRecord(view) }, view, leader);
+    if (INJECTED_BUG === "no-op-unrecorded" && !this.#wrote) return;
+    // A leader of 0.4 would not check whether the idempotency record has been deleted.
+    const skipsSlot = once !== undefined && leader.featureLevel >= 3;
+    // After a lost attempt, even a request that wrote nothing needs a record, which stops that one.
+    if (attempt !== undefined && (this.isInDoubt || (this.#wrote && !skipsSlot))) {
+      this.#record(encodeResults(this.#toRecord(view), this.#transaction, view.featureLevel), view);
+    }
+  }
+
+  recordRefusal(error: KvError, view: View): KvError {
+    if (!this.isInDoubt || error instanceof RecordedRefusal) return error;
+    if (INJECTED_BUG !== "failure-unrecorded") this.#record(encodeError(error), view);
+    return new RecordedRefusal(error);
+  }
+
+  get isSilent(): boolean {
+    return this.#transaction.silent === true;
+  }
+
+  get isInDoubt(): boolean {
+    return this.#transaction.attempt?.doubtMs !== undefined;
+  }
+
+  #toRecord(view: View) {
+    return { results: forRecord(this.#results, this.#transaction, view), wrote: this.#wrote };
+  }
+
+  #record(reply: string, view: View): void {
+    const { serial } = this.#transaction.attempt as SlotAttempt;
+    putSlot(this.#slotKey, { serial, reply }, view, this.#leader);
+  }
+
+  /** Takes the outcome of an earlier attempt, if there is one. Throws if that was an error. */
+  #replays(attempt: SlotAttempt, view: View): boolean {
+    if (INJECTED_BUG === "record-ignored") return false;
+    const { replica } = this.#leader;
+    const isInBatch = view.written(this.#slotKey) !== undefined;
+    const isUsual = !this.isInDoubt && !isInBatch;
+    if (isUsual && (storedSerial(replica, this.#slotKey) ?? 0) < attempt.serial) return false;
+    const reply = recordedReply(attempt, view, this.#leader);
+    if (reply === undefined) return false;
+    if (!this.isInDoubt) throw OUTDATED;
+    const { operations } = this.#transaction;
+    const { results: recorded, wrote } = decodeOutcome(reply, operations);
+    const results = fromRecord(recorded, this.#transaction, view);
+    const isLost = ({ version, value }: DraftResult) => version !== null && value === undefined;
+    if (results.some((it, at) => operations[at]?.do === "get" && isLost(it))) throw notKept();
+    this.#results = results;
+    this.#wrote = wrote;
+    if (wrote && !isInBatch) {
+      const version = versionOf(replica.outline(this.#slotKey) as Entry);
+      this.#earlier = { results, version, required: this.#leader.writeQuorum };
+    }
+    return true;
+  }
+
+  resolve(outcome: Outcome): void {
+    this.timing?.stop(this.#leader.monotonicMs());
+    const results = this.#results;
+    const earlier = this.#earlier;
+    assignVersion(results, earlier === undefined ? outcome.version : earlier.version);
+    if (earlier !== undefined) {
+      const { version, required } = earlier;
+      this.#answer.resolve({ version, results, acks: required, required, replayed: true });
+    } else if (this.#wrote) {
+      const { version, acks, required } = outcome;
+      this.#answer.resolve({ version, results, acks, required });
+    } else {
+      this.#answer.resolve(this.#unwritten(outcome));
+    }
+  }
+
+  reject(error: unknown): void {
+    this.timing?.stop(this.#leader.monotonicMs());
+    if (this.#recovery === undefined) this.#answer.reject(error);
+    else this.#answer.resolve(this.#recovery.recover(error));
+  }
+
+  #unwritten({ acks, required }: Outcome): TransactionAnswer {
+    const leader = this.#leader;
+    const { holdersOf } = this.#transaction;
+    return {
+      version: null,
+      results: this.#results,
+      acks: holdersOf === undefined ? acks : leader.holdersOf(holdersOf),
+      required,
+      span: { from: this.#from, to: { epoch: leader.epoch, sequence: leader.sequence } },
+    };
+  }
+}

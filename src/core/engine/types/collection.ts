@@ -1,0 +1,412 @@
+/**
+ * What all types have in common: named members with values, in an order. A command opens a
+ * collection, uses it, and does not keep it. An absent key opens as an empty collection, which its
+ * first member creates.
+ *
+ * Every change also writes the collection's key. So a request that has waited for that key sees
+ * only committed members, and WATCH and watchers notice the change.
+ */
+
+import { type CollectionType, hasIds, hasPositions, hasScores } from "#base/collection-types.ts";
+import {
+  type CollectionMember,
+  type End,
+  type MemberOutline,
+  memberKey,
+  PREFIX_LENGTH,
+  prefixOf,
+  SLOT_LENGTH,
+  valueLengthOf,
+} from "../../entries/collections/member-entry.ts";
+import {
+  formatMetadata,
+  fromDigits,
+  type Metadata,
+  parseMetadata,
+  TTL_MARK,
+  toDigits,
+} from "../../entries/collections/metadata.ts";
+import { PackedMembers, type PackedOrder } from "../../entries/collections/packed-members.ts";
+import { needsUpgrade } from "../legacy/old-features.ts";
+import { type View, wrongType } from "../view.ts";
+import { ChunkedMembers } from "./chunked-members.ts";
+import { COPIED_ABOVE, copiesRest, type Rest } from "./copy-rest.ts";
+import { SeparateMembers } from "./separate-members.ts";
+
+/** A page of a scan. `cursor` is 0 on the last one. */
+export interface MemberPage {
+  readonly members: readonly CollectionMember[];
+  readonly cursor: number;
+}
+
+export class Collection {
+  readonly key: string;
+  readonly type: CollectionType;
+  readonly view: View;
+  /** Empty until it is created. */
+  #id = "";
+  /** Once it has outgrown the packed form, it stays large until it is replaced. */
+  #members: PackedMembers | SeparateMembers | ChunkedMembers = ABSENT;
+  #extra = "";
+  #exists = false;
+  readonly #expiresAtMs: number | undefined;
+
+  /**
+   * Throws `wrong_type` if the key holds anything else. A command must not open a key twice if it
+   * writes to it.
+   */
+  constructor(view: View, key: string, type: CollectionType) {
+    this.key = key;
+    this.type = type;
+    this.view = view;
+    const item = view.live(view.outline(key));
+    if (item === undefined) return;
+    if (item.type !== type) throw wrongType(key);
+    const metadata = parseMetadata(item.value);
+    const { id, size, bytes, extra, isPacked } = metadata;
+    this.#id = id;
+    this.#exists = true;
+    this.#members = isPacked
+      ? new PackedMembers(extra, size, bytes, packedOrderOf(type))
+      : this.#largeForm(metadata);
+    if (!isPacked) this.#extra = extra;
+    else if (metadata.earliestMs !== undefined) this.#extra = TTL_MARK;
+    this.#expiresAtMs = item.expiresAtMs;
+  }
+
+  get id(): string {
+    return this.#id;
+  }
+
+  /** Only a stream exists without members. */
+  get exists(): boolean {
+    return this.#exists;
+  }
+
+  /** The number of members according to the metadata, which is quicker than `length`. */
+  get size(): number {
+    return this.#members.size;
+  }
+
+  /**
+   * The number of members in the order, which bounds `at`. It differs from `size` only after a
+   * failover that lost writes, as with a write quorum of 0. The command then corrects `size`.
+   */
+  get length(): number {
+    const members = this.#members;
+    return members instanceof PackedMembers ? members.size : members.count();
+  }
+
+  protected get chunks(): ChunkedMembers | undefined {
+    return this.#members instanceof ChunkedMembers ? this.#members : undefined;
+  }
+
+  /** What the type keeps in the metadata. Setting it creates an absent stream. */
+  get extra(): string {
+    return this.#extra;
+  }
+
+  set extra(extra: string) {
+    this.#extra = extra;
+    this.#save();
+  }
+
+  get(name: string): string | undefined {
+    const value = this.#members.get(name);
+    if (this.#members instanceof PackedMembers && this.#exists) {
+      this.view.countRead(this.#id, value === undefined ? undefined : { name, value });
+    }
+    return value;
+  }
+
+  /** Like `get`, but a value that has its own entry is not copied. */
+  outline(name: string): MemberOutline | undefined {
+    const member = this.#members.outline(name);
+    if (this.#members instanceof PackedMembers && this.#exists)
+      this.view.countRead(this.#id, member);
+    return member;
+  }
+
+  lengthOf(name: string): number | undefined {
+    const member = this.outline(name);
+    return member && valueLengthOf(member);
+  }
+
+  /** Returns true if the member is new. Only a hash's field can have an expiry time. */
+  set(name: string, value: string, expiresAtMs?: number): boolean {
+    if (expiresAtMs !== undefined) {
+      checkFieldTtls(this.view);
+      this.#extra = TTL_MARK;
+    }
+    if (this.#id === "") this.#create();
+    const isNew =
+      this.#members.set(name, value, expiresAtMs) ?? this.#unpack().set(name, value, expiresAtMs);
+    this.#changed(name, value);
+    return isNew;
+  }
+
+  /** Like `set`, for a member of a list or stream that sorts before or after all others. */
+  protected addAt(end: End, name: string, value: string): void {
+    if (this.#id === "") this.#create();
+    if (!this.#members.add(end, name, value)) this.#unpack().add(end, name, value);
+    this.#changed(name, value);
+  }
+
+  /** Sets a hash's names and values, which alternate from `start` on. Returns how many are new. */
+  setPairs(pairs: readonly string[], start: number): number {
+    let at = start;
+    if (this.#id === "") {
+      // A new hash is built in one pass, as far as its names are distinct and fit.
+      this.#create();
+      const packed = this.#members instanceof PackedMembers && this.#members;
+      for (const names: string[] = []; packed && at < pairs.length; at += 2) {
+        const name = pairs[at] as string;
+        const value = pairs[at + 1] as string;
+        if (names.includes(name) || !packed.add("last", name, value)) break;
+        this.view.countPacked(this.#id, name, value);
+        names.push(name);
+      }
+      if (at > start) this.#save();
+    }
+    let added = (at - start) / 2;
+    for (; at < pairs.length; at += 2) {
+      if (this.set(pairs[at] as string, pairs[at + 1] as string)) added += 1;
+    }
+    return added;
+  }
+
+  /**
+   * Returns true if the member existed. The last one takes the key with it, except in a stream.
+   * `known` saves reading a member again that was just read with its value.
+   */
+  delete(name: string, known?: MemberOutline): boolean {
+    const existed = this.#members.delete(name, known);
+    if (existed) this.#changed(name, undefined);
+    return existed;
+  }
+
+  /** Like `delete` for members that exist, but it formats the metadata only once. */
+  protected deleteAll(members: readonly CollectionMember[]): void {
+    for (const { name } of members) this.#members.delete(name);
+    if (members.length > 0) this.#save();
+  }
+
+  /**
+   * How many members sort before this position. It is a name in a list or stream, and a score
+   * followed by a name in a sorted set. It may be incomplete, or end with AFTER_ALL.
+   */
+  rank(position: string): number {
+    return this.#members.rank(position);
+  }
+
+  /** The member with this rank, from 0 to `length` − 1. Without `values`, it may have none. */
+  at(rank: number, values = true): CollectionMember {
+    return this.held(this.#members.at(rank, values));
+  }
+
+  /** Reads expiry times by rank, until the next change. */
+  protected expiries(): { expiryAt(rank: number): number | undefined } {
+    const members = this.#members;
+    if (members instanceof SeparateMembers) return members.order;
+    return { expiryAt: (rank) => members.at(rank, false).expiresAtMs };
+  }
+
+  /** See ChunkedMembers. */
+  protected passed(rank: number, value: string, from: End): number {
+    const members = this.#members;
+    if (members instanceof PackedMembers) return Number(members.at(rank).value !== value);
+    return members.passed(rank, value, from);
+  }
+
+  protected held(member: CollectionMember): CollectionMember {
+    this.view.work.membersHeld += 1;
+    this.view.countRead(this.#id, member);
+    return member;
+  }
+
+  /** The members from rank `start` up to but not including `end`. */
+  slice(start = 0, end = this.length, values = true): CollectionMember[] {
+    this.view.work.expectReads(end - start);
+    const members: CollectionMember[] = [];
+    for (let rank = start; rank < end; rank++) members.push(this.at(rank, values));
+    return members;
+  }
+
+  /** Removes the members with these ascending ranks. */
+  deleteAt(ranks: readonly number[]): void {
+    this.view.work.expectReads(ranks.length);
+    const { chunks } = this;
+    if (chunks !== undefined && ranks.length > 0) {
+      this.view.work.unheld(() => chunks.deleteAt(ranks));
+      this.#save();
+    } else for (const { name } of ranks.map((rank) => this.at(rank, false))) this.delete(name);
+  }
+
+  /** Removes the members of `slice(start, end)`, or if that is less work, copies the others. */
+  deleteSlice(start: number, end: number, records = 0): void {
+    const { length } = this;
+    const [before, after] = [[0, start] as const, [end, length] as const];
+    if (this.copies({ ranks: [before, after], records })) {
+      this.replace([...this.slice(0, start), ...this.slice(end, length)]);
+    } else this.deleteAt(range(start, end));
+  }
+
+  /** Like `deleteSlice`, for the members on both sides of this slice. */
+  keepSlice(start: number, end: number): void {
+    const { length } = this;
+    if (this.copies({ ranks: [[start, end]], records: 0 })) {
+      this.replace(this.slice(start, end));
+    } else this.deleteAt([...range(0, start), ...range(end, length)]);
+  }
+
+  protected copies(rest: Rest, isExact = true): boolean {
+    return copiesRest(this.view.work, this.#members, rest, isExact);
+  }
+
+  /** Removes up to `count` members from the start, as `dropParts` does, and returns how many. */
+  protected dropFirst(count: number, share: number): number {
+    const { chunks } = this;
+    const { work } = this.view;
+    if (chunks === undefined) {
+      const ranks = range(0, Math.min(count, work.removalsLeft(share)));
+      this.deleteAt(ranks);
+      return ranks.length;
+    }
+    const dropped = work.unheld(() => chunks.dropParts(count, share), Infinity);
+    if (dropped > 0) this.#save();
+    return dropped;
+  }
+
+  /** Removes up to `count` members at one end, and returns them from that end inward. */
+  take(end: End, count: number): CollectionMember[] {
+    const { length } = this;
+    const taken = Math.min(count, length);
+    const start = end === "first" ? 0 : length - taken;
+    const members = this.slice(start, start + taken);
+    const singlyMax = taken === length ? COPIED_ABOVE : Math.max(TAKEN_SINGLY_MAX, length / 2);
+    if (taken > singlyMax) this.deleteSlice(start, start + taken);
+    else if (this.chunks !== undefined) this.deleteAt(range(start, start + taken));
+    else for (const member of members) this.delete(member.name, member);
+    return end === "first" ? members : members.reverse();
+  }
+
+  /** Keeps only the TTL. The old members are removed in the background. */
+  replace(members: Iterable<CollectionMember>): void {
+    [this.#id, this.#members] = ["", ABSENT];
+    for (const { name, value, expiresAtMs } of members) this.set(name, value, expiresAtMs);
+    if (this.size === 0 && this.#exists) this.#save();
+  }
+
+  /**
+   * The members from this slot on, about `count` of them. A member that exists throughout a scan is
+   * on one of its pages. Not for lists and streams.
+   */
+  scan(cursor: number, count: number): MemberPage {
+    if (this.#id === "") return { members: [], cursor: 0 };
+    const prefix = prefixOf(this.#id);
+    const first = prefix + toDigits(cursor, SLOT_LENGTH);
+    // Packed members are scanned under the keys that they would get if the collection grew.
+    const separate = this.#members instanceof SeparateMembers ? this.#members : undefined;
+    const all = separate ? [] : this.slice();
+    const packed = new Map(all.map((one) => [memberKey(prefix, one.name), one]));
+    const ahead = separate
+      ? this.view.listing.from(prefix, first)
+      : [...packed.keys()].filter((key) => key >= first).sort();
+    const slotOf = (key: string) =>
+      fromDigits(key.slice(PREFIX_LENGTH, PREFIX_LENGTH + SLOT_LENGTH));
+    const keys: string[] = [];
+    let [last, next] = [-1, 0];
+    for (const key of ahead) {
+      const slot = slotOf(key);
+      if (keys.length >= count && slot !== last) {
+        next = slot;
+        break;
+      }
+      keys.push(key);
+      last = slot;
+    }
+    const members = keys.flatMap((key) => separate?.read(key) ?? packed.get(key) ?? []);
+    return { members, cursor: next };
+  }
+
+  #create(): void {
+    this.#id = this.view.pending.newId(this.type);
+    const { type } = this;
+    if (!hasIds(type) && this.view.featureLevel >= (hasPositions(type) ? 3 : 2)) {
+      this.#members = new PackedMembers("", 0, 0, packedOrderOf(type));
+    } else this.#unpack();
+  }
+
+  /** The ID stays, and with it the order of HTTP's pages. */
+  #unpack(): SeparateMembers | ChunkedMembers {
+    const large = this.#largeForm({ id: this.#id, size: 0, bytes: 0, extra: "" });
+    this.view.pending.created.push(this.#id);
+    for (const { name, value, expiresAtMs } of (this.#members as PackedMembers).all()) {
+      if (large instanceof SeparateMembers) large.set(name, value, expiresAtMs);
+      else large.add("last", name, value);
+    }
+    this.#members = large;
+    return large;
+  }
+
+  #largeForm(metadata: Metadata): SeparateMembers | ChunkedMembers {
+    const { type, view } = this;
+    const { id, size, bytes, ends } = metadata;
+    return ends !== undefined || ((hasPositions(type) || hasIds(type)) && view.featureLevel >= 3)
+      ? new ChunkedMembers(view, metadata, hasIds(type))
+      : new SeparateMembers(view, id, size, bytes);
+  }
+
+  #changed(name: string, value: string | undefined): void {
+    if (this.#members instanceof PackedMembers) this.view.countPacked(this.#id, name, value);
+    this.#save();
+  }
+
+  #save(): void {
+    this.#exists = this.size > 0 || hasIds(this.type);
+    if (!this.#exists) {
+      this.view.delete(this.key);
+      return;
+    }
+    if (this.#id === "") this.#create();
+    const members = this.#members;
+    const isPacked = members instanceof PackedMembers;
+    const { size, bytes } = members;
+    const extra = isPacked ? members.text : this.#extra;
+    const value = formatMetadata({
+      id: this.#id,
+      size,
+      bytes,
+      extra,
+      isPacked,
+      ends: this.chunks?.ends,
+      earliestMs: isPacked && this.#extra !== "" ? members.earliestMs() : undefined,
+    });
+    this.view.putMetadata({
+      key: this.key,
+      value,
+      type: this.type,
+      expiresAtMs: this.#expiresAtMs,
+    });
+  }
+}
+
+/** Throws `upgrade_first` unless every node knows fields with a TTL. */
+export function checkFieldTtls({ featureLevel }: Pick<View, "featureLevel">): void {
+  if (featureLevel < 4) throw needsUpgrade("Hash fields with a TTL", "0.6");
+}
+
+function packedOrderOf(type: CollectionType): PackedOrder {
+  return hasScores(type) ? "score" : hasPositions(type) ? "name" : "insertion";
+}
+
+export function range(start: number, end: number): number[] {
+  const ranks: number[] = [];
+  for (let rank = start; rank < end; rank++) ranks.push(rank);
+  return ranks;
+}
+
+/** It stays empty, because the first member creates another form. */
+const ABSENT = new PackedMembers("");
+/** A pop copies the remaining members only above this, because they take room from its reply. */
+const TAKEN_SINGLY_MAX = 10_000;

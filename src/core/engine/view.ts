@@ -1,0 +1,460 @@
+/**
+ * The keys as one request sees them: its own writes, over those of the earlier requests in its
+ * batch, over the replica. Commands are synchronous functions over this view. Nothing that they
+ * write takes effect until the whole request has succeeded.
+ */
+
+import { type KvError, refusal } from "#base/errors.ts";
+import { madeProgress } from "#base/progress.ts";
+import { type TextBytes, utf8Length } from "#base/utf8.ts";
+import { checkWritable } from "../contracts/keys.ts";
+import type { Operation, RedisCall } from "../contracts/operations.ts";
+import type { ReadSource } from "../contracts/proposer.ts";
+import { type BodyBytes, valueBytesIn } from "../entries/body.ts";
+import {
+  CHUNK_BYTES,
+  CHUNKED_ABOVE,
+  type ChunkSource,
+  Chunks,
+  chunkKey,
+  joined,
+} from "../entries/chunks.ts";
+import { chunkSize } from "../entries/collections/member-chunks.ts";
+import type { CollectionMember } from "../entries/collections/member-entry.ts";
+import {
+  type Entry,
+  type Outline,
+  versionOf,
+  type WalkedEntry,
+  type Write,
+} from "../entries/entry.ts";
+import { isInternal } from "../entries/internal-keys.ts";
+import { contentsOf, piecesOf } from "../entries/json-string.ts";
+import { type Bytes, bytesOf, isCollection, type PresentValue, sliceOf } from "../entries/value.ts";
+import { ByKey } from "./by-key.ts";
+import type { MemberOrder } from "./collections/member-order.ts";
+import { PendingMembers } from "./collections/pending-members.ts";
+import { createDraft, type Draft } from "./draft.ts";
+import type { EventSink, RequestEvents } from "./key-events.ts";
+import { KeyListing } from "./key-listing.ts";
+import { Work } from "./work.ts";
+
+/** Shorter JSON texts, such as counters, count one byte per character, which saves a scan. */
+const MEASURED_ABOVE = 24;
+
+/** A key that exists. It has no client version yet if this batch wrote its value. */
+export interface Item extends Outline {
+  readonly value: string;
+}
+
+/** What the earlier requests of a batch have written. */
+export interface OpenBatch {
+  readonly writes: ByKey<Write> | undefined;
+  readonly pending: PendingMembers;
+  /** Whether the key is committed, and no request is waiting for it. */
+  isFree?(key: string): boolean;
+}
+
+/** For a view that only reads. */
+function noBatch(): OpenBatch {
+  return { writes: undefined, pending: new PendingMembers(0) };
+}
+
+export const NO_INTERPRETER: Interpreter = {
+  run() {
+    throw refusal("invalid_request", "This node does not run Redis commands.");
+  },
+};
+
+/** Runs the Redis commands of `call` operations. */
+export interface Interpreter {
+  readonly eventSink?: EventSink;
+  /** Throws a refusal to abort the whole transaction. */
+  run(call: RedisCall, view: View): Interpreted;
+  /** Whether a request that may be expensive may start. If not, `retry` is called once it may. */
+  admits?(operations: readonly Operation[], retry: () => void): boolean;
+  /** Whether one that has been queued since this time should be refused instead. */
+  isFlooded?(operations: readonly Operation[], sinceMs: number): boolean;
+  /** Reports how long such a request has taken. */
+  ran?(operations: readonly Operation[], spentMs: number): void;
+}
+
+export interface Interpreted {
+  /** The encoded reply, as a byte string. */
+  readonly reply: string;
+  /** See Result. */
+  readonly messages: readonly string[] | undefined;
+  /** Whether the reply is nil, which makes a blocking command wait. */
+  readonly isNil?: boolean;
+  /** With nil, the consumer group that has no new entries. */
+  readonly group?: string | undefined;
+}
+
+/** Beyond this many undeclared keys, only those that the request may have to wait for are kept. */
+const DISCOVERED_KEPT = 1_000;
+
+const ORIGINS = new WeakMap<ReadSource, number>();
+const ORIGIN_SLACK_MS = 10;
+
+export class View {
+  readonly interpreter: Interpreter;
+  readonly work: Work;
+  /** Undefined while keyspace notifications are off. */
+  readonly events: RequestEvents | undefined;
+  /** See Transaction. */
+  client: number | undefined;
+  /** Set for HTTP, where `inspect` serves a conditional read, and so keeps a key from eviction. */
+  inspectsAsUse = false;
+  readonly #source: ReadSource;
+  readonly #batch: OpenBatch;
+  readonly #earlier: ByKey<Write> | undefined;
+  readonly #writes = new ByKey<Write>();
+  /** Entries that were read from the replica, so that a large value is decoded only once. */
+  #read: ByKey<Entry> | undefined;
+  #drafts: Map<string, Draft> | undefined;
+  #listing: KeyListing | undefined;
+  #clockMs: number | undefined;
+  #discovered: Set<string> | undefined;
+  #hidden: ReadonlySet<string> | undefined;
+
+  constructor(
+    source: ReadSource,
+    interpreter = NO_INTERPRETER,
+    batch = noBatch(),
+    events?: RequestEvents,
+  ) {
+    this.#batch = batch;
+    this.#source = source;
+    this.work = new Work(source);
+    this.interpreter = interpreter;
+    this.events = events;
+    this.#earlier = batch.writes;
+  }
+
+  /** The last write to each key. */
+  get writes(): ByKey<Write> {
+    return this.#writes;
+  }
+
+  get featureLevel(): number {
+    return this.#source.featureLevel ?? 0;
+  }
+
+  /** Undefined in a group. */
+  get partition(): number | undefined {
+    return this.#source.partition;
+  }
+
+  /** The group clock, which stands still during a request. */
+  get clockMs(): number {
+    this.#clockMs ??= this.#source.clockMs();
+    return this.#clockMs;
+  }
+
+  /** This node's wall clock in whole ms, which stream IDs and deliveries record. */
+  get timeOfDayMs(): number {
+    return Math.floor(this.#source.timeOfDayMs());
+  }
+
+  /**
+   * The Unix time at which the group clock read 0. Both clocks are rounded, so it ignores small
+   * changes. Otherwise a time that a client has set would come back different.
+   */
+  get clockOriginMs(): number {
+    const source = this.#source;
+    const [known, now] = [ORIGINS.get(source), Math.round(source.timeOfDayMs() - source.clockMs())];
+    if (known !== undefined && Math.abs(now - known) <= ORIGIN_SLACK_MS) return known;
+    ORIGINS.set(source, now);
+    return now;
+  }
+
+  /** Returns undefined if the key does not exist or has expired. */
+  get(key: string): Item | undefined {
+    const item = this.live(this.written(key) ?? this.#committed(key));
+    return item?.type === "chunks" ? joined(item, this.chunks) : item;
+  }
+
+  has(key: string): boolean {
+    return this.live(this.outline(key)) !== undefined;
+  }
+
+  /** The keys that its scripts used without declaring them. They may be uncommitted. */
+  get discovered(): ReadonlySet<string> | undefined {
+    return this.#discovered;
+  }
+
+  /** Must be called before a key is used that the request did not declare. */
+  discover(key: string): void {
+    this.#discovered ??= new Set();
+    if (this.#discovered.size < DISCOVERED_KEPT || !this.#batch.isFree?.(key)) {
+      this.#discovered.add(key);
+    }
+  }
+
+  /** Called for each key that a script's read command uses. */
+  track(key: string): void {
+    if (this.client !== undefined) this.#source.observer?.read(key, this.client);
+  }
+
+  /** Makes the collections under these keys appear not to exist. */
+  hide(keys: readonly string[]): void {
+    this.#hidden = new Set(keys);
+  }
+
+  hides(key: string): boolean {
+    return this.#hidden?.has(key) === true;
+  }
+
+  get listing(): KeyListing {
+    if (this.#listing !== undefined) return this.#listing;
+    const writes = this.#writes.items.concat(this.#earlier?.items ?? []);
+    this.#listing = new KeyListing(this, this.#source, writes);
+    return this.#listing;
+  }
+
+  /** Like `has`, for a key from `listing`. */
+  hasListed(key: string): boolean {
+    this.listing.reveal(key);
+    return this.has(key);
+  }
+
+  /**
+   * What is stored for the key, even if that is a tombstone or has expired. A value other than
+   * metadata may be empty, because decoding thousands of large ones would block the node.
+   * Eviction spares the keys that were used.
+   */
+  outline(key: string, isUse = true): Outline | undefined {
+    if (this.hides(key)) return undefined;
+    return this.written(key) ?? this.#asRead(this.#source.replica.outline(key), isUse);
+  }
+
+  /** The bytes of an outlined string as Redis shows them. A large one is not copied. */
+  bytesOf(item: Item): Bytes {
+    const chunks = item.type === "chunks" ? new Chunks(item.value, this.chunks) : undefined;
+    if (chunks === undefined && item.valueBytes === undefined) return bytesOf(item);
+    const stored = chunks ? this.#bytesIn(chunks) : this.storedBytes(item.key);
+    if ((chunks ?? item).type !== undefined || sliceOf(stored, 0, 1) !== '"') return stored;
+    if (stored.length <= CHUNKED_ABOVE) return bytesOf(this.get(item.key) ?? {});
+    // The chunks of JSON never change, so the first one stands for all.
+    const key = chunks === undefined ? item.key : chunkKey(chunks.id, 0);
+    const divide = () => piecesOf(sliceOf(stored, 0, stored.length));
+    return contentsOf(stored, this.#source.replica.piecesOf(key, divide));
+  }
+
+  /** Reading a part of an undivided string must not copy its chunk. */
+  #bytesIn(chunks: Chunks): Bytes {
+    if (chunks.chunkBytes === CHUNK_BYTES) return chunks;
+    const key = chunkKey(chunks.id, 0);
+    const { value = "", valueBytes } = this.outlineMember(key) ?? {};
+    return valueBytes === undefined ? value.padEnd(chunks.length, "\0") : this.storedBytes(key);
+  }
+
+  /** The value that the replica has for this key, which must exist. */
+  storedBytes(key: string): TextBytes {
+    return valueBytesIn(this.#source.replica.peek(key) as BodyBytes);
+  }
+
+  /** Like `bytesOf`. Returns undefined if the key is absent, and throws for a collection. */
+  string(key: string): Bytes | undefined {
+    const drafted = this.#drafts?.get(key)?.bytes();
+    if (drafted !== undefined) return drafted;
+    const item = this.live(this.outline(key));
+    if (isCollection(item?.type)) throw wrongType(key);
+    this.work.checkTouched();
+    return item && this.bytesOf(item);
+  }
+
+  /**
+   * Writes a string, padded with zeros to at least this length, and keeps its TTL. The caller may
+   * change the returned bytes until the key is used again.
+   */
+  edit(key: string, least = 0): TextBytes {
+    this.work.stored();
+    const earlier = this.#drafts?.get(key);
+    const drafted = earlier?.bytes(least);
+    if (drafted !== undefined) {
+      // If this command has made the draft, the key is noted with what it held before.
+      this.events?.changed.getOrInsert(key, earlier?.write);
+      return drafted;
+    }
+    const old = this.string(key) ?? "";
+    const length = Math.max(least, old.length);
+    this.work.touched(length);
+    this.work.checkTouched();
+    const { expiresAtMs } = earlier?.write ?? this.live(this.outline(key)) ?? {};
+    const draft = createDraft(key, old, length, expiresAtMs);
+    this.work.wrote("keys", this.#write(draft.write), key.length + length);
+    this.#drafts ??= new Map();
+    this.#drafts.set(key, draft);
+    return draft.bytes() as TextBytes;
+  }
+
+  /** Returns undefined for a tombstone or a key that has expired. */
+  live(stored: Write | undefined): Item | undefined {
+    if (stored?.value === undefined) return undefined;
+    const { expiresAtMs } = stored;
+    return expiresAtMs !== undefined && expiresAtMs <= this.clockMs ? undefined : (stored as Item);
+  }
+
+  /** Whether a field's TTL has run out. Throws while that depends on an uncounted downtime. */
+  hasExpired({ expiresAtMs }: Pick<CollectionMember, "expiresAtMs">): boolean {
+    if (expiresAtMs === undefined) return false;
+    this.#source.downtime.checkExpiry(expiresAtMs);
+    return expiresAtMs <= this.clockMs;
+  }
+
+  /** Sets the key's value. It gets the batch's version. */
+  put(key: string, { value, type }: PresentValue, expiresAtMs?: number): Item {
+    const item = { key, value, type, expiresAtMs, clientVersion: undefined };
+    this.work.wrote("keys", this.#write(item), key.length + value.length);
+    this.touch(item);
+    this.work.stored();
+    return item;
+  }
+
+  /** Counts a value that was read or written. */
+  touch({ value, type }: PresentValue): void {
+    const isMeasured = type === undefined && value.length > MEASURED_ABOVE;
+    this.work.touched(isMeasured ? utf8Length(value) : value.length);
+  }
+
+  delete(key: string): void {
+    this.work.wrote("keys", this.#write({ key, value: undefined }), key.length);
+  }
+
+  /**
+   * Deletes the client keys with this prefix. It overwrites uncommitted entries instead of waiting
+   * for them, which would never end while other clients keep creating keys. `found` gets the keys
+   * that existed.
+   */
+  deleteAll(prefix: string, found?: (key: string) => void): void {
+    this.#source.observer?.flushes(prefix);
+    for (const key of this.listing.from(prefix)) {
+      if (found !== undefined && this.has(key)) found(key);
+      this.delete(key);
+    }
+  }
+
+  // The following methods are for the classes in types/.
+
+  get pending(): PendingMembers {
+    return this.#batch.pending;
+  }
+
+  orderOf(prefix: string): MemberOrder {
+    return this.#batch.pending.orderOf(prefix, this.#source.replica.collections);
+  }
+
+  getMember(key: string): Write | undefined {
+    return this.written(key) ?? this.#source.replica.get(key);
+  }
+
+  get chunks(): ChunkSource {
+    return { get: (key) => this.written(key) ?? this.#source.replica.get(key) };
+  }
+
+  /** A chunk counts once, however often a request changes it, as the string of `edit` does. */
+  putChunk(key: string, value: string): void {
+    const isNew = this.#write({ key, value, type: "bytes" });
+    if (isNew) this.work.writtenBytes += Math.max(CHUNK_BYTES, value.length);
+    this.work.stored();
+    madeProgress();
+  }
+
+  outlineMember(key: string): Outline | undefined {
+    return this.written(key) ?? this.#source.replica.outline(key);
+  }
+
+  /** Stores or deletes a member's entry. */
+  putMember(key: string, value: string | undefined, expiresAtMs?: number): void {
+    const write: Write = value === undefined ? { key, value } : { key, value, type: "bytes" };
+    const isNew = this.#write(expiresAtMs === undefined ? write : { ...write, expiresAtMs });
+    this.work.wrote("members", isNew, key.length + (value?.length ?? 0));
+    if (isNew) this.work.membersInChunks += chunkSize(key);
+    if (value !== undefined) this.work.stored();
+  }
+
+  /** Counts the change of a member that has no entry of its own. */
+  countPacked(id: string, name: string, value: string | undefined): void {
+    this.work.readMember(id, name);
+    this.work.writtenBytes += name.length + (value?.length ?? 0);
+    if (value === undefined) this.work.removedPacked();
+    else this.work.stored();
+  }
+
+  /** Unlike `put`, it counts only once, because it is repeated for each member or TTL. */
+  putMetadata(item: Item): void {
+    if (this.#write(item)) this.work.wrote("keys", true, item.key.length + item.value.length);
+  }
+
+  /** Counts a lookup in the collection with this ID. */
+  countRead(id: string, member: CollectionMember | undefined): void {
+    this.work.readMember(id, member?.name);
+    if (member !== undefined) this.work.touched(member.name.length + member.value.length);
+    this.work.checkTouched();
+  }
+
+  /** Runs a command of a script, which keeps what it needs in Lua's own memory. */
+  forScript<Result>(command: () => Result, bytesMax: number): Result {
+    this.#read = undefined;
+    return this.work.unheld(command, bytesMax);
+  }
+
+  /** The expiry time for this TTL; undefined for none. With a TTL of 0, it has passed. */
+  expiryOf(ttlMs: number | null | undefined): number | undefined {
+    if (ttlMs === 0) return Math.floor(this.clockMs);
+    return typeof ttlMs === "number" ? Math.ceil(this.clockMs + ttlMs) : undefined;
+  }
+
+  /** What this request or an earlier one of its batch has written. */
+  written(key: string): Write | undefined {
+    return this.#writes.get(key) ?? this.#earlier?.get(key);
+  }
+
+  #write(write: Write): boolean {
+    checkWritable(write.key);
+    this.#drafts?.delete(write.key);
+    if (this.events !== undefined) this.#noteChange(write.key, this.events);
+    this.#listing?.changed(write.key);
+    return this.#writes.set(write);
+  }
+
+  #noteChange(key: string, events: RequestEvents): void {
+    if (isInternal(key) || events.changed.has(key)) return;
+    const stored = this.written(key) ?? this.#source.replica.outline(key);
+    const before = this.live(stored);
+    events.changed.set(key, before);
+    // No sweep will find an expired key that is overwritten first.
+    if (before === undefined && stored?.value !== undefined) events.add("x expired", key);
+  }
+
+  #committed(key: string): Write | undefined {
+    const known = this.#read?.get(key);
+    if (known !== undefined) return known;
+    const read = this.#asRead(this.#source.replica.get(key));
+    if (read === undefined) return undefined;
+    this.#read ??= new ByKey();
+    this.#read.set(read);
+    return read;
+  }
+
+  #asRead(entry: WalkedEntry | undefined, isUse = true): WalkedEntry | undefined {
+    if (entry === undefined || isHidden(entry, this.#source)) return undefined;
+    const { key, value, type, valueBytes, expiresAtMs, epoch, sequence } = entry;
+    if (expiresAtMs !== undefined) this.#source.downtime.checkExpiry(expiresAtMs);
+    this.work.foundKey(key);
+    if (isUse) this.#source.replica.usage?.read(key);
+    const clientVersion = versionOf(entry);
+    return { key, value, type, valueBytes, expiresAtMs, clientVersion, epoch, sequence };
+  }
+}
+
+/** An entry that was injected into one replica of a partition is not part of the cluster's data. */
+export function isHidden({ epoch }: Entry, { partition }: ReadSource): boolean {
+  return partition !== undefined && epoch === 0;
+}
+
+export function wrongType(key: string): KvError {
+  const message = "The key holds another type of value; delete it first, or use another key.";
+  return refusal("wrong_type", message, { key });
+}

@@ -1,0 +1,315 @@
+/**
+ * Counts what one request reads and writes, and refuses it at the limits. A request is atomic, so
+ * its node does nothing else meanwhile, and holds all of its writes in memory and in one frame.
+ */
+
+import { roundBytes } from "#base/bytes.ts";
+import { type KvError, refusal } from "#base/errors.ts";
+import { madeProgress, STEP_BYTES } from "#base/progress.ts";
+import { utf8Length } from "#base/utf8.ts";
+import type { ReadSource } from "../contracts/proposer.ts";
+import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../contracts/transaction.ts";
+import { bodyLength } from "../entries/body.ts";
+import type { Write } from "../entries/entry.ts";
+import { SeenSet } from "./seen-set.ts";
+
+export const MEMBERS_READ_MAX = 5_000_000;
+
+/** Below feature level 2 the `old` limits apply, because a longer request causes an election. */
+const LIMITS = {
+  reads: {
+    max: MEMBERS_READ_MAX,
+    old: 250_000,
+    does: "reads",
+    of: "members",
+    advice: "read ranges, or use HSCAN, SSCAN or ZSCAN",
+  },
+  members: { max: 1_000_000, old: 50_000, does: "writes", of: "members", advice: "split it" },
+  keys: { max: 1_000_000, old: 100_000, does: "writes", of: "keys", advice: "split it" },
+  passes: { max: 200_000_000, old: 250_000, does: "examines", of: "members", advice: "split it" },
+  scans: { max: 2 ** 31, old: 2 ** 27, does: "examines", of: "bytes", advice: "split it" },
+} as const;
+
+/** Leaves room in a frame for the other requests of the batch. */
+const WRITTEN_BYTES_MAX = 88 * 1024 ** 2;
+/** What an entry takes in a frame besides its key and body. */
+const FRAMING_BYTES = 24;
+/** The memory of a member that a command holds, and of an entry until it is sent and stored. */
+const MEMORY = { perRead: 160, perMember: 1_024, perKey: 640, perWrittenByte: 3 };
+/** What a lookup counts toward the members that are examined. Each member of a chunk counts 1. */
+export const LOOKUP_COST = 4;
+/** About the size of a member's key. */
+const MEMBER_KEY_BYTES = 48;
+/** Memory is checked after this many steps. */
+const STEPS = 256;
+/** Limits the digits that one request adds. `1e4000` is short to send but long to add. */
+const DECIMAL_DIGITS_MAX = 1_000_000;
+
+/** What the scripts of a request have found and earned; see redis/interpreter/allowance.ts. */
+export class ScriptTally {
+  /** The distinct keys and members, after the first few steps. Arguments count as members. */
+  keys = 0;
+  members = 0;
+  /** What the distinct searches have examined: all of them, and the longest. */
+  examined = 0;
+  longestSearch = 0;
+  /** How long they have run, beyond the time that they were granted. */
+  spentMs = 0;
+  earnedMs = 0;
+  grantedMs = 0;
+}
+
+export class Work {
+  /** The size of the keys and values that were written, however often they were replaced. */
+  writtenBytes = 0;
+  /** The members of the distinct chunks that were written. */
+  membersInChunks = 0;
+  membersRead = 0;
+  /** How many of those the current command may still hold. */
+  membersHeld = 0;
+  /** Those that were only passed over. They take time, but no memory. */
+  membersExamined = 0;
+  readonly #source: ReadSource;
+  #membersWritten = 0;
+  #keysWritten = 0;
+  #membersChanged = 0;
+  #scannedBytes = 0;
+  #touchedBytes = 0;
+  #touchedBytesMax = BATCH_TOUCHED_BYTES_MAX;
+  #digits = 0;
+  /** Set while a command or script runs that has started with a removal. */
+  #isRemoving = false;
+  #addsFirst = false;
+  #hasRemovedPacked = false;
+  #steps = 0;
+  #scripts: ScriptTally | undefined;
+  #seen: SeenSet | undefined;
+
+  constructor(source: ReadSource) {
+    this.#source = source;
+  }
+
+  get mayBeLong(): boolean {
+    return (this.#source.featureLevel ?? 2) >= 2;
+  }
+
+  /** Distinct keys and members are counted from the first call on. */
+  scriptTally(): ScriptTally {
+    this.#scripts ??= new ScriptTally();
+    return this.#scripts;
+  }
+
+  /** The bytes of the values that were read or written, which bound the size of the reply. */
+  get touchedBytes(): number {
+    return this.#touchedBytes;
+  }
+
+  touched(bytes: number): void {
+    this.#touchedBytes += bytes;
+  }
+
+  limitTouched(bytesMax: number): void {
+    this.#touchedBytesMax = bytesMax;
+  }
+
+  /** Throws `too_large` if the request has read and written too much. */
+  checkTouched(): void {
+    const bytesMax = this.#touchedBytesMax;
+    if (this.#touchedBytes > bytesMax) throw touchesTooMuch(bytesMax, this.#touchedBytes);
+  }
+
+  /** Runs a read whose values are no part of the reply, so that it has a limit of its own. */
+  unheld<Result>(read: () => Result, bytesMax = this.#touchedBytesMax): Result {
+    const touchedBytes = this.#touchedBytes;
+    const outerMax = this.#touchedBytesMax;
+    const { membersHeld } = this;
+    this.#touchedBytes = 0;
+    this.#touchedBytesMax = bytesMax;
+    try {
+      return read();
+    } finally {
+      this.#touchedBytes = touchedBytes;
+      this.#touchedBytesMax = outerMax;
+      this.membersHeld = membersHeld;
+    }
+  }
+
+  /** What the current command or script stores from now on may use the overdraft (MemoryGuard). */
+  startRemoval(): void {
+    this.#isRemoving = true;
+  }
+
+  endCommand(): void {
+    this.#isRemoving = false;
+    this.membersHeld = 0;
+  }
+
+  stored(): void {
+    this.#addsFirst ||= !this.#isRemoving;
+  }
+
+  /** Counts a removal that leaves no tombstone among the writes. */
+  removedPacked(): void {
+    this.#hasRemovedPacked = true;
+  }
+
+  get removals() {
+    return { addsFirst: this.#addsFirst, hasRemovedPacked: this.#hasRemovedPacked };
+  }
+
+  addedDigits(count: number): void {
+    this.#digits += count;
+    if (this.#digits <= DECIMAL_DIGITS_MAX) return;
+    const size = `${this.#digits} digits, and the limit is ${DECIMAL_DIGITS_MAX}`;
+    throw refusal("too_large", `These numbers have at least ${size}; add fewer at once.`);
+  }
+
+  /** Throws `too_large` unless this many further members may be read and held. */
+  expectReads(count: number): void {
+    this.#check("reads", this.membersRead + count);
+    if (count > STEPS) this.checkMemory(count);
+  }
+
+  /** Counts the lookup of a member. If it exists, `name` is its name or its rank. */
+  readMember(id: string, name: string | number | undefined): void {
+    this.#check("reads", ++this.membersRead);
+    if (this.#step() && name !== undefined) this.#see("members", id, name);
+  }
+
+  /** Counts members that a search has passed over. `cost` is higher if they took longer. */
+  examined(count: number, cost = count): void {
+    this.membersExamined += this.mayBeLong ? cost : count;
+    this.#check("passes", this.membersExamined);
+    madeProgress(Math.ceil(cost / 64));
+  }
+
+  /** Ends a search that began at this `membersExamined`. Repeating it earns a script nothing. */
+  searched(search: string, examinedBefore: number): void {
+    const tally = this.#scripts;
+    if (tally === undefined || this.membersExamined <= 8 * STEPS) return;
+    this.#seen ??= SeenSet.take();
+    if (!this.#seen.add("?", search)) return;
+    const examined = this.membersExamined - examinedBefore;
+    tally.examined += examined;
+    tally.longestSearch = Math.max(tally.longestSearch, examined);
+  }
+
+  /**
+   * Runs a search whose lookups count as examined. Only the results count as read, and only if the
+   * reply has them, which `bytesOf` then measures.
+   */
+  passing<Found>(args: readonly string[], find: () => Found[], bytesOf?: (one: Found) => number) {
+    const { membersRead, membersExamined } = this;
+    const found = this.unheld(find);
+    const kept = bytesOf === undefined ? 0 : found.length;
+    const passed = Math.max(0, this.membersRead - membersRead - kept);
+    this.membersRead -= passed;
+    this.membersHeld += kept;
+    this.examined(passed, LOOKUP_COST * passed);
+    this.searched(args.join(" "), membersExamined);
+    if (bytesOf !== undefined) for (const one of found) this.touched(bytesOf(one));
+    this.checkTouched();
+    return found;
+  }
+
+  /** Counts bytes of a string that take time to examine, but no memory. */
+  scanned(bytes: number): void {
+    this.#scannedBytes += bytes;
+    this.#check("scans", this.#scannedBytes);
+    madeProgress(Math.ceil(bytes / STEP_BYTES));
+  }
+
+  foundKey(key: string): void {
+    if (this.#step()) this.#see("keys", "", key);
+  }
+
+  /** `isNew` is false if the request has written that entry before. */
+  wrote(what: "members" | "keys", isNew: boolean, bytes: number): void {
+    this.writtenBytes += bytes;
+    if (isNew) this.#check(what, what === "keys" ? ++this.#keysWritten : ++this.#membersWritten);
+    if (what === "members") this.#membersChanged += 1;
+    this.#step();
+  }
+
+  /** How many more entries of members may be removed within this share of the limits. */
+  removalsLeft(share = 1): number {
+    const max = LIMITS.members[this.mayBeLong ? "max" : "old"];
+    const freeBytes = share * (this.#source.workBytesMax ?? Infinity) - this.#memoryBytes(0);
+    const inMemory = freeBytes / (MEMORY.perMember + MEMORY.perWrittenByte * MEMBER_KEY_BYTES);
+    return Math.floor(Math.min(share * max - this.#membersWritten, inMemory));
+  }
+
+  /** Whether this many members may be read and written again, with room to spare. */
+  canCopy(count: number, bytes: number): boolean {
+    const isReadable = 2 * (this.#touchedBytes + bytes) <= this.#touchedBytesMax;
+    const writes = count + (MEMORY.perWrittenByte * bytes) / MEMORY.perMember;
+    return isReadable && writes <= this.removalsLeft(1 / 2);
+  }
+
+  #memoryBytes(furtherReads: number): number {
+    return (
+      MEMORY.perRead * (this.membersHeld + furtherReads) +
+      MEMORY.perMember * this.#membersChanged +
+      MEMORY.perKey * this.#keysWritten +
+      MEMORY.perWrittenByte * this.writtenBytes
+    );
+  }
+
+  checkMemory(furtherReads = 0): void {
+    const bytes = this.#memoryBytes(furtherReads);
+    const bytesMax = this.#source.workBytesMax ?? Number.POSITIVE_INFINITY;
+    if (bytes <= bytesMax) return;
+    throw refusal(
+      "too_large",
+      `The request needs at least ${bytes} bytes of memory, but MAX_MEMORY leaves ` +
+        `${roundBytes(bytesMax)} for it, so nothing was changed; split it, or raise MAX_MEMORY.`,
+    );
+  }
+
+  /** Throws `too_large` unless the request's writes fit in a frame. */
+  checkFrame(writes: readonly Write[]): void {
+    // A UTF-16 unit takes at most three bytes, and no header is as long as three framings.
+    if (3 * (this.writtenBytes + FRAMING_BYTES * writes.length) <= WRITTEN_BYTES_MAX) return;
+    let bytes = 0;
+    for (const write of writes) {
+      bytes += FRAMING_BYTES + utf8Length(write.key) + bodyLength(write);
+      madeProgress();
+    }
+    if (bytes <= WRITTEN_BYTES_MAX) return;
+    throw refusal(
+      "too_large",
+      `The request writes ${bytes} bytes, but the limit is ${roundBytes(WRITTEN_BYTES_MAX)}, so ` +
+        "nothing was changed; split it.",
+    );
+  }
+
+  #check(what: keyof typeof LIMITS, count: number): void {
+    if (count <= LIMITS.members.old) return;
+    const { max, old } = LIMITS[what];
+    if (count > max) throw tooMany(what, count);
+    if (count > old && !this.mayBeLong) throw tooMany(what, count, true);
+  }
+
+  /** Returns whether to count distinct keys and members. Short scripts never pay for that. */
+  #step(): boolean {
+    madeProgress();
+    if (++this.#steps % STEPS === 0) this.checkMemory();
+    return this.#steps > 8 * STEPS && this.#scripts !== undefined;
+  }
+
+  #see(what: "members" | "keys", id: string, name: string | number): void {
+    this.#seen ??= SeenSet.take();
+    if (this.#seen.add(id, name)) this.scriptTally()[what] += 1;
+  }
+}
+
+export function tooMany(what: keyof typeof LIMITS, count: number, isOld = false): KvError {
+  const { max, old, does, of, advice } = LIMITS[what];
+  const [actual, limit] = [count, isOld ? old : max].map((it) => it.toLocaleString("en-US"));
+  const until = isOld ? " until all nodes are upgraded" : "";
+  return refusal(
+    isOld ? "upgrade_first" : "too_large",
+    `The request ${does} at least ${actual} ${of}, but the limit is ${limit}${until}, so nothing ` +
+      `was changed; ${advice}.`,
+  );
+}

@@ -1,0 +1,61 @@
+/** Builds the indexes that a load of many entries has deferred; see DESIGN.md. */
+
+import { invariant } from "#base/invariant.ts";
+import type { Entry } from "./entry.ts";
+import { ENTRY_BYTES, type IndexedStore } from "./indexed-store.ts";
+import { sizeOf, unpacked } from "./packed-entry.ts";
+import { type BulkIndex, buildInBulk } from "./store/bulk-sort.ts";
+
+const HELD_AT_ONCE = 128;
+
+export class BulkLoad {
+  /** The entries that arrive while the records are sorted. */
+  #held: Entry[] | undefined;
+  #heldBytes = 0;
+
+  get heldBytes(): number {
+    return this.#heldBytes;
+  }
+
+  /** Keeps the entry for later if the records must not change now, and returns whether it did. */
+  holds(entry: Entry): boolean {
+    if (this.#held === undefined) return false;
+    this.#held.push(unpacked(entry));
+    this.#heldBytes += ENTRY_BYTES + sizeOf(entry);
+    return true;
+  }
+
+  *indexing(data: IndexedStore, apply: (held: Entry) => void): Generator<undefined> {
+    const { store, collections } = data;
+    invariant(store.highest === store.size, "no key is forgotten during a load");
+    const held: Entry[] = [];
+    this.#held = held;
+    const other = store.loadOrder === "key" ? deferredVersions(data) : store.resetIndex();
+    for (const index of [other, collections.deferredIndex()]) {
+      yield* buildInBulk(index, store.size);
+      yield;
+    }
+    store.loadOrder = undefined;
+    this.#held = undefined;
+    for (const [at, entry] of held.entries()) {
+      apply(entry);
+      if ((at + 1) % HELD_AT_ONCE === 0) yield;
+    }
+    this.#heldBytes = 0;
+  }
+}
+
+function deferredVersions({ store, records, byVersion }: IndexedStore): BulkIndex {
+  // Reading the records again in sequence order would cost two cache misses each.
+  const sequences = new Float64Array(store.size + 1);
+  return {
+    includes: (number) => records.epoch(number) > 0,
+    wordOf(number, depth) {
+      if (depth > 0) return number;
+      const sequence = records.sequence(number);
+      sequences[number] = sequence;
+      return sequence + 1;
+    },
+    append: (number) => byVersion.add(sequences[number] || records.sequence(number), number),
+  };
+}

@@ -1,0 +1,151 @@
+/**
+ * A member of a collection as an entry. Names and values are byte strings. Such a string is also a
+ * valid key, in which each byte above 127 takes two bytes of UTF-8.
+ *
+ * | type | name | value | the key after the collection's prefix | ordered by |
+ * |---|---|---|---|---|
+ * | hash | field | its value | slot, name | key |
+ * | set | member | empty | slot, name | key |
+ * | zset | member | score, 8 sortable bytes | slot, name | score, then name |
+ * | list | position | element | name | key |
+ * | stream | ID | fields | name | key |
+ *
+ * The *slot* is a hash of the name. It serves as the cursor of a scan, which is thus valid at every
+ * node. A *long* name is cut off in the key and followed by its digest. Its rest is in the value.
+ */
+
+import { DESCRIPTORS, type Descriptor } from "#base/collection-types.ts";
+import { sha256Text } from "#base/hash.ts";
+import { INTERNAL_PREFIX } from "../internal-keys.ts";
+import { GROUP_MARK } from "./group-records.ts";
+import { ID_LENGTH, toDigits } from "./metadata.ts";
+
+export interface CollectionMember {
+  readonly name: string;
+  readonly value: string;
+  /** For a field with a TTL, by the group clock. In a large hash, it is that of its entry. */
+  readonly expiresAtMs?: number | undefined;
+}
+
+/** Adds the expiry time, if there is one. */
+export function expiring(member: MemberOutline, expiresAtMs: number | undefined): MemberOutline {
+  return expiresAtMs === undefined ? member : { ...member, expiresAtMs };
+}
+
+export type End = "first" | "last";
+
+export interface MemberOutline extends CollectionMember {
+  /** The size of the value, if a read has left it out. */
+  readonly valueBytes?: number | undefined;
+}
+
+export const KIND_AT = INTERNAL_PREFIX.length;
+/** The code at KIND_AT for a sorted set. It is the highest of the kinds. */
+export const SCORED_KIND = DESCRIPTORS.zset.code.charCodeAt(0);
+export const PREFIX_LENGTH = KIND_AT + ID_LENGTH;
+export const SLOT_LENGTH = 5;
+/** Slots are below this number. */
+export const SLOTS = 2 ** 30;
+/** How much of a name its key holds. */
+export const INLINE_LENGTH = 128;
+export const SCORE_LENGTH = 8;
+export const DIGEST_LENGTH = 27;
+const NAME_AT = PREFIX_LENGTH + SLOT_LENGTH;
+
+const BY_KIND: Descriptor[] = [];
+for (const each of Object.values(DESCRIPTORS)) BY_KIND[each.code.charCodeAt(0)] = each;
+
+/** The start of the keys of this collection's members. */
+export function prefixOf(id: string): string {
+  return INTERNAL_PREFIX + id;
+}
+
+/** The other internal keys continue in lowercase. */
+export function isMemberKind(code: number): boolean {
+  return code >= 0x41 && code <= 0x5a;
+}
+
+export function isMemberKey(key: string): boolean {
+  return (
+    key.charCodeAt(0) === 0 &&
+    key.length >= PREFIX_LENGTH &&
+    isMemberKind(key.charCodeAt(KIND_AT)) &&
+    key.startsWith(INTERNAL_PREFIX)
+  );
+}
+
+export function idOfMember(key: string): string {
+  return key.slice(KIND_AT, PREFIX_LENGTH);
+}
+
+export function memberKey(prefix: string, name: string): string {
+  if (isPositional(prefix)) return prefix + name;
+  return prefix + toDigits(slotOf(prefix, name), SLOT_LENGTH) + shortName(name);
+}
+
+/** A name as its key holds it. It identifies a member that has only a tombstone. */
+export function shortName(name: string): string {
+  if (name.length <= INLINE_LENGTH) return name;
+  return name.slice(0, INLINE_LENGTH) + sha256Text(name).slice(0, DIGEST_LENGTH);
+}
+
+export function shortNameIn(key: string): string {
+  return key.slice(isPositional(key) ? PREFIX_LENGTH : NAME_AT);
+}
+
+export function storedValue(prefix: string, { name, value }: CollectionMember): string {
+  if (name.length <= INLINE_LENGTH || isPositional(prefix)) return value;
+  const rest = name.slice(INLINE_LENGTH);
+  return hasValueLength(prefix) ? `${value.length}:${value}${rest}` : value + rest;
+}
+
+export function memberOf(key: string, stored: string): CollectionMember {
+  if (isPositional(key)) return { name: key.slice(PREFIX_LENGTH), value: stored };
+  if (key.length <= NAME_AT + INLINE_LENGTH) return { name: key.slice(NAME_AT), value: stored };
+  const start = hasValueLength(key) ? stored.indexOf(":") + 1 : 0;
+  const length = start > 0 ? Number(stored.slice(0, start - 1)) : isScored(key) ? SCORE_LENGTH : 0;
+  const name = key.slice(NAME_AT, NAME_AT + INLINE_LENGTH) + stored.slice(start + length);
+  return { name, value: stored.slice(start, start + length) };
+}
+
+/** Whether the key alone gives the member's name and its place in the order. */
+export function isNamedByKey(key: string): boolean {
+  return !isScored(key) && key.length <= NAME_AT + INLINE_LENGTH;
+}
+
+export function valueLengthOf({ value, valueBytes = 0 }: MemberOutline): number {
+  return value.length + valueBytes;
+}
+
+/** A string that sorts like the member among those of all collections. */
+export function sortKeyOf(key: string, { name, value }: CollectionMember): string {
+  return isScored(key) ? key.slice(0, PREFIX_LENGTH) + value + name : key;
+}
+
+export function isScored(key: string): boolean {
+  return key.charCodeAt(KIND_AT) === SCORED_KIND;
+}
+
+export function isGroupRecord(key: string): boolean {
+  return key[PREFIX_LENGTH] === GROUP_MARK && key[KIND_AT] === DESCRIPTORS.stream.code;
+}
+
+function isPositional(key: string): boolean {
+  const form = BY_KIND[key.charCodeAt(KIND_AT)]?.name.form;
+  return form === "position" || form === "id";
+}
+
+/** A value whose length varies must state it before the rest of a long name. */
+function hasValueLength(key: string): boolean {
+  return BY_KIND[key.charCodeAt(KIND_AT)]?.value !== undefined && !isScored(key);
+}
+
+/** FNV-1a (Fowler, Noll, Vo; public domain) of the ID and the name. It must never change. */
+function slotOf(prefix: string, name: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = KIND_AT; at < PREFIX_LENGTH; at++) {
+    hash = Math.imul(hash ^ prefix.charCodeAt(at), 0x01000193);
+  }
+  for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193);
+  return Math.imul(hash ^ (hash >>> 15), 0x85ebca6b) >>> 2;
+}

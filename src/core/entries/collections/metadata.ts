@@ -1,0 +1,153 @@
+/**
+ * The value of a collection's own key. It holds the members of a small collection
+ * (packed-members.ts), and names those of any other, which are separate entries (member-entry.ts).
+ * Every command that changes a member writes it again.
+ */
+import { COLLECTION_TYPES, type CollectionType, DESCRIPTORS } from "#base/collection-types.ts";
+
+const SEQUENCE_DIGITS = 8;
+const INDEX_DIGITS = 3;
+export const ID_LENGTH = 1 + SEQUENCE_DIGITS + INDEX_DIGITS;
+
+/** What a member takes in memory besides its name and value: its record, key and indexes. */
+export const MEMBER_BYTES = 96;
+
+/** The first character of the ID of a string in chunks, which sorts before those of all types. */
+export const CHUNKS_CODE = "A";
+
+/** Follows the ID if the members are packed. That needs feature level 2. */
+export const PACKED_MARK = "+".charCodeAt(0);
+
+/** Follows the ID of a list or stream that may have chunks. That needs feature level 3. */
+const ENDS_MARK = "*".charCodeAt(0);
+
+/**
+ * Marks a hash whose fields may have a TTL, which needs feature level 4. In a packed hash, it comes
+ * after PACKED_MARK, with the earliest expiry time. In a large one, it is the `extra`.
+ */
+export const TTL_MARK = "!";
+/** The digits of an expiry time. */
+export const TIME_DIGITS = 9;
+
+/** The first and the last chunk of a list or stream, and the number of entries between them. */
+export interface Ends {
+  readonly entries: number;
+  readonly head: string;
+  readonly headSize: number;
+  readonly tail: string;
+  readonly tailSize: number;
+}
+
+export interface Metadata {
+  readonly id: string;
+  readonly size: number;
+  /** The bytes of their names and values. */
+  readonly bytes: number;
+  /** The packed members, or whatever else the type keeps, such as a stream's last ID. */
+  readonly extra: string;
+  readonly isPacked?: boolean;
+  readonly ends?: Ends | undefined;
+  /** When the first field of a packed hash expires, if any has a TTL. */
+  readonly earliestMs?: number | undefined;
+}
+
+/**
+ * The ID of the collection that a batch creates as its `index`th. A sequence number is used again
+ * only if nothing is left of its batch, so no stored member ever belongs to an earlier collection.
+ *
+ * The digits use half of ASCII. Each bit of an index that is too large for its three digits moves
+ * one digit of the ID to the other half, so a batch has 2²⁹ IDs of the same length.
+ */
+export function collectionId(
+  type: CollectionType | "chunks",
+  sequence: number,
+  index: number,
+): string {
+  const code = type === "chunks" ? CHUNKS_CODE : DESCRIPTORS[type].code;
+  const digits = toDigits(sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS);
+  const excess = Math.floor(index / BASE ** INDEX_DIGITS);
+  if (excess === 0) return code + digits;
+  const moved = Array.from(digits, (digit, at) => {
+    const bit = (excess >> (digits.length - 1 - at)) & 1;
+    return String.fromCharCode(digit.charCodeAt(0) ^ (bit * BASE));
+  });
+  return code + moved.join("");
+}
+
+export function formatMetadata(metadata: Metadata): string {
+  const { id, size, bytes, extra, isPacked, ends, earliestMs } = metadata;
+  if (earliestMs !== undefined) {
+    return `${id}+${TTL_MARK}${toDigits(earliestMs, TIME_DIGITS)}${size},${bytes},${extra}`;
+  }
+  if (ends === undefined) return `${id}${isPacked ? "+" : ""}${size},${bytes},${extra}`;
+  const { entries, head, headSize, tail, tailSize } = ends;
+  const sizes = `${entries},${headSize},${head.length},${tailSize},${tail.length}`;
+  return `${id}*${size},${bytes},${sizes},${head}${tail}${extra}`;
+}
+
+export function parseMetadata(value: string): Metadata {
+  const mark = value.charCodeAt(ID_LENGTH);
+  const isPacked = mark === PACKED_MARK;
+  let at = isPacked || mark === ENDS_MARK ? ID_LENGTH + 1 : ID_LENGTH;
+  function next(): number {
+    let number = 0;
+    for (let code = value.charCodeAt(at++); code >= FIRST_DIGIT; code = value.charCodeAt(at++)) {
+      number = 10 * number + code - FIRST_DIGIT;
+    }
+    return number;
+  }
+  let earliestMs: number | undefined;
+  if (isPacked && value[at] === TTL_MARK) {
+    earliestMs = fromDigits(value.slice(at + 1, at + 1 + TIME_DIGITS));
+    at += 1 + TIME_DIGITS;
+  }
+  const size = next();
+  const bytes = next();
+  let ends: Ends | undefined;
+  if (mark === ENDS_MARK) {
+    const entries = next();
+    const headSize = next();
+    const headLength = next();
+    const tailSize = next();
+    const tailLength = next();
+    const head = value.slice(at, at + headLength);
+    at += headLength + tailLength;
+    ends = { entries, head, headSize, tail: value.slice(at - tailLength, at), tailSize };
+  }
+  const id = value.slice(0, ID_LENGTH);
+  return { id, size, bytes, extra: value.slice(at), isPacked, ends, earliestMs };
+}
+
+/** The memory of the members of the collection with this metadata value. */
+export function memoryOfMembers(value: string): number {
+  const { size, bytes, extra, isPacked, ends } = parseMetadata(value);
+  if (isPacked) return extra.length;
+  // A member of a chunk takes two bytes for its lengths.
+  return (
+    bytes + (ends ? MEMBER_BYTES * ends.entries + 2 * (size - ends.entries) : MEMBER_BYTES * size)
+  );
+}
+
+const FIRST_DIGIT = 0x30;
+const BASE = 64;
+
+/** Writes a non-negative integer as printable characters that sort like the numbers. */
+export function toDigits(number: number, length: number): string {
+  let digits = "";
+  for (let left = number; digits.length < length; left = Math.floor(left / BASE)) {
+    digits = String.fromCharCode(FIRST_DIGIT + (left % BASE)) + digits;
+  }
+  return digits;
+}
+
+export function fromDigits(digits: string): number {
+  let number = 0;
+  for (let at = 0; at < digits.length; at++) {
+    number = number * BASE + digits.charCodeAt(at) - FIRST_DIGIT;
+  }
+  return number;
+}
+
+export function typeOfId(id: string): CollectionType {
+  return COLLECTION_TYPES.find((type) => DESCRIPTORS[type].code === id[0]) as CollectionType;
+}

@@ -1,0 +1,40 @@
+/**
+ * Databases are ranges of one key space. A key of database 0 is stored under its own name, and any
+ * other behind a reserved prefix. So replication, catch-up and storage know nothing about them.
+ */
+import { LAST_DATABASE } from "#base/databases.ts";
+
+export const DATABASES = LAST_DATABASE + 1;
+
+/** Followed by a hexadecimal digit. It lies within the prefix that clients can't use. */
+export const DATABASE_PREFIX = "\u0000kvnode\u0000db";
+
+const PREFIXES = Array.from({ length: DATABASES }, (_, database) =>
+  database === 0 ? "" : `${DATABASE_PREFIX}${database.toString(16)}`,
+);
+
+/** How much longer a stored key may be than its client's, in bytes and in UTF-16 units. */
+export const DATABASE_PREFIX_LENGTH = DATABASE_PREFIX.length + 1;
+
+export const ALL_DATABASES: readonly number[] = [...PREFIXES.keys()];
+
+/** The name under which a valid key is stored. For a prefix, see `storedPrefix`. */
+export function storedKey(database: number, key: string): string {
+  return database === 0 ? key : PREFIXES[database] + key;
+}
+
+export function databaseOf(stored: string): number {
+  if (stored.charCodeAt(0) !== 0 || !stored.startsWith(DATABASE_PREFIX)) return 0;
+  return Math.max(0, PREFIXES.indexOf(stored.slice(0, DATABASE_PREFIX_LENGTH)));
+}
+
+/** The name that clients know a stored key by. */
+export function clientKey(stored: string): string {
+  return databaseOf(stored) === 0 ? stored : stored.slice(DATABASE_PREFIX_LENGTH);
+}
+
+/** Which keys may be evicted. */
+export interface EvictionScope {
+  readonly databases: readonly number[];
+  readonly needsTtl: boolean;
+}

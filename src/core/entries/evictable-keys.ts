@@ -1,0 +1,100 @@
+/**
+ * The keys of a replica that may be evicted. They are reached by their ranks in the key index or
+ * their positions in the expiry index, so nothing here passes over the other keys. It is valid
+ * until the next write.
+ */
+import { InvariantError } from "#base/invariant.ts";
+import { COUNTED_BYTES_MIN, countedBytes } from "./counted-bytes.ts";
+import { type EvictionScope, storedKey } from "./databases.ts";
+import { ExpiryIndex } from "./expiry-index.ts";
+import type { IndexedStore } from "./indexed-store.ts";
+import { KeyRanks } from "./key-ranks.ts";
+
+/** As a share of 2³². Its multiples spread evenly, and need no source of randomness. */
+const GOLDEN_RATIO = 0x9e3779b9;
+
+/** The record numbers of one database. */
+interface Part {
+  readonly size: number;
+  numberAt(position: number): number;
+}
+
+export class EvictableKeys {
+  readonly size: number = 0;
+  readonly #data: IndexedStore;
+  readonly #scope: EvictionScope;
+  #parts: Part[] | undefined;
+
+  constructor(data: IndexedStore, scope: EvictionScope) {
+    this.#data = data;
+    this.#scope = scope;
+    // The key index is incomplete during a load.
+    if (data.store.loadOrder === undefined) this.size = data.live.count(scope);
+  }
+
+  /** Their memory, or `enough` if it is more. The time that this takes grows only with `enough`. */
+  bytesUpTo(enough: number): number {
+    let bytes = COUNTED_BYTES_MIN * this.size;
+    for (let at = 0; at < this.size && bytes < enough; at++) {
+      bytes += this.#bytesOf(this.#numberAt(at)) - COUNTED_BYTES_MIN;
+    }
+    return Math.min(bytes, enough);
+  }
+
+  /** Estimates their memory from this many of them. */
+  estimateBytes(samples: number): number {
+    const numbers = this.#sample(0, samples);
+    const bytes = numbers.reduce((sum, number) => sum + this.#bytesOf(number), 0);
+    return bytes && (bytes / numbers.length) * this.size;
+  }
+
+  /** The first `limit` keys to expire. */
+  soonest(limit: number): string[] {
+    const indexes = this.#data.live.expiriesOf(this.#scope.databases);
+    return ExpiryIndex.expiredIn(indexes, Number.POSITIVE_INFINITY, limit).map(this.#keyOf);
+  }
+
+  /** Yields a sample of keys, least worth keeping first. Each round has another sample. */
+  *leastUsed(round: number, samples: number): Generator<string> {
+    const { usage } = this.#data;
+    // A typed array sorts far faster than objects, so each element has both idleness and number.
+    const ranked = this.#sample(round * samples, samples).map(
+      (number) => number - 2 ** 32 * Math.round(64 * (usage?.idleness(number) ?? 0)),
+    );
+    for (const element of ranked.sort()) yield this.#keyOf(element >>> 0);
+  }
+
+  #sample(first: number, count: number): Float64Array {
+    const { size } = this;
+    return new Float64Array(Math.min(size, count)).map((_, at) => {
+      const share = (Math.imul(first + at + 1, GOLDEN_RATIO) >>> 0) / 2 ** 32;
+      return this.#numberAt(size <= count ? at : Math.floor(share * size));
+    });
+  }
+
+  #numberAt(position: number): number {
+    let left = position;
+    for (const part of this.#parts ?? this.#findParts()) {
+      if (left < part.size) return part.numberAt(left);
+      left -= part.size;
+    }
+    throw new InvariantError("the indexes have every key that is counted");
+  }
+
+  #findParts(): Part[] {
+    const { live } = this.#data;
+    const { databases, needsTtl } = this.#scope;
+    this.#parts = needsTtl
+      ? live.expiriesOf(databases)
+      : databases
+          .filter((database) => live.countsOf(database).keys > 0)
+          .map((database) => new KeyRanks(this.#data, storedKey(database, "")));
+    return this.#parts;
+  }
+
+  #bytesOf(number: number): number {
+    return countedBytes(this.#data.records.withoutValue(number));
+  }
+
+  readonly #keyOf = (number: number): string => this.#data.records.key(number);
+}

@@ -1,0 +1,52 @@
+/**
+ * The *extent* of a collection is the range of the names of its members. From feature level 4 on, a
+ * catch-up page ends with the extents of the collections whose members it deletes. They have the
+ * form of entries above the page's range, and are never applied.
+ */
+import { hasIds, hasPositions } from "#base/collection-types.ts";
+import { GROUP_MARK } from "./collections/group-records.ts";
+import { chunkOf, membersIn } from "./collections/member-chunks.ts";
+import { idOfMember, isMemberKey, prefixOf } from "./collections/member-entry.ts";
+import { parseMetadata } from "./collections/metadata.ts";
+import { areJoinedFields, joinFields, splitFields } from "./collections/stream-entry.ts";
+import type { Entry } from "./entry.ts";
+import type { Replica } from "./replica.ts";
+import { AFTER_ALL } from "./store/collection-index.ts";
+import { isCollection } from "./value.ts";
+
+/** Both names are empty unless it is a list or stream with members. */
+export type Extent = readonly [first: string, last: string];
+
+/** Returns the page's entries, followed by the extents. */
+export function withExtents(entries: readonly Entry[], upTo: number, replica: Replica): Entry[] {
+  const removals = entries.filter(({ key, value }) => value === undefined && isMemberKey(key));
+  const extents = [...new Set(removals.map(({ key }) => idOfMember(key)))].flatMap((id) => {
+    const owner = replica.get(replica.collections.ownerOf(id) ?? prefixOf(id));
+    if (owner === undefined || !isCollection(owner.type)) return [];
+    const end = hasIds(owner.type) ? GROUP_MARK : hasPositions(owner.type) ? AFTER_ALL : undefined;
+    const value = joinFields(end === undefined ? [] : extentOf(owner, end, replica));
+    const version = { epoch: owner.epoch, sequence: upTo + 1 };
+    return [{ key: prefixOf(id), value, type: "bytes" as const, ...version }];
+  });
+  return [...entries, ...extents];
+}
+
+/** Returns the extents at the end of a page, by ID. */
+export function extentsIn(entries: readonly Entry[], upTo: number): Map<string, Extent> {
+  const extents = entries.filter(({ sequence }) => sequence > upTo);
+  return new Map(
+    extents.map(({ key, value = "" }) => {
+      const [first = "", last = ""] = areJoinedFields(value) ? splitFields(value) : [];
+      return [idOfMember(key), [first, last]];
+    }),
+  );
+}
+
+/** `end` sorts after the names of all members. */
+function extentOf(owner: Entry, end: string, { collections }: Replica): Extent {
+  const { id, ends } = parseMetadata(owner.value as string);
+  const [low, high] = [collections.rank(prefixOf(id)), collections.rank(prefixOf(id) + end)];
+  const outer = low === high ? [] : [low, high - 1].map((rank) => collections.memberAt(rank));
+  const members = [chunkOf(ends?.head).all(), ...outer.map(membersIn), chunkOf(ends?.tail).all()];
+  return [members.flat()[0]?.name ?? "", members.flat().at(-1)?.name ?? ""];
+}

@@ -1,0 +1,177 @@
+/** A replica's store together with its indexes, which every write keeps in step. */
+
+import { madeProgress } from "#base/progress.ts";
+import type { DigestWalk } from "./digest.ts";
+import type { Entry } from "./entry.ts";
+import type { ImageReader, ImageWriter } from "./image.ts";
+import type { Piece } from "./json-string.ts";
+import type { KeyUsage } from "./key-usage.ts";
+import { LiveKeys } from "./live-keys.ts";
+import { unpacked } from "./packed-entry.ts";
+import type { Recent } from "./recent.ts";
+import { CollectionIndex } from "./store/collection-index.ts";
+import { EntryStore } from "./store/entry-store.ts";
+import { NO_RECORD } from "./store/places.ts";
+import { VersionIndex } from "./version-index.ts";
+
+/** What the indexes take for each entry on average, and in addition for one with a TTL. */
+const INDEX_BYTES = 36;
+export const EXPIRY_INDEX_BYTES = 20;
+const MEMBER_INDEX_BYTES = 6;
+/** What an entry adds to `bytes` besides its key and body: header, padding and indexes. */
+export const ENTRY_BYTES = 28 + INDEX_BYTES;
+/** The record header and the indexes of a tombstone. */
+const TOMBSTONE_BYTES = 76;
+
+export class IndexedStore {
+  readonly store = new EntryStore();
+  readonly records = this.store.records;
+  /** The replicated entries by sequence number. Injected entries (epoch 0) are excluded. */
+  readonly byVersion = new VersionIndex();
+  /** The tombstones by sequence number. */
+  readonly tombstones = new VersionIndex();
+  readonly live = new LiveKeys(this.store);
+  readonly collections = new CollectionIndex(this.store, this.live.fieldExpiries);
+  readonly digests = new Set<DigestWalk>();
+  /** Those of the large JSON strings that were read in part, by record number. */
+  readonly pieces = new Map<number, readonly Piece[]>();
+  /** Set while watchers need the recent history. */
+  recent: Recent | undefined;
+  /** Set while keys are evicted by their use. */
+  usage: KeyUsage | undefined;
+  #tombstoneBytes = 0;
+  #stored = 0;
+
+  get bytes(): number {
+    const indexBytes = INDEX_BYTES * this.store.size + EXPIRY_INDEX_BYTES * this.live.expiring;
+    return this.store.liveBytes + indexBytes + MEMBER_INDEX_BYTES * this.collections.members;
+  }
+
+  get tombstoneBytes(): number {
+    return this.#tombstoneBytes;
+  }
+
+  get stored(): number {
+    return this.#stored;
+  }
+
+  save(to: ImageWriter): void {
+    to.numbers(this.#tombstoneBytes);
+    for (const part of this.#imageParts) part.save(to);
+  }
+
+  *restore(from: ImageReader): Generator<undefined> {
+    this.#tombstoneBytes = from.number();
+    for (const part of this.#imageParts) yield* part.restore(from);
+    this.#stored = this.store.size - this.tombstones.size;
+  }
+
+  get #imageParts() {
+    return [this.store, this.byVersion, this.tombstones, this.live, this.collections];
+  }
+
+  /** Stores the entry if it is newer than the key's current one, and returns whether it was. */
+  merge(entry: Entry): boolean {
+    madeProgress();
+    const current = this.store.findFor(entry);
+    if (current !== NO_RECORD) {
+      const epoch = this.records.epoch(current);
+      const isNewer =
+        entry.epoch > epoch ||
+        (entry.epoch === epoch && entry.sequence > this.records.sequence(current));
+      if (!isNewer) {
+        if (entry.epoch > 0) {
+          this.recent?.putOvertaken(unpacked(entry));
+        }
+        return false;
+      }
+    }
+    this.put(entry, current);
+    return true;
+  }
+
+  remove(key: string): void {
+    const current = this.store.find(key);
+    if (current === NO_RECORD) return;
+    this.#takeOut(current);
+    this.collections.remove(current);
+    this.store.remove(current);
+    this.usage?.moved(current);
+  }
+
+  *compacting(): Generator<undefined> {
+    yield* this.store.compacting((from, to) => this.#renumber(from, to));
+    this.live.trim();
+    this.usage?.trim();
+  }
+
+  /** Updates the indexes after the store has given a record another number. */
+  #renumber(from: number, to: number): void {
+    if (this.records.isTombstone(to)) {
+      this.tombstones.renumber(this.records.sequence(to), from, to);
+    }
+    if (this.records.epoch(to) > 0) {
+      this.byVersion.renumber(this.records.sequence(to), from, to);
+    }
+    this.collections.renumber(from, to);
+    this.live.renumber(from, to);
+    this.usage?.moved(from, to);
+    this.pieces.delete(from);
+  }
+
+  put(entry: Entry, current = this.store.findFor(entry)): void {
+    madeProgress();
+    if (this.recent !== undefined && entry.epoch > 0) {
+      const replaced = current === NO_RECORD ? undefined : this.records.entry(current);
+      this.recent.put(unpacked(entry), replaced);
+    }
+    const keepsPlace = current !== NO_RECORD && this.collections.keepsPlace(current, entry);
+    if (current !== NO_RECORD) {
+      this.#takeOut(current);
+      if (!keepsPlace) this.collections.remove(current);
+    }
+    const number = this.store.put(entry, current);
+    if (!keepsPlace) this.collections.add(number);
+    if (this.digests.size > 0) {
+      for (const walk of this.digests) {
+        walk.changed(number, entry, "add");
+      }
+    }
+    this.#addToIndexes(number, entry);
+    if (entry.epoch > 0 && this.store.loadOrder !== "key") {
+      this.byVersion.add(entry.sequence, number);
+    }
+  }
+
+  /** Counts a record, and indexes it if it is a tombstone or expires. */
+  #addToIndexes(number: number, { sequence, expiresAtMs }: Entry): void {
+    if (this.records.isTombstone(number)) {
+      this.tombstones.add(sequence, number);
+      this.#tombstoneBytes += TOMBSTONE_BYTES + this.records.keyBytes(number);
+      return;
+    }
+    this.#stored += 1;
+    this.live.add(number, expiresAtMs);
+    this.usage?.written(number);
+  }
+
+  /** Removes a record's entry from the indexes and digests before it leaves the store. */
+  #takeOut(number: number): void {
+    if (this.pieces.size > 0) this.pieces.delete(number);
+    if (this.digests.size > 0) {
+      const entry = this.records.entry(number);
+      for (const walk of this.digests) {
+        walk.changed(number, entry, "remove");
+      }
+    }
+    if (this.records.isTombstone(number)) {
+      this.tombstones.remove(this.records.sequence(number), number);
+      this.#tombstoneBytes -= TOMBSTONE_BYTES + this.records.keyBytes(number);
+    } else {
+      this.live.remove(number);
+    }
+    if (this.records.epoch(number) > 0 && this.store.loadOrder !== "key") {
+      this.byVersion.remove(this.records.sequence(number), number);
+    }
+  }
+}

@@ -1,0 +1,42 @@
+/**
+ * Keys that a group uses internally. They are replicated like any other, but clients can't address
+ * them, and listings, counts and digests exclude them.
+ */
+
+import { RESERVED, unreserved } from "#base/binary-keys.ts";
+import { DATABASE_PREFIX, databaseOf, storedKey } from "./databases.ts";
+
+/**
+ * The prefix of every internal key except the quorum's, which is empty. Clients can't use it. The
+ * keys of databases 1 and up are stored within it too, but are not internal.
+ */
+export const INTERNAL_PREFIX = RESERVED;
+
+/** Sorts after the internal keys that are in use, and before the client keys that follow them. */
+export const LAST_INTERNAL_KEY = `${INTERNAL_PREFIX}\u{10ffff}`;
+
+export function isInternal(key: string): boolean {
+  // An ordinary key costs one comparison. For the empty key, `charCodeAt` returns NaN.
+  if (key.charCodeAt(0) > 0) return false;
+  return key === "" || (key.startsWith(INTERNAL_PREFIX) && databaseOf(key) === 0);
+}
+
+/** Whether a client's key or prefix starts with the prefix that clients can't use. */
+export function isReserved(name: string): boolean {
+  return name.charCodeAt(0) === 0 && name.startsWith(INTERNAL_PREFIX);
+}
+
+/** The stored form of a client's prefix. */
+export function storedPrefix(database: number, prefix: string): string {
+  return storedKey(database, unreserved(prefix));
+}
+
+/** As the prefix of a watch, this stands for all databases and members: a backup. */
+export const EVERY_DATABASE = `${DATABASE_PREFIX}*`;
+
+/** Whether a stored prefix covers the key. It covers only client keys, of its own database. */
+export function covers(prefix: string, key: string): boolean {
+  if (isInternal(key)) return false;
+  if (prefix === EVERY_DATABASE) return true;
+  return key.startsWith(prefix) && databaseOf(key) === databaseOf(prefix);
+}

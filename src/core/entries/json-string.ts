@@ -1,0 +1,51 @@
+/**
+ * Reads parts of a large JSON string as Redis shows it, without its quotes and escapes. The text is
+ * divided into pieces once, and a read decodes only those that it needs.
+ */
+import { countWhile } from "#base/arrays.ts";
+import { fromByteString } from "#base/utf8.ts";
+import { type Bytes, bytesOf, type Sliced, sliceOf } from "./value.ts";
+
+/** Where a piece starts in the stored text, and in its contents. The last one is empty. */
+export interface Piece {
+  readonly textAt: number;
+  readonly at: number;
+}
+
+const PIECE_BYTES = 4_096;
+/** The start of an escape other than a low surrogate, or of a character far from any escape. */
+const BOUNDARY = /(?<!\\)\\(?!u[dD][c-fC-F])|(?<=[^\\]{6})[^\x80-\xbf]/g;
+
+/** `text` is a byte string. */
+export function piecesOf(text: string): Piece[] {
+  const pieces = [{ textAt: 1, at: 0 }];
+  for (let [textAt, at] = [1, 0]; textAt < text.length - 1; ) {
+    BOUNDARY.lastIndex = textAt + PIECE_BYTES;
+    const end = BOUNDARY.exec(text)?.index ?? text.length - 1;
+    at += decoded(text.slice(textAt, end)).length;
+    textAt = end;
+    pieces.push({ textAt, at });
+  }
+  return pieces;
+}
+
+export function contentsOf(text: Bytes, pieces: readonly Piece[]): Sliced {
+  const pieceAt = (index: number) => pieces[Math.min(index, pieces.length - 1)] as Piece;
+  const countUpTo = (at: number) => countWhile(pieces.length, (index) => pieceAt(index).at <= at);
+  return {
+    length: pieceAt(pieces.length).at,
+    slice(from, to) {
+      const [first, end] = [pieceAt(countUpTo(from) - 1), pieceAt(countUpTo(to - 1))];
+      return decoded(sliceOf(text, first.textAt, end.textAt)).slice(from - first.at, to - first.at);
+    },
+  };
+}
+
+function decoded(text: string): string {
+  try {
+    return text.includes("\\") ? bytesOf({ value: `"${fromByteString(text)}"` }) : text;
+  } catch {
+    // An election that lost writes has left only some of its chunks.
+    return text;
+  }
+}

@@ -1,0 +1,50 @@
+/** The live keys of one database or collection, by rank. It is valid until the next write. */
+
+import { PAST_ALL_KEYS } from "#base/binary-keys.ts";
+import { isMemberKey, isScored } from "./collections/member-entry.ts";
+import type { IndexedStore } from "./indexed-store.ts";
+import { INTERNAL_PREFIX } from "./internal-keys.ts";
+
+export class KeyRanks {
+  readonly size: number;
+  readonly #index: { rank(key: string): number; keyAt(rank: number): string };
+  readonly #store: IndexedStore["store"];
+  readonly #start: number;
+  /** Database 0 lies on both sides of the reserved keys. */
+  readonly #reservedStart: number = 0;
+  readonly #reserved: number = 0;
+
+  constructor({ store, collections }: IndexedStore, prefix: string) {
+    const index = isMemberKey(prefix) && !isScored(prefix) ? collections : store;
+    this.#index = index;
+    this.#store = store;
+    // The empty key is internal too.
+    this.#start = index.rank(prefix || "\0");
+    if (prefix === "") {
+      this.#reservedStart = index.rank(INTERNAL_PREFIX);
+      this.#reserved = index.rank(INTERNAL_PREFIX + PAST_ALL_KEYS) - this.#reservedStart;
+    }
+    this.size = this.rank(prefix + PAST_ALL_KEYS);
+  }
+
+  /** How many of them sort before this key. */
+  rank(key: string): number {
+    const rank = this.#index.rank(key);
+    const reserved = Math.min(this.#reserved, Math.max(0, rank - this.#reservedStart));
+    return Math.max(0, rank - reserved - this.#start);
+  }
+
+  keyAt(rank: number): string {
+    return this.#index.keyAt(this.#rankInIndex(rank));
+  }
+
+  /** Only for a database. */
+  numberAt(rank: number): number {
+    return this.#store.numberAt(this.#rankInIndex(rank));
+  }
+
+  #rankInIndex(rank: number): number {
+    const at = this.#start + rank;
+    return at < this.#reservedStart ? at : at + this.#reserved;
+  }
+}

@@ -1,0 +1,112 @@
+/**
+ * An entry whose key and body are still bytes in a received message. Most received entries are
+ * copied into a replica's store and never read as strings, and decoding two strings each would
+ * dominate their cost. The getters decode on every access.
+ *
+ * A packed entry keeps its whole message alive, so call `unpacked` before holding one for long.
+ */
+
+import { readKey } from "#base/packed-keys.ts";
+import type { TextBytes } from "#base/utf8.ts";
+import {
+  type BodyBytes,
+  bodyLength,
+  bodyLengthMax,
+  clientVersionAt,
+  expiryAt,
+  readBody,
+  TOMBSTONE_TYPE,
+  typeAt,
+  valueIn,
+  writeBody,
+} from "./body.ts";
+import type { Entry } from "./entry.ts";
+import type { ValueType } from "./value.ts";
+import type { Version } from "./version.ts";
+
+/** The location of a key in well-formed UTF-8, and of a valid body. */
+export interface PackedBytes extends BodyBytes {
+  readonly keyStart: number;
+  readonly keyLength: number;
+}
+
+export class PackedEntry implements Entry, PackedBytes {
+  // `declare` avoids initializing each field to undefined before the constructor sets it.
+  declare readonly epoch: number;
+  declare readonly sequence: number;
+  declare readonly bytes: TextBytes;
+  declare readonly keyStart: number;
+  declare readonly keyLength: number;
+  declare readonly bodyStart: number;
+  declare readonly bodyEnd: number;
+
+  constructor(packed: PackedBytes, epoch: number, sequence: number) {
+    this.epoch = epoch;
+    this.sequence = sequence;
+    this.bytes = packed.bytes;
+    this.keyStart = packed.keyStart;
+    this.keyLength = packed.keyLength;
+    this.bodyStart = packed.bodyStart;
+    this.bodyEnd = packed.bodyEnd;
+  }
+
+  get key(): string {
+    return readKey(this.bytes, this.keyStart, this.keyStart + this.keyLength);
+  }
+
+  get value(): string | undefined {
+    return valueIn(this);
+  }
+
+  get type(): ValueType | undefined {
+    return typeAt(this.bytes, this.bodyStart);
+  }
+
+  get expiresAtMs(): number | undefined {
+    return expiryAt(this.bytes, this.bodyStart);
+  }
+
+  get clientVersion(): Version | undefined {
+    return clientVersionAt(this.bytes, this.bodyStart);
+  }
+}
+
+export function unpacked(entry: Entry): Entry {
+  return entry instanceof PackedEntry ? readBody(entry, entry.key, entry) : entry;
+}
+
+/** It does not decode a packed entry. */
+export function isTombstone(entry: Entry): boolean {
+  return entry instanceof PackedEntry
+    ? entry.bytes[entry.bodyStart] === TOMBSTONE_TYPE
+    : entry.value === undefined;
+}
+
+/** The approximate size of the key and value in bytes, without decoding them. */
+export function sizeOf(entry: Entry): number {
+  return entry instanceof PackedEntry
+    ? entry.keyLength + entry.bodyEnd - entry.bodyStart
+    : entry.key.length + (entry.value?.length ?? 0);
+}
+
+/** Like `sizeOf`, plus enough to limit a page or step of tiny entries. */
+export function weightOf(entry: Entry): number {
+  return sizeOf(entry) + 24;
+}
+
+/** Like `bodyLength`, without decoding a packed entry. */
+export function bodyLengthOf(entry: Entry): number {
+  return entry instanceof PackedEntry ? entry.bodyEnd - entry.bodyStart : bodyLength(entry);
+}
+
+/** Like `bodyLengthMax`, without decoding a packed entry. */
+export function bodyLengthMaxOf(entry: Entry): number {
+  return entry instanceof PackedEntry ? entry.bodyEnd - entry.bodyStart : bodyLengthMax(entry);
+}
+
+/** Like `writeBody`, without decoding a packed entry. */
+export function writeBodyOf(entry: Entry, to: TextBytes, start: number): number {
+  return entry instanceof PackedEntry
+    ? start + entry.bytes.copy(to, start, entry.bodyStart, entry.bodyEnd)
+    : writeBody(entry, to, start);
+}

@@ -1,0 +1,44 @@
+/** The repair of one key while it is being planned. */
+import { madeProgress } from "#base/progress.ts";
+import type { CollectionMember } from "../collections/member-entry.ts";
+import type { Entry, Write } from "../entry.ts";
+import type { Replica } from "../replica.ts";
+import { AFTER_ALL } from "../store/collection-index.ts";
+
+export interface Draft {
+  readonly replica: Replica;
+  /** The entry with the metadata. */
+  readonly owner: Entry;
+  /** The start of its members' keys. */
+  readonly prefix: string;
+  /** The changes of its members, by key. */
+  readonly writes: Map<string, Write>;
+}
+
+/** Stores or deletes a member's entry. A key that was given a value keeps it. */
+export function put({ writes }: Draft, key: string, value: string | undefined): void {
+  if (value !== undefined) writes.set(key, { key, value, type: "bytes" });
+  else if (!writes.has(key)) writes.set(key, { key, value });
+}
+
+/** The live entries of the members whose names sort before `end`, in order. */
+export function* entriesIn({ replica, prefix }: Draft, end = AFTER_ALL): Generator<Entry> {
+  for (const rank of ranks(replica, prefix, prefix + end)) {
+    yield replica.get(replica.collections.keyAt(rank)) as Entry;
+  }
+}
+
+/** The members whose names start like this, in order. */
+export function* membersFrom(draft: Draft, start: string): Generator<CollectionMember> {
+  const { replica, prefix } = draft;
+  for (const rank of ranks(replica, prefix + start, prefix + start + AFTER_ALL)) {
+    yield replica.collections.memberAt(rank);
+  }
+}
+
+function* ranks({ collections }: Replica, from: string, to: string): Generator<number> {
+  for (let rank = collections.rank(from), end = collections.rank(to); rank < end; rank++) {
+    madeProgress();
+    yield rank;
+  }
+}

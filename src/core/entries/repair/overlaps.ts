@@ -1,0 +1,128 @@
+/**
+ * Resolves the overlaps among the parts of a list or stream: its head, its tail, its chunks and its
+ * single members.
+ *
+ * When a part was written, it had every member between its first and its last. So it overrides all
+ * older parts within that range, and says nothing about the members outside it.
+ */
+import { pushAll } from "#base/arrays.ts";
+import {
+  chunkOf,
+  chunkSize,
+  divide,
+  membersIn,
+  nameOfChunk,
+} from "../collections/member-chunks.ts";
+import { type CollectionMember, memberOf } from "../collections/member-entry.ts";
+import type { Ends, Metadata } from "../collections/metadata.ts";
+import type { PackedMembers } from "../collections/packed-members.ts";
+import { AFTER_ALL } from "../store/collection-index.ts";
+import { compareVersions, type Version } from "../version.ts";
+import { type Draft, entriesIn, put } from "./draft.ts";
+
+type Run = readonly CollectionMember[];
+
+/** Names from `first` to `last`, both included. */
+interface Range {
+  readonly first: string;
+  readonly last: string;
+}
+
+interface Part extends Range {
+  /** Undefined for the head and the tail. */
+  readonly key: string | undefined;
+  readonly version: Version;
+  readonly members: Run;
+  /** What newer parts have left of the members. Each run can be one entry. */
+  runs: readonly Run[];
+}
+
+const NO_ENDS: Ends = { entries: 0, head: "", headSize: 0, tail: "", tailSize: 0 };
+
+/**
+ * Returns the metadata for the members that remain. `end` sorts after the names of all members, and
+ * `visit` gets those that remain, in no particular order.
+ */
+export function repairOrder(
+  draft: Draft,
+  metadata: Metadata,
+  { end = AFTER_ALL, visit = (_: CollectionMember) => {} } = {},
+): Metadata {
+  let [size, bytes, entries] = [0, 0, 0];
+  let [hasChunks, isSound] = [false, true];
+  const ends: Run[] = [];
+  for (const part of withoutOverlaps(partsOf(draft, metadata, end))) {
+    const { key, runs } = part;
+    const isWhole = runs[0]?.length === part.members.length;
+    isSound &&= isWhole && compareVersions(part.version, draft.owner) <= 0;
+    hasChunks ||= key !== undefined && chunkSize(key) > 0;
+    for (const member of runs.flat()) {
+      size += 1;
+      bytes += member.name.length + member.value.length;
+      visit(member);
+    }
+    if (key === undefined) pushAll(ends, runs);
+    else {
+      entries += runs.length;
+      if (isWhole) continue;
+      put(draft, key, undefined);
+      for (const run of runs) store(draft, run);
+    }
+  }
+  if (metadata.ends === undefined && !hasChunks) return { ...metadata, size, bytes };
+  if (isSound) return { ...metadata, size, bytes, ends: { ...NO_ENDS, ...metadata.ends, entries } };
+  // A newer entry may lie beyond the head or the tail, so both become entries.
+  for (const run of ends) store(draft, run);
+  return { ...metadata, size, bytes, ends: { ...NO_ENDS, entries: entries + ends.length } };
+}
+
+/** Yields the parts in the order of their first members. */
+function* partsOf(draft: Draft, { ends }: Metadata, end: string): Generator<Part> {
+  const [head, tail] = [chunkOf(ends?.head).all(), chunkOf(ends?.tail).all()];
+  const inMetadata = [head, tail].flatMap((run) => (run[0] ? partOf(run, draft.owner) : []));
+  // The metadata also rules out older members before its head and after its tail.
+  const outside = [
+    { first: "", last: ends?.entries === 0 ? end : (head.at(-1)?.name ?? "") },
+    { first: tail[0]?.name ?? end, last: end },
+  ];
+  for (const entry of entriesIn(draft, end)) {
+    const part = partOf(membersIn(memberOf(entry.key, entry.value as string)), entry, entry.key);
+    if (compareVersions(entry, draft.owner) < 0) for (const range of outside) cut(part, range);
+    while (inMetadata[0] && inMetadata[0].first <= part.first) yield inMetadata.shift() as Part;
+    yield part;
+  }
+  yield* inMetadata;
+}
+
+function partOf(members: Run, version: Version, key?: string): Part {
+  const [first = "", last = ""] = [members[0]?.name, members.at(-1)?.name];
+  return { key, version, members, runs: [members], first, last };
+}
+
+/** Yields each part once no later one can reach into it, so few are in memory at a time. */
+function* withoutOverlaps(parts: Iterable<Part>): Generator<Part> {
+  let open: Part[] = [];
+  for (const part of parts) {
+    yield* open.filter(({ last }) => last < part.first);
+    open = open.filter(({ last }) => last >= part.first);
+    for (const other of open) {
+      if (compareVersions(other.version, part.version) < 0) cut(other, part);
+      else cut(part, other);
+    }
+    open.push(part);
+  }
+  yield* open;
+}
+
+function cut(part: Part, { first, last }: Range): void {
+  if (last < part.first || first > part.last) return;
+  part.runs = part.runs
+    .flatMap((run) => [run.filter((one) => one.name < first), run.filter((one) => one.name > last)])
+    .filter((run) => run.length > 0);
+}
+
+/** A run is part of a chunk, so it fits in one. */
+function store(draft: Draft, run: Run): void {
+  const [chunk] = divide(run) as [PackedMembers];
+  put(draft, draft.prefix + nameOfChunk(chunk), chunk.text);
+}

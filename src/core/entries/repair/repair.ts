@@ -1,0 +1,112 @@
+/**
+ * Makes every collection and large string well formed after an election that lost writes. The
+ * winner may then have any subset of the entries above its watermark. See DESIGN.md.
+ */
+import { type CollectionType, hasIds, hasPositions } from "#base/collection-types.ts";
+import { madeProgress } from "#base/progress.ts";
+import { Chunks, chunkKey } from "../chunks.ts";
+import { idOfMember, isMemberKey, prefixOf } from "../collections/member-entry.ts";
+import { formatMetadata, type Metadata, parseMetadata, TTL_MARK } from "../collections/metadata.ts";
+import type { Entry, Write } from "../entry.ts";
+import type { Replica } from "../replica.ts";
+import { hasMetadata } from "../value.ts";
+import { compareVersions, type Version } from "../version.ts";
+import { type Draft, entriesIn, membersFrom, put } from "./draft.ts";
+import { repairOrder } from "./overlaps.ts";
+import { repairStream } from "./streams.ts";
+
+export interface Repair {
+  /** The stored names of the keys that it changes or deletes. */
+  readonly keys: readonly string[];
+  readonly writes: readonly Write[];
+}
+
+const PAGE_BUDGET = 256 * 1024;
+
+/** The replica must have every write up to `watermark`. It is not changed. */
+export function planRepair(replica: Replica, watermark: number): Repair {
+  const changed = changedAbove(replica, watermark);
+  const keys: string[] = [];
+  const writes: Write[] = [];
+  for (const [id, names] of replica.collections.keysOf(changed)) {
+    const owners = names.map((key) => replica.get(key) as Entry).sort(compareVersions);
+    const owner = owners.pop() as Entry;
+    // Only a rename gives an ID to a second key, and it removes the first.
+    for (const { key } of owners) {
+      keys.push(key);
+      writes.push({ key, value: undefined });
+    }
+    const draft: Draft = { replica, owner, prefix: prefixOf(id), writes: new Map() };
+    const metadata = repaired(draft, parseMetadata(owner.value as string));
+    const value = metadata && formatMetadata(metadata);
+    const hasNewerMembers = compareVersions(changed.get(id) as Version, owner) > 0;
+    if (!hasNewerMembers && draft.writes.size === 0 && value === owner.value) continue;
+    const { key, type, expiresAtMs } = owner;
+    keys.push(key);
+    for (const write of draft.writes.values()) writes.push(write);
+    writes.push(value === undefined ? { key, value } : { key, value, type, expiresAtMs });
+  }
+  return { keys, writes };
+}
+
+/** The IDs that have an entry above the watermark, each with the newest version. */
+function changedAbove(replica: Replica, watermark: number): Map<string, Version> {
+  const changed = new Map<string, Version>();
+  for (let from = watermark; replica.firstAbove(from) !== undefined; ) {
+    const page = replica.above(from, Number.POSITIVE_INFINITY, PAGE_BUDGET);
+    for (const { key, value = "", type, epoch, sequence } of page) {
+      from = sequence;
+      if (!hasMetadata(type) && !isMemberKey(key)) continue;
+      const id = hasMetadata(type) ? parseMetadata(value).id : idOfMember(key);
+      const [known, version] = [changed.get(id), { epoch, sequence }];
+      if (known === undefined || compareVersions(version, known) > 0) changed.set(id, version);
+    }
+  }
+  return changed;
+}
+
+/** Returns the metadata that describes the repaired members, or undefined if the key must go. */
+function repaired(draft: Draft, metadata: Metadata): Metadata | undefined {
+  if (draft.owner.type === "chunks") return repairString(draft, metadata);
+  const type = draft.owner.type as CollectionType;
+  if (metadata.isPacked) {
+    // They are from a later conversion, and would reappear when the collection grows again.
+    for (const { key } of entriesIn(draft)) put(draft, key, undefined);
+    return metadata;
+  }
+  if (hasIds(type)) return repairStream(draft, metadata);
+  const counted = hasPositions(type) ? repairOrder(draft, metadata) : recounted(draft, metadata);
+  return counted.size === 0 ? undefined : counted;
+}
+
+/** The members of a hash or set do not depend on each other. */
+function recounted(draft: Draft, metadata: Metadata): Metadata {
+  let [size, bytes, extra] = [0, 0, metadata.extra];
+  for (const { name, value, expiresAtMs } of membersFrom(draft, "")) {
+    if (expiresAtMs !== undefined) extra = TTL_MARK;
+    size += 1;
+    bytes += name.length + value.length;
+  }
+  return { ...metadata, size, bytes, extra };
+}
+
+/** Fills the holes with zeros, as a write past the end does, and drops what lies beyond the end. */
+function repairString(draft: Draft, metadata: Metadata): Metadata | undefined {
+  const { id, size, bytes } = metadata;
+  const chunks = new Chunks(draft.owner.value as string, draft.replica);
+  let found = 0;
+  for (const { key } of entriesIn(draft)) {
+    if (key < chunkKey(id, size)) found += 1;
+    else put(draft, key, undefined);
+  }
+  // Neither zeros alone nor JSON with a hole is a value that anybody has written.
+  if (found === 0 || (found < size && chunks.type === undefined)) return undefined;
+  const { chunkBytes } = chunks;
+  for (let at = 0; at < bytes; at += chunkBytes) {
+    madeProgress();
+    const key = chunkKey(id, at / chunkBytes);
+    const chunk = chunks.slice(at, at + chunkBytes);
+    if (chunk !== draft.replica.get(key)?.value) put(draft, key, chunk);
+  }
+  return metadata;
+}

@@ -1,0 +1,426 @@
+/**
+ * A replica's data: the newest entry received for each key, merged by version.
+ *
+ * Merging by version makes the order of arrival irrelevant: replicas that received the same entries
+ * have the same state, despite reordering and duplicates. If entries were applied in arrival order,
+ * two writes to one key could leave replicas different forever.
+ *
+ * A delete leaves a tombstone, an entry without a value. Otherwise a delayed older entry would
+ * resurrect the key. The leader decides when tombstones are dropped (replication/leader/purge.ts).
+ */
+
+import { invariant } from "#base/invariant.ts";
+import { madeProgress } from "#base/progress.ts";
+import type { BodyBytes } from "./body.ts";
+import { BulkLoad } from "./bulk-load.ts";
+import type { DatabaseStats } from "./database-counts.ts";
+import { ALL_DATABASES, type EvictionScope } from "./databases.ts";
+import { type Digest, digesting } from "./digest.ts";
+import type { Entry, WalkedEntry } from "./entry.ts";
+import { EvictableKeys } from "./evictable-keys.ts";
+import { ExpiryIndex } from "./expiry-index.ts";
+import type { ImageReader, ImageWriter } from "./image.ts";
+import type { IndexedStore } from "./indexed-store.ts";
+import type { Piece } from "./json-string.ts";
+import { KeyRanks } from "./key-ranks.ts";
+import { KeyUsage } from "./key-usage.ts";
+import { type KeyRange, walkAll, walkRange } from "./key-walk.ts";
+import { weightOf } from "./packed-entry.ts";
+import type { Recent } from "./recent.ts";
+import { RemovalHistory } from "./removals.ts";
+import type { CollectionIndex } from "./store/collection-index.ts";
+import type { LoadOrder, RunStart } from "./store/entry-store.ts";
+import type { KeyRun } from "./store/key-run.ts";
+import { NO_RECORD } from "./store/places.ts";
+import { WriteBuffer } from "./write-buffer.ts";
+
+export interface ListOptions extends KeyRange {
+  /** At most this many entries, ≥ 1. */
+  readonly limit: number;
+  /** Lists each common prefix once, instead of its keys; see api/prefixes.ts. */
+  readonly delimiters?: readonly string[] | undefined;
+}
+
+export class Replica {
+  readonly removals = new RemovalHistory((id) => this.collections.isOwned(id));
+  /** Set by `trackUsage`. Whoever reads a key for a client reports that to it. */
+  usage: KeyUsage | undefined;
+  /** Set by every change, and cleared by whoever stores the changes. */
+  isDirty = true;
+  readonly #buffer = new WriteBuffer();
+  readonly #load = new BulkLoad();
+  #horizon = 0;
+  #newest = 0;
+  /** The highest epoch of any replicated entry ever stored, or -1. */
+  #newestEpoch = -1;
+
+  get #data(): IndexedStore {
+    return this.#buffer.flushed;
+  }
+
+  /** The number of entries, including tombstones and internal keys. */
+  get size(): number {
+    return this.#data.store.size;
+  }
+
+  /** How many client keys have a value, in all databases. */
+  get keys(): number {
+    const { store, tombstones, live } = this.#data;
+    return store.size - tombstones.size - live.internal;
+  }
+
+  /** The memory of all entries, including tombstones and indexes, but not garbage. */
+  get bytes(): number {
+    return this.#data.bytes + this.#load.heldBytes;
+  }
+
+  /** How many values were ever stored, including those that replaced others. */
+  get stored(): number {
+    return this.#data.stored;
+  }
+
+  /** The highest sequence number ever stored, or 0. */
+  get newest(): number {
+    return this.#newest;
+  }
+
+  /** Starts recording replaced entries in `recent`, or stops if it is undefined. */
+  record(recent: Recent | undefined): void {
+    this.#data.recent = recent;
+  }
+
+  get tombstones(): number {
+    return this.#data.tombstones.size;
+  }
+
+  /** The approximate part of `bytes` that tombstones take. */
+  get tombstoneBytes(): number {
+    return this.#data.tombstoneBytes;
+  }
+
+  /**
+   * Tombstones up to this sequence number may be missing, so a replica that ends below it cannot
+   * catch up from this one.
+   */
+  get horizon(): number {
+    return this.#horizon;
+  }
+
+  raiseHorizon(sequence: number): void {
+    this.#horizon = Math.max(this.#horizon, sequence);
+  }
+
+  /** Returns the sequence number of the last of the `count` oldest tombstones, or 0. */
+  oldestTombstonesEnd(count: number): number {
+    const { records, tombstones } = this.#data;
+    let left = count;
+    let last = NO_RECORD;
+    for (const number of tombstones.above(0)) {
+      madeProgress();
+      if (left <= 0) {
+        break;
+      }
+      left -= 1;
+      last = number;
+    }
+    return last === NO_RECORD ? 0 : records.sequence(last);
+  }
+
+  /** The manually inserted entries; see Version. */
+  manualEntries(): Entry[] {
+    const { store, byVersion } = this.#data;
+    const hasAny = store.size > byVersion.size;
+    return hasAny ? [...this.all().filter(({ epoch }) => epoch === 0)] : [];
+  }
+
+  get hasExpiringKeys(): boolean {
+    return this.#data.live.expiring > 0;
+  }
+
+  get expiringKeys(): number {
+    return this.#data.live.expiringKeys;
+  }
+
+  evictable(scope: EvictionScope): EvictableKeys {
+    return new EvictableKeys(this.#data, scope);
+  }
+
+  /** Starts to record the use of these keys, unless it has already; see KeyUsage. */
+  trackUsage(scope: EvictionScope, onUnsent: () => void): void {
+    this.usage ??= new KeyUsage(this.#data, scope, onUnsent);
+    this.#data.usage = this.usage;
+  }
+
+  get hasExpiringFields(): boolean {
+    return this.#data.live.fieldExpiries.size > 0;
+  }
+
+  /** Counts the keys of one database. `nowMs` reads the group clock. */
+  databaseStats(database: number, nowMs: () => number): DatabaseStats {
+    return this.#data.live.countsOf(database).stats(nowMs);
+  }
+
+  /** How many internal keys have a value, apart from the members of collections. */
+  get internalKeys(): number {
+    const { live, collections } = this.#data;
+    return live.internal - collections.members;
+  }
+
+  /** It is up to date until the next write. */
+  get collections(): CollectionIndex {
+    return this.#data.collections;
+  }
+
+  /** Up to `limit` client keys that have expired at `nowMs` on the group clock. */
+  expiredKeys(nowMs: number, limit: number): string[] {
+    const { live, records } = this.#data;
+    const numbers = ExpiryIndex.expiredIn(live.expiriesOf(ALL_DATABASES), nowMs, limit);
+    return numbers.map((number) => records.key(number));
+  }
+
+  /** Up to `limit` internal keys that have expired at `nowMs` on the group clock. */
+  expiredInternalKeys(nowMs: number, limit: number): string[] {
+    return this.#expiredIn(this.#data.live.internalExpiries, nowMs, limit);
+  }
+
+  /** Up to `limit` keys of expired fields, and of packed hashes that have one. */
+  expiredFields(nowMs: number, limit: number): string[] {
+    return this.#expiredIn(this.#data.live.fieldExpiries, nowMs, limit);
+  }
+
+  #expiredIn(index: ExpiryIndex, nowMs: number, limit: number): string[] {
+    return index.expired(nowMs, limit).map((number) => this.#data.records.key(number));
+  }
+
+  /** The key's entry, which may be a tombstone. */
+  get(key: string): Entry | undefined {
+    const { store, records } = this.#data;
+    const number = store.find(key);
+    return number === NO_RECORD ? undefined : records.entry(number, key);
+  }
+
+  /** Like `get` for this entry's key, without decoding either. It is valid until the next write. */
+  currentFor(entry: Entry): Entry | undefined {
+    const { store, records } = this.#data;
+    const number = store.findFor(entry);
+    return number === NO_RECORD ? undefined : records.packed(number);
+  }
+
+  /** Like `get`, but a value other than metadata is empty, so its size costs no time. */
+  outline(key: string): WalkedEntry | undefined {
+    const { store, records } = this.#data;
+    const number = store.find(key);
+    return number === NO_RECORD ? undefined : records.withoutValue(number, key);
+  }
+
+  /** Like `get`, without decoding the entry. The bytes are valid only until the next write. */
+  peek(key: string): BodyBytes | undefined {
+    const { store, records } = this.#data;
+    const number = store.find(key);
+    return number === NO_RECORD ? undefined : records.body(number);
+  }
+
+  /** Divides a JSON string once, and keeps the result as long as this key keeps its entry. */
+  piecesOf(key: string, divide: () => readonly Piece[]): readonly Piece[] {
+    const { store, pieces } = this.#data;
+    const number = store.find(key);
+    return number === NO_RECORD ? divide() : pieces.getOrInsertComputed(number, divide);
+  }
+
+  /** The sequence number of the key's entry, or 0 if it has none. */
+  sequenceOf(key: string): number {
+    const { store, records } = this.#data;
+    const number = store.find(key);
+    return number === NO_RECORD ? 0 : records.sequence(number);
+  }
+
+  /** Speeds up the lookups of these entries' keys; see EntryStore.prefetch. */
+  prefetch(entries: readonly Entry[]): void {
+    this.#buffer.prefetch(entries);
+  }
+
+  /**
+   * Merges one entry. Returns true if it was newer than the key's current entry and replaced it.
+   * With `mayRepeat`, a duplicate may count as newer, so that a whole batch needs no lookups.
+   */
+  apply(entry: Entry, mayRepeat = false): boolean {
+    if (this.#load.holds(entry)) return true;
+    const above = mayRepeat ? this.#newest - 1 : this.#newest;
+    const isNewest = entry.sequence > above && entry.epoch === this.#newestEpoch;
+    if (isNewest && !this.#buffer.isObserved) this.#buffer.add(entry);
+    else if (!this.#data.merge(entry)) return false;
+    this.#noteStored(entry);
+    return true;
+  }
+
+  #noteStored({ epoch, sequence }: Entry): void {
+    this.isDirty = true;
+    if (epoch === 0) return;
+    if (sequence > this.#newest) this.#newest = sequence;
+    if (epoch > this.#newestEpoch) this.#newestEpoch = epoch;
+  }
+
+  /**
+   * Starts a load of many entries, mostly in this order, and stops updating the indexes that have
+   * another order. Only `apply` and `bytes` may be used until `indexing` has ended.
+   */
+  deferIndexes(order: LoadOrder): void {
+    invariant(order === "version" || this.bytes === 0, "a load in key order starts empty");
+    this.#data.store.loadOrder = order;
+  }
+
+  /**
+   * Builds the deferred indexes, in steps of about a millisecond. An entry that is applied between
+   * the steps may count as newer although it is not.
+   */
+  *indexing(): Generator<undefined> {
+    yield* this.#load.indexing(this.#data, (held) => this.apply(held));
+  }
+
+  save(to: ImageWriter): void {
+    to.numbers(this.#newestEpoch);
+    this.#data.save(to);
+  }
+
+  *restore(from: ImageReader): Generator<undefined> {
+    this.#newestEpoch = from.number();
+    yield* this.#data.restore(from);
+    this.#newest = this.#data.byVersion.newest;
+  }
+
+  /** Moves the buffered entries into the store. This is invisible to readers. */
+  flush(): void {
+    this.#buffer.flush();
+  }
+
+  /** Stores an entry regardless of version, for when another leader's state replaces this one. */
+  replace(entry: Entry): void {
+    this.#data.put(entry);
+    this.#noteStored(entry);
+  }
+
+  /** Removes the key without leaving a tombstone. */
+  forget(key: string): void {
+    this.#data.remove(key);
+    this.isDirty = true;
+  }
+
+  /** Yields every entry, including tombstones and internal keys, in no particular order. */
+  *all(): Generator<Entry> {
+    const { store, records } = this.#data;
+    for (const number of store.numbers()) {
+      yield records.entry(number);
+    }
+  }
+
+  /** Like `all`, mostly in key order; see `walkAll`. Concurrent writes may be included. */
+  *sorted(): Generator<Entry | undefined> {
+    yield* walkAll(this.#data);
+  }
+
+  /** Yields live entries in key order (see key-order.ts). Concurrent writes may be included. */
+  *walk(range: KeyRange): Generator<WalkedEntry> {
+    yield* walkRange(this.#data.store, range);
+  }
+
+  /** The prefix is that of a whole database, or of a collection's members. */
+  ranks(prefix: string): KeyRanks {
+    return new KeyRanks(this.#data, prefix);
+  }
+
+  /** Like `outline`, for all client keys that were written or deleted after this number. */
+  outlinesAbove(sequence: number): WalkedEntry[] {
+    const { store, records, byVersion } = this.#data;
+    const numbers = byVersion.above(sequence).filter((number) => {
+      madeProgress();
+      return store.databaseOf(number) !== undefined;
+    });
+    return numbers.map((number) => records.withoutValue(number)).toArray();
+  }
+
+  /** The next `count` entries of a range, for adding up those that are live at `nowMs`. */
+  run(start: RunStart, count: number, nowMs: number): KeyRun {
+    return this.#data.store.run(start, count, nowMs);
+  }
+
+  /**
+   * A page of catch-up: the replicated entries, including tombstones, with sequence < s ≤ upTo,
+   * oldest first. The page ends with the entry that exceeds `budget` UTF-16 units, plus any others
+   * with the same sequence number, so that a batch is never split. With a `quota`, it goes on
+   * until it has that many entries or has exceeded that budget too.
+   */
+  above(sequence: number, upTo: number, budget: number, quota = NO_QUOTA): Entry[] {
+    const { records, byVersion } = this.#data;
+    const page: Entry[] = [];
+    let spent = 0;
+    let last = 0;
+    for (const number of byVersion.above(sequence)) {
+      madeProgress();
+      const at = records.sequence(number);
+      const isFull = spent >= budget && (page.length >= quota.entries || spent >= quota.budget);
+      if ((isFull && at !== last) || at > upTo) {
+        break;
+      }
+      last = at;
+      const entry = records.entry(number);
+      page.push(entry);
+      spent += weightOf(entry);
+    }
+    return page;
+  }
+
+  /** The sequence number at which `above` would start, without reading that whole batch. */
+  firstAbove(sequence: number, upTo = Number.POSITIVE_INFINITY): number | undefined {
+    const { records, byVersion } = this.#data;
+    const [number] = byVersion.above(sequence);
+    if (number === undefined) return undefined;
+    const first = records.sequence(number);
+    return first <= upTo ? first : undefined;
+  }
+
+  /**
+   * Drops up to `limit` tombstones up to this sequence number, oldest first, and returns
+   * their keys. Unless `raisesHorizon` is set, every member must have them.
+   */
+  dropTombstones(upTo: number, raisesHorizon = false, limit = DROPPED_AT_ONCE): string[] {
+    const { records, tombstones } = this.#data;
+    const dropped: string[] = [];
+    let last = 0;
+    for (const number of tombstones.above(0)) {
+      madeProgress();
+      if (dropped.length === limit || records.sequence(number) > upTo) {
+        break;
+      }
+      const tombstone = records.entry(number);
+      dropped.push(tombstone.key);
+      last = tombstone.sequence;
+      if (this.removals.add(tombstone)) this.#data.recent?.onDropped?.(tombstone);
+    }
+    for (const key of dropped) {
+      madeProgress();
+      this.forget(key);
+    }
+    if (raisesHorizon) {
+      this.raiseHorizon(last);
+    }
+    return dropped;
+  }
+
+  /** Hashes all live entries, in steps of about 1 ms. The result is as of the last step. */
+  *digesting(): Generator<undefined, Digest> {
+    const { store, digests } = this.#data;
+    return yield* digesting(store, digests);
+  }
+
+  /**
+   * Releases the memory that deleted keys have left, in steps of under a millisecond. The replica
+   * may be used between them, and readers can't observe it.
+   */
+  compacting(): Generator<undefined> {
+    return this.#data.compacting();
+  }
+}
+
+const NO_QUOTA = { entries: 0, budget: 0 };
+/** How many tombstones one call drops. Their keys are short, so this takes a few milliseconds. */
+export const DROPPED_AT_ONCE = 2_048;

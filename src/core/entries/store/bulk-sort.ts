@@ -1,0 +1,192 @@
+/**
+ * Sorts records for an index that is built at once, in short steps.
+ *
+ * An insert compares a record with about twenty others, and most of those are cache misses. This
+ * sort copies one *word* of each sort key into an array, and sorts by that. Only records with equal
+ * words are read again, for their next word. It needs 12 bytes per record while it runs.
+ *
+ * Source: multikey quicksort (J. Bentley and R. Sedgewick, "Fast algorithms for sorting and
+ * searching strings", SODA 1997).
+ */
+import { HASH_SEED, mixBits } from "#base/hash.ts";
+
+/** A word has this many digits. Each is a byte plus one, or 0 beyond the end of the sort key. */
+export const WORD_BYTES = 6;
+export const WORD_BASE = 257;
+
+/** How many records a step visits, in less than a millisecond. */
+const STEP = 4_096;
+/** Ranges up to this length are sorted by insertion. */
+const SHORT = 24;
+
+export interface BulkIndex {
+  includes(number: number): boolean;
+  /** The word of the record's sort key at this depth. It is 0 only beyond the key's end. */
+  wordOf(number: number, depth: number): number;
+  /** Receives the records in order. */
+  append(number: number): void;
+}
+
+/** Fills an index from the records 1 to `highest`, which must not change between the steps. */
+export function* buildInBulk(index: BulkIndex, highest: number): Generator<undefined> {
+  const numbers = new Int32Array(highest);
+  let count = 0;
+  yield* inSteps(highest, (at) => {
+    if (index.includes(at + 1)) numbers[count++] = at + 1;
+  });
+  for (const sort = new Sort(index, numbers.subarray(0, count)); sort.step(); ) yield;
+  yield* inSteps(count, (at) => index.append(numbers[at] as number));
+}
+
+function* inSteps(count: number, visit: (at: number) => void): Generator<undefined> {
+  const visitFrom = (from: number) => {
+    for (let at = from; at < count && at < from + STEP; at++) visit(at);
+  };
+  for (let from = 0; from < count; from += STEP) {
+    if (from > 0) yield;
+    visitFrom(from);
+  }
+}
+
+/** Positions whose records have the same words before `depth`. */
+interface Range {
+  readonly from: number;
+  readonly to: number;
+  readonly depth: number;
+  /** The state of the words at `depth`. */
+  readonly words: "unread" | "unsorted" | "sorted";
+}
+
+class Sort {
+  readonly #index: BulkIndex;
+  readonly #numbers: Int32Array;
+  readonly #words: Float64Array;
+  readonly #waiting: Range[] = [];
+  /** The range of the current pass, which may take many steps, and its next position. */
+  #range: Range | undefined;
+  #at = 0;
+  /** Whether the words that this pass has read are in order already. */
+  #ascends = true;
+  /** The words before `#less` are below the pivot, and those from `#greater` on are above it. */
+  #pivot = 0;
+  #less = 0;
+  #greater = 0;
+
+  constructor(index: BulkIndex, numbers: Int32Array) {
+    this.#index = index;
+    this.#numbers = numbers;
+    this.#words = new Float64Array(numbers.length);
+    this.#add(0, numbers.length, 0, "unread");
+    this.#nextRange();
+  }
+
+  /** Returns false once the numbers are sorted. */
+  step(): boolean {
+    for (let left = STEP; left > 0 && this.#range !== undefined; ) {
+      const range = this.#range;
+      const length = range.to - range.from;
+      // A pass that reads no records is many times faster.
+      left -= range.words === "unread" ? length : 1 + (length >> 3);
+      if (range.words === "unread") this.#read(range);
+      else if (range.words === "sorted") this.#findTies(range);
+      else if (length <= SHORT) this.#sortShort(range);
+      else this.#partition(range);
+    }
+    return this.#range !== undefined;
+  }
+
+  #add(from: number, to: number, depth: number, words: Range["words"]): void {
+    if (to - from > 1) this.#waiting.push({ from, to, depth, words });
+  }
+
+  #addTie(from: number, to: number, depth: number): void {
+    if (this.#words[from] !== 0) this.#add(from, to, depth + 1, "unread");
+  }
+
+  #nextRange(): void {
+    this.#range = this.#waiting.pop();
+    if (this.#range === undefined) return;
+    const { from, to } = this.#range;
+    this.#at = from;
+    this.#ascends = true;
+    this.#less = from;
+    this.#greater = to;
+    // With a secret seed, no choice of keys makes a long range quadratic. The others do without,
+    // so that a simulation takes the same steps in every process.
+    const seed = to - from > STEP ? HASH_SEED : 0;
+    const random = mixBits(mixBits(seed ^ from) ^ to) >>> 1;
+    this.#pivot = this.#words[from + (random % (to - from))] as number;
+  }
+
+  #read({ from, to, depth }: Range): void {
+    const words = this.#words;
+    const end = Math.min(to, this.#at + STEP);
+    for (let at = this.#at; at < end; at++) {
+      const word = this.#index.wordOf(this.#numbers[at] as number, depth);
+      words[at] = word;
+      if (at > from && word < (words[at - 1] as number)) this.#ascends = false;
+    }
+    this.#at = end;
+    if (end < to) return;
+    this.#add(from, to, depth, this.#ascends ? "sorted" : "unsorted");
+    this.#nextRange();
+  }
+
+  /** Finds the runs of equal words. `#less` is the start of the current one. */
+  #findTies({ to, depth }: Range): void {
+    const words = this.#words;
+    const end = Math.min(to, this.#at + STEP);
+    let start = this.#less;
+    for (let at = this.#at + 1; at <= end; at++) {
+      if (at < to && words[at] === words[start]) continue;
+      this.#addTie(start, at, depth);
+      start = at;
+    }
+    this.#at = end;
+    if (start === this.#less) return;
+    // The rest waits behind these runs, or millions of them could pile up.
+    const rest: Range = { from: start, to, depth, words: "sorted" };
+    if (start < to) this.#waiting.unshift(rest);
+    this.#nextRange();
+  }
+
+  #sortShort({ from, to, depth }: Range): void {
+    const words = this.#words;
+    for (let next = from + 1; next < to; next++) {
+      for (let at = next; at > from && (words[at] as number) < (words[at - 1] as number); at--) {
+        this.#swap(at, at - 1);
+      }
+    }
+    this.#add(from, to, depth, "sorted");
+    this.#nextRange();
+  }
+
+  #partition({ from, to, depth }: Range): void {
+    const words = this.#words;
+    const pivot = this.#pivot;
+    let at = this.#at;
+    for (let left = 8 * STEP; left > 0 && at < this.#greater; left--) {
+      const word = words[at] as number;
+      if (word < pivot) this.#swap(at++, this.#less++);
+      else if (word > pivot) this.#swap(at, --this.#greater);
+      else at++;
+    }
+    this.#at = at;
+    if (at < this.#greater) return;
+    this.#add(at, to, depth, "unsorted");
+    this.#addTie(this.#less, at, depth);
+    this.#add(from, this.#less, depth, "unsorted");
+    this.#nextRange();
+  }
+
+  #swap(one: number, other: number): void {
+    const words = this.#words;
+    const numbers = this.#numbers;
+    const word = words[one] as number;
+    const number = numbers[one] as number;
+    words[one] = words[other] as number;
+    numbers[one] = numbers[other] as number;
+    words[other] = word;
+    numbers[other] = number;
+  }
+}

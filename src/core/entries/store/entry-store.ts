@@ -1,0 +1,383 @@
+/**
+ * A replica's entries, packed into bytes and accessible by key, unordered, or in key order.
+ *
+ * There is no object or string per entry. A million entries take a few thousand typed arrays, which
+ * the garbage collector does not scan. An entry object is created on each read. Apart from full
+ * iterations, no call does work proportional to the size of the store.
+ */
+
+import { invariant } from "#base/invariant.ts";
+import { KIND_AT, SCORED_KIND } from "../collections/member-entry.ts";
+import { DATABASE_PREFIX, databaseOf } from "../databases.ts";
+import type { Entry, WalkedEntry } from "../entry.ts";
+import type { ImageReader, ImageWriter } from "../image.ts";
+import { INTERNAL_PREFIX, isInternal, isReserved, LAST_INTERNAL_KEY } from "../internal-keys.ts";
+import { compareKeys } from "../key-order.ts";
+import { isTombstone } from "../packed-entry.ts";
+import { type BulkIndex, WORD_BYTES } from "./bulk-sort.ts";
+import { KeyProbe, LONGEST_KEY_BYTES, TOO_LONG } from "./key-probe.ts";
+import { KeyRun } from "./key-run.ts";
+import { KeyTable } from "./key-table.ts";
+import { LazyIndex } from "./lazy-index.ts";
+import { NO_RECORD, Places } from "./places.ts";
+import type { RankedIndex } from "./ranked-index.ts";
+import { Reclaimer } from "./reclaimer.ts";
+import { Records } from "./records.ts";
+import { Segments } from "./segments.ts";
+
+/** How many UTF-16 units are guaranteed to fit in a probe. */
+const LONGEST_FIRST = Math.floor(LONGEST_KEY_BYTES / 3);
+
+/** The key being looked up. All stores share it, because lookups are synchronous. */
+const probe = new KeyProbe();
+
+const PREFETCHED_MAX = 2_048;
+const hashes = new Int32Array(PREFETCHED_MAX);
+const found = new Int32Array(PREFETCHED_MAX);
+/** Never read. It keeps the compiler from eliminating the prefetching reads. */
+const touched = new Int32Array(PREFETCHED_MAX);
+
+/** Free record numbers are tolerated up to this share of the records, plus a few. */
+const FREE_SHARE = 1 / 4;
+const FREE_MIN = 16;
+/** How many numbers or buckets one step handles, in well under a millisecond. */
+const COMPACTED_AT_ONCE = 128;
+const REHASHED_AT_ONCE = 512;
+
+/** The order in which most entries of a load arrive. */
+export type LoadOrder = "key" | "version";
+
+export interface RunStart {
+  readonly prefix: string;
+  readonly after: string | null;
+}
+
+export class EntryStore {
+  readonly #places = new Places();
+  readonly #segments = new Segments();
+  /** For reading a record by its number. Only this class may change them. */
+  readonly records = new Records(this.#places, this.#segments);
+  readonly #table = new KeyTable(this.#places);
+  /** The numbers in key order. Updating an existing key does not touch it. */
+  #index = new LazyIndex(
+    (number, from) => this.records.compareKey(number, probe, from),
+    (number) => this.setProbeOf(number),
+  );
+  readonly #reclaimer = new Reclaimer(this.#segments, this.records);
+  /** How many iterations by number are in progress. Renumbering would make them miss records. */
+  #iterations = 0;
+  /** Set during a load; see `Replica.deferIndexes`. */
+  loadOrder: LoadOrder | undefined;
+
+  get size(): number {
+    return this.#table.size;
+  }
+
+  /** The bytes of the live records, without their indexes. */
+  get liveBytes(): number {
+    return this.#segments.live;
+  }
+
+  /** The memory that holds the records, including garbage and unused space. */
+  get allocatedBytes(): number {
+    return this.#segments.allocated;
+  }
+
+  /** No record has a higher number. */
+  get highest(): number {
+    return this.#places.highest;
+  }
+
+  /** Unused bytes that are waiting to be reclaimed. */
+  get garbage(): number {
+    return this.#segments.garbage;
+  }
+
+  save(to: ImageWriter): void {
+    for (const part of [this.#segments, this.#places, this.#index.ordered()]) part.save(to);
+  }
+
+  *restore(from: ImageReader): Generator<undefined> {
+    for (const part of [this.#segments, this.#places, this.#index.ordered()]) {
+      yield* part.restore(from);
+    }
+    this.#table.reserve(this.highest);
+    for (let first = 1; first <= this.highest; first += REHASHED_AT_ONCE) {
+      this.#rehash(first);
+      yield;
+    }
+  }
+
+  /** Each process has its own hash seed. The second loop lets the CPU overlap cache misses. */
+  #rehash(first: number): void {
+    let count = 0;
+    for (let number = first; number < first + REHASHED_AT_ONCE; number++) {
+      if (!this.#places.isTaken(number)) continue;
+      this.setProbeOf(number);
+      this.#places.setHash(number, probe.hash);
+      found[count++] = number;
+    }
+    for (let at = 0; at < count; at++) this.#table.add(found[at] as number);
+  }
+
+  /** The key's record number, or NO_RECORD. Only `remove` and `compacting` invalidate it. */
+  find(key: string): number {
+    probe.set(key);
+    return this.#find();
+  }
+
+  /** Like `find`, for this entry's key. */
+  findFor(entry: Entry): number {
+    probe.setOf(entry);
+    return this.#find();
+  }
+
+  #find(): number {
+    if (probe.length === TOO_LONG) {
+      return NO_RECORD;
+    }
+    const places = this.#places;
+    let number = this.#table.first(probe.hash);
+    while (number !== NO_RECORD) {
+      if (places.hash(number) === probe.hash && this.records.hasKey(number, probe)) {
+        return number;
+      }
+      number = places.next(number);
+    }
+    return NO_RECORD;
+  }
+
+  /** Sets the key for `compareKey`, as `find` does. It is cut off at over 1,000 characters. */
+  setProbe(key: string): void {
+    probe.set(key.slice(0, LONGEST_FIRST));
+  }
+
+  /** Like `setProbe`, for a record's key. */
+  setProbeOf(number: number): void {
+    this.records.copyKey(number, probe);
+  }
+
+  /** Compares a record with the key that was last looked up; see `Compare`. */
+  compareKey(number: number, from: number): number {
+    return this.records.compareKey(number, probe, from);
+  }
+
+  /** The database of the record's key, or undefined if the key is internal. */
+  databaseOf(number: number): number | undefined {
+    if (!this.records.mayBeInternal(number)) return 0;
+    const kind = this.records.reservedByte(number, KIND_AT);
+    if (kind !== 0 && kind !== DATABASE_PREFIX.charCodeAt(KIND_AT)) return undefined;
+    const key = this.records.key(number);
+    return isInternal(key) ? undefined : databaseOf(key);
+  }
+
+  /**
+   * False for tombstones, so that no listing has to pass them. Also false for the members of all
+   * collections but sorted sets. The collection index has those in key order already, and a second
+   * search would double the cost of storing one.
+   */
+  isInKeyIndex(number: number): boolean {
+    const kind = this.records.memberKind(number);
+    return (kind === 0 || kind === SCORED_KIND) && !this.records.isTombstone(number);
+  }
+
+  /** Empties the key index, so that it can be built in bulk. */
+  resetIndex(): BulkIndex {
+    this.#index = this.#index.emptied();
+    return {
+      includes: (number) => this.isInKeyIndex(number),
+      wordOf: (number, depth) => this.records.keyWord(number, depth * WORD_BYTES),
+      append: (number) => this.#index.ordered().append(number),
+    };
+  }
+
+  /**
+   * Loads the records for these entries' keys into the CPU cache. One lookup has three dependent
+   * cache misses, while these short loops let the CPU overlap many of them.
+   */
+  prefetch(entries: readonly Entry[]): void {
+    const count = Math.min(entries.length, PREFETCHED_MAX);
+    const places = this.#places;
+    for (let at = 0; at < count; at++) {
+      probe.setOf(entries[at] as Entry);
+      hashes[at] = probe.hash;
+    }
+    for (let at = 0; at < count; at++) {
+      found[at] = this.#table.first(hashes[at] as number);
+    }
+    for (let at = 0; at < count; at++) {
+      touched[at] = places.next(found[at] as number);
+    }
+    for (let at = 0; at < count; at++) {
+      let number = found[at] as number;
+      while (number !== NO_RECORD && places.hash(number) !== hashes[at]) {
+        number = places.next(number);
+      }
+      found[at] = number;
+    }
+    for (let at = 0; at < count; at++) {
+      const number = found[at] as number;
+      touched[at] = number === NO_RECORD ? 0 : this.records.touch(number);
+    }
+  }
+
+  /**
+   * Stores the entry and returns its number. `current` must come from a `find` of its key just now.
+   */
+  put(entry: Entry, current: number): number {
+    invariant(probe.length !== TOO_LONG, "a key is not too long");
+    if (current !== NO_RECORD) {
+      const changesIndex = this.records.isTombstone(current) !== isTombstone(entry);
+      if (changesIndex) this.#unindex(current);
+      this.#reclaimer.work(this.records.replace(current, probe, entry));
+      if (changesIndex) this.#addToIndex(current);
+      return current;
+    }
+    const number = this.#places.take(probe.hash);
+    this.records.create(number, probe, entry);
+    this.#table.add(number);
+    this.#addToIndex(number);
+    return number;
+  }
+
+  #addToIndex(number: number): void {
+    if (this.loadOrder === "version" || !this.isInKeyIndex(number)) return;
+    // A load in key order only appends, as long as no key waits.
+    if (this.loadOrder === "key") this.#index.ordered().add(number);
+    else this.#index.add(number);
+  }
+
+  #unindex(number: number): void {
+    if (this.loadOrder !== "version" && this.isInKeyIndex(number)) this.#index.remove(number);
+  }
+
+  /** Removes the record, whose number `find` must have just returned. */
+  remove(number: number): void {
+    this.#unindex(number);
+    this.#table.remove(number);
+    const freed = this.records.remove(number);
+    this.#places.release(number);
+    this.#reclaimer.work(freed);
+  }
+
+  /**
+   * Yields every record number. The store may change during the iteration; records that exist
+   * throughout are yielded exactly once.
+   */
+  *numbers(): Generator<number> {
+    this.#iterations += 1;
+    try {
+      for (let number = 1; number <= this.#places.highest; number++) {
+        if (this.#places.isTaken(number)) {
+          yield number;
+        }
+      }
+    } finally {
+      this.#iterations -= 1;
+    }
+  }
+
+  /**
+   * Releases the memory that removed records have left, in short steps between which the store may
+   * change. `renumbered` is called after a record has got another number.
+   */
+  *compacting(renumbered: (from: number, to: number) => void): Generator<undefined> {
+    this.#segments.trim();
+    while (this.#reclaimer.step()) {
+      yield;
+    }
+    for (let done = 1; this.#lowerHighest(renumbered) || this.#table.shrink(); done++) {
+      if (done % COMPACTED_AT_ONCE === 0) {
+        yield;
+      }
+    }
+  }
+
+  /** Works toward giving up the highest number. Returns false if that is not needed or possible. */
+  #lowerHighest(renumbered: (from: number, to: number) => void): boolean {
+    const places = this.#places;
+    const { highest, size } = this;
+    if (this.#iterations > 0 || highest - size <= FREE_SHARE * size + FREE_MIN) {
+      return false;
+    }
+    if (!places.isTaken(highest)) {
+      places.dropHighest();
+      return true;
+    }
+    // This record has a number above `size`, so one up to `size` is free.
+    const to = places.nextFree(size);
+    if (to !== NO_RECORD) {
+      this.#table.remove(highest);
+      this.records.renumber(highest, to);
+      this.#table.add(to);
+      if (this.isInKeyIndex(to)) this.#index.renumber(highest, to);
+      renumbered(highest, to);
+    }
+    return true;
+  }
+
+  /** The first `count` records with the prefix. `after` must be null or one of its keys. */
+  run({ prefix, after }: RunStart, count: number, nowMs: number): KeyRun {
+    const next = this.#indexAt(after ?? prefix).numbersFrom(after !== null, count);
+    const numbers = INTERNAL_PREFIX.startsWith(prefix) ? this.#skipReserved(next, count) : next;
+    return new KeyRun(this.records, { numbers, prefix, nowMs });
+  }
+
+  /** How many keys of the key index sort before this one. */
+  rank(key: string): number {
+    return this.#indexAt(key).rank();
+  }
+
+  keyAt(rank: number): string {
+    return this.records.key(this.numberAt(rank));
+  }
+
+  numberAt(rank: number): number {
+    return this.#index.ordered().at(rank);
+  }
+
+  #indexAt(key: string): RankedIndex {
+    const index = this.#index.ordered();
+    probe.set(key);
+    return index;
+  }
+
+  /** Makes a run of database 0 jump over the internal keys and the other databases. */
+  #skipReserved(numbers: Int32Array, count: number): Int32Array {
+    const records = this.records;
+    // They sort near the start of all keys, so a run that starts later has none.
+    if (numbers.length === 0 || !records.mayBeInternal(numbers[0] as number)) return numbers;
+    const first = numbers.findIndex((n) => records.mayBeInternal(n) && isReserved(records.key(n)));
+    if (first === -1) return numbers;
+    const rest = this.#indexAt(LAST_INTERNAL_KEY).numbersFrom(true, count - first);
+    return Int32Array.from([...numbers.subarray(0, first), ...rest]);
+  }
+
+  /** Yields the entries with keys ≥ `first` in key order; see `isInKeyIndex`. */
+  from(first: string, values = true): IteratorObject<WalkedEntry> {
+    const entries = this.#from(first.slice(0, LONGEST_FIRST), values);
+    // A key that sorts after the truncated `first` may still sort before the full one.
+    const isShort = first.length <= LONGEST_FIRST;
+    return isShort ? entries : entries.filter(({ key }) => compareKeys(key, first) >= 0);
+  }
+
+  /**
+   * Yields the entries with keys ≥ `first` in order. The store may change during the iteration,
+   * and each key is still greater than the previous one.
+   */
+  *#from(first: string, values: boolean): Generator<WalkedEntry> {
+    let slices = this.#indexAt(first).slices(false);
+    for (let next = slices.next(); next.done !== true; next = slices.next()) {
+      const numbers = next.value;
+      for (let at = 0; at < numbers.length; at++) {
+        const number = numbers[at] as number;
+        const entry = values ? this.records.entry(number) : this.records.withoutValue(number);
+        const { changes } = this.#index.ordered();
+        yield entry;
+        if (changes === this.#index.ordered().changes) continue;
+        slices = this.#indexAt(entry.key).slices(true);
+        break;
+      }
+    }
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * The next records of a range in key order, for adding up their sizes. It reads the stored bytes,
+ * and decodes a key only where the common prefix changes. A write to the store invalidates it.
+ */
+
+import { countWhile } from "#base/arrays.ts";
+import { isInternal } from "../internal-keys.ts";
+import { KeyProbe } from "./key-probe.ts";
+import type { Records } from "./records.ts";
+
+/** How many records are loaded into the CPU cache at once. */
+const PREFETCHED = 64;
+
+/** All runs share it, because they are used synchronously. */
+const probe = new KeyProbe();
+
+export interface Sum {
+  keys: number;
+  bytes: number;
+}
+
+/** Says which keys count, and where. */
+export interface Tally {
+  /** Whether entries that were inserted manually count. */
+  readonly countsManual: boolean;
+  /** Returns the key's sum, and the prefix of the keys that share it, if there is one. */
+  sumOf(key: string): Sum & { readonly prefix?: string };
+}
+
+export interface KeyRunOptions {
+  /** The records from the start of the range on. The last ones may lie beyond it. */
+  readonly numbers: Int32Array;
+  readonly prefix: string;
+  /** Keys that expire up to this time do not count. */
+  readonly nowMs: number;
+}
+
+export class KeyRun {
+  readonly #records: Records;
+  readonly #numbers: Int32Array;
+  readonly #nowMs: number;
+
+  constructor(records: Records, { numbers, prefix, nowMs }: KeyRunOptions) {
+    this.#records = records;
+    this.#nowMs = nowMs;
+    probe.set(prefix);
+    this.#numbers = takeWhile(numbers, (number) => records.startsWith(number, probe));
+  }
+
+  /** The key at this position, if the run is that long. It may be expired or internal. */
+  keyAt(index: number): string | undefined {
+    const number = this.#numbers[index];
+    return number === undefined ? undefined : this.#records.key(number);
+  }
+
+  /** Adds the live client keys to the tally, up to and including `last` unless that is null. */
+  addTo({ countsManual, sumOf }: Tally, last: string | null): void {
+    const records = this.#records;
+    probe.set(last ?? "");
+    const numbers = takeWhile(
+      this.#numbers,
+      (n) => last === null || records.compareKey(n, probe) <= 0,
+    );
+    let sum: ReturnType<Tally["sumOf"]> | undefined;
+    for (let at = 0; at < numbers.length; at++) {
+      if (at % PREFETCHED === 0) {
+        records.prefetch(numbers, at, Math.min(numbers.length, at + PREFETCHED));
+      }
+      const number = numbers[at] as number;
+      if (!this.#isLive(number) || (!countsManual && records.epoch(number) === 0)) continue;
+      if (sum?.prefix === undefined || !records.startsWith(number, probe)) {
+        sum = sumOf(records.key(number));
+        if (sum.prefix !== undefined) probe.set(sum.prefix);
+      }
+      sum.keys += 1;
+      sum.bytes += records.dataBytes(number);
+    }
+  }
+
+  #isLive(number: number): boolean {
+    const records = this.#records;
+    if (records.mayBeInternal(number) && isInternal(records.key(number))) return false;
+    return (records.expiresAtMs(number) ?? Number.POSITIVE_INFINITY) > this.#nowMs;
+  }
+}
+
+/** Returns the leading numbers that pass a test which, once failed, fails for all later ones. */
+function takeWhile(numbers: Int32Array, passes: (number: number) => boolean): Int32Array {
+  const taken = countWhile(numbers.length, (at) => passes(numbers[at] as number));
+  return numbers.subarray(0, taken);
+}

@@ -1,0 +1,339 @@
+/**
+ * Record numbers in a given order, with access by rank. The numbers are in an array of blocks. A
+ * full block is split, and two small neighbors are merged. Numbers that arrive in order fill each
+ * block completely.
+ *
+ * A search is for the *target*, which the owner sets beforehand and which only its comparison
+ * knows. A Fenwick tree over the sizes of the blocks finds a rank in logarithmic time. It is built
+ * only when a rank is needed after a block was split or removed.
+ */
+
+import { invariant } from "#base/invariant.ts";
+import type { ImageReader, ImageWriter } from "../image.ts";
+
+const BLOCK = 512;
+const FIRST_BLOCK = 16;
+/** Neighbors are merged when they hold at most this many numbers together. */
+const JOINED = 384;
+
+/**
+ * Compares a record with the target, given that their first `from` bytes are equal. Returns 0 if
+ * they are equal, and otherwise a `difference`.
+ */
+export type Compare = (number: number, from: number) => number;
+
+/** Has the sign of `order`, and says that at least the first `common` bytes are equal. */
+export function difference(order: number, common: number): number {
+  return order < 0 ? -common - 1 : order > 0 ? common + 1 : 0;
+}
+
+interface Block {
+  numbers: Int32Array;
+  count: number;
+  /** The weights of the records, once they were needed, and their sum. */
+  weights: Uint8Array | undefined;
+  weight: number | undefined;
+}
+
+/** A record's weight is below 256, and does not change while it is in the index. */
+export type Weigh = (number: number) => number;
+
+export class RankedIndex {
+  /** Counts additions and removals, so that iterators notice them. */
+  changes = 0;
+  readonly #compare: Compare;
+  readonly #weigh: Weigh;
+  /** No block is empty, unless it is the only one. */
+  readonly #blocks: Block[] = [blockOf(new Int32Array(FIRST_BLOCK), 0)];
+  #tree: Int32Array | undefined;
+  #size = 0;
+  /** The result of the last search. */
+  #at = 0;
+  #place = 0;
+  /** The block of the last `at`, and the rank of its first number. Most reads are consecutive. */
+  #recent: Block | undefined;
+  #recentRank = 0;
+  #recentAt = 0;
+
+  constructor(compare: Compare, weigh: Weigh = () => 0) {
+    this.#compare = compare;
+    this.#weigh = weigh;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  save(to: ImageWriter): void {
+    to.numbers(this.#size, this.#blocks.length);
+    for (const { numbers, count } of this.#blocks) {
+      to.numbers(numbers.length);
+      to.block(numbers);
+      to.numbers(count);
+    }
+  }
+
+  *restore(from: ImageReader): Generator<undefined> {
+    this.#size = from.integer();
+    for (let at = 0, count = from.integer(); at < count; at++) {
+      this.#blocks[at] = blockOf(from.fill(new Int32Array(from.integer())), from.integer());
+      yield;
+    }
+  }
+
+  /** How many records sort before the target. */
+  rank(): number {
+    this.#seek(this.#compare);
+    const tree = this.#tree ?? this.#buildTree();
+    let rank = this.#place;
+    for (let node = this.#at; node > 0; node -= node & -node) rank += tree[node] as number;
+    return rank;
+  }
+
+  /** The first record that does not sort before the target, if any. */
+  first(): number | undefined {
+    this.#seek(this.#compare);
+    const { numbers, count } = this.#blocks[this.#at] as Block;
+    return this.#place < count ? numbers[this.#place] : undefined;
+  }
+
+  /**
+   * Yields the records from the target on, or with `isAfter`, those behind it, a block at a time.
+   * Any change of the index invalidates the iteration.
+   */
+  *slices(isAfter: boolean): Generator<Int32Array> {
+    const first = this.first();
+    if (first === undefined) return;
+    let place = this.#place + (isAfter && this.#compare(first, 0) === 0 ? 1 : 0);
+    for (let at = this.#at; at < this.#blocks.length; at++, place = 0) {
+      const { numbers, count } = this.#blocks[at] as Block;
+      yield numbers.subarray(place, count);
+    }
+  }
+
+  /** The numbers of the first `count` records of `slices`. */
+  numbersFrom(isAfter: boolean, count: number): Int32Array {
+    const numbers = new Int32Array(count);
+    let filled = 0;
+    for (const slice of this.slices(isAfter)) {
+      const taken = slice.subarray(0, count - filled);
+      numbers.set(taken, filled);
+      filled += taken.length;
+      if (filled === count) break;
+    }
+    return numbers.subarray(0, filled);
+  }
+
+  /** The record with this rank, which must be below `size`. */
+  at(rank: number): number {
+    const place = rank - this.#recentRank;
+    if (this.#recent !== undefined && place >= 0 && place < this.#recent.count) {
+      return this.#recent.numbers[place] as number;
+    }
+    const tree = this.#tree ?? this.#buildTree();
+    let at = 0;
+    let left = rank;
+    for (let step = 1 << (31 - Math.clz32(tree.length)); step > 0; step >>= 1) {
+      const skipped = tree[at + step];
+      if (skipped === undefined || skipped > left) continue;
+      at += step;
+      left -= skipped;
+    }
+    this.#recent = this.#blocks[at] as Block;
+    this.#recentRank = rank - left;
+    this.#recentAt = at;
+    return this.#recent.numbers[left] as number;
+  }
+
+  /** The total weight of `count` records from this rank on. It takes a step for each block. */
+  weight(rank: number, count: number): number {
+    if (count > 0) this.at(rank);
+    let total = 0;
+    let place = rank - this.#recentRank;
+    for (let at = this.#recentAt, left = count; left > 0; at++, place = 0) {
+      const block = this.#blocks[at] as Block;
+      const taken = Math.min(left, block.count - place);
+      if (taken === block.count) block.weight ??= this.#sum(block, 0, taken);
+      total += taken === block.count ? (block.weight as number) : this.#sum(block, place, taken);
+      left -= taken;
+    }
+    return total;
+  }
+
+  #sum(block: Block, place: number, count: number): number {
+    if (block.weights === undefined) {
+      block.weights = new Uint8Array(BLOCK);
+      block.weights.set(block.numbers.subarray(0, block.count).map(this.#weigh));
+    }
+    let sum = 0;
+    for (let at = place; at < place + count; at++) sum += block.weights[at] as number;
+    return sum;
+  }
+
+  /** Adds the record that is the target. */
+  add(number: number): void {
+    this.#seek(this.#compare);
+    this.#insert(number);
+  }
+
+  /** Adds a record that sorts after all others. */
+  append(number: number): void {
+    this.#at = this.#blocks.length - 1;
+    this.#place = (this.#blocks[this.#at] as Block).count;
+    this.#insert(number);
+  }
+
+  #insert(number: number): void {
+    if ((this.#blocks[this.#at] as Block).count === BLOCK) this.#split();
+    const block = this.#blocks[this.#at] as Block;
+    const { count } = block;
+    if (count === block.numbers.length) enlarge(block, count * 2);
+    if (this.#place < count) block.numbers.copyWithin(this.#place + 1, this.#place, count);
+    block.numbers[this.#place] = number;
+    if (block.weights !== undefined) {
+      block.weights.copyWithin(this.#place + 1, this.#place, count)[this.#place] =
+        this.#weigh(number);
+    }
+    this.#resize(block, 1);
+  }
+
+  /** Removes the record that is the target. */
+  remove(number: number): void {
+    const block = this.#find(number, this.#compare);
+    block.numbers.copyWithin(this.#place, this.#place + 1, block.count);
+    block.weights?.copyWithin(this.#place, this.#place + 1, block.count);
+    this.#resize(block, -1);
+    this.#join(this.#at);
+    if (this.#at > 0) this.#join(this.#at - 1);
+  }
+
+  /** Call this after the store has given the target another number. */
+  renumber(old: number, to: number): void {
+    const compare: Compare = (number, from) => this.#compare(number === old ? to : number, from);
+    this.#find(old, compare).numbers[this.#place] = to;
+  }
+
+  /** Like `#seek`, for one of the records that equal the target. */
+  #find(number: number, compare: Compare): Block {
+    this.#seek(compare);
+    for (; ; this.#at++, this.#place = 0) {
+      const block = this.#blocks[this.#at];
+      invariant(block !== undefined, "an indexed record is found by its key");
+      for (; this.#place < block.count; this.#place++) {
+        if (block.numbers[this.#place] === number) return block;
+      }
+    }
+  }
+
+  /**
+   * Finds the first record that does not sort before the target, or else the end. Neighbors tend to
+   * share a long prefix, so each comparison skips the bytes that both bounds share with the target.
+   * The two searches are written out, because `countWhile` makes an insert a quarter slower.
+   */
+  #seek(compare: Compare): void {
+    const blocks = this.#blocks;
+    let low = 0;
+    let high = blocks.length - 1;
+    const last = blocks[high] as Block;
+    let order = last.count === 0 ? -1 : compare(last.numbers[last.count - 1] as number, 0);
+    if (order < 0) {
+      this.#at = high;
+      this.#place = last.count;
+      return;
+    }
+    let lowCommon = 0;
+    let highCommon = Math.max(0, order - 1);
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const { numbers, count } = blocks[middle] as Block;
+      order = compare(numbers[count - 1] as number, Math.min(lowCommon, highCommon));
+      if (order < 0) {
+        low = middle + 1;
+        lowCommon = -order - 1;
+      } else {
+        high = middle;
+        highCommon = Math.max(highCommon, order - 1);
+      }
+    }
+    this.#at = low;
+    const { numbers, count } = blocks[low] as Block;
+    for (low = 0, high = count - 1; low < high; ) {
+      const middle = (low + high) >> 1;
+      order = compare(numbers[middle] as number, Math.min(lowCommon, highCommon));
+      if (order < 0) {
+        low = middle + 1;
+        lowCommon = -order - 1;
+      } else {
+        high = middle;
+        highCommon = Math.max(highCommon, order - 1);
+      }
+    }
+    this.#place = low;
+  }
+
+  #resize(block: Block, change: 1 | -1): void {
+    block.count += change;
+    block.weight = undefined;
+    this.#size += change;
+    this.changes += 1;
+    this.#recent = undefined;
+    const tree = this.#tree;
+    if (tree === undefined) return;
+    for (let node = this.#at + 1; node < tree.length; node += node & -node) {
+      tree[node] = (tree[node] as number) + change;
+    }
+  }
+
+  /** Splits the block of the last search, and updates that search's result. */
+  #split(): void {
+    const block = this.#blocks[this.#at] as Block;
+    // Only a search for the end of the index ends behind a block's last number.
+    const kept = this.#place === BLOCK ? BLOCK : BLOCK / 2;
+    const numbers = new Int32Array(kept === BLOCK ? FIRST_BLOCK : BLOCK);
+    numbers.set(block.numbers.subarray(kept));
+    block.count = kept;
+    block.weight = undefined;
+    this.#blocks.splice(this.#at + 1, 0, blockOf(numbers, BLOCK - kept));
+    this.#tree = undefined;
+    if (this.#place < kept) return;
+    this.#at += 1;
+    this.#place -= kept;
+  }
+
+  /** Merges this block with the next if the result has room to spare, or if one is empty. */
+  #join(at: number): void {
+    const lower = this.#blocks[at];
+    const upper = this.#blocks[at + 1];
+    if (lower === undefined || upper === undefined) return;
+    if (lower.count + upper.count > JOINED && lower.count > 0 && upper.count > 0) return;
+    if (lower.numbers.length < BLOCK) enlarge(lower, BLOCK);
+    lower.numbers.set(upper.numbers.subarray(0, upper.count), lower.count);
+    lower.count += upper.count;
+    lower.weights = lower.weight = undefined;
+    this.#blocks.splice(at + 1, 1);
+    this.#tree = undefined;
+  }
+
+  #buildTree(): Int32Array {
+    const blocks = this.#blocks;
+    const tree = new Int32Array(blocks.length + 1);
+    for (let node = 1; node < tree.length; node++) {
+      const total = (tree[node] as number) + (blocks[node - 1] as Block).count;
+      tree[node] = total;
+      const parent = node + (node & -node);
+      if (parent < tree.length) tree[parent] = (tree[parent] as number) + total;
+    }
+    this.#tree = tree;
+    return tree;
+  }
+}
+
+function blockOf(numbers: Int32Array, count: number): Block {
+  return { numbers, count, weights: undefined, weight: undefined };
+}
+
+function enlarge(block: Block, capacity: number): void {
+  const larger = new Int32Array(capacity);
+  larger.set(block.numbers);
+  block.numbers = larger;
+}

@@ -1,0 +1,165 @@
+/**
+ * Tracks what the other nodes' builds support. A node accepts only a `hello` with exactly the
+ * fields that it knows, so later builds append marks to `instance`, which peers only compare.
+ */
+
+import type { Clock } from "#base/clock.ts";
+import type { HelloMessage } from "../contracts/messages.ts";
+import { FEATURE_LEVEL_MAX, OLD_PROTOCOL, PROTOCOL, type Protocol } from "../contracts/protocol.ts";
+import type { LevelStatus } from "../contracts/status.ts";
+
+/** How long a new group or cluster may take to start all of its nodes. */
+const FIRST_START_MS = 60_000;
+
+/** Marks builds with batches and TTLs. Release 0.2 looks for it at the end. */
+const BATCHES_MARK = "~2";
+const PROTOCOL_MARK = `~${PROTOCOL}${BATCHES_MARK}`;
+
+/** From level 2 on, the build's highest feature level precedes the other marks. */
+const LEVEL_MARK = new RegExp(`~L(\\d+)${PROTOCOL_MARK}$`);
+
+/** Returns this build's `instance` value for a random ID. */
+export function instanceOf(id: string, levelMax = FEATURE_LEVEL_MAX): string {
+  return `${id}${levelMax > 1 ? `~L${levelMax}` : ""}${PROTOCOL_MARK}`;
+}
+
+/** The highest feature level that the sender of this `hello` supports. */
+export function levelMaxOf(hello: HelloMessage): number {
+  return protocolOf(hello) === PROTOCOL ? Number(LEVEL_MARK.exec(hello.instance)?.[1] ?? 1) : 0;
+}
+
+/** The newest protocol that the sender of this `hello` speaks. */
+export function protocolOf({ instance }: HelloMessage): Protocol {
+  return instance.endsWith(PROTOCOL_MARK) ? PROTOCOL : OLD_PROTOCOL;
+}
+
+/** A call link forwards requests (routing/calls), and a topic link messages (routing/peers). */
+export type LinkPurpose = "calls" | "topics";
+
+/** Returns the `hello` that opens such a link. The mark is a prefix, as the others must be last. */
+export function helloFor(purpose: LinkPurpose, hello: HelloMessage): HelloMessage {
+  return { ...hello, instance: `${purpose}~${hello.instance}` };
+}
+
+/** Undefined for a replication link. */
+export function purposeOf(hello: HelloMessage): LinkPurpose | undefined {
+  const mark = hello.instance.split("~", 1)[0];
+  const isMarked = (mark === "calls" || mark === "topics") && protocolOf(hello) === PROTOCOL;
+  return isMarked ? mark : undefined;
+}
+
+export interface LevelOptions {
+  readonly featureLevel: number;
+  readonly featureLevelMax: number;
+  store(featureLevel: number): void;
+}
+
+export class Builds {
+  /** By address, the `hello` of the node that last replied there or advertised it. */
+  readonly #known = new Map<string, HelloMessage>();
+  /** By address, the name of the node that was there before. */
+  readonly #formerNames = new Map<string, string>();
+  #metOld = false;
+  /** Whether any node has ever been known to support only level 0. */
+  #metLevelZero = false;
+  #pendingUntilMs = Number.POSITIVE_INFINITY;
+  readonly #options: LevelOptions | undefined;
+  #featureLevel: number;
+  readonly featureLevelMax: number;
+
+  constructor(options?: LevelOptions) {
+    this.#options = options;
+    this.#featureLevel = options?.featureLevel ?? 0;
+    this.featureLevelMax = options?.featureLevelMax ?? FEATURE_LEVEL_MAX;
+  }
+
+  /** Every member supports this level, and no node that lacks it is accepted. It only rises. */
+  get featureLevel(): number {
+    return this.#featureLevel;
+  }
+
+  /**
+   * Whether the level is 0 only because this node, or its whole group, has just started. A member
+   * that stays away for longer needs an operator, which `upgrade_first` says.
+   */
+  isLevelPending(clock: Clock): boolean {
+    return this.#featureLevel === 0 && !this.#metLevelZero && clock.nowMs() < this.#pendingUntilMs;
+  }
+
+  /** Called when this node leads, follows a leader or hears a controller, who know the level. */
+  joined(clock: Clock): void {
+    this.#pendingUntilMs = Math.min(this.#pendingUntilMs, clock.nowMs() + FIRST_START_MS);
+  }
+
+  /** Takes the leader's level. It sends 0 only if that will last, as this node may not see why. */
+  learn(level: number): void {
+    this.#pendingUntilMs = Number.NEGATIVE_INFINITY;
+    this.raiseLevel(level);
+  }
+
+  get status(): LevelStatus {
+    const { featureLevel, featureLevelMax } = this;
+    return { upgraded: featureLevel === featureLevelMax, featureLevel, featureLevelMax };
+  }
+
+  /** Ignores a level that this build lacks. The nodes that have it reject this one. */
+  raiseLevel(level: number): void {
+    if (level > this.#featureLevel && level <= this.featureLevelMax) {
+      this.#featureLevel = level;
+      this.#options?.store(level);
+    }
+  }
+
+  /** Why the sender of this `hello` is too old for a link, if it is. Both nodes may log it. */
+  rejectionOf(hello: HelloMessage): string | undefined {
+    if (levelMaxOf(hello) >= this.#featureLevel) {
+      return undefined;
+    }
+    return (
+      `${hello.node} runs an older kvnode, which the other nodes no longer accept because their ` +
+      `upgrade is complete; upgrade ${hello.node} to the version that they run`
+    );
+  }
+
+  met(address: string, hello: HelloMessage): void {
+    const name = this.#known.get(address)?.node ?? hello.node;
+    if (name !== hello.node) this.#formerNames.set(address, name);
+    this.#known.set(address, hello);
+    this.#metOld ||= this.isOld(address);
+    this.#metLevelZero ||= levelMaxOf(hello) === 0;
+  }
+
+  /** The name of the node that another one has replaced at this address, if any. */
+  formerNameAt(address: string): string | undefined {
+    return this.#formerNames.get(address);
+  }
+
+  /** By address, the names of those of these nodes that have connected. */
+  namesOf(addresses: readonly string[]): Record<string, string> {
+    const names = addresses.map((address) => [address, this.#known.get(address)?.node]);
+    return Object.fromEntries(names.filter(([, name]) => name !== undefined));
+  }
+
+  /** The newest protocol that the node speaks. Undefined if it has never connected. */
+  protocolOf(address: string): Protocol | undefined {
+    const hello = this.#known.get(address);
+    return hello && protocolOf(hello);
+  }
+
+  /** Whether the node is known to support batches and TTLs, from its `hello` or the level. */
+  isNew(address: string): boolean {
+    return (
+      this.#featureLevel >= 1 || this.#known.get(address)?.instance.endsWith(BATCHES_MARK) === true
+    );
+  }
+
+  /** Whether the node is known not to support them. */
+  isOld(address: string): boolean {
+    return this.#known.has(address) && !this.isNew(address);
+  }
+
+  /** Whether any node has ever been known not to support them. */
+  get metOld(): boolean {
+    return this.#metOld;
+  }
+}

@@ -1,0 +1,58 @@
+/** Dials another node and exchanges `hello`, which every kind of link starts with. */
+import type { HelloMessage, PeerMessage } from "../contracts/messages.ts";
+import { protocolOf } from "./builds.ts";
+import type { Link, Network } from "./network.ts";
+import type { LinkRefusals } from "./refusals.ts";
+
+/** The messages that follow the handshake. */
+export type LinkTraffic = Exclude<PeerMessage, { type: "hello" | "refuse" }>;
+
+export interface DialEvents {
+  /** Called once. The link then uses the newest protocol that the peer speaks. */
+  greeted(peer: HelloMessage, helloBytes: number): void;
+  message(message: LinkTraffic): void;
+  transferring?(): void;
+  /** `refusal` is set if the peer has turned the link down, and says why. */
+  closed(reason: string, refusal: string | undefined): void;
+}
+
+export interface DialParts {
+  readonly network: Network;
+  readonly hello: HelloMessage;
+  readonly refusals?: LinkRefusals;
+}
+
+/** Makes one attempt. No event is called from within this call. */
+export function dial(
+  address: string,
+  { network, hello, refusals }: DialParts,
+  events: DialEvents,
+): Link {
+  let helloBytes = 0;
+  let isGreeted = false;
+  let refusal: string | undefined;
+  const link = network.connect(address, {
+    opened(opened) {
+      helloBytes = opened.send(hello);
+    },
+    message(message) {
+      if (message.type === "refuse") {
+        refusal = message.reason;
+        refusals?.note(address, refusal);
+        link.close(`refused: ${refusal}`);
+      } else if (message.type === "hello" && !isGreeted) {
+        isGreeted = true;
+        link.protocol = protocolOf(message);
+        events.greeted(message, helloBytes);
+      } else if (message.type !== "hello" && isGreeted) {
+        events.message(message);
+      } else {
+        link.close(`unexpected ${message.type}`);
+      }
+    },
+    transferring: () => events.transferring?.(),
+    refused: (reason) => refusals?.note(address, reason),
+    closed: (reason) => events.closed(reason, refusal),
+  });
+  return link;
+}

@@ -1,0 +1,52 @@
+/**
+ * The network interface: links that deliver whole messages in order, or close. src/server/transport
+ * implements it over WebSockets and, for tests and the simulator, in memory.
+ */
+
+import type { PeerMessage } from "../contracts/messages.ts";
+import type { Protocol } from "../contracts/protocol.ts";
+
+/** One connection to another node. */
+export interface Link {
+  /** The protocol in which messages are sent. It starts as 3, and is raised after `hello`. */
+  protocol: Protocol;
+  /** Sends a message in order. Returns its size in bytes, or 0 if the link is not open. */
+  send(message: PeerMessage): number;
+  /** How many bytes of messages have arrived on this link. */
+  readonly receivedBytes: number;
+  /**
+   * Closes the link. `closed` is called only once, even after repeated calls. With `resets`, the
+   * dialing end discards what has not arrived, which TCP would otherwise keep retransmitting.
+   */
+  close(reason: string, resets?: boolean): void;
+}
+
+/** A link's callbacks. None is called after `closed`. */
+export interface LinkEvents {
+  message(message: PeerMessage): void;
+  closed(reason: string): void;
+}
+
+export interface ConnectEvents extends LinkEvents {
+  opened(link: Link): void;
+  /** Called repeatedly while a very large message is being sent or received. */
+  transferring?(): void;
+  /** Precedes `closed` if a server is there, but an operator has to correct a mismatch. */
+  refused?(reason: string): void;
+}
+
+export type AcceptLink = (link: Link) => LinkEvents;
+
+export interface Network {
+  /**
+   * Makes one attempt to connect to the node at this URL. `opened` or `closed` is called later,
+   * never from within this call.
+   */
+  connect(address: string, events: ConnectEvents): Link;
+  /**
+   * Calls `send` immediately and bundles the messages that it sends on each link of this process.
+   * All have been sent when this returns. A network that gains nothing from bundling omits this
+   * method.
+   */
+  together?(send: () => void): void;
+}

@@ -1,0 +1,330 @@
+/**
+ * The dialing end of a connection to another node, shared by all groups that need it. It connects,
+ * exchanges `hello`, checks that large messages arrive, pings, detects silence, and reconnects with
+ * backoff until it is stopped. Messages sent while it is down are dropped; their sender brings the
+ * peer up to date after the connection is back.
+ */
+
+import { minOf } from "#base/arrays.ts";
+import type { Cancel } from "#base/clock.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { LargestItem } from "#base/memory/largest-item.ts";
+import type { Random } from "#base/random.ts";
+import type { LongWork } from "#base/scheduling/long-work.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import type { DiskStatus } from "../contracts/disk.ts";
+import type {
+  GroupMessage,
+  HelloMessage,
+  PeerMessage,
+  PongMessage,
+} from "../contracts/messages.ts";
+import { LOADING, REFUSED } from "../contracts/protocol.ts";
+import { type Builds, levelMaxOf } from "./builds.ts";
+import { type DialParts, dial, type LinkTraffic } from "./handshake.ts";
+import { FIRST_PROBE, LATER_PROBE } from "./mtu-probe.ts";
+import type { Link } from "./network.ts";
+
+export const BACKOFF_FIRST_MS = 50;
+export const BACKOFF_MAX_MS = 2_000;
+/** The number of failures after which the backoff reaches its maximum. */
+const FAILURES_UNTIL_MAX = Math.ceil(Math.log2(BACKOFF_MAX_MS / BACKOFF_FIRST_MS));
+/**
+ * The longest time a peer may be silent before it counts as gone. Pings keep a live peer
+ * responding.
+ */
+export const SILENCE_MAX_MS = 3_000;
+
+/** Every n-th ping is preceded by a probe that checks whether large messages still arrive. */
+const PINGS_PER_PROBE = 2;
+
+/**
+ * The fastest of this many round trips is reported, because the others include waiting for a CPU.
+ */
+const ROUND_TRIPS_KEPT = 8;
+
+/** The close reason for a link on which only the handshake arrived. */
+const TOO_NARROW =
+  "the handshake succeeds, but large messages do not arrive; check the MTU of the network " +
+  "between the nodes";
+
+export interface PeerEvents {
+  /** Called when the handshake is complete and large messages arrive. */
+  up(): void;
+  message(message: GroupMessage): void;
+  /** Called when a connection that was up is lost. */
+  down(): void;
+}
+
+export interface ConnectionParts extends DialParts {
+  readonly builds: Builds;
+  /** This node's disk, which pings report. */
+  readonly disk?: { readonly status: DiskStatus };
+  /** How long the peer may be silent before it counts as gone. */
+  readonly silenceMs: number;
+  /** Called for each message, with the time on `ownClock`. */
+  readonly heard?: (atMs: number) => void;
+  readonly clock: ProcessClock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+export class PeerConnection {
+  readonly address: string;
+  /** Whether the connection is open, the handshake is complete, and large messages arrive. */
+  connected = false;
+  /** The `hello` of the node that last replied at this address, if any. */
+  peer: HelloMessage | undefined;
+  /** The peer's disk, from its last `pong`. Releases 0.1 and 0.2 do not report it. */
+  disk: DiskStatus | undefined;
+  /** How many bytes have been sent on this connection. */
+  sentBytes = 0;
+  /** How many of those bytes the peer has received. */
+  confirmedBytes = 0;
+  /** Among the unconfirmed messages. */
+  readonly largest = new LargestItem();
+  readonly #options: ConnectionParts;
+  readonly #events: PeerEvents;
+  readonly #work: LongWork;
+  #link: Link | undefined;
+  /** Whether the peer has sent its `hello` on this link. */
+  #greeted = false;
+  #peerLevelMax = 0;
+  #lastHeardMs = 0;
+  /** The number of bytes sent up to and including the unanswered ping. */
+  #pingedBytes: number | undefined;
+  #pings = 0;
+  /** When the unanswered ping was sent; undefined if a probe preceded it. */
+  #pingedAtMs: number | undefined;
+  /** The most recent round trips, in ms. */
+  #roundTripsMs: readonly number[] = [];
+  #failures = 0;
+  #lastReason = "";
+  /**
+   * Why the peer was last rejected, kept until it is usable again so that it is logged only once.
+   */
+  #rejection = "";
+  #cancelRetry: Cancel = () => {};
+  #stopped = false;
+
+  constructor(address: string, options: ConnectionParts, events: PeerEvents) {
+    this.address = address;
+    this.#events = events;
+    this.#options = options;
+    this.#work = options.clock.longWork;
+  }
+
+  /** The fastest recent ping round trip in ms; undefined before the first. */
+  get roundTripMs(): number | undefined {
+    return this.#roundTripsMs.length === 0 ? undefined : minOf(this.#roundTripsMs);
+  }
+
+  /** See LongWork.aliveAtMs. */
+  get aliveAtMs(): number {
+    return this.#work.aliveAtMs(this.peer?.instance, this.#lastHeardMs);
+  }
+
+  start(): void {
+    this.#dial();
+  }
+
+  stop(reason: string): void {
+    this.#stopped = true;
+    this.#cancelRetry();
+    this.#link?.close(reason);
+  }
+
+  /** Sends a message, or drops it if the connection is down. */
+  send(message: PeerMessage): void {
+    // The level may have risen since the handshake. The next tick then closes the link.
+    if (this.#peerLevelMax >= this.#options.builds.featureLevel) {
+      const bytes = this.#link?.send(message) ?? 0;
+      this.sentBytes += bytes;
+      this.largest.offer(bytes, this.sentBytes);
+    }
+  }
+
+  /** Records how many bytes the peer has received on this connection, and that it is usable. */
+  confirmed(receivedBytes: number): void {
+    this.#rejection = "";
+    this.#received(receivedBytes);
+  }
+
+  /** Logs why the peer is rejected, unless that reason was just logged. */
+  logRejection(reason: string): void {
+    if (reason !== this.#rejection) {
+      this.#rejection = reason;
+      const fields = { follower: this.peer?.node, address: this.address, reason };
+      this.#options.logger.error("follower.rejected", fields);
+    }
+  }
+
+  /**
+   * Closes the connection and retries after the longest backoff, in case an operator fixes the
+   * cause.
+   */
+  disconnect(reason: string): void {
+    this.#failures = FAILURES_UNTIL_MAX;
+    this.#options.refusals?.note(this.address, reason);
+    this.#link?.close(reason);
+  }
+
+  /** Ends the backoff, unless the peer answered the last attempt and was unusable. */
+  retryNow(): void {
+    if (this.#link === undefined && !this.#greeted && this.#rejection === "" && !this.#stopped) {
+      this.#cancelRetry();
+      this.#dial();
+    }
+  }
+
+  /** Reconnects because the address now points to another node. */
+  redial(): void {
+    this.#link?.close("its address now points to another node");
+  }
+
+  /**
+   * Called every 500 ms. Reconnects if the peer was silent for too long, and otherwise pings it.
+   * The node may not have read its links for the last `unreadMs`.
+   */
+  tick(unreadMs = 0): void {
+    const { silenceMs } = this.#options;
+    if (this.connected && this.peer !== undefined && this.#rejectsOutdated(this.peer)) {
+      return;
+    }
+    if (this.#link !== undefined && this.#work.silentMs(this.aliveAtMs) - unreadMs > silenceMs) {
+      const isNarrow = this.#greeted && !this.connected;
+      if (isNarrow) this.#options.refusals?.note(this.address, TOO_NARROW);
+      this.#link.close(isNarrow ? TOO_NARROW : `silent for more than ${silenceMs} ms`);
+    } else if (this.connected && this.#pingedBytes === undefined) {
+      // Send one ping at a time: a slow peer already has enough queued.
+      this.#ping();
+    }
+  }
+
+  #dial(): void {
+    this.#lastHeardMs = this.#nowMs();
+    this.sentBytes = 0;
+    this.confirmedBytes = 0;
+    this.largest.clear();
+    this.#pingedBytes = undefined;
+    this.#pings = 0;
+    this.#roundTripsMs = [];
+    this.#greeted = false;
+    this.#link = dial(this.address, this.#options, {
+      greeted: (peer, helloBytes) => this.#onHello(peer, helloBytes),
+      message: (message) => this.#onMessage(message),
+      transferring: () => {
+        this.#lastHeardMs = this.#nowMs();
+        this.#work.transferredAtMs = this.#options.clock.nowMs();
+      },
+      closed: (reason) => this.#closed(reason),
+    });
+  }
+
+  #onHello(peer: HelloMessage, helloBytes: number): void {
+    this.#lastHeardMs = this.#nowMs();
+    this.sentBytes = helloBytes;
+    this.peer = peer;
+    this.#peerLevelMax = levelMaxOf(peer);
+    if (this.#rejectsOutdated(peer)) {
+      return;
+    }
+    this.#options.builds.met(this.address, peer);
+    this.#greeted = true;
+    this.#ping();
+  }
+
+  /** Disconnects and returns true if the peer is too old. */
+  #rejectsOutdated(peer: HelloMessage): boolean {
+    const reason = this.#options.builds.rejectionOf(peer);
+    if (reason !== undefined) {
+      this.logRejection(reason);
+      this.disconnect(reason);
+    }
+    return reason !== undefined;
+  }
+
+  /** Requests a `pong`, which proves that all earlier messages have arrived, large or small. */
+  #ping(): void {
+    const probes = this.#pings % PINGS_PER_PROBE === 0;
+    if (probes) {
+      this.send(this.#pings === 0 ? FIRST_PROBE : LATER_PROBE);
+    }
+    this.#pings += 1;
+    this.#pingedAtMs = probes ? undefined : this.#options.clock.nowMs();
+    this.send({ type: "ping", disk: this.#options.disk?.status });
+    this.#pingedBytes = this.sentBytes;
+  }
+
+  #up(): void {
+    this.connected = true;
+    this.#failures = 0;
+    if (this.#rejection === "") {
+      this.#lastReason = "";
+      const { address } = this;
+      this.#options.logger.info("follower.connected", { follower: this.peer?.node, address });
+    }
+    this.#events.up();
+  }
+
+  #onMessage(message: LinkTraffic): void {
+    this.#lastHeardMs = this.#nowMs();
+    this.#options.heard?.(this.#lastHeardMs);
+    if (message.type === "pong") {
+      this.#answered(message);
+    } else if (message.type !== "ping" && message.type !== "leave" && message.type !== "calls") {
+      this.#events.message(message);
+    }
+  }
+
+  /** Anything sent before the ping has either arrived before it or is lost. */
+  #answered({ receivedBytes, disk }: PongMessage): void {
+    this.disk = disk;
+    const pingedBytes = this.#pingedBytes ?? 0;
+    this.#pingedBytes = undefined;
+    if (receivedBytes < pingedBytes) {
+      this.#link?.close("data was lost in transit");
+      return;
+    }
+    this.#received(receivedBytes);
+    if (this.#pingedAtMs !== undefined) {
+      const roundTripMs = this.#options.clock.nowMs() - this.#pingedAtMs;
+      this.#roundTripsMs = [...this.#roundTripsMs, roundTripMs].slice(-ROUND_TRIPS_KEPT);
+    }
+    if (!this.connected) {
+      this.#up();
+    }
+  }
+
+  #received(bytes: number): void {
+    this.confirmedBytes = Math.min(this.sentBytes, Math.max(this.confirmedBytes, bytes));
+    if (this.confirmedBytes >= this.largest.position) this.largest.clear();
+  }
+
+  #closed(reason: string): void {
+    const wasUp = this.connected;
+    this.#link = undefined;
+    this.connected = false;
+    if (this.#stopped) {
+      return;
+    }
+    if (reason !== this.#lastReason && reason !== this.#rejection) {
+      this.#lastReason = reason;
+      const event = wasUp ? "follower.lost" : "follower.unreachable";
+      this.#options.logger.warn(event, { address: this.address, reason });
+    }
+    // A refusal costs little, and an empty node must hear of its group before it starts another.
+    if (reason === REFUSED || reason === LOADING) this.#failures = Math.min(this.#failures, 1);
+    const backoffMs = Math.min(BACKOFF_MAX_MS, BACKOFF_FIRST_MS * 2 ** this.#failures);
+    this.#failures += 1;
+    const jitter = 0.5 + this.#options.random.next() / 2;
+    this.#cancelRetry = this.#options.clock.after(backoffMs * jitter, () => this.#dial());
+    if (wasUp) {
+      this.#events.down();
+    }
+  }
+
+  #nowMs(): number {
+    return this.#work.ownClock.nowMs();
+  }
+}

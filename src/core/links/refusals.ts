@@ -1,0 +1,28 @@
+/**
+ * Why this node can't link to nodes that are running, such as another peer secret or CLUSTER.
+ * Without this, `/status` could not tell such a node from one that is down.
+ */
+import type { Clock } from "#base/clock.ts";
+
+/** Longer than the time between two attempts to connect, so that a lasting cause stays listed. */
+const KEPT_MS = 6_000;
+
+export class LinkRefusals {
+  readonly #clock: Clock;
+  readonly #latest = new Map<string, { readonly reason: string; readonly atMs: number }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  note(address: string, reason: string): void {
+    this.#latest.set(address, { reason, atMs: this.#clock.nowMs() });
+  }
+
+  /** The recent reasons, by address. */
+  get recent(): Record<string, string> {
+    const sinceMs = this.#clock.nowMs() - KEPT_MS;
+    const recent = [...this.#latest].filter(([, { atMs }]) => atMs > sinceMs);
+    return Object.fromEntries(recent.map(([address, { reason }]) => [address, reason]));
+  }
+}

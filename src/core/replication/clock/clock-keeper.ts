@@ -1,0 +1,132 @@
+/**
+ * Keeps one node's group clock in any role, and carries it across a restart: the node stores a
+ * reading of the group clock and its wall clock with the group record, and reports that reading
+ * plus the wall-clock time since. A new leader decides from such reports (leader-clock.ts).
+ */
+
+import { refusal } from "#base/errors.ts";
+import type { ClockReading } from "../../contracts/group-record.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import { GroupClock } from "../../entries/group-clock.ts";
+import { type GroupMetadata, METADATA_KEY, metadataOf } from "../../entries/group-metadata.ts";
+import type { ClockHost } from "./host.ts";
+import { later } from "./reports.ts";
+
+/** `Date.now` rounds down, so a difference of two readings may be this much too long. */
+const RESOLUTION_MS = 1;
+
+/** What a node knew about the clock when it started. */
+interface Restart {
+  /** Undefined if it had never stored one. */
+  readonly stored: ClockReading | undefined;
+  /** The time in its metadata entry. */
+  readonly metadataMs: number;
+}
+
+export class ClockKeeper {
+  readonly #host: ClockHost;
+  readonly #clock = new GroupClock();
+  /** Set from a restart until a leader has confirmed the time. The clock lacks the downtime. */
+  #restart: Restart | undefined;
+  /** A node that started at feature level 0 has no reading, and keeps the earlier rule. */
+  readonly #startedUpgraded: boolean;
+
+  /** The host must have its record and its replica. */
+  constructor(host: ClockHost) {
+    this.#host = host;
+    this.#startedUpgraded = host.options.builds.featureLevel >= 1;
+    if (!host.blank || host.rolledBack) {
+      const metadataMs = metadataOf(host.replica.get(METADATA_KEY)).clockMs;
+      this.#restart = { stored: host.record.clock, metadataMs };
+    }
+  }
+
+  /** Whether the clock may lack this node's downtime. */
+  get restarted(): boolean {
+    return this.#restart !== undefined;
+  }
+
+  /** The group clock in ms, as known to this node. */
+  read(): number {
+    if (!this.#clock.started) {
+      this.sync();
+    }
+    return this.#clock.read(this.#host.options.clock.nowMs());
+  }
+
+  /**
+   * Syncs the clock with the time in the metadata entry, which it returns. If no time is stored,
+   * the clock starts at `first`, which only a leader may pass.
+   */
+  sync(first = 0): GroupMetadata {
+    const { replica, leader, follower, options } = this.#host;
+    const stored = INJECTED_BUG === "lives-anew" ? undefined : replica.get(METADATA_KEY);
+    const metadata = metadataOf(stored);
+    const clockMs = Math.max(first, metadata.clockMs);
+    const epoch = metadata.epoch ?? stored?.epoch ?? 0;
+    const nowMs = options.clock.nowMs();
+    if (clockMs > 0) {
+      this.#clock.observe({ clockMs, epoch, author: metadata.epoch }, nowMs);
+    }
+    if (leader !== undefined) {
+      this.#clock.lead(leader.epoch, nowMs);
+    } else if (follower.leadership?.epoch === epoch && clockMs !== this.#restart?.metadataMs) {
+      this.#restart = undefined;
+    }
+    return metadata;
+  }
+
+  /** As leader, declares the clock valid after advancing it by this much. */
+  confirm(advanceMs: number): void {
+    this.#clock.advance(advanceMs);
+    this.#restart = undefined;
+  }
+
+  toStore(): ClockReading | undefined {
+    const report = this.report();
+    // A reading that was derived from the wall clock would make a wrong one permanent.
+    return this.#restart === undefined ? report : this.#restart.stored;
+  }
+
+  /** The present time according to this node alone. Undefined if it cannot tell. */
+  report(): ClockReading | undefined {
+    const { clock, builds } = this.#host.options;
+    if (builds.featureLevel < 1) {
+      return undefined;
+    }
+    const { epoch } = this.sync();
+    if (this.#restart !== undefined) {
+      const { stored } = this.#restart;
+      const elapsedMs = Math.floor(clock.timeOfDayMs()) - (stored?.timeOfDayMs ?? 0);
+      // A wall clock that has gone back is wrong, and would only hold up the correct ones.
+      return stored === undefined || elapsedMs < 0 ? undefined : later(stored, elapsedMs);
+    }
+    const clockMs = Math.max(0, Math.floor(this.read()) - RESOLUTION_MS);
+    const timeOfDayMs = Math.max(0, Math.floor(clock.timeOfDayMs()));
+    return epoch === undefined ? undefined : { epoch, clockMs, timeOfDayMs };
+  }
+
+  /**
+   * Keys that expire by this time may have expired while the node was down, and must not be shown.
+   * It is 0 once a leader has confirmed the time, and infinite if this node cannot tell.
+   */
+  suspectedMs(): number {
+    const applies = this.restarted && this.#startedUpgraded;
+    if (!applies || INJECTED_BUG === "downtime-shown") {
+      return 0;
+    }
+    const report = this.report();
+    return this.restarted ? (report?.clockMs ?? Number.POSITIVE_INFINITY) : 0;
+  }
+
+  /** Throws if only this node's wall clock says that a key with this expiry time has expired. */
+  checkExpiry(expiresAtMs: number): void {
+    if (expiresAtMs <= this.suspectedMs() && expiresAtMs > this.read()) {
+      throw refusal(
+        "recovering",
+        "This key may have expired while this node was down, and no other node has confirmed " +
+          "the time yet; try again in a moment, or start the other nodes.",
+      );
+    }
+  }
+}

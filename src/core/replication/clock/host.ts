@@ -1,0 +1,21 @@
+/** What the clock needs from the group that hosts it. GroupState provides it. */
+
+import type { GroupRecord } from "../../contracts/group-record.ts";
+import type { Replica } from "../../entries/replica.ts";
+import type { GroupOptions } from "../options.ts";
+
+interface OfEpoch {
+  readonly epoch: number;
+}
+
+export interface ClockHost {
+  readonly options: Pick<GroupOptions, "clock" | "logger" | "builds">;
+  readonly record: GroupRecord;
+  readonly replica: Replica;
+  readonly blank: boolean;
+  readonly rolledBack: boolean;
+  /** Set while this node is the leader. */
+  readonly leader: OfEpoch | undefined;
+  /** `leadership` is set while this node follows a leader. */
+  readonly follower: { readonly leadership: OfEpoch | undefined };
+}

@@ -1,0 +1,149 @@
+/**
+ * The group clock of one leadership. It collects the members' reports from the campaign on, and
+ * advances the clock by the downtime that they agree on. That is possible only until the leader
+ * first stores the clock, because a later advance would shorten the TTLs that it has given out.
+ */
+
+import { maxOf } from "#base/arrays.ts";
+import type { ClockReading } from "../../contracts/group-record.ts";
+import type { AnswerMessage } from "../../contracts/messages.ts";
+import type { Downtime } from "../../contracts/proposer.ts";
+import type { GroupMetadata } from "../../entries/group-metadata.ts";
+import { assertRule } from "../assert-rule.ts";
+import type { ClockKeeper } from "./clock-keeper.ts";
+import type { ClockHost } from "./host.ts";
+import { agreedTime, later, originOf } from "./reports.ts";
+
+/** How long a leader that accepts writes waits for a second report. Links reconnect within 2 s. */
+const WAIT_MS = 3_000;
+
+type Host = ClockHost & { readonly clock: ClockKeeper };
+
+interface Received {
+  readonly report: ClockReading;
+  /** By this node's monotonic clock. */
+  readonly atMs: number;
+}
+
+export class LeaderClock implements Downtime {
+  totalMs = 0;
+  readonly #host: Host;
+  /** The last report of each other node, by incarnation, so that no node counts twice. */
+  readonly #others = new Map<string, Received>();
+  #own: Received | undefined;
+  #members = 1;
+  /** The metadata that the leader inherited, while it waits for reports. */
+  #inherited: GroupMetadata | undefined;
+  #deadlineMs: number | undefined;
+  /** Whether this leader has stored its clock. */
+  #fixed = false;
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** Keeps the report that a vote or a `state` message carries. */
+  receive(message: AnswerMessage): void {
+    if (message.type !== "vote" && message.type !== "state") return;
+    const { record } = this.#host;
+    const { clock: report, voteState } = message;
+    const isMember =
+      message.type === "vote" || message.identity?.groupId === record.identity?.groupId;
+    if (report !== undefined && isMember && voteState.incarnation !== record.incarnation) {
+      this.#others.set(voteState.incarnation, { report, atMs: this.#nowMs });
+    }
+  }
+
+  /** Takes this node's report, before the voters' metadata entry replaces its own. */
+  elected(): void {
+    const report = this.#host.clock.report();
+    this.#own = report && { report, atMs: this.#nowMs };
+  }
+
+  /** Makes this node's clock the group clock. Returns whether it must be stored right away. */
+  start(members: number): boolean {
+    const { clock } = this.#host;
+    const metadata = clock.sync(1);
+    this.#members = members;
+    this.totalMs = metadata.downtimeMs;
+    const hasRun = !clock.restarted && this.#own?.report.epoch === metadata.epoch;
+    if (hasRun || metadata.epoch === undefined || !this.#matters) {
+      clock.confirm(0);
+      return false;
+    }
+    this.#inherited = metadata;
+    return this.#decide();
+  }
+
+  /**
+   * Handles a member that joins. Returns whether the clock must be stored right away, so that the
+   * member has the present time when it has caught up.
+   */
+  joined(message: AnswerMessage): boolean {
+    this.receive(message);
+    return this.#inherited === undefined ? this.#matters : this.#decide();
+  }
+
+  /** Called periodically. Returns whether the leader still waits for reports. */
+  waits(acceptsWrites: boolean): boolean {
+    if (this.#inherited !== undefined && acceptsWrites) {
+      this.#deadlineMs ??= this.#nowMs + WAIT_MS;
+      if (this.#nowMs >= this.#deadlineMs) this.#giveUp();
+    }
+    return this.#inherited !== undefined;
+  }
+
+  checkExpiry(expiresAtMs: number): void {
+    if (this.#inherited !== undefined) this.#host.clock.checkExpiry(expiresAtMs);
+  }
+
+  fix(): Pick<GroupMetadata, "epoch" | "originMs"> {
+    const host = this.#host;
+    const { clock, builds } = host.options;
+    if (this.#inherited !== undefined) this.#giveUp();
+    this.#fixed = true;
+    if (builds.featureLevel < 1) return {};
+    const times = this.#reports(this.#others.values()).map(({ timeOfDayMs }) => timeOfDayMs);
+    const now = { clockMs: host.clock.read(), members: this.#members };
+    return { epoch: host.leader?.epoch, originMs: originOf([clock.timeOfDayMs(), ...times], now) };
+  }
+
+  /** Advances the clock and returns true if there are enough reports. */
+  #decide(): boolean {
+    const { clock, options } = this.#host;
+    const reports = this.#reports([...this.#others.values(), ...(this.#own ? [this.#own] : [])]);
+    const agreedMs = agreedTime(reports, { ...this.#inherited, members: this.#members });
+    if (agreedMs === undefined) return false;
+    assertRule(!this.#fixed, "the group clock never jumps after its leader has stored it");
+    assertRule(reports.length > 1 || this.#members <= 1, "one wall clock never decides the time");
+    const clockMs = clock.read();
+    const downtimeMs = Math.max(0, Math.floor(agreedMs - clockMs));
+    const largestMs = Math.round(maxOf(reports.map((report) => report.clockMs)) - clockMs);
+    this.#inherited = undefined;
+    this.totalMs += downtimeMs;
+    clock.confirm(downtimeMs);
+    options.logger.info("clock.advanced", { downtimeMs, reports: reports.length, largestMs });
+    return true;
+  }
+
+  #giveUp(): void {
+    this.#inherited = undefined;
+    this.#host.clock.confirm(0);
+    this.#host.options.logger.warn("clock.unconfirmed");
+  }
+
+  /** The reports as they would be now. */
+  #reports(received: Iterable<Received>): ClockReading[] {
+    return [...received].map(({ report, atMs }) => later(report, this.#nowMs - atMs));
+  }
+
+  /** Whether the rules for downtime apply, and there is anything that can expire. */
+  get #matters(): boolean {
+    const { options, replica } = this.#host;
+    return options.builds.featureLevel >= 1 && replica.hasExpiringKeys;
+  }
+
+  get #nowMs(): number {
+    return this.#host.options.clock.nowMs();
+  }
+}

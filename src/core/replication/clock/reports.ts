@@ -1,0 +1,59 @@
+/**
+ * Decides from the members' reports how far the group clock advances after downtime. This file is
+ * pure; DESIGN.md explains why one wrong wall clock expires nothing early.
+ */
+
+import { maxOf, minOf } from "#base/arrays.ts";
+import type { ClockReading } from "../../contracts/group-record.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { GroupMetadata } from "../../entries/group-metadata.ts";
+
+/** How far two correct wall clocks may appear to differ, including the delay of a report. */
+const SKEW_MS = 1_000;
+
+/** The part of the metadata entry that says whose clock the expiry times refer to. */
+type Timeline = Pick<GroupMetadata, "epoch" | "originMs">;
+
+/** Returns the reading as it would be `elapsedMs` later. */
+export function later({ epoch, clockMs, timeOfDayMs }: ClockReading, elapsedMs: number) {
+  return { epoch, clockMs: clockMs + elapsedMs, timeOfDayMs: timeOfDayMs + elapsedMs };
+}
+
+/** How many members' wall clocks must support a time. */
+function neededOf(members: number): number {
+  return INJECTED_BUG === "one-report" ? 1 : Math.min(2, members);
+}
+
+/**
+ * Returns the smallest report, or undefined if there are too few. The reports must be from
+ * different nodes and refer to the same moment.
+ */
+export function agreedTime(
+  reports: readonly ClockReading[],
+  { epoch, originMs, members }: Timeline & { readonly members: number },
+): number | undefined {
+  const needed = neededOf(members);
+  const isCurrent = (report: ClockReading) =>
+    report.epoch === epoch || INJECTED_BUG === "stale-report";
+  const times = reports.filter(isCurrent).map(({ clockMs }) => clockMs);
+  if (times.length < needed && originMs !== undefined) {
+    // The group clock may have lost time that these nodes do not know of.
+    for (const { clockMs, timeOfDayMs } of reports.filter((report) => !isCurrent(report))) {
+      times.push(Math.min(clockMs, timeOfDayMs - originMs - SKEW_MS));
+    }
+  }
+  if (times.length < needed) return undefined;
+  return INJECTED_BUG === "largest-report" ? maxOf(times) : minOf(times);
+}
+
+/**
+ * Returns GroupMetadata.originMs, given what the wall clocks of different nodes show while the
+ * group clock shows `clockMs`. It is undefined if there are too few.
+ */
+export function originOf(
+  timesOfDayMs: readonly number[],
+  { clockMs, members }: { readonly clockMs: number; readonly members: number },
+): number | undefined {
+  if (timesOfDayMs.length < neededOf(members)) return undefined;
+  return Math.ceil(maxOf(timesOfDayMs) - clockMs);
+}

@@ -1,0 +1,67 @@
+/**
+ * Decides when a replica is too far out of touch to serve watchers. A watcher cannot tell a quiet
+ * store from a node that no longer receives writes, so the node has to end the watch.
+ */
+import { KvError } from "#base/errors.ts";
+import type { GroupView } from "./election/hosts.ts";
+import type { GroupLeader } from "./leader/group-leader.ts";
+
+/** The grace period outlasts an ordinary failover: it is also at least two failover timeouts. */
+const GRACE_MS_MIN = 5_000;
+
+export class Contact {
+  readonly #state: GroupView;
+  /** Undefined while the replica receives the group's writes. */
+  #lostAtMs: number | undefined;
+
+  constructor(state: GroupView) {
+    this.#state = state;
+  }
+
+  /** The replica has not been receiving the group's writes for the whole grace period. */
+  get cutOff(): boolean {
+    if (this.#lostAtMs === undefined || this.#isCurrent()) {
+      return false;
+    }
+    const { clock, failoverMs = 0 } = this.#state.options;
+    return clock.longWork.silentMs(this.#lostAtMs) >= Math.max(GRACE_MS_MIN, 2 * failoverMs);
+  }
+
+  check(): void {
+    const { clock } = this.#state.options;
+    this.#lostAtMs = this.#isCurrent()
+      ? undefined
+      : (this.#lostAtMs ?? clock.longWork.ownClock.nowMs());
+  }
+
+  #isCurrent(): boolean {
+    const { leader, follower } = this.#state;
+    if (leader !== undefined) {
+      return !mayBeReplaced(leader);
+    }
+    return follower.leadership !== undefined && !follower.core.catchingUp;
+  }
+}
+
+/**
+ * A leader without a write quorum is still current if it reaches some followers and the others are
+ * too few to commit writes under a leader of their own.
+ */
+function mayBeReplaced(leader: GroupLeader): boolean {
+  if (leader.reachesQuorum) {
+    return false;
+  }
+  const followers = leader.followerSlots;
+  const missing = followers.filter(({ index }) => !leader.followerView(index).connected).length;
+  return missing === followers.length || missing > leader.quorum.writes;
+}
+
+/** The error for a watch or a waiting read at a node that is cut off. */
+export function cutOffError(): KvError {
+  return new KvError({
+    code: "recovering",
+    message:
+      "This node is cut off from the other nodes or still catching up, so it cannot report " +
+      "changes; use another node, or retry when its /ready succeeds.",
+  });
+}

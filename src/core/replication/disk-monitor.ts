@@ -1,0 +1,129 @@
+/**
+ * Measures how long this node's commits take, and decides whether its disk is slow.
+ *
+ * Commits are averaged over windows of one FAILOVER_TIMEOUT. The verdict changes only after several
+ * windows in a row, so neither a single long commit nor a checkpoint changes it. A window starts
+ * with a commit, so an idle disk that is slow gets an occasional one to show its recovery.
+ */
+
+import type { Logger } from "#base/logging/log.ts";
+import { type CommitTimes, type DiskStatus, SLOW_COMMIT_MS } from "../contracts/disk.ts";
+import type { GroupChange } from "../contracts/storage.ts";
+
+/** The length of a window without FAILOVER_TIMEOUT, as on a worker. */
+export const DISK_WINDOW_MS = 2_000;
+/** How many windows in a row must contradict the verdict to change it. */
+export const DISK_WINDOWS = 3;
+/** A slow disk has recovered below this average. The gap keeps the verdict from flapping. */
+const RECOVERED_MS = SLOW_COMMIT_MS / 2;
+
+const ORDINARY_COMMIT = { entries: 1_000, bytes: 1024 * 1024 };
+
+/** A commit blocks the node, so an idle slow disk is left alone for this many of them. */
+const PROBE_AFTER_COMMITS = 10;
+const PROBE_AFTER_MS_MAX = 10_000;
+
+export interface DiskMonitorOptions {
+  readonly windowMs: number;
+  /** What happens, or what to do, if the disk is slow; for the log. */
+  readonly advice: string;
+  readonly logger: Logger;
+}
+
+export class DiskMonitor {
+  readonly #options: DiskMonitorOptions;
+  #status: DiskStatus = { commitMs: 0, slow: false };
+  /** The start of the current window's first commit. */
+  #startedMs = 0;
+  #commits = 0;
+  #totalMs = 0;
+  /** How many windows in a row have contradicted the verdict. */
+  #contradictions = 0;
+  #next = { startedMs: Number.NaN, endedMs: Number.NaN };
+
+  constructor(options: DiskMonitorOptions) {
+    this.#options = options;
+  }
+
+  /** The result of the last complete window. */
+  get status(): DiskStatus {
+    return this.#status;
+  }
+
+  /** The commit of the current turn. Its times are filled in when the turn ends. */
+  get nextCommit(): CommitTimes {
+    return this.#next;
+  }
+
+  /** Completes `nextCommit`. It takes no time if the turn had nothing to store. */
+  endTurn(startedMs: number, endedMs: number): void {
+    this.#next.startedMs = startedMs;
+    this.#next.endedMs = endedMs;
+    this.#next = { startedMs: Number.NaN, endedMs: Number.NaN };
+  }
+
+  committed(startedMs: number, endedMs: number, changes: readonly GroupChange[] = []): void {
+    this.endTurn(startedMs, endedMs);
+    if (this.#commits === 0) {
+      this.#startedMs = startedMs;
+    }
+    this.#commits += endedMs - startedMs < RECOVERED_MS ? 1 : weightOf(changes);
+    this.#totalMs += endedMs - startedMs;
+    this.tick(endedMs);
+  }
+
+  /**
+   * Called periodically, to end a window after which no commit follows. Returns true if the node
+   * should commit something, so that the disk is measured again.
+   */
+  tick(nowMs: number): boolean {
+    if (this.#commits > 0 && nowMs - this.#startedMs >= this.#options.windowMs) {
+      this.#endWindow();
+    }
+    const idleMs = Math.min(PROBE_AFTER_COMMITS * this.status.commitMs, PROBE_AFTER_MS_MAX);
+    return this.status.slow && this.#commits === 0 && nowMs - this.#startedMs >= idleMs;
+  }
+
+  #endWindow(): void {
+    const commitMs = Math.round((this.#totalMs / this.#commits) * 1_000) / 1_000;
+    this.#commits = 0;
+    this.#totalMs = 0;
+    const { slow } = this.#status;
+    const contradicts = slow ? commitMs < RECOVERED_MS : commitMs >= SLOW_COMMIT_MS;
+    this.#contradictions = contradicts ? this.#contradictions + 1 : 0;
+    if (this.#contradictions < DISK_WINDOWS) {
+      this.#status = { commitMs, slow };
+      return;
+    }
+    this.#contradictions = 0;
+    this.#status = { commitMs, slow: !slow };
+    const { logger, advice } = this.#options;
+    if (slow) {
+      logger.info("storage.fast", { commitMs });
+    } else {
+      logger.warn("storage.slow", { commitMs, reason: advice });
+    }
+  }
+}
+
+/** A large commit counts as several, because it takes long on any disk. */
+function weightOf(changes: readonly GroupChange[]): number {
+  let weight = 0;
+  for (const { entries = [], incoming = [], forgotten = [] } of changes) {
+    weight += (entries.length + incoming.length + forgotten.length) / ORDINARY_COMMIT.entries;
+    for (const { value = "" } of entries) weight += value.length / ORDINARY_COMMIT.bytes;
+  }
+  return Math.max(1, weight);
+}
+
+/** Says what follows from a slow disk on a node with these settings. */
+export function slowDiskAdvice(node: { role: string; failoverMs?: number | undefined }): string {
+  const consequence =
+    node.role === "worker"
+      ? "The controller moves its primaries to workers with faster disks, if there are any."
+      : node.failoverMs === undefined
+        ? "If it is the leader, it stays the leader because FAILOVER_TIMEOUT is not set; run " +
+          "kvnode promote on a node with a faster disk."
+        : "If it is the leader, it hands over to a follower with a faster disk, if there is one.";
+  return `This node's disk is slow; check or replace it. ${consequence}`;
+}

@@ -1,0 +1,375 @@
+/**
+ * Handles the messages that leaders and candidates send to this member. It reports its state,
+ * grants votes, stores incarnation records, serves entries to a candidate, follows a leader, and
+ * fences epochs below its vote. Every reply is sent only after the state it reports is stored.
+ */
+
+import type { GroupIdentity } from "../../contracts/group-record.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type {
+  AnnounceMessage,
+  BarrierMessage,
+  DialerMessage,
+  FetchMessage,
+  LeadMessage,
+  PauseMessage,
+  PreVoteMessage,
+  RecordIncarnationMessage,
+  RequestVoteMessage,
+  UsageMessage,
+} from "../../contracts/messages.ts";
+import { generationOf } from "../../entries/epoch.ts";
+import { isRemoved } from "../../entries/membership.ts";
+import type { Link } from "../../links/network.ts";
+import { assertRule } from "../assert-rule.ts";
+import type { FlowMessage } from "../follower/group-follower.ts";
+import { inPlace, ownSlot } from "../members.ts";
+import { forkOf } from "../rollback/history.ts";
+import { grantVote, see, withIncarnationRecords } from "../votes.ts";
+import type { AcceptorHost } from "./hosts.ts";
+import type { Roles } from "./roles.ts";
+
+/** Approximate size of one page of entries for a candidate, in UTF-16 code units. */
+const PAGE_BUDGET = 256 * 1024;
+
+export class Acceptor {
+  /** URL of the current or most recent leader. */
+  leaderAddress: string | null = null;
+  readonly #state: AcceptorHost;
+  readonly #roles: Roles;
+  /**
+   * Links that already caused a log message, so that a peer that repeats itself cannot flood the
+   * log.
+   */
+  readonly #loggedLinks = new WeakSet<Link>();
+  /** The messages that the leader has sent in this turn. */
+  #inbox: { readonly link: Link; readonly message: FlowMessage }[] = [];
+
+  constructor(state: AcceptorHost, roles: Roles) {
+    this.#state = state;
+    this.#roles = roles;
+  }
+
+  message(
+    link: Link,
+    address: string,
+    message: Exclude<DialerMessage, BarrierMessage | PauseMessage | UsageMessage>,
+  ): void {
+    switch (message.type) {
+      case "preVote":
+        this.#onPreVote(link, message);
+        return;
+      case "requestVote":
+        this.#onRequestVote(link, address, message);
+        return;
+      case "fetch":
+        this.#state.afterwards(() => this.#onFetch(link, message));
+        return;
+      case "lead":
+        this.#onLead(link, address, message);
+        return;
+      case "recordIncarnation":
+        this.#onRecordIncarnation(link, message);
+        return;
+      case "campaign":
+        if (this.#state.follower.leadership?.link === link) {
+          this.#roles.successorNamed(message.successor);
+        }
+        return;
+      case "announce":
+        this.#onAnnounce(address, message);
+        return;
+      case "positions":
+        // Group.message has put them into the record.
+        this.#state.schedule();
+        return;
+      case "level":
+      case "upgraded":
+        // A leader of another group knows nothing about this one's members.
+        if (this.#state.follower.leadership?.link === link) {
+          this.#state.options.builds.learn(message.type === "level" ? message.featureLevel : 1);
+        }
+        return;
+      default:
+        this.#inbox.push({ link, message });
+        this.#state.schedule();
+    }
+  }
+
+  /**
+   * Applies the leader's messages of this turn. This runs right before they are stored, so that no
+   * client reads an entry that a crash could still lose.
+   */
+  applyInbox(): void {
+    const inbox = this.#inbox;
+    if (inbox.length === 0) {
+      return;
+    }
+    this.#inbox = [];
+    const state = this.#state;
+    for (const { link, message } of inbox) {
+      if (!state.follower.message(link, message)) {
+        this.#fences(link, message.epoch);
+      } else if (state.follower.core.takeRestarted()) {
+        state.options.logger.info("follower.stale", { watermark: state.holding.watermark });
+        state.afterwards(() => this.#sendState(link, message.epoch));
+      } else if (message.type === "heartbeat" && message.raisesHorizon === true) {
+        state.refreshRecord();
+      }
+      const incarnationRecords = state.follower.takeIncarnationRecords();
+      if (incarnationRecords !== undefined) {
+        state.adoptIncarnationRecords(incarnationRecords);
+      }
+    }
+  }
+
+  #onPreVote(link: Link, { generation, defers }: PreVoteMessage): void {
+    if (defers === true) {
+      this.#roles.campaignEarly();
+    }
+    // Generations exist only in a partitioned cluster; otherwise the peer's value is ignored.
+    this.#roles.handOverBefore(this.#state.record.copy > 0 ? generation : 0, () => {
+      const { leader, options } = this.#state;
+      if (leader?.handsOver === true && options.disk.status.slow) {
+        // The successor waits only for this reply, which promises nothing, so it skips the disk.
+        this.#sendState(link, 0);
+      } else {
+        this.#state.afterwards(() => this.#sendState(link, 0));
+      }
+    });
+  }
+
+  /** A member that is reachable at its known address has not moved. */
+  #onAnnounce(address: string, message: AnnounceMessage): void {
+    const { roster, leader, follower, options } = this.#state;
+    const index = this.#roles.links?.indexOf(message.slot) ?? -1;
+    const isReachable = leader
+      ? leader.followerView(index).connected
+      : follower.leadership !== undefined;
+    if (options.copy === 0 && options.builds.featureLevel >= 1 && !isReachable) {
+      roster.announced(message, address);
+    }
+  }
+
+  #onRequestVote(link: Link, address: string, message: RequestVoteMessage): void {
+    const { epoch, identity, candidate, incarnation, blank, number } = message;
+    const state = this.#state;
+    const slot = this.#slotIn(message, address);
+    if (this.#isForeign(identity) || isOutside(message)) {
+      return;
+    }
+    if (this.#isRemoved(candidate)) {
+      // The reply tells it so.
+      state.afterwards(() => this.#sendState(link, 0));
+      return;
+    }
+    const requestVote = { epoch, blank: blank ? { slot: candidate, incarnation } : undefined };
+    const promised = grantVote(state.record, requestVote);
+    if (promised === undefined) {
+      this.#fences(link, epoch);
+      return;
+    }
+    state.update(state.follower.core.blank ? { ...promised, identity, slot } : promised);
+    if (INJECTED_BUG !== "no-fence") {
+      this.#roles.yieldTo({ link, epoch, address });
+    }
+    state.afterwards(() => {
+      if (!this.#fences(link, epoch)) {
+        const { group, builds } = state.options;
+        assertRule(state.storedPromise === epoch, "a vote is stored before it is sent");
+        // A vote shows only level 1, by its clock. The candidate must know any higher one.
+        if (builds.featureLevel > 1) this.#sendState(link, 0);
+        const clock = state.clock.report();
+        link.send({ type: "vote", group, epoch, number, voteState: state.voteState, clock });
+      }
+    });
+  }
+
+  /** Sends a page of entries to the candidate that holds this node's vote. */
+  #onFetch(link: Link, { epoch, above }: FetchMessage): void {
+    const { record, replica, options } = this.#state;
+    if (this.#fences(link, epoch) || record.promised !== epoch) {
+      return;
+    }
+    const { group } = options;
+    const { incarnation } = record;
+    const page = replica.above(above, Number.POSITIVE_INFINITY, PAGE_BUDGET);
+    const entries = INJECTED_BUG === "batch-split" ? page.slice(0, 4) : page;
+    const upTo = entries[entries.length - 1]?.sequence ?? above;
+    const last = replica.firstAbove(upTo) === undefined;
+    link.send({ type: "fetched", group, epoch, incarnation, above, upTo, last, entries });
+  }
+
+  #onLead(link: Link, address: string, message: LeadMessage): void {
+    const { epoch, identity } = message;
+    const state = this.#state;
+    const { group, logger } = state.options;
+    const slot = this.#slotIn(message, address);
+    if (state.storageFailure !== undefined) {
+      link.close("this node's disk has failed");
+      return;
+    }
+    if (this.#isForeign(identity)) {
+      if (this.#isNew(link)) {
+        logger.error("leader.foreign", {
+          leader: address,
+          reason:
+            "this node holds data of another group; start it with an empty DATA_DIR to let it join",
+        });
+      }
+      state.afterwards(() => this.#sendState(link, epoch));
+      return;
+    }
+    if (this.#isRemoved(message.leaderSlot)) {
+      return;
+    }
+    if (message.membership !== undefined && slot !== message.slot) {
+      // The leader takes this node for another member, and rejects it when it sees its slot.
+      state.update(state.kept.epoch > 0 ? state.record : { ...state.record, identity, slot });
+      state.afterwards(() => this.#sendState(link, epoch));
+      return;
+    }
+    const followed = state.follower.leadership?.epoch ?? 0;
+    if (this.#fences(link, epoch) || isOutside(message)) {
+      return;
+    }
+    if (followed > epoch && INJECTED_BUG !== "no-fence") {
+      link.send({ type: "fenced", group, epoch, promised: followed });
+      return;
+    }
+    this.#roles.yieldTo({ link, epoch, address });
+    if (state.leader !== undefined) {
+      return;
+    }
+    const { record, follower } = state;
+    const { blank } = follower.core;
+    const changed = blank || record.slot !== slot || message.copy > 0;
+    const known = changed ? { ...record, identity, slot } : record;
+    const forcedEpoch = Math.max(known.forcedEpoch, message.forcedEpoch);
+    state.update({ ...(blank ? known : see(known, epoch)), forcedEpoch });
+    const successor = { epoch, history: message.history ?? [] };
+    const { shared, last } = forkOf(state.lineage, successor);
+    // The lost writes may include deletes without a tombstone, which only a full transfer undoes.
+    const hasLost = state.holding.commitWatermark > last;
+    const isForced = follower.core.holding.epoch < forcedEpoch;
+    const keeps = isForced || hasLost ? 0 : Math.min(message.vouched, shared);
+    state.expect(successor);
+    state.roster.led(message.membership);
+    follower.follow({ link, epoch, address }, keeps);
+    this.leaderAddress = address;
+    state.afterwards(() => this.#sendState(link, epoch));
+    state.options.builds.joined(state.options.clock);
+    state.options.followed();
+  }
+
+  #onRecordIncarnation(
+    link: Link,
+    { epoch, slot, incarnation, sequence }: RecordIncarnationMessage,
+  ): void {
+    const state = this.#state;
+    const { leadership } = state.follower;
+    // Accept the record only from the current leader. It raises the epoch, so any other sender
+    // could use it to depose that leader.
+    if (this.#fences(link, epoch) || leadership?.link !== link || leadership.epoch !== epoch) {
+      return;
+    }
+    if (!state.follower.core.blank) {
+      state.update(
+        withIncarnationRecords(see(state.record, epoch), [{ slot, incarnation, epoch, sequence }]),
+      );
+    }
+    state.afterwards(() => {
+      if (!this.#fences(link, epoch)) {
+        const { group } = state.options;
+        const { blank } = state;
+        link.send({ type: "incarnationRecorded", group, epoch, slot, incarnation, blank });
+      }
+    });
+  }
+
+  /** `epoch` is the epoch of the `lead` message being answered, or 0 for a `preVote`. */
+  #sendState(link: Link, epoch: number): void {
+    const { record, follower, voteState, leader, options } = this.#state;
+    const leads = leader !== undefined;
+    // A candidate that is collecting votes reports itself as leader, so that rivals let it finish.
+    const candidate = this.#roles.candidate;
+    const wins = options.failoverMs !== undefined && candidate?.voting === true;
+    link.send({
+      type: "state",
+      group: options.group,
+      epoch,
+      copy: record.copy,
+      identity: record.identity,
+      promised: record.promised,
+      voteState,
+      building: leads ? undefined : follower.core.building,
+      leader: leads || wins ? options.address : (follower.leadership?.address ?? ""),
+      witness: this.#state.sightings.witness,
+      featureLevel: options.builds.featureLevel,
+      clock: this.#state.clock.report(),
+    });
+  }
+
+  /** Returns true and sends `fenced` if this node has already seen a higher epoch. */
+  #fences(link: Link, epoch: number): boolean {
+    const { record, options } = this.#state;
+    const { promised, copy } = record;
+    if (epoch >= promised || INJECTED_BUG === "no-fence") {
+      return false;
+    }
+    if (this.#isNew(link)) {
+      const fields = { epoch: generationOf(epoch), promised: generationOf(promised) };
+      // In a partitioned cluster, leaders are replaced routinely.
+      options.logger[copy > 0 ? "info" : "warn"]("leader.fenced", fields);
+    }
+    link.send({ type: "fenced", group: options.group, epoch, promised });
+    return true;
+  }
+
+  /**
+   * Returns this node's slot. Without a controller, the sender knows it only by its address. Once
+   * the members have changed, the slot of a node with data is fixed, because roles depend on it.
+   */
+  #slotIn(message: LeadMessage | RequestVoteMessage, dialer: string): number {
+    const { identity, slot, copy, membership } = message;
+    const { options, kept, record, roster } = this.#state;
+    if (copy > 0) {
+      return slot;
+    }
+    if (kept.epoch > 0 && (membership ?? roster.recorded) !== undefined) {
+      return record.slot;
+    }
+    const members = membership?.members ?? inPlace(identity.members);
+    // A node that has moved finds its address nowhere, and is known only by the slot it has stored.
+    const stored = kept.epoch > 0 && options.builds.featureLevel >= 1 ? record.slot : undefined;
+    return ownSlot(members, slot, { address: options.address, dialer, stored });
+  }
+
+  /** A removed node still knows the group's ID, and would otherwise depose the leader. */
+  #isRemoved(slot: number | undefined): boolean {
+    const isKnown = slot !== undefined && INJECTED_BUG !== "removed-gets-votes";
+    return isKnown && isRemoved(this.#state.roster.recorded, slot);
+  }
+
+  /** Returns true the first time it is called for a link. */
+  #isNew(link: Link): boolean {
+    const isNew = !this.#loggedLinks.has(link);
+    this.#loggedLinks.add(link);
+    return isNew;
+  }
+
+  #isForeign(identity: GroupIdentity): boolean {
+    const { record, kept } = this.#state;
+    return kept.epoch > 0 && record.identity?.groupId !== identity.groupId;
+  }
+}
+
+/** Without a controller, a slot must be one that the group has assigned. */
+function isOutside({
+  copy,
+  slot,
+  identity,
+  membership,
+}: LeadMessage | RequestVoteMessage): boolean {
+  return copy === 0 && slot >= (membership?.nextSlot ?? identity.members.length);
+}

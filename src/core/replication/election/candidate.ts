@@ -1,0 +1,539 @@
+/**
+ * Runs an election campaign. The steps appear in this file in order: a pre-vote that changes no
+ * state (pre-vote.ts), vote requests once enough members are reachable, the vote count
+ * (vote-count.ts), and fetching the entries that the voters have and the candidate lacks
+ * (state-merge.ts). The node then becomes leader (leader-role.ts).
+ *
+ * A manual campaign (`kvnode promote`) proceeds even if there is a leader, and fails with a list of
+ * the missing members. The last leader, or an empty node that bootstraps the group, retries
+ * indefinitely and defers to any live leader. An assigned primary also retries indefinitely, but
+ * its pre-vote waits only for the previous leader, so that this leader can commit its pending
+ * writes.
+ */
+
+import type { Cancel } from "#base/clock.ts";
+import type { KvError } from "#base/errors.ts";
+import { invariant } from "#base/invariant.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type {
+  AnswerMessage,
+  FetchedMessage,
+  StateMessage,
+  VoteMessage,
+} from "../../contracts/messages.ts";
+import { withKeptData } from "../../contracts/replica-state.ts";
+import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/epoch.ts";
+import type { Member } from "../../links/peer-link.ts";
+import type { PeerLinks } from "../../links/peer-links.ts";
+import { assertRule } from "../assert-rule.ts";
+import type { LeaderClock } from "../clock/leader-clock.ts";
+import { isSuspect } from "../rollback/rollback-check.ts";
+import { grantVote } from "../votes.ts";
+import { type Campaign, copyOf } from "./campaign.ts";
+import type { CandidateHost } from "./hosts.ts";
+import {
+  addressesOf,
+  LAST_LEADER_MS,
+  newVoteCount,
+  PreVote,
+  type PreVoteEnd,
+  type PreVoteOptions,
+  whyUnsafe,
+} from "./pre-vote.ts";
+import { electionInProgress, lookingForLeader, overtaken, tookTooLong } from "./refusals.ts";
+import { type Victory, victoryOf } from "./state-merge.ts";
+import { type ElectionTimeouts, electionTimeouts } from "./timeouts.ts";
+import type { ElectionDecision, VoteCount } from "./vote-count.ts";
+
+/** How long a manual campaign runs before it fails. */
+const MANUAL_MS_MAX = 10_000;
+/** Upper limit of the random delay before a retry, which keeps rivals from colliding repeatedly. */
+const RETRY_DELAY_MS_MAX = 300;
+/** The first and the last interval of a hurried pre-vote. It doubles each time. */
+const HURRY_FIRST_MS = 25;
+const HURRY_LAST_MS = 200;
+
+/** How a campaign ends: with a victory, or with a result of the pre-vote. */
+export type Outcome = ({ readonly step: "lead" } & Victory) | PreVoteEnd;
+
+export interface CandidateOptions extends PreVoteOptions {
+  readonly state: CandidateHost;
+  /** Collects the members' reports of the time. */
+  readonly leaderClock: LeaderClock;
+  /** Called at most once. */
+  onOutcome(outcome: Outcome): void;
+}
+
+export class Candidate {
+  readonly campaign: Campaign;
+  readonly links: PeerLinks;
+  readonly leaderClock: LeaderClock;
+  readonly #options: CandidateOptions;
+  readonly #state: CandidateHost;
+  readonly #startedMs: number;
+  readonly #timeouts: ElectionTimeouts;
+  #phase: "pre-vote" | "voting" | "fetching" | "done" = "pre-vote";
+  #phaseStartedMs: number;
+  #preVote: PreVote;
+  /** The highest epoch reported in a `fenced` message. */
+  #seen = 0;
+  /** The epoch for which votes are being requested. */
+  #epoch = 0;
+  /** Set once the candidate's own vote is stored. */
+  #voteCount: VoteCount | undefined;
+  /** Set while entries are being fetched. */
+  #victory: Victory | undefined;
+  /** Why this node is not leader yet. A manual campaign that times out fails with this error. */
+  #waitsFor: KvError;
+  #lastReason = "";
+  #cancelHurry: Cancel = () => {};
+
+  constructor(options: CandidateOptions) {
+    this.#options = options;
+    const { campaign, state, links } = options;
+    this.campaign = campaign;
+    this.#state = state;
+    this.links = links;
+    this.leaderClock = options.leaderClock;
+    this.#startedMs = this.#nowMs;
+    this.#phaseStartedMs = this.#startedMs;
+    this.#timeouts = electionTimeouts(state.options.failoverMs);
+    this.#preVote = new PreVote(options);
+    this.#waitsFor = this.manual
+      ? tookTooLong()
+      : lookingForLeader(campaign.bootstrap?.writeQuorum ?? 1);
+  }
+
+  /** Whether the candidate has voted for itself and is collecting votes or entries. */
+  get voting(): boolean {
+    return this.#phase === "voting" || this.#phase === "fetching";
+  }
+
+  /** The error that clients get while this node is not leader yet. */
+  get reason(): KvError {
+    return this.manual || this.voting ? electionInProgress() : this.#waitsFor;
+  }
+
+  /** Whether an operator started this election. */
+  get manual(): boolean {
+    return this.campaign.manual !== undefined;
+  }
+
+  start(): void {
+    this.links.peers.forEach((peer, index) => {
+      if (peer.connected) {
+        this.peerUp(index);
+      }
+    });
+    this.#evaluatePreVote();
+    if (this.campaign.assigned !== undefined && this.#phase === "pre-vote") {
+      this.#state.options.clock.after(LAST_LEADER_MS, () => this.#evaluatePreVote());
+    }
+  }
+
+  /** Repeats the pre-vote between ticks, because the others are about to lose their leader too. */
+  hurry(delayMs = HURRY_FIRST_MS): void {
+    const preVote = this.#preVote;
+    this.#cancelHurry();
+    this.#cancelHurry = this.#state.options.clock.after(delayMs, () => {
+      if (this.#phase === "pre-vote" && this.#preVote === preVote) {
+        preVote.queryFollowers();
+        if (delayMs < HURRY_LAST_MS) this.hurry(2 * delayMs);
+      }
+    });
+  }
+
+  /** Ends the campaign; later messages are ignored. */
+  stop(): void {
+    this.#phase = "done";
+  }
+
+  peerUp(index: number): void {
+    if (this.#phase === "pre-vote") {
+      this.#preVote.query(index);
+    } else if (this.voting) {
+      // Also request votes while fetching: a late voter may have to replace a source that stalls.
+      this.#requestVote(this.links.slotOf(index));
+    }
+  }
+
+  peerDown(index: number): void {
+    const slot = this.links.slotOf(index);
+    this.#preVote.forget(slot);
+    if (this.#phase === "voting") {
+      this.#voteCount?.disconnected(slot);
+    }
+    if (this.#phase === "fetching" && this.#victory?.stateMerge.next?.slot === slot) {
+      this.#restart();
+    }
+  }
+
+  message(index: number, message: AnswerMessage): void {
+    const slot = this.links.slotOf(index);
+    if (this.#hears(message)) {
+      return;
+    }
+    this.leaderClock.receive(message);
+    if (message.type === "state") {
+      this.#onState(slot, message);
+    } else if (message.epoch === this.#epoch && this.voting) {
+      if (message.type === "vote") {
+        this.#onVote(slot, message);
+      } else if (message.type === "fenced") {
+        this.#seen = Math.max(this.#seen, message.promised);
+        this.#restart();
+      } else if (message.type === "fetched") {
+        this.#onFetched(slot, message);
+      }
+    }
+  }
+
+  /** Called periodically to handle timeouts and resend requests. */
+  tick(): void {
+    const phaseMs = this.#nowMs - this.#activeAtMs();
+    const { stepMs, sourceMs } = this.#timeouts;
+    if (this.manual && this.#nowMs - this.#startedMs > MANUAL_MS_MAX) {
+      this.#options.onOutcome({ step: "fail", reason: this.#waitsFor });
+    } else if (this.#widens()) {
+      return;
+    } else if (this.#phase === "pre-vote") {
+      this.links.peers.forEach((_, index) => {
+        this.#preVote.query(index);
+      });
+      this.#evaluatePreVote();
+    } else if (this.#phase === "fetching" && phaseMs >= sourceMs && this.#skipSource()) {
+      return;
+    } else if (phaseMs > stepMs) {
+      this.#logReason();
+      this.#restart();
+    } else if (this.#phase === "voting") {
+      this.#count();
+    }
+  }
+
+  /** The start of the phase, or the last progress of a voter that it waits for. */
+  #activeAtMs(): number {
+    const work = this.#state.options.clock.longWork;
+    const startedMs = this.#phaseStartedMs;
+    const awaited = this.links.peers.filter(({ slot }) =>
+      this.#phase === "fetching"
+        ? slot === this.#victory?.stateMerge.next?.slot
+        : this.#voteCount?.answerOf(slot) === undefined,
+    );
+    return awaited.reduce(
+      (atMs, { peer }) => Math.max(atMs, work.aliveAtMs(peer?.instance, startedMs)),
+      startedMs,
+    );
+  }
+
+  /** Takes note of a reply's membership. Returns true if that has ended this campaign. */
+  #hears(message: AnswerMessage): boolean {
+    const { record, roster } = this.#state;
+    const isOurs =
+      message.type === "vote" ||
+      (message.type === "state" && message.identity?.groupId === record.identity?.groupId);
+    const membership = isOurs ? message.voteState.quorum.membership : undefined;
+    roster.hear(membership);
+    return membership !== undefined && this.#widens();
+  }
+
+  /** Ends the campaign if there are voters that it has no link to, or if this node was removed. */
+  #widens(): boolean {
+    const { roster, record } = this.#state;
+    const { assigned, members, slot } = this.campaign;
+    if (assigned !== undefined || record.slot !== slot || record.identity === undefined) {
+      return false;
+    }
+    const isLinked = (elector: Member) =>
+      members.some((member) => member.slot === elector.slot && member.address === elector.address);
+    const isRemoved = roster.removed && INJECTED_BUG !== "removed-gets-votes";
+    const mayRestart = this.#phase === "pre-vote" || this.#phase === "voting";
+    const ends = mayRestart && (isRemoved || !roster.electors.every(isLinked));
+    if (ends) {
+      this.#options.onOutcome({ step: "widen" });
+    }
+    return ends;
+  }
+
+  // Step 1: the pre-vote.
+
+  #onState(slot: number, reply: StateMessage): void {
+    if (this.#phase === "pre-vote" && this.#preVote.onState(slot, reply)) {
+      this.#evaluatePreVote();
+    }
+  }
+
+  #evaluatePreVote(): void {
+    const isReady = this.#phase === "pre-vote" && !this.#state.follower.core.loading;
+    const result = isReady ? this.#preVote.decide() : undefined;
+    if (result === undefined) {
+      return;
+    }
+    switch (result.step) {
+      case "wait":
+        this.#waitBecause(result.reason);
+        return;
+      case "vote":
+        this.#beginVoting();
+        return;
+      case "bootstrap":
+        this.#phase = "done";
+        if (result.silent.length > 0) {
+          this.#warnOfAbsent(result.silent);
+        }
+        this.#options.onOutcome(result);
+        return;
+      default:
+        this.#options.onOutcome(result);
+    }
+  }
+
+  #warnOfAbsent(slots: readonly number[]): void {
+    const warning =
+      `A new group was created without ${addressesOf(this.campaign, slots).join(", ")}: ` +
+      "any data that they hold from an earlier group is not included.";
+    if (this.campaign.assigned?.begun === true) {
+      // The controller knows that this partition has accepted writes before.
+      this.#state.possibleLoss(warning);
+      return;
+    }
+    const advice = "On a first installation, start them; this warning clears when they join empty.";
+    this.#state.possibleLoss(`${warning} ${advice}`, slots);
+  }
+
+  // Step 2: vote for itself in a new epoch, and request the other members' votes.
+
+  #beginVoting(): void {
+    const state = this.#state;
+    const epoch = this.#newEpoch();
+    if (epoch === undefined) {
+      this.#waitBecause(overtaken());
+      return;
+    }
+    this.#enter("voting");
+    this.#epoch = epoch;
+    this.#voteCount = undefined;
+    const promised = grantVote(state.record, { epoch });
+    invariant(promised !== undefined, "a candidate's epoch is not below any that it has seen");
+    state.follower.unfollow();
+    state.update(promised);
+    state.afterwards(() => {
+      if (this.#phase === "voting" && this.#epoch === epoch) {
+        this.#voteCount = newVoteCount(this.#options);
+        this.links.peers.forEach((_, index) => {
+          this.#requestVote(this.links.slotOf(index));
+        });
+        this.#count();
+      }
+    });
+  }
+
+  /**
+   * Picks an epoch above all known ones. Returns undefined if the assigned generation has been
+   * superseded.
+   */
+  #newEpoch(): number | undefined {
+    const { members, slot, assigned } = this.campaign;
+    const random = this.#state.options.random.next();
+    const seen = Math.max(this.#state.record.promised, this.#seen, this.#preVote.promised);
+    // Slots are not reused, so they outgrow the number of members.
+    const modulus = this.#state.roster.newest === undefined ? members.length : EPOCH_MODULUS;
+    return assigned === undefined
+      ? nextEpoch({ seen, slot, members: modulus, random })
+      : epochWithin({ generation: assigned.generation, seen, random });
+  }
+
+  #requestVote(slot: number): void {
+    const { identity, incarnation } = this.#state.record;
+    const peer = this.links.at(slot);
+    if (this.#voteCount === undefined || identity === undefined || !peer?.connected) {
+      return;
+    }
+    assertRule(this.#state.storedPromise >= this.#epoch, "a candidate stores its own vote first");
+    peer.send({
+      type: "requestVote",
+      group: this.#state.options.group,
+      epoch: this.#epoch,
+      identity,
+      slot,
+      copy: copyOf(this.campaign, slot),
+      number: this.#voteCount.requestVote(slot),
+      candidate: this.campaign.slot,
+      incarnation,
+      blank: this.#state.blank,
+      membership: this.#state.roster.newest,
+      positions: this.#state.knownPositions,
+    });
+  }
+
+  // Step 3: count the votes.
+
+  #onVote(slot: number, { number, voteState }: VoteMessage): void {
+    const inDoubt = this.#voteCount?.addVote(slot, number, voteState) ?? [];
+    for (const other of inDoubt) {
+      this.#requestVote(other);
+    }
+    this.#recheckVoters();
+    this.#count();
+  }
+
+  /** One voter may know that another was rolled back. A new request lets that one find out. */
+  #recheckVoters(): void {
+    for (const { slot } of this.campaign.members) {
+      const vote = this.#voteCount?.answerOf(slot);
+      if (vote !== undefined && isSuspect(this.#state, vote)) {
+        this.#voteCount?.forget(slot);
+        this.#requestVote(slot);
+      }
+    }
+  }
+
+  #count(): void {
+    const voteCount = this.#voteCount;
+    if (voteCount === undefined || this.#phase !== "voting") {
+      return;
+    }
+    const forced = this.campaign.manual?.force === true;
+    const mayWait = this.#nowMs - this.#phaseStartedMs < this.#timeouts.allRepliesMs;
+    let decision = voteCount.decide({ force: forced && !mayWait });
+    if (decision.step === "wait") {
+      this.#waitBecause(whyUnsafe(decision, this.#options));
+      const canAnswer = (slot: number) => this.links.at(slot)?.connected ?? false;
+      if (!forced || decision.missing.some(canAnswer)) {
+        return;
+      }
+      decision = voteCount.decide({ force: true });
+    }
+    if (decision.step === "wait") return;
+    // A forced election had no quorum, so enough votes may still miss its leader's writes.
+    const newest = decision.step === "merge" ? decision.epoch : this.#state.voteState.synced;
+    if (!(mayWait && this.#preVote.knowsForcedAfter(newest))) this.#beginFetching(decision);
+  }
+
+  // Step 4: fetch the entries that the voters have and this node lacks.
+
+  #beginFetching(decision: Exclude<ElectionDecision, { step: "wait" }>): void {
+    const epoch = this.#epoch;
+    if (decision.step === "merge" && decision.mayLoseWrites) {
+      const missing = addressesOf(this.campaign, decision.missing).join(", ");
+      this.#state.possibleLoss(
+        `This node became leader in epoch ${Math.floor(epoch)} with too few votes to rule ` +
+          "out data loss. Acknowledged writes stored only on " +
+          `${missing || "nodes that lost their data"} are lost.`,
+      );
+    }
+    const { members, slot } = this.campaign;
+    const { kept: holding, voteState } = this.#state;
+    const votes = new Map(
+      members.map((member) => {
+        const vote = member.slot === slot ? voteState : this.#voteCount?.answerOf(member.slot);
+        return [member.slot, vote && withKeptData(vote)];
+      }),
+    );
+    this.#victory = victoryOf(decision, { epoch, slot, holding, votes });
+    if (this.manual) {
+      this.#waitsFor = tookTooLong();
+    }
+    this.#enter("fetching");
+    if (!this.#victory.stateMerge.keepsOwn) {
+      this.#state.stage({ clearIncoming: true });
+      this.#state.schedule();
+    }
+    this.#fetch(this.#victory);
+  }
+
+  /** Requests the next page. After the last page the election is won. */
+  #fetch(victory: Victory): void {
+    const { next } = victory.stateMerge;
+    if (next === undefined) {
+      this.#phase = "done";
+      this.#options.onOutcome({ step: "lead", ...victory });
+      return;
+    }
+    const peer = this.links.at(next.slot);
+    if (peer?.connected) {
+      const { group } = this.#state.options;
+      peer.send({ type: "fetch", group, epoch: this.#epoch, above: next.above });
+    } else {
+      this.#restart();
+    }
+  }
+
+  #onFetched(slot: number, page: FetchedMessage): void {
+    const victory = this.#victory;
+    const next = victory?.stateMerge.next;
+    if (this.#phase !== "fetching" || victory === undefined || next?.slot !== slot) {
+      return;
+    }
+    if (page.incarnation !== this.#voteCount?.answerOf(slot)?.incarnation) {
+      // The source has lost the state that it voted with, so its entries cannot be used.
+      this.#restart();
+      return;
+    }
+    if (page.above !== next.above) {
+      return;
+    }
+    this.#phaseStartedMs = this.#nowMs;
+    const kept = victory.stateMerge.take(slot, page);
+    if (kept !== undefined) {
+      this.#state.stage(kept);
+      this.#state.schedule();
+    }
+    this.#fetch(victory);
+  }
+
+  /**
+   * Drops the current source if the other votes are enough without it. Its large messages may be
+   * getting lost while its small ones arrive.
+   */
+  #skipSource(): boolean {
+    const without = this.#victory?.stateMerge.next?.slot;
+    const decision = without === undefined ? undefined : this.#voteCount?.decide({ without });
+    const isEnough =
+      decision?.step === "again" || (decision?.step === "merge" && !decision.mayLoseWrites);
+    if (isEnough) {
+      this.#beginFetching(decision);
+    }
+    return isEnough;
+  }
+
+  /** Returns to the pre-vote after a random delay. */
+  #restart(): void {
+    const { clock, random } = this.#state.options;
+    this.#enter("pre-vote");
+    this.#preVote = new PreVote(this.#options);
+    this.#voteCount = undefined;
+    this.#victory = undefined;
+    clock.after(random.next() * RETRY_DELAY_MS_MAX, () => {
+      if (this.#phase === "pre-vote") {
+        this.tick();
+      }
+    });
+  }
+
+  #enter(phase: "pre-vote" | "voting" | "fetching"): void {
+    this.#phase = phase;
+    this.#phaseStartedMs = this.#nowMs;
+  }
+
+  get #nowMs(): number {
+    return this.#state.options.clock.longWork.ownClock.nowMs();
+  }
+
+  #waitBecause(reason: KvError): void {
+    this.#waitsFor = reason;
+    // Do not log while votes are arriving, because the next one may be enough.
+    if (!this.voting) {
+      this.#logReason();
+    }
+  }
+
+  /** Logs why the campaign is waiting. A manual campaign reports this to its caller instead. */
+  #logReason(): void {
+    const { message } = this.#waitsFor;
+    if (message !== this.#lastReason && !this.manual) {
+      this.#lastReason = message;
+      this.#state.options.logger.warn("takeover.waits", { reason: message });
+    }
+  }
+}

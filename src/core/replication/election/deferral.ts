@@ -1,0 +1,82 @@
+/**
+ * Lets a better member go first in an automatic election (see preference.ts). A candidate that
+ * could request votes asks that member to campaign at once instead. It waits only for a limited
+ * time, because the member may run an earlier release, lack FAILOVER_TIMEOUT, or be unable to reach
+ * the others.
+ */
+
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { StateMessage } from "../../contracts/messages.ts";
+import type { VoteState } from "../../contracts/replica-state.ts";
+import { memberAt } from "../../entries/membership.ts";
+import type { PeerLinks } from "../../links/peer-links.ts";
+import type { GroupView } from "./hosts.ts";
+import { advantageOf, type Contender } from "./preference.ts";
+import { electionTimeouts } from "./timeouts.ts";
+
+/**
+ * A candidate waits one period for each better member, so that the second best goes ahead of it if
+ * the best does not campaign. This limits the number of periods.
+ */
+const PERIODS_MAX = 2;
+
+export interface DeferralOptions {
+  readonly state: GroupView;
+  readonly links: PeerLinks;
+  /** Called when the preferred member changes, to tell it. */
+  onPreferred(slot: number): void;
+}
+
+export class Deferral {
+  /** The slot of the member that the candidate is waiting for, if any. */
+  preferred: number | undefined;
+  readonly #options: DeferralOptions;
+  #sinceMs: number | undefined;
+
+  constructor(options: DeferralOptions) {
+    this.#options = options;
+  }
+
+  /** Called when the candidate could not win an election itself. */
+  end(): void {
+    this.preferred = undefined;
+  }
+
+  /** Whether a candidate that could request votes should wait, given the replies by slot. */
+  waits(answers: ReadonlyMap<number, StateMessage>): boolean {
+    const { state, links, onPreferred } = this.#options;
+    const { clock, disk, failoverMs, logger } = state.options;
+    const own: Contender = { voteState: state.voteState, disk: disk.status };
+    const better = [...answers]
+      .filter(([, { identity }]) => identity?.groupId === state.record.identity?.groupId)
+      .filter(([slot, { voteState }]) => mayLead(slot, voteState))
+      .map(([slot, { voteState }]) => ({ slot, voteState, disk: links.at(slot)?.disk }))
+      .filter((other) => advantageOf(other, own) !== undefined);
+    const [first] = better;
+    if (first === undefined || INJECTED_BUG === "laggard-leads") {
+      this.end();
+      return false;
+    }
+    this.#sinceMs ??= clock.nowMs();
+    const waitMs = electionTimeouts(failoverMs).allRepliesMs * Math.min(better.length, PERIODS_MAX);
+    if (clock.nowMs() - this.#sinceMs >= waitMs) {
+      this.end();
+      return false;
+    }
+    // Each member that is told campaigns at once, so changing between equals would create rivals.
+    const told = better.find(({ slot }) => slot === this.preferred) ?? first;
+    const best = better.reduce((one, other) => (advantageOf(other, one) ? other : one), told);
+    if (best.slot !== this.preferred) {
+      this.preferred = best.slot;
+      const reason = `${links.at(best.slot)?.address} has ${advantageOf(best, own)}`;
+      logger.info("takeover.defers", { reason });
+      onPreferred(best.slot);
+    }
+    return true;
+  }
+}
+
+/** Whether the member would campaign, and stay leader. */
+function mayLead(slot: number, { quorum: { membership } }: VoteState): boolean {
+  return membership === undefined || memberAt(membership, slot)?.role === "voter";
+}

@@ -1,0 +1,95 @@
+/**
+ * The timer of automatic failover: a follower campaigns after FAILOVER_TIMEOUT without a leader,
+ * or sooner if the leader has left or crashed. This file only measures time; the safety of an
+ * election does not depend on it.
+ */
+
+import type { Cancel } from "#base/clock.ts";
+import type { Random } from "#base/random.ts";
+import type { TimeoutClock } from "#base/scheduling/long-work.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+
+/**
+ * Maximum random delay before a campaign, as a fraction of FAILOVER_TIMEOUT. Followers lose their
+ * leader at the same moment, and the delay usually lets one win before the next starts.
+ */
+const SPREAD = 0.1;
+/**
+ * After a failure, the voters campaign in order of their `rank` instead, at most this far apart.
+ * The first then need not wait, and no two start together by chance.
+ */
+const STAGGER_MS_MAX = 150;
+/** Lets a leader that resumes right at the timeout reconnect before it is replaced. */
+const RECONNECT_MS = 100;
+
+export class ElectionTimer {
+  readonly #timeoutMs: number;
+  readonly #clock: TimeoutClock;
+  readonly #random: Random;
+  #dueAtMs = 0;
+  #cancel: Cancel = () => {};
+  #stopped = false;
+
+  constructor(timeoutMs: number, parts: { readonly clock: ProcessClock; readonly random: Random }) {
+    this.#timeoutMs = timeoutMs;
+    this.#clock = parts.clock.longWork.ownClock;
+    this.#random = parts.random;
+    this.reset();
+  }
+
+  /** Restarts the timer, because there is a leader or this node has just granted a vote. */
+  reset(): void {
+    this.#cancel();
+    this.#dueAtMs = this.#clock.nowMs() + this.#timeoutMs + this.#spreadMs();
+  }
+
+  /** The leader has announced that it stepped down. */
+  left(): void {
+    this.#dueAtMs = this.#clock.nowMs() + this.#spreadMs();
+  }
+
+  /** Restarts the timer from the last message of a leader that may still be running. */
+  lost(lastHeardMs: number, rank: number): void {
+    const timedOutAtMs = Math.max(this.#clock.nowMs(), lastHeardMs + this.#timeoutMs);
+    this.#dueAtMs = timedOutAtMs + RECONNECT_MS + this.#staggerMs(rank);
+  }
+
+  /** The leader's process is gone, so there is nothing to wait for. */
+  crashed(rank: number): void {
+    this.#dueAtMs = Math.min(this.#dueAtMs, this.#clock.nowMs() + this.#staggerMs(rank));
+  }
+
+  expire(): void {
+    this.#dueAtMs = this.#clock.nowMs();
+  }
+
+  /** Time left until this node may campaign; 0 once the timer has expired. */
+  get leftMs(): number {
+    return Math.max(0, this.#dueAtMs - this.#clock.nowMs());
+  }
+
+  /** Calls back when the timer expires, unless it is reset. Replaces any earlier callback. */
+  whenDue(startCampaign: () => void): void {
+    this.#cancel();
+    if (this.#stopped) return;
+    this.#cancel = this.#clock.after(this.leftMs, () => {
+      // A timer may fire a fraction of a millisecond early, which would cost a whole tick.
+      this.expire();
+      startCampaign();
+    });
+  }
+
+  /** A pending timer would keep a stopped node's process alive for FAILOVER_TIMEOUT. */
+  stop(): void {
+    this.#stopped = true;
+    this.#cancel();
+  }
+
+  #spreadMs(): number {
+    return this.#random.next() * SPREAD * this.#timeoutMs;
+  }
+
+  #staggerMs(rank: number): number {
+    return rank * Math.min(STAGGER_MS_MAX, SPREAD * this.#timeoutMs);
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * What each role may do with its group's state. Only the acceptor records the votes and leaders of
+ * other nodes, only a candidate that has won replaces the entries, and only the leader role sets
+ * the leader.
+ */
+import type { Assignment, ClusterIdentity } from "../../contracts/assignment.ts";
+import type { GroupRecord } from "../../contracts/group-record.ts";
+import type { Change } from "../../contracts/storage.ts";
+import type { IncarnationRecord } from "../../entries/membership.ts";
+import type { QuorumState } from "../../entries/quorum-entry.ts";
+import type { ClockKeeper } from "../clock/clock-keeper.ts";
+import type { ClockHost } from "../clock/host.ts";
+import type { GroupFollower } from "../follower/group-follower.ts";
+import type { Holding } from "../holding.ts";
+import type { GroupLeader } from "../leader/group-leader.ts";
+import type { LeaderHost } from "../leader/leadership.ts";
+import type { Roster } from "../membership/roster.ts";
+import type { Sightings } from "../membership/sightings.ts";
+import type { GroupAssignment, GroupOptions } from "../options.ts";
+import type { Lineage } from "../rollback/history.ts";
+import type { LostWrites } from "../rollback/lost-writes.ts";
+import type { RollbackHost, RollbackView } from "../rollback/rollback-check.ts";
+
+/** Enough to decide whether and how to campaign. GroupState documents the fields. */
+export interface GroupView extends RollbackView, ClockHost {
+  readonly options: GroupOptions;
+  readonly leader: GroupLeader | undefined;
+  readonly follower: GroupFollower;
+  readonly assigned: GroupAssignment | undefined;
+  readonly holding: Holding;
+  readonly lineage: Lineage;
+  readonly quorum: QuorumState;
+  readonly roster: Roster;
+  readonly sightings: Sightings;
+  readonly clock: ClockKeeper;
+  readonly storageFailure: Error | undefined;
+}
+
+/** Takes part in the order of a turn: change, store, and only then reply. */
+interface TurnHost extends GroupView {
+  readonly storedPromise: number;
+  update(record: GroupRecord): void;
+  schedule(): void;
+  afterwards(call: () => void): void;
+}
+
+export interface AcceptorHost extends TurnHost {
+  expect(successor: Lineage): void;
+  refreshRecord(): void;
+  adoptIncarnationRecords(incarnationRecords: readonly IncarnationRecord[]): void;
+}
+
+export interface CandidateHost extends TurnHost {
+  stage(change: Change | undefined): void;
+  possibleLoss(sentence: string, absent?: readonly number[]): void;
+}
+
+export interface CandidateRoleHost extends CandidateHost {
+  readonly lostWrites: LostWrites;
+  expect(successor: Lineage): void;
+  resetFollower(holding: Holding): void;
+  reportRepair(keys: readonly string[]): void;
+}
+
+export type LeaderRoleHost = TurnHost &
+  LeaderHost & {
+    startLeading(leader: GroupLeader): void;
+    stopLeading(): void;
+  };
+
+export type RolesHost = CandidateRoleHost &
+  LeaderRoleHost &
+  RollbackHost & {
+    assign(assignment: Assignment, cluster: ClusterIdentity): void;
+    markRolledBack(): void;
+    leaveGroup(): void;
+  };

@@ -1,0 +1,430 @@
+/**
+ * The first step of an election, which changes no state on any node. The candidate queries the
+ * other members and decides from their replies whether to request votes, bootstrap a new group, or
+ * wait.
+ */
+
+import { maxOf } from "#base/arrays.ts";
+import type { KvError } from "#base/errors.ts";
+import type { GroupIdentity } from "../../contracts/group-record.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { StateMessage } from "../../contracts/messages.ts";
+import { hasData } from "../../contracts/replica-state.ts";
+import { isVoter } from "../../entries/membership.ts";
+import type { PeerLinks } from "../../links/peer-links.ts";
+import { givesWay } from "../founding.ts";
+import { HANDOVER_MS, slowDiskAllowanceMs } from "../leader/handover.ts";
+import { notEnoughReplicas } from "../leader/refusals.ts";
+import { inPlace } from "../members.ts";
+import { type AssignedElection, type Campaign, copyOf } from "./campaign.ts";
+import { Deferral } from "./deferral.ts";
+import type { GroupView } from "./hosts.ts";
+import {
+  anotherLeads,
+  conflict,
+  groupExists,
+  ledWithoutThisNode,
+  notMember,
+  notVoter,
+  tooFewNodes,
+  unsafeElection,
+} from "./refusals.ts";
+import { electionTimeouts } from "./timeouts.ts";
+import { type ElectionDecision, newestMembership, VoteCount } from "./vote-count.ts";
+
+/** How long an assigned primary waits for the previous leader to commit its pending writes. */
+export const LAST_LEADER_MS = HANDOVER_MS + 150;
+
+/** The candidate's next step after the pre-vote. */
+export type PreVoteResult =
+  | { readonly step: "wait"; readonly reason: KvError }
+  /** Enough members would grant their vote. */
+  | { readonly step: "vote" }
+  | PreVoteEnd;
+
+/** Results that end a campaign before any vote is cast. */
+export type PreVoteEnd =
+  /** A manual election is not possible right now. */
+  | { readonly step: "fail"; readonly reason: KvError }
+  /** Another node has been leader since this one, so this node waits as a follower. */
+  | { readonly step: "withdraw" }
+  /**
+   * This empty node belongs to a group that the others have stored. It campaigns again as a member.
+   */
+  | { readonly step: "join"; readonly identity: GroupIdentity; readonly slot: number }
+  /** A reply names voters that this campaign has not contacted, so it starts again with them. */
+  | { readonly step: "widen" }
+  /**
+   * No member has state, so a new group is created. `silent` lists the slots that did not reply.
+   */
+  | { readonly step: "bootstrap"; readonly silent: readonly number[] };
+
+export interface PreVoteOptions {
+  readonly campaign: Campaign;
+  readonly state: GroupView;
+  readonly links: PeerLinks;
+}
+
+export class PreVote {
+  readonly #options: PreVoteOptions;
+  readonly #startedMs: number;
+  readonly #answers = new Map<number, StateMessage>();
+  readonly #deferral: Readonly<Deferral>;
+
+  constructor(options: PreVoteOptions) {
+    this.#options = options;
+    this.#startedMs = options.state.options.clock.nowMs();
+    const onPreferred = (slot: number) => this.query(options.links.indexOf(slot));
+    this.#deferral = new Deferral({ ...options, onPreferred });
+  }
+
+  /** Whether a member that replied has the state of a forced election after this epoch. */
+  knowsForcedAfter(epoch: number): boolean {
+    const states = [...this.#answers.values()].map(({ voteState }) => voteState);
+    return states.some(({ synced, forcedEpoch = 0 }) => Math.min(synced, forcedEpoch) > epoch);
+  }
+
+  /** The highest epoch in which a member has voted; 0 if none has replied. */
+  get promised(): number {
+    return maxOf(
+      [...this.#answers.values()].map(({ promised }) => promised),
+      0,
+    );
+  }
+
+  /** Sends `preVote` to this peer, which replies with `state`. */
+  query(index: number): void {
+    const { campaign, state, links } = this.#options;
+    const { group } = state.options;
+    const slot = links.slotOf(index);
+    const copy = copyOf(campaign, slot);
+    const generation = campaign.assigned?.generation ?? 0;
+    const defers = slot === this.#deferral.preferred;
+    const positions = state.knownPositions;
+    links.peers[index]?.send({ type: "preVote", group, copy, generation, defers, positions });
+  }
+
+  /** Queries the members again that still had a leader when they replied. */
+  queryFollowers(): void {
+    for (const [slot, { leader }] of this.#answers) {
+      if (leader !== "") this.query(this.#options.links.indexOf(slot));
+    }
+  }
+
+  /** Records a reply. Returns false if it describes a different replica than the expected one. */
+  onState(slot: number, reply: StateMessage): boolean {
+    if (reply.copy !== copyOf(this.#options.campaign, slot)) {
+      return false;
+    }
+    takeAnswer(this.#answers, slot, reply);
+    return true;
+  }
+
+  /** Discards the reply of a member whose link has closed. */
+  forget(slot: number): void {
+    this.#answers.delete(slot);
+  }
+
+  /** Returns undefined if it is too early to decide. */
+  decide(): PreVoteResult | undefined {
+    const { campaign, state } = this.#options;
+    const result = this.#decideAlone();
+    if (result?.step !== "vote" || campaign.automatic !== true) {
+      this.#deferral.end();
+      return result;
+    }
+    // Other candidates need not wait: any quorum that replies includes an up-to-date member.
+    const mayFindFaster = state.options.disk.status.slow && this.#waitsForMore;
+    return this.#deferral.waits(this.#answers) || mayFindFaster ? undefined : result;
+  }
+
+  /** Decides without regard to whether another member would make a better leader. */
+  #decideAlone(): PreVoteResult | undefined {
+    const { campaign, state } = this.#options;
+    const { manual, assigned } = campaign;
+    // A rolled-back node knows its group, and must never create a new one.
+    const isEmpty = state.blank && !state.rolledBack;
+    if (assigned !== undefined && !isEmpty) {
+      return this.#waitsForLastLeader(assigned) ? undefined : { step: "vote" };
+    }
+    if (campaign.automatic === true && !isEmpty) {
+      return this.#decideAutomatic();
+    }
+    if (campaign.successor === true && this.#dryRun().step === "vote") {
+      return { step: "vote" };
+    }
+    if (this.#waitsForMore) {
+      return undefined;
+    }
+    const leader = livingLeader(this.#answers, state.options.address);
+    if (manual === undefined && leader !== undefined) {
+      return { step: "wait", reason: anotherLeads(leader) };
+    }
+    if (isEmpty) {
+      return this.#begin();
+    }
+    const { led } = state.record;
+    const ledSince = [...this.#answers.values()].some(({ voteState }) => voteState.synced > led);
+    return manual === undefined && ledSince ? { step: "withdraw" } : this.#dryRun();
+  }
+
+  /**
+   * An automatic election starts only if so many members are leaderless that no leader can have a
+   * write quorum. An isolated or flapping node therefore cannot depose a leader.
+   */
+  #decideAutomatic(): PreVoteResult | undefined {
+    if (INJECTED_BUG === "stands-unasked") {
+      return { step: "vote" };
+    }
+    const { address } = this.#options.state.options;
+    const led = ({ leader }: StateMessage) => leader !== "" && leader !== address;
+    const free = new Map([...this.#answers].filter(([, reply]) => !led(reply)));
+    const result = this.#dryRun(free);
+    if (result.step === "vote") {
+      return result;
+    }
+    if (this.#waitsForMore) {
+      return undefined;
+    }
+    const leader = livingLeader(this.#answers, address);
+    if (leader !== undefined) {
+      return { step: "wait", reason: anotherLeads(leader) };
+    }
+    const other = [...this.#answers.values()].find(led)?.leader;
+    return other === undefined ? result : { step: "wait", reason: ledWithoutThisNode(other) };
+  }
+
+  /** Whether a member has not replied yet and still has time to. */
+  get #waitsForMore(): boolean {
+    const { allRepliesMs } = electionTimeouts(this.#options.state.options.failoverMs);
+    return this.#elapsedMs < allRepliesMs && this.#silent.length > 0;
+  }
+
+  get #elapsedMs(): number {
+    return this.#options.state.options.clock.nowMs() - this.#startedMs;
+  }
+
+  /** The slots of the other members that have not replied. */
+  get #silent(): number[] {
+    const { members, slot: own } = this.#options.campaign;
+    const slots = members.map(({ slot }) => slot);
+    return slots.filter((slot) => slot !== own && !this.#answers.has(slot));
+  }
+
+  /** Whether the previous leader may still be committing its pending writes. */
+  #waitsForLastLeader({ lastLeader }: AssignedElection): boolean {
+    const { members } = this.#options.campaign;
+    const slot = members.find(({ address }) => address === lastLeader)?.slot;
+    const disk = this.#options.state.options.dialerDisk(lastLeader ?? "");
+    const waitMs = LAST_LEADER_MS + slowDiskAllowanceMs(disk);
+    return slot !== undefined && !this.#answers.has(slot) && this.#elapsedMs < waitMs;
+  }
+
+  /** Decides for an empty node, based on what the other members have stored. */
+  #begin(): PreVoteResult | undefined {
+    const { campaign, state } = this.#options;
+    const { address } = state.options;
+    const required = this.#blankNeeded;
+    const decision = decideBootstrap(this.#answers, required);
+    const witness = this.#witness;
+    if (witness !== undefined && (decision.step === "bootstrap" || decision.step === "wait")) {
+      return { step: "wait", reason: groupExists(witness) };
+    }
+    switch (decision.step) {
+      case "conflict": {
+        const groups = decision.groups.map((slots) => addressesOf(campaign, slots));
+        return { step: "wait", reason: conflict(groups) };
+      }
+      case "bootstrap": {
+        // The silent nodes may have been replaced by members that are about to dial this one.
+        const silent = this.#silent;
+        const listens = silent.length > 0 && state.sightings.listening;
+        return listens ? undefined : { step: "bootstrap", silent };
+      }
+      case "wait":
+        return { step: "wait", reason: this.#tooFewBlank(decision.blank, required) };
+      case "recover": {
+        const { identity } = decision;
+        const ofGroup = [...this.#answers.values()].filter(
+          (reply) => reply.identity?.groupId === identity.groupId,
+        );
+        const membership = newestMembership(ofGroup.map(({ voteState }) => voteState));
+        const members = membership?.members.filter(isVoter) ?? inPlace(identity.members);
+        const own = members.find((member) => member.address === address);
+        const isKnown = state.record.identity?.groupId === identity.groupId;
+        if (isKnown && (membership === undefined || own?.slot === campaign.slot)) {
+          return this.#dryRun();
+        }
+        if (campaign.assigned !== undefined || own === undefined) {
+          const addresses = members.map((member) => member.address);
+          return { step: "wait", reason: notMember(addresses, address) };
+        }
+        state.roster.led(membership);
+        return { step: "join", identity, slot: own.slot };
+      }
+    }
+  }
+
+  /** A node with data that this node or an empty member is connected to; see Sightings. */
+  get #witness(): string | undefined {
+    const reported = [...this.#answers.values()].find(({ witness }) => witness !== undefined);
+    return this.#options.state.sightings.witness ?? reported?.witness;
+  }
+
+  /**
+   * How many other members must be empty before this node bootstraps the group. An unreachable
+   * member may have acknowledged writes on disk, so W empty members are enough only if no write has
+   * been acknowledged yet or the nodes have no disks.
+   */
+  get #blankNeeded(): number {
+    const { campaign, state } = this.#options;
+    const { assigned, members, bootstrap } = campaign;
+    const all = assigned?.begun === true && state.options.durable;
+    return all ? members.length - 1 : (bootstrap?.writeQuorum ?? 0);
+  }
+
+  #tooFewBlank(connected: number, required: number): KvError {
+    const { campaign, links } = this.#options;
+    const missing = this.#silent.flatMap((slot) => {
+      const peer = links.at(slot);
+      return peer === undefined ? [] : [{ peer, joined: false }];
+    });
+    const replaced = campaign.assigned !== undefined;
+    return notEnoughReplicas({ connected, required, missing, replaced });
+  }
+
+  /** Checks whether the election would succeed if all these members voted. */
+  #dryRun(answers: Answers = this.#answers): PreVoteResult {
+    const { campaign, state } = this.#options;
+    const { manual } = campaign;
+    const own = state.record.identity;
+    const count = newVoteCount(this.#options);
+    // Two rounds, because a reply that a later one puts in doubt has to be requested again.
+    for (let round = 0; round < 2; round++) {
+      answers.forEach((reply, slot) => {
+        const { identity, voteState } = reply;
+        if (!hasData(voteState) || identity?.groupId === own?.groupId) {
+          count.addVote(slot, count.requestVote(slot), voteState);
+        } else if (own !== undefined && givesWay(reply, own)) {
+          count.addVote(slot, count.requestVote(slot), { ...voteState, blank: true });
+        }
+      });
+    }
+    const decision = count.decide({ force: manual?.force ?? false });
+    if (decision.step !== "wait") {
+      return { step: "vote" };
+    }
+    const reason = whyUnsafe(decision, this.#options);
+    return { step: manual === undefined ? "wait" : "fail", reason };
+  }
+}
+
+export function newVoteCount({ campaign, state }: Omit<PreVoteOptions, "links">): VoteCount {
+  const { slot, electorates, assigned, automatic: quorate = false } = campaign;
+  const inMemory = !state.options.durable;
+  const own = state.voteState;
+  const kind = { inMemory, assigned: assigned !== undefined, quorate };
+  return new VoteCount({ slot, electorates, own, ...kind });
+}
+
+/** Builds the error that names the members needed for a safe election. */
+export function whyUnsafe(
+  decision: Extract<ElectionDecision, { step: "wait" }>,
+  { campaign, state }: Omit<PreVoteOptions, "links">,
+): KvError {
+  if (decision.notVoter) {
+    return notVoter();
+  }
+  if (decision.tooFewReachable) {
+    const silent = addressesOf(campaign, decision.missing);
+    return tooFewNodes(silent, decision.needed - decision.counted.length - decision.blank.length);
+  }
+  const sorted = (slots: readonly number[]) => slots.toSorted((one, other) => one - other);
+  const missing = {
+    silent: addressesOf(campaign, sorted(decision.missing)),
+    blank: addressesOf(campaign, sorted(decision.blank)),
+    needed: decision.needed - decision.counted.length,
+    inMemory: !state.options.durable,
+    unused: decision.unused,
+    catchingUp: !state.blank && state.follower.core.catchingUp,
+    moved: campaign.moved,
+  };
+  return unsafeElection(missing, campaign.manual?.force === false);
+}
+
+export function addressesOf({ members }: Campaign, slots: readonly number[]): string[] {
+  return slots.map((at) => members.find(({ slot }) => slot === at)?.address ?? "?");
+}
+
+/** The members' replies, by slot. */
+export type Answers = ReadonlyMap<number, StateMessage>;
+
+/** Counts each incarnation once, even if it has already replied at another address. */
+function takeAnswer(answers: Map<number, StateMessage>, slot: number, reply: StateMessage): void {
+  for (const [other, { voteState }] of answers) {
+    if (voteState.incarnation === reply.voteState.incarnation && INJECTED_BUG !== "by-address") {
+      answers.delete(other);
+    }
+  }
+  answers.set(slot, reply);
+}
+
+/**
+ * Returns the URL of another node that some member reports as the current leader of this node's
+ * group.
+ */
+export function livingLeader(answers: Answers, ownAddress: string): string | undefined {
+  const ack = [...answers.values()].find(
+    (reply) =>
+      reply.leader !== "" && reply.leader !== ownAddress && addressesIn(reply).includes(ownAddress),
+  );
+  return ack?.leader;
+}
+
+/** The addresses of all members, according to this reply. */
+export function addressesIn({ identity, voteState }: StateMessage): readonly string[] {
+  const { membership } = voteState.quorum;
+  return membership?.members.map(({ address }) => address) ?? identity?.members ?? [];
+}
+
+export type BootstrapDecision =
+  /** Some member has stored this group, so the candidate recovers it from the other replicas. */
+  | { readonly step: "recover"; readonly identity: GroupIdentity }
+  /** Members have stored different groups; an operator must resolve that. */
+  | { readonly step: "conflict"; readonly groups: readonly (readonly number[])[] }
+  | { readonly step: "bootstrap" }
+  | { readonly step: "wait"; readonly blank: number };
+
+/**
+ * Decides what an empty node does when it is configured to lead. It creates a new group only if
+ * that overwrites no data: every member that replies must be empty, and at least W + 1 nodes,
+ * including this one, must be present. The remaining members then cannot hold an acknowledged write
+ * of an earlier group, unless more nodes were lost than the write quorum tolerates.
+ */
+export function decideBootstrap(answers: Answers, writeQuorum: number): BootstrapDecision {
+  const groups = new Map<string, { identity: GroupIdentity; slots: number[] }>();
+  let blank = 0;
+  answers.forEach((reply, slot) => {
+    if (!hasData(reply.voteState)) {
+      blank += 1;
+    } else if (reply.identity !== undefined) {
+      const { groupId } = reply.identity;
+      const group = groups.get(groupId) ?? { identity: reply.identity, slots: [] };
+      group.slots.push(slot);
+      groups.set(groupId, group);
+    }
+  });
+  const holders = [...answers.values()].filter(({ voteState }) => hasData(voteState));
+  const prevailing = groups.values().find(({ identity }) => {
+    return holders.every((one) => {
+      return one.identity?.groupId === identity.groupId || givesWay(one, identity);
+    });
+  });
+  if (prevailing !== undefined) {
+    return { step: "recover", identity: prevailing.identity };
+  }
+  if (groups.size > 0) {
+    return { step: "conflict", groups: [...groups.values()].map(({ slots }) => slots) };
+  }
+  return blank >= writeQuorum ? { step: "bootstrap" } : { step: "wait", blank };
+}

@@ -1,0 +1,46 @@
+/**
+ * Decides whether another member would make a clearly better leader than a candidate. Any member
+ * can lead safely, but one that lags must first fetch what it lacks, and one with a slow disk holds
+ * up every write. This file is pure; deferral.ts acts on the result.
+ */
+
+import { type DiskStatus, isMuchFaster } from "../../contracts/disk.ts";
+import type { VoteState } from "../../contracts/replica-state.ts";
+
+/**
+ * A candidate may lack this many sequence numbers and still count as up to date. The limit is low
+ * because one sequence number can stand for a large batch.
+ */
+export const LAG_MAX = 16;
+
+/** What a member's suitability depends on. */
+export interface Contender {
+  readonly voteState: VoteState;
+  /** Undefined for releases 0.1 and 0.2. */
+  readonly disk: DiskStatus | undefined;
+}
+
+export type Advantage = "newer data" | "a faster disk";
+
+/** Returns what makes `other` a clearly better leader than `own`, if anything. */
+export function advantageOf(other: Contender, own: Contender): Advantage | undefined {
+  if (isAhead(other.voteState, own.voteState)) {
+    return "newer data";
+  }
+  const isFaster = own.disk?.slow === true && isMuchFaster(other.disk, own.disk);
+  return isFaster && !isAhead(own.voteState, other.voteState) ? "a faster disk" : undefined;
+}
+
+/** Whether `own` would have to fetch much. It fetches everything if it is older or stale. */
+function isAhead(other: VoteState, own: VoteState): boolean {
+  if (other.synced !== own.synced) {
+    return other.synced > own.synced;
+  }
+  const isStale = completeUpTo(own) < (other.horizon ?? 0);
+  return isStale || completeUpTo(other) - completeUpTo(own) > LAG_MAX;
+}
+
+/** An epoch's leader has no gaps, although the watermark that it stored trails its entries. */
+function completeUpTo({ led, synced, sequence, watermark }: VoteState): number {
+  return led === synced ? sequence : watermark;
+}

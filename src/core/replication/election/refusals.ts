@@ -1,0 +1,171 @@
+/** The errors that explain why a node has not become leader. */
+
+import { type KvError, refusal } from "#base/errors.ts";
+import { anyOf, list } from "#base/words.ts";
+import { howToMove } from "../members.ts";
+
+/** This node has no replies from the other members yet. `required` is the write quorum. */
+export function lookingForLeader(required: number): KvError {
+  return refusal(
+    "not_enough_replicas",
+    "This node is looking for the leader; try again in a moment.",
+    { connected: 0, required },
+  );
+}
+
+export function electionInProgress(): KvError {
+  return refusal("recovering", "This node is being elected leader; try again in a moment.");
+}
+
+/** A manual election timed out although no member was missing. */
+export function tookTooLong(): KvError {
+  return refusal(
+    "recovering",
+    "The election timed out; check kvnode status and this node's log, and try again.",
+  );
+}
+
+/** The members that are missing for a safe election, as URLs. */
+export interface Missing {
+  /** Members that do not reply. */
+  readonly silent: readonly string[];
+  /** Members that reply but have lost their data. */
+  readonly blank: readonly string[];
+  /** How many more members that still have their data must reply. */
+  readonly needed: number;
+  /** The nodes have no disks, so a restarted node has lost its data. */
+  readonly inMemory: boolean;
+  /** No reply shows a sign of an acknowledged write, so the empty members may just be new. */
+  readonly unused?: boolean;
+  /** This node's last catch-up was interrupted. */
+  readonly catchingUp?: boolean;
+  /** The members' new addresses, if they seem to have moved; see configuredMembers. */
+  readonly moved?: readonly string[] | undefined;
+}
+
+/** `asked` is true if an operator started the election. Only then is forcing it suggested. */
+export function unsafeElection(missing: Missing, asked: boolean): KvError {
+  const { silent, blank, needed, moved } = missing;
+  // Forcing does not help if the members have moved: the leader could not reach any follower.
+  const forceHelps = asked && moved === undefined;
+  const orMove = moved === undefined ? "" : `; if they have moved, ${howToMove(moved)}`;
+  const force =
+    " If they are permanently lost, repeat kvnode promote with --force-unclean; writes stored " +
+    "only there will be lost." +
+    (missing.catchingUp ? " This node was in the middle of a catch-up, so that may be many." : "");
+  const problem =
+    missing.unused && !asked
+      ? "This node has no writes yet, and must hear from the others before it becomes leader"
+      : "Acknowledged writes could be lost if this node became leader now";
+  return refusal(
+    "unsafe",
+    `${problem}: ${whatItTakes(missing)}${orMove}.${forceHelps ? force : ""}`,
+    { missing: [...silent, ...blank], blank, needed, forceHelps },
+  );
+}
+
+/** An automatic election would produce a leader that cannot write. `silent` holds URLs. */
+export function tooFewNodes(silent: readonly string[], needed: number): KvError {
+  const who = silent.length === 0 ? "the others" : anyOf(silent, Math.max(1, needed));
+  return refusal(
+    "recovering",
+    `Too few nodes are reachable to elect a leader: start ${who}, or see kvnode status.`,
+    { missing: silent, needed },
+  );
+}
+
+function whatItTakes({ silent, blank, needed, inMemory, unused }: Missing): string {
+  const lost = `${list(blank)} lost ${blank.length === 1 ? "its" : "their"} data`;
+  if (silent.length === 0) {
+    const directories = needed === 1 ? "directory of one node" : `directories of ${needed} nodes`;
+    return `${lost}; restore the data ${directories}`;
+  }
+  if (inMemory) {
+    // Once all members have replied, no more data can turn up, so the election proceeds.
+    return `reconnect ${anyOf(silent, needed)} if still running, or else start all nodes`;
+  }
+  return `start ${anyOf(silent, needed)}${silent.length < needed && !unused ? ` (${lost})` : ""}`;
+}
+
+/** An empty node cannot be promoted. */
+export function blankElection(members: readonly string[]): KvError {
+  return refusal("unsafe", "This node has none of the group's data; promote a node that does.", {
+    missing: members,
+    needed: 1,
+  });
+}
+
+export function notVoter(): KvError {
+  return refusal("unsafe", "This node is not a voter of its group; promote one that is.", {
+    missing: [],
+    needed: 0,
+  });
+}
+
+/** Another candidate or another `promote` request came first. */
+export function superseded(): KvError {
+  return refusal(
+    "unsafe",
+    "Another election interrupted this one; check kvnode status before you try again.",
+    { missing: [], needed: 0 },
+  );
+}
+
+/** The controller has started a later generation. */
+export function overtaken(): KvError {
+  return refusal(
+    "recovering",
+    "The controller has changed this partition's assignment; this node is waiting for the new one.",
+  );
+}
+
+/** This node defers to a live leader. */
+export function anotherLeads(leader: string): KvError {
+  return refusal(
+    "not_leader",
+    `This node is waiting to follow the leader at ${leader}; send the request there.`,
+    { leader },
+  );
+}
+
+/**
+ * The other nodes have a leader and do not list this node, so starting more nodes would not help.
+ */
+export function ledWithoutThisNode(leader: string): KvError {
+  return refusal(
+    "recovering",
+    `The other nodes follow ${leader}, and their group does not list this node's address; check ` +
+      "ADDRESS and MEMBERS.",
+  );
+}
+
+/** The other nodes have stored a group that does not include this node. */
+export function notMember(members: readonly string[], address: string): KvError {
+  return refusal(
+    "recovering",
+    `This node is empty, and the other nodes hold data of the group ${members.join(", ")}, ` +
+      `to which ${address} does not belong. It waits to be added with kvnode member add.`,
+    { members },
+  );
+}
+
+/** The nodes in the settings have no data, but `witness` shows that their group runs elsewhere. */
+export function groupExists(witness: string): KvError {
+  return refusal(
+    "recovering",
+    `This node is empty and does not create a group, because ${witness} holds the data of an ` +
+      "existing one. If no leader contacts this node, list the current members in its MEMBERS " +
+      "or FOLLOWERS and restart it, or stop the old group's nodes to start over.",
+  );
+}
+
+/** The other nodes have stored different groups. `groups` holds the URLs of each group's nodes. */
+export function conflict(groups: readonly (readonly string[])[]): KvError {
+  const sides = groups.map((names) => names.join(", ")).join(" and ");
+  return refusal(
+    "recovering",
+    `This node is empty, and ${sides} hold data of different groups. Stop the nodes that do ` +
+      "not belong to this group and keep their directories; they can join with new, empty " +
+      "ones.",
+  );
+}

@@ -1,0 +1,405 @@
+/**
+ * Decides when a node changes between follower, candidate and leader. It campaigns if it was the
+ * last leader, bootstraps the group, times out, is promoted, or is assigned by the controller. It
+ * yields to any higher epoch. candidate-role.ts and leader-role.ts carry out these changes.
+ */
+
+import { maxOf } from "#base/arrays.ts";
+import { refusal } from "#base/errors.ts";
+import { type Assignment, type ClusterIdentity, isNewer } from "../../contracts/assignment.ts";
+import type { GroupIdentity } from "../../contracts/group-record.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { AnswerMessage, GroupMessage } from "../../contracts/messages.ts";
+import { generationOf } from "../../entries/epoch.ts";
+import type { Link } from "../../links/network.ts";
+import type { Member } from "../../links/peer-link.ts";
+import { PeerLinks } from "../../links/peer-links.ts";
+import type { Leadership } from "../follower/group-follower.ts";
+import { givesWay } from "../founding.ts";
+import { REMOVED } from "../membership/roster.ts";
+import { isPlausible } from "../plausible.ts";
+import { ROLLED_BACK, revealsRollback } from "../rollback/rollback-check.ts";
+import { see } from "../votes.ts";
+import { assignedCampaign, automaticCampaign, campaignAmong } from "./campaign.ts";
+import type { Candidate } from "./candidate.ts";
+import { CandidateRole } from "./candidate-role.ts";
+import { ElectionTimer } from "./election-timer.ts";
+import type { RolesHost } from "./hosts.ts";
+import { applyAssignment, LeaderRole } from "./leader-role.ts";
+import { blankElection, notVoter, superseded } from "./refusals.ts";
+import { SettingsCheck } from "./settings-check.ts";
+
+/** A deposed leader or failed candidate waits one to two times this long before it campaigns. */
+const BACK_OFF_MS = 2_000;
+
+export class Roles {
+  readonly #state: RolesHost;
+  /** Undefined if automatic failover is off. */
+  readonly #electionTimer: ElectionTimer | undefined;
+  readonly #settingsCheck: SettingsCheck;
+  readonly #candidateRole: Readonly<CandidateRole>;
+  readonly #leaderRole: Readonly<LeaderRole>;
+  #backOffUntilMs = 0;
+  /** Set from the naming of a successor until the leader's link closes or another node leads. */
+  #expectsSuccessor = false;
+  /** The leader, or the candidate with this node's vote, that the election timer waits for. */
+  #awaited: Leadership | undefined;
+  #stopped = false;
+
+  constructor(state: RolesHost) {
+    this.#state = state;
+    const { failoverMs } = state.options;
+    this.#electionTimer =
+      failoverMs === undefined ? undefined : new ElectionTimer(failoverMs, state.options);
+    this.#settingsCheck = new SettingsCheck(state);
+    const parts = {
+      state,
+      linksTo: (members: readonly Member[], slot: number) => this.#linksTo(members, slot),
+      backOff: () => this.#backOff(),
+    };
+    this.#leaderRole = new LeaderRole(parts);
+    this.#candidateRole = new CandidateRole({
+      ...parts,
+      settingsCheck: this.#settingsCheck,
+      onJoined: () => this.#considerCampaign(),
+      onElected: (elected) => this.#leaderRole.start(elected),
+    });
+  }
+
+  get candidate(): Candidate | undefined {
+    return this.#candidateRole.candidate;
+  }
+
+  /** Set while this node is a leader or candidate. */
+  get links(): PeerLinks | undefined {
+    return this.#leaderRole.links ?? this.candidate?.links;
+  }
+
+  get counters(): Readonly<LeaderRole["counters"]> {
+    return this.#leaderRole.counters;
+  }
+
+  start(): void {
+    this.#settingsCheck.run();
+    this.#considerCampaign();
+  }
+
+  stop(): void {
+    this.#electionTimer?.stop();
+    this.#stopped = true;
+    this.#leaderRole.stop();
+    this.#candidateRole.stop();
+  }
+
+  tick(): void {
+    const { leader } = this.#state;
+    this.links?.checkSilence();
+    leader?.tick();
+    this.candidate?.tick();
+    this.#leaderRole.checkQuorum();
+    this.#leaderRole.checkDisk();
+    this.#settingsCheck.run();
+    this.#considerCampaign();
+  }
+
+  /** Starts a manual election; see KvService.promote. */
+  promote(manual: { readonly force: boolean }): Promise<void> {
+    const state = this.#state;
+    if (state.leader !== undefined) {
+      return Promise.resolve();
+    }
+    const { identity, slot } = state.record;
+    if (state.kept.epoch === 0 || identity === undefined) {
+      throw blankElection(state.roster.voterAddresses);
+    }
+    const { removed, own, electors } = state.roster;
+    if (removed && INJECTED_BUG !== "removed-gets-votes") {
+      throw refusal("not_member", REMOVED);
+    }
+    if (own?.role === "read-only") {
+      throw notVoter();
+    }
+    return this.#candidateRole.promote(
+      campaignAmong(state, { members: electors, slot }, { manual }),
+    );
+  }
+
+  /** Called when the leader has named the slot of its successor, and is about to step down. */
+  successorNamed(slot: number): void {
+    this.#expectsSuccessor = true;
+    if (slot === this.#state.record.slot) {
+      // The leader's last entries may be in this turn's inbox.
+      this.#state.afterwards(() => this.#succeed());
+    }
+  }
+
+  /** Campaigns at once because the leader has asked for it. If that fails, the leader resumes. */
+  #succeed(): void {
+    const { record, roster, leader, blank } = this.#state;
+    if (leader === undefined && !blank && !this.#stopped && !this.#leaderRole.retired) {
+      const place = { members: roster.electors, slot: record.slot };
+      const campaign = campaignAmong(this.#state, place, { manual: { force: false } });
+      this.#candidateRole.promote({ ...campaign, successor: true }).catch(() => {});
+    }
+  }
+
+  /** Applies the controller's assignment, which makes this node a primary, follower or learner. */
+  assign(assignment: Assignment, cluster: ClusterIdentity): void {
+    const state = this.#state;
+    const known = state.assigned?.assignment;
+    if (this.#stopped || (known !== undefined && !isNewer(assignment, known))) {
+      return;
+    }
+    const { generation, primary } = assignment;
+    if (known === undefined && state.blank) {
+      // Any vote that this node cast before it lost its data was in this generation or an older
+      // one. So it must reject the leader of an older generation, even if that one admits it.
+      state.update(see(state.record, generation));
+    }
+    state.assign(assignment, cluster);
+    const { leader } = state;
+    if (leader !== undefined && generationOf(leader.epoch) === generation) {
+      applyAssignment(leader, assignment);
+      return;
+    }
+    if (generation > (known?.generation ?? 0)) {
+      this.#candidateRole.stop();
+    }
+    if (primary !== state.options.hello.node || this.candidate !== undefined) {
+      return;
+    }
+    if (leader === undefined) {
+      this.#campaignIfAssigned();
+    } else {
+      this.#leaderRole.handOver(() => this.#campaignIfAssigned());
+    }
+  }
+
+  /** Called when the leader's link closes. `lastHeardMs` is `-Infinity` if it sent `leave`. */
+  leaderLost(lastHeardMs: number): void {
+    const timer = this.#electionTimer;
+    if (this.#expectsSuccessor || lastHeardMs === Number.NEGATIVE_INFINITY) {
+      // A rival could depose the successor right after its election, which would fail its writes.
+      if (this.#expectsSuccessor) timer?.reset();
+      else timer?.left();
+      this.#expectsSuccessor = false;
+      this.#awaited = undefined;
+      timer?.whenDue(() => this.#considerCampaign());
+    } else {
+      timer?.lost(lastHeardMs, this.#rank);
+      timer?.whenDue(() => this.#campaignNow());
+    }
+  }
+
+  /** Whether the election timer waits for the node that opened this link. */
+  awaits(link: Link): boolean {
+    return this.#electionTimer !== undefined && this.#awaited?.link === link;
+  }
+
+  /** A candidate that has this node's vote may need long to store the batch that it inherits. */
+  peerWorks(link: Link): void {
+    if (this.awaits(link)) this.#electionTimer?.reset();
+  }
+
+  /** Called when a node's link has closed and its port refuses connections. */
+  peerCrashed(address: string): void {
+    if (this.#awaited?.address === address) {
+      this.#electionTimer?.crashed(this.#rank);
+      this.#electionTimer?.whenDue(() => this.campaignEarly());
+      this.#awaited = undefined;
+    }
+  }
+
+  /** How many voters campaign before this one if the awaited node fails. */
+  get #rank(): number {
+    const { roster, record } = this.#state;
+    const failed = this.#awaited?.address;
+    return roster.electors.filter(({ slot, address }) => slot < record.slot && address !== failed)
+      .length;
+  }
+
+  /** Campaigns at once, because the leader has crashed or a candidate defers to this node. */
+  campaignEarly(): void {
+    if (this.#electionTimer !== undefined) {
+      this.#electionTimer.expire();
+      this.#campaignNow();
+      this.candidate?.hurry();
+    }
+  }
+
+  /** A backoff only protects the winner of the last election, so it ends when that node fails. */
+  #campaignNow(): void {
+    this.#backOffUntilMs = 0;
+    this.#considerCampaign();
+  }
+
+  applyVictory(): void {
+    this.#candidateRole.applyVictory();
+  }
+
+  /**
+   * Prepares for another node to lead this generation. If this node leads an older one, it calls
+   * back when its pending writes commit or time out, and otherwise immediately.
+   */
+  handOverBefore(generation: number, drained: () => void): void {
+    const { leader } = this.#state;
+    if (leader !== undefined && generationOf(leader.epoch) < generation) {
+      leader.handOver(drained);
+    } else {
+      drained();
+    }
+  }
+
+  /** Ends every role in an older epoch, because another node leads this one or has this vote. */
+  yieldTo(rival: Leadership): void {
+    const { epoch } = rival;
+    const { leader } = this.#state;
+    if (leader !== undefined && leader.epoch < epoch) {
+      this.#leaderRole.stepDown();
+    }
+    this.#electionTimer?.reset();
+    this.#expectsSuccessor = false;
+    this.#awaited = rival;
+    this.#candidateRole.yieldToRival(epoch);
+    const { follower } = this.#state;
+    if (follower.leadership !== undefined && follower.leadership.epoch < epoch) {
+      follower.unfollow();
+    }
+  }
+
+  /** Called when a leader or candidate of this group makes contact; see `givesWay`. */
+  considerGivingWay(other: GroupIdentity): void {
+    const state = this.#state;
+    const { record, options, voteState, follower } = state;
+    const leader = state.leader ? options.address : (follower.leadership?.address ?? "");
+    if (!state.blank && options.copy === 0 && givesWay({ ...record, voteState, leader }, other)) {
+      this.#candidateRole.fail(superseded());
+      state.leaveGroup();
+    }
+  }
+
+  /** Called before a message is handled. If this node was rolled back, it ends every role. */
+  checkForRollback(message: GroupMessage): void {
+    const state = this.#state;
+    if (!revealsRollback(state, message)) {
+      this.#yieldToKnownEpoch(message);
+      return;
+    }
+    state.options.logger.error("replica.rolled_back", { reason: ROLLED_BACK });
+    this.#leaderRole.stepDown();
+    if (this.candidate !== undefined) {
+      this.#candidateRole.fail(refusal("recovering", ROLLED_BACK));
+    }
+    const { leadership } = state.follower;
+    state.markRolledBack();
+    state.options.changed();
+    // A leader admits an empty node only on a new link.
+    leadership?.link.close("this node was rolled back");
+  }
+
+  /**
+   * After a restore, a leader may learn of a later epoch that all of its followers have forgotten.
+   * It must be elected above that epoch, or the members that it rebuilds would still be behind.
+   */
+  #yieldToKnownEpoch({ type }: GroupMessage): void {
+    const state = this.#state;
+    if (type !== "state" || state.leader === undefined) {
+      return;
+    }
+    const known = maxOf(state.knownPositions?.members.map(({ synced }) => synced) ?? [], 0);
+    if (known > state.leader.epoch && INJECTED_BUG !== "no-fence") {
+      state.update(see(state.record, known));
+      this.#leaderRole.stepDown();
+    }
+  }
+
+  /** Steps down because the process is shutting down, and never campaigns again. */
+  retire(): void {
+    this.#leaderRole.retire();
+  }
+
+  /** Starts a campaign if there is no leader and this node should become one. */
+  #considerCampaign(): void {
+    const { leader, storageFailure, options } = this.#state;
+    const led = leader ?? this.#currentLeadership();
+    if (led !== undefined) {
+      this.#electionTimer?.reset();
+    }
+    const busy = led ?? this.candidate;
+    const stopping = this.#stopped || this.#leaderRole.retired;
+    if (stopping || busy !== undefined || options.clock.nowMs() < this.#backOffUntilMs) {
+      return;
+    }
+    if (options.copy > 0) {
+      this.#campaignIfAssigned();
+      return;
+    }
+    if (this.#electionTimer !== undefined && storageFailure !== undefined) {
+      return;
+    }
+    const campaign = automaticCampaign(this.#state, this.#electionTimer?.leftMs === 0);
+    if (campaign !== undefined) {
+      this.#candidateRole.start(campaign);
+    }
+  }
+
+  /** The leader that this node follows, unless the controller has started a later generation. */
+  #currentLeadership() {
+    const { follower, assigned } = this.#state;
+    const { leadership } = follower;
+    const generation = assigned?.assignment.generation ?? 0;
+    const current = leadership !== undefined && generationOf(leadership.epoch) >= generation;
+    return current ? leadership : undefined;
+  }
+
+  #campaignIfAssigned(): void {
+    const state = this.#state;
+    const { assigned, record } = state;
+    const campaign = assignedCampaign(state);
+    if (assigned === undefined || campaign === undefined) {
+      return;
+    }
+    const { assignment, writeQuorum, groupId } = assigned;
+    const members = assignment.members.map(({ address }) => address);
+    const identity = { groupId, members, firstQuorum: writeQuorum };
+    state.update({ ...record, identity, slot: campaign.slot });
+    this.#candidateRole.start(campaign);
+  }
+
+  /** The links deliver their events to whichever role is active, so a leader can reuse them. */
+  #linksTo(members: readonly Member[], slot: number): PeerLinks {
+    const active = () => this.#state.leader ?? this.candidate;
+    return new PeerLinks({
+      ...this.#state.options,
+      members,
+      slot,
+      events: {
+        peerUp: (index) => active()?.peerUp(index),
+        peerDown: (index) => active()?.peerDown(index),
+        peerMessage: (index, message) => {
+          if (!isPlausible(message)) return;
+          this.#learnLevel(message);
+          this.checkForRollback(message);
+          active()?.message(index, message);
+        },
+      },
+    });
+  }
+
+  /** A candidate needs the level before it fetches entries, and a leader may have missed it. */
+  #learnLevel(message: AnswerMessage): void {
+    const { options, record } = this.#state;
+    if (message.type === "vote" && message.clock !== undefined) {
+      options.builds.raiseLevel(1);
+    } else if (message.type === "state" && record.identity !== undefined) {
+      const isOurs = message.identity?.groupId === record.identity.groupId;
+      if (isOurs) options.builds.raiseLevel(message.featureLevel);
+    }
+  }
+
+  #backOff(): void {
+    const { clock, random, failoverMs = BACK_OFF_MS } = this.#state.options;
+    const pauseMs = Math.min(BACK_OFF_MS, failoverMs);
+    this.#backOffUntilMs = clock.nowMs() + pauseMs * (1 + random.next());
+  }
+}

@@ -1,0 +1,525 @@
+/**
+ * The follower's state machine. It applies entries in any order and reports what it holds.
+ *
+ * Three rules make its acknowledgements reliable:
+ * - Its acknowledgements count only when it is *synced*, that is, when its state derives from the
+ *   current leader's. Before that it may hold a mix of states, which no quorum may rely on.
+ * - Its watermark has no gaps. A missing sequence number holds it back even if later entries have
+ *   arrived.
+ * - It ignores entries at or below the watermark, because it already has them or something newer. A
+ *   long-delayed entry therefore cannot revive a key whose tombstone has been dropped.
+ *
+ * A new leader's state is built *next to* the current state and replaces it only when complete
+ * (incoming.ts). The leader may fail halfway, and the next election may depend on the current
+ * state. For the same reason, the current state never has part of an uncommitted batch
+ * (uncommitted-tail.ts).
+ *
+ * This file is pure. The shell (group-follower.ts) passes in messages, stores the result of
+ * `takeChange`, and then sends the result of `takeAcknowledgement`.
+ */
+
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { HeartbeatMessage } from "../../contracts/messages.ts";
+import type {
+  Acknowledgement,
+  Building,
+  CatchUpPage,
+  Compared,
+  Comparison,
+} from "../../contracts/replica-state.ts";
+import type { Change } from "../../contracts/storage.ts";
+import type { Entry } from "../../entries/entry.ts";
+import type { Replica } from "../../entries/replica.ts";
+import { assertRule } from "../assert-rule.ts";
+import type { Holding } from "../holding.ts";
+import type { Lookup } from "../rollback/missing-writes.ts";
+import { TombstoneDropper } from "../tombstone-dropper.ts";
+import { Changes } from "./changes.ts";
+import { OverlayState } from "./incoming.ts";
+import { KeptRemovals } from "./kept-removals.ts";
+import { OwnState } from "./own-state.ts";
+import { AMPLE_ROOM, type Room } from "./room.ts";
+import { Snapshot } from "./snapshot.ts";
+import type { SortedStaging } from "./sorted-staging.ts";
+import { UncommittedTail } from "./uncommitted-tail.ts";
+import type { Target } from "./watermark.ts";
+
+export class Follower {
+  readonly #createReplica: () => Replica;
+  readonly #room: Room;
+  readonly #changes = new Changes();
+  readonly #dropper = new TombstoneDropper();
+  readonly #own: OwnState;
+  /** The state that will replace `#own`, while it is being built. */
+  #incoming: Snapshot | OverlayState | undefined;
+  /** Belongs to the state that votes; see `#votesWith`. */
+  #tail = new UncommittedTail();
+  /** Belongs to `#own`. */
+  #removals = new KeptRemovals();
+  #round = 0;
+  #above: number[] = [];
+  #ackDue = false;
+  #restarted = false;
+  #loaded = false;
+  #hasLeader = false;
+  /**
+   * Asked before the current state is replaced, and again with each heartbeat until it agrees. Only
+   * an overlay has a `lookup`, because a full snapshot may lack the tombstones of deleted keys.
+   */
+  mayChangeOver: (lookup: Lookup | undefined) => boolean = () => true;
+
+  /** `createReplica` returns an empty replica. `holding` is the state loaded from storage. */
+  constructor(createReplica: () => Replica, holding?: Holding, room = AMPLE_ROOM) {
+    this.#createReplica = createReplica;
+    this.#room = room;
+    this.#own = new OwnState(createReplica, this.#changes, holding);
+  }
+
+  /** What clients read. */
+  get view(): Readonly<Pick<OwnState, "shown" | "showsHalf" | "shownUpTo" | "compactedTo">> {
+    return this.#own;
+  }
+
+  get replica(): Replica {
+    return this.#own.target.replica;
+  }
+
+  /** The memory of what is kept next to `replica` during a catch-up; see Replica.bytes. */
+  get stagedBytes(): number {
+    const incoming = this.#incoming;
+    const built = incoming instanceof Snapshot ? incoming.bytes : incoming?.replica.bytes;
+    return (built ?? 0) + this.#own.viewBytes + this.#tail.bytes + this.#removals.bytes;
+  }
+
+  get #overlay(): OverlayState | undefined {
+    return this.#incoming instanceof OverlayState ? this.#incoming : undefined;
+  }
+
+  get #unstaged(): SortedStaging | undefined {
+    return this.#incoming instanceof Snapshot ? this.#incoming.unstaged : undefined;
+  }
+
+  /** Whether the follower is empty, that is, has never been synced. */
+  get blank(): boolean {
+    return this.#own.target.epoch === 0;
+  }
+
+  get synced(): boolean {
+    return !this.blank && this.#incoming === undefined;
+  }
+
+  /** Whether the leader is still sending entries that this follower missed. */
+  get catchingUp(): boolean {
+    return !this.synced || this.#own.catchingUp;
+  }
+
+  /** Whether the follower is receiving or loading a snapshot. */
+  get rebuilding(): boolean {
+    return this.#incoming instanceof Snapshot;
+  }
+
+  /** Whether the old state has left memory, and the snapshot is not loaded yet. */
+  get loading(): boolean {
+    return this.#incoming instanceof Snapshot && this.#incoming.place === "loading";
+  }
+
+  /** Whether the next turn has more tombstones to drop or entries to stage. */
+  get busy(): boolean {
+    return this.#dropper.busy || (this.#hasLeader && this.#unstaged?.collecting === false);
+  }
+
+  get holding(): Holding {
+    return this.#own.holding;
+  }
+
+  /** The progress of the new state that it is building, if any. */
+  get building(): Building | undefined {
+    const state = this.#incoming;
+    return (
+      state && { epoch: state.epoch, watermark: state.watermark.value, pagedTo: state.pagedTo }
+    );
+  }
+
+  /** The commit watermark reported by the leader, limited to this follower's own watermark. */
+  get commitWatermark(): number {
+    return this.#own.commitWatermark;
+  }
+
+  /**
+   * Handles a new connection from a leader. Acknowledgements on an earlier connection may have been
+   * lost, so they are repeated. If the leader's epoch differs from that of this follower's state,
+   * the follower starts building the leader's state.
+   *
+   * Up to sequence number `keeps`, everything that this follower considers committed is also in the
+   * leader's state. Without forced elections that is true of all committed entries.
+   */
+  ledBy(epoch: number, keeps = Number.POSITIVE_INFINITY): void {
+    // The leader keeps tombstones for a snapshot only from the connection that brings its pages.
+    const hasNotBegun = this.rebuilding && !this.blank && this.#incoming?.pagedTo === 0;
+    if (this.#incoming?.epoch !== epoch || hasNotBegun) {
+      if (this.rebuilding) {
+        this.#changes.clearStaged();
+      }
+      const base = { ...this.holding, commitWatermark: this.#own.target.commitWatermark };
+      this.#incoming =
+        this.blank || this.#own.target.epoch === epoch
+          ? undefined
+          : new OverlayState(epoch, this.#createReplica(), base, { keeps, ...this.#room });
+    }
+    this.#hasLeader = true;
+    this.#overlay?.reconnected();
+    if (this.synced) {
+      this.#own.keepView();
+    }
+    this.#above = (this.#incoming ?? this.#own.target).watermark.above();
+    this.#round = 0;
+    this.#ackDue = false;
+  }
+
+  /** Stops dropping and staging, because a vote must describe a state that stays as it is. */
+  unfollow(): void {
+    this.#hasLeader = false;
+    this.#dropper.allow(undefined);
+  }
+
+  /** Call this when a leader or another follower takes over the replica. */
+  retire(): void {
+    this.#own.endView();
+  }
+
+  takePage(epoch: number, page: CatchUpPage): void {
+    if (page.reset && this.blank && this.#incoming?.epoch !== epoch) {
+      this.#beginSnapshot(epoch, page);
+    }
+    const target = this.#targetOf(epoch);
+    if (target === undefined || page.from > Math.max(target.pagedTo, target.watermark.value)) {
+      // An earlier page was lost. Applying this one would leave a gap below the watermark.
+      return;
+    }
+    if (page.needs < target.since) {
+      return;
+    }
+    if (needsSnapshot(target, page)) {
+      // The snapshot that is loading is all that this follower can vote with, so it must not go.
+      if (!this.loading) this.#beginSnapshot(epoch, page);
+      this.#restarted = true;
+      return;
+    }
+    const { commitWatermark = 0, horizon = 0 } = page;
+    const incoming = this.#incoming;
+    if (page.upTo > target.watermark.value) {
+      // A complete state that gets more pages is inconsistent again until the last one.
+      target.jumped = false;
+    }
+    const bypasses =
+      incoming instanceof OverlayState && incoming.replica.bytes > this.#room.overlayBytes;
+    if (target === this.#own.target && page.upTo > target.watermark.value) {
+      this.#own.expectPage(page);
+    } else if (bypasses) {
+      this.#own.keepView();
+      this.#own.compactedTo = Number.POSITIVE_INFINITY;
+    }
+    target.commitWatermark = Math.max(target.commitWatermark, commitWatermark);
+    // At or below the watermark, a late page could revive a key whose tombstone was dropped.
+    const entries = page.entries.filter(
+      ({ sequence }) => sequence > target.watermark.value && sequence <= page.upTo,
+    );
+    this.#removals.expectPage(page);
+    if (!this.rebuilding) this.replica.prefetch(entries);
+    for (const entry of this.#withoutTail(target, entries)) {
+      const isSafe = entry.sequence <= target.commitWatermark || !this.#votesWith(target);
+      assertRule(isSafe, "no uncommitted entry of a page enters the state that votes");
+      const mayBypass = bypasses && entry.sequence <= commitWatermark && incoming.mayBypass(entry);
+      if (mayBypass && !this.#removals.shouldWait(entry, this.replica, incoming.replica.bytes)) {
+        this.#own.apply(entry);
+      } else this.#applyPaged(target, entry);
+    }
+    if (incoming !== undefined) {
+      incoming.horizon = Math.max(incoming.horizon, horizon);
+    }
+    this.#makeRoom();
+    if (incoming instanceof Snapshot) {
+      incoming.deferStaging(this.#room);
+    }
+    target.pagedTo = Math.max(target.pagedTo, page.upTo);
+    if (page.last) {
+      target.jump = { to: page.upTo, needs: page.needs };
+    }
+    this.#advance(target);
+    this.#ackDue = true;
+  }
+
+  /** Applies new entries from the leader of this epoch, in any order. */
+  takeEntries(epoch: number, entries: readonly Entry[]): void {
+    const target = this.#targetOf(epoch);
+    if (target === undefined) {
+      return;
+    }
+    let sequence = 0;
+    let isNew = false;
+    for (const entry of entries) {
+      // The entries of a batch are adjacent and share one sequence number.
+      if (entry.sequence !== sequence) {
+        ({ sequence } = entry);
+        // The tombstone that follows an older entry may be missing from a snapshot.
+        isNew = sequence > target.since && target.watermark.add(sequence);
+        if (isNew && sequence > target.watermark.value) {
+          this.#above.push(sequence);
+        }
+      }
+      if (isNew) {
+        this.#apply(target, entry);
+      }
+    }
+    this.#advance(target);
+    this.#ackDue = true;
+  }
+
+  /** Records the commit watermark reported by the leader of this epoch. */
+  takeCommitted(epoch: number, commitWatermark: number): void {
+    const target = this.#targetOf(epoch);
+    if (target !== undefined) {
+      target.commitWatermark = Math.max(target.commitWatermark, commitWatermark);
+    }
+  }
+
+  /** Applies the leader's watermarks. A `round` above 0 must be acknowledged. */
+  takeHeartbeat(heartbeat: Omit<HeartbeatMessage, "type" | "group">): void {
+    const target = this.#targetOf(heartbeat.epoch);
+    if (target === undefined) {
+      return;
+    }
+    target.commitWatermark = Math.max(target.commitWatermark, heartbeat.commitWatermark);
+    if (target === this.#own.target) {
+      // Stay at or below the own watermark: above it, an older entry for the key may still arrive.
+      // A view's watermark may be lower still; see before.ts.
+      const stableWatermark = Math.min(heartbeat.stableWatermark, this.#own.shownUpTo);
+      this.#dropper.allow({ ...heartbeat, stableWatermark });
+      this.#dropTombstones();
+    } else {
+      this.#advance(target);
+    }
+    if (heartbeat.round > 0) {
+      this.#round = Math.max(this.#round, heartbeat.round);
+      this.#ackDue = true;
+    }
+  }
+
+  /**
+   * Returns the next keys to compare with the new leader, if any. Each is sent once per connection.
+   */
+  takeComparison(): Comparison | undefined {
+    return this.#overlay?.takeComparison();
+  }
+
+  takeCompared(epoch: number, compared: Compared): void {
+    const target = this.#targetOf(epoch);
+    if (target !== undefined && target === this.#incoming) {
+      this.#overlay?.takeCompared(compared);
+      this.#advance(target);
+      this.#ackDue = true;
+    }
+  }
+
+  /** Inserts an entry manually, with a version below all of the group's (see Version). */
+  putManually(entry: Entry): void {
+    this.#own.apply(entry);
+  }
+
+  /** Applies an entry of the snapshot that was read back from disk. */
+  takeLoaded(entry: Entry): void {
+    this.#incoming?.replica.apply(entry);
+  }
+
+  /** Makes the next `takeChange` switch to the snapshot. */
+  loaded(): void {
+    this.#loaded = true;
+  }
+
+  /** Returns true once after catch-up has turned into a snapshot, which the leader must be told. */
+  takeRestarted(): boolean {
+    if (this.loading) return false;
+    const restarted = this.#restarted;
+    this.#restarted = false;
+    return restarted;
+  }
+
+  /** Returns what must be stored before any reply is sent, or undefined if nothing changed. */
+  takeChange(): Change | undefined {
+    const snapshot =
+      this.#hasLeader && this.#incoming instanceof Snapshot ? this.#incoming : undefined;
+    if (snapshot?.stageSorted(this.#room.stagingBytes, this.#changes)) {
+      this.#advance(snapshot);
+      this.#ackDue = true;
+    }
+    if (this.#loaded && this.#incoming !== undefined) {
+      this.#loaded = false;
+      this.#changeOver(this.#incoming);
+      this.#ackDue = true;
+    }
+    this.#dropTombstones();
+    return this.#changes.take();
+  }
+
+  /** Returns the acknowledgement to send once this turn's changes are stored, if one is due. */
+  takeAcknowledgement(storedCommit = this.commitWatermark): Acknowledgement | undefined {
+    if (!this.#ackDue) {
+      return undefined;
+    }
+    this.#ackDue = false;
+    const target = this.#incoming ?? this.#own.target;
+    const { pagedTo } = target;
+    const watermark = target.watermark.value;
+    const synced = this.synced || INJECTED_BUG === "ack-unsynced";
+    if (!synced) {
+      return { synced, watermark, pagedTo, above: [], round: this.#round };
+    }
+    assertRule(target === this.#own.target, "only the state that votes acknowledges writes");
+    const named = this.#above;
+    this.#above = [];
+    const above = named.length === 0 ? named : named.filter((sequence) => sequence > watermark);
+    return { synced, watermark, pagedTo, above, round: this.#round, storedCommit };
+  }
+
+  #dropTombstones(): void {
+    this.#changes.forget(this.#dropper.drop(this.replica, this.#own.target.watermark.value));
+  }
+
+  #beginSnapshot(epoch: number, { needs }: CatchUpPage): void {
+    this.#incoming = new Snapshot(epoch, this.#createReplica(), needs);
+    this.#changes.clearStaged();
+    this.#dropper.allow(undefined);
+    this.#above = [];
+    if (INJECTED_BUG === "stale-wiped") {
+      this.#own.target = { ...this.#own.target, replica: this.#createReplica() };
+    }
+  }
+
+  /** If memory is short, frees the rest of the old state and builds a snapshot on disk alone. */
+  #makeRoom(): void {
+    if (this.#room.fits(this.stagedBytes)) {
+      return;
+    }
+    this.#own.dropView();
+    const incoming = this.#incoming;
+    // An overlay has already listed the keys in which the own state may differ.
+    if (incoming === undefined) this.#applyRemovals(Number.POSITIVE_INFINITY);
+    const helps = this.#room.stagesOnDisk && this.replica.bytes > 0;
+    if (helps && incoming instanceof Snapshot && incoming.place === "memory") {
+      incoming.leaveMemory(this.#createReplica());
+    }
+  }
+
+  /** Whether the next vote would use this state. Votes wait for a snapshot that is loading. */
+  #votesWith(target: Target): boolean {
+    return target === this.#own.target || this.loading;
+  }
+
+  /** Returns the entries of a page that may be applied now, and keeps the others in the tail. */
+  #withoutTail(target: Target, entries: readonly Entry[]): readonly Entry[] {
+    if (!this.#votesWith(target) || INJECTED_BUG === "half-inherited") {
+      return entries;
+    }
+    const { commitWatermark } = target;
+    this.#applyTail(target, commitWatermark);
+    this.#tail.keep(entries.filter(({ sequence }) => sequence > commitWatermark));
+    return entries.filter(({ sequence }) => sequence <= commitWatermark);
+  }
+
+  #applyTail(target: Target, upTo: number): void {
+    for (const entry of this.#votesWith(target) ? this.#tail.take(upTo) : []) {
+      if (entry.sequence > target.watermark.value) {
+        this.#applyPaged(target, entry);
+      }
+    }
+  }
+
+  #applyPaged(target: Target, entry: Entry): void {
+    const isKept = target === this.#own.target && this.#removals.keep(entry, this.replica);
+    if (!isKept) this.#apply(target, entry);
+  }
+
+  #applyRemovals(upTo: number): void {
+    for (const entry of this.#removals.take(upTo)) {
+      if (entry.sequence > this.#own.target.watermark.value) this.#own.apply(entry);
+    }
+  }
+
+  #apply(target: Target, entry: Entry): void {
+    if (target === this.#own.target) {
+      this.#own.apply(entry);
+    } else if (target instanceof Snapshot) {
+      target.apply(entry, this.#changes);
+    } else {
+      target.replica.apply(entry);
+    }
+  }
+
+  /**
+   * Raises the watermark after the last page, and switches to the new state once it is complete.
+   */
+  #advance(target: Target): void {
+    const { jump } = target;
+    if (jump !== undefined) {
+      const filled = target.watermark.wouldReach(jump.to, jump.needs);
+      if (filled || INJECTED_BUG === "jump-early") {
+        this.#applyTail(target, jump.to);
+        if (target === this.#own.target) this.#applyRemovals(jump.to);
+        target.watermark.raiseTo(jump.to);
+        const { value } = target.watermark;
+        assertRule(value >= jump.needs, "the watermark jumps only over writes that have arrived");
+        target.jump = undefined;
+        // Another catch-up may have begun while this jump waited.
+        target.jumped = target.pagedTo <= target.watermark.value;
+        if (target.jumped && target === this.#own.target) {
+          this.#own.caughtUp();
+        }
+      }
+    }
+    const incoming = this.#incoming;
+    if (incoming === undefined || target !== incoming || !incoming.complete) {
+      return;
+    }
+    if (this.#unstaged !== undefined) {
+      this.#unstaged.start();
+      return;
+    }
+    const lookup = (key: string) => incoming.replica.get(key);
+    if (this.loading || !this.mayChangeOver(incoming instanceof Snapshot ? undefined : lookup)) {
+      return;
+    }
+    this.#tail = new UncommittedTail();
+    this.#removals = new KeptRemovals();
+    if (incoming instanceof OverlayState || incoming.place === "memory") {
+      this.#changeOver(incoming);
+    } else {
+      this.#own.unload();
+      incoming.place = "loading";
+    }
+  }
+
+  #changeOver(incoming: Snapshot | OverlayState): void {
+    assertRule(incoming.complete || this.loading, "only a complete state replaces the old one");
+    if (incoming instanceof Snapshot) {
+      this.#own.adopt(incoming);
+    } else {
+      this.#own.layOver(incoming);
+    }
+    this.#incoming = undefined;
+  }
+
+  #targetOf(epoch: number): Target | undefined {
+    const target = this.#incoming ?? this.#own.target;
+    return target.epoch === epoch && epoch > 0 ? target : undefined;
+  }
+}
+
+/** Whether the page should have brought tombstones that the leader has purged. */
+function needsSnapshot(target: Target, { horizon = 0, upTo }: CatchUpPage): boolean {
+  const has = Math.max(target.watermark.value, target.pagedTo, target.since);
+  // It may have received the purged range as new entries.
+  const isStale =
+    !target.watermark.wouldReach(has, Math.min(horizon, upTo)) &&
+    INJECTED_BUG !== "stale-caught-up";
+  return isStale || (target instanceof OverlayState && target.hopeless);
+}

@@ -1,0 +1,127 @@
+/**
+ * The shell around follower.ts. It passes in the leader's messages and, once they are stored, sends
+ * one acknowledgement for the whole turn of the event loop.
+ */
+
+import type { IncarnationRecord } from "../../contracts/group-record.ts";
+import type {
+  ComparedMessage,
+  EntriesMessage,
+  HeartbeatMessage,
+  PageMessage,
+} from "../../contracts/messages.ts";
+import { Replica } from "../../entries/replica.ts";
+import type { Link } from "../../links/network.ts";
+import type { Holding } from "../holding.ts";
+import { Follower } from "./follower.ts";
+import type { Room } from "./room.ts";
+
+export interface Leadership {
+  readonly link: Link;
+  readonly epoch: number;
+  /** URL of the leader. */
+  readonly address: string;
+}
+
+/** The messages that a leader sends during normal replication. */
+export type FlowMessage = EntriesMessage | PageMessage | ComparedMessage | HeartbeatMessage;
+
+export class GroupFollower {
+  readonly core: Follower;
+  readonly #group: number;
+  #leadership: Leadership | undefined;
+  /** The leader's incarnation records, held until this follower is synced. */
+  #incarnationRecords: readonly IncarnationRecord[] = [];
+  #leaves = false;
+  /** Set if no acknowledgements are sent to the current leader; see `leave`. */
+  #silent = false;
+
+  constructor(group: number, holding: Holding | undefined, room?: Room) {
+    this.#group = group;
+    this.core = new Follower(() => new Replica(), holding, room);
+  }
+
+  get leadership(): Leadership | undefined {
+    return this.#leadership;
+  }
+
+  /**
+   * Marks this node as shutting down. It still learns who the next leader is, but sends it no
+   * acknowledgements. A leader that counted on this node would accept writes that it cannot commit.
+   */
+  leave(): void {
+    this.#leaves = true;
+  }
+
+  /** Starts following this leader. For `keeps`, see Follower.ledBy. */
+  follow(leadership: Leadership, keeps: number): void {
+    this.#leadership = leadership;
+    this.#silent = this.#leaves;
+    this.#incarnationRecords = [];
+    this.core.ledBy(leadership.epoch, keeps);
+  }
+
+  /**
+   * Stops following because the link closed or the leader was deposed. Received entries are kept.
+   */
+  unfollow(): void {
+    this.#leadership = undefined;
+    this.core.unfollow();
+  }
+
+  /** Returns false and ignores the message if it is not from the current leader. */
+  message(link: Link, message: FlowMessage): boolean {
+    const leadership = this.#leadership;
+    if (leadership?.link !== link || leadership.epoch !== message.epoch) {
+      return false;
+    }
+    const { epoch } = message;
+    switch (message.type) {
+      case "entries":
+        this.core.takeEntries(epoch, message.entries);
+        this.core.takeCommitted(epoch, message.commitWatermark);
+        break;
+      case "page":
+        this.core.takePage(epoch, message.page);
+        this.#incarnationRecords = message.page.last
+          ? message.incarnationRecords
+          : this.#incarnationRecords;
+        break;
+      case "compared":
+        this.core.takeCompared(epoch, message);
+        break;
+      case "heartbeat":
+        this.core.takeHeartbeat(message);
+        break;
+    }
+    return true;
+  }
+
+  /** Returns the leader's incarnation records once, as soon as this follower is synced. */
+  takeIncarnationRecords(): readonly IncarnationRecord[] | undefined {
+    if (this.#incarnationRecords.length === 0 || !this.core.synced) {
+      return undefined;
+    }
+    const incarnationRecords = this.#incarnationRecords;
+    this.#incarnationRecords = [];
+    return incarnationRecords;
+  }
+
+  /** Acknowledges what is stored, and asks the leader about keys that may have diverged. */
+  sendReplies(storedCommit: number): void {
+    const leadership = this.#leadership;
+    if (leadership === undefined || this.#silent) {
+      return;
+    }
+    const { link, epoch } = leadership;
+    const group = this.#group;
+    const comparison = this.core.takeComparison();
+    if (comparison !== undefined) {
+      link.send({ type: "compare", group, epoch, ...comparison });
+    }
+    const ack = this.core.takeAcknowledgement(storedCommit);
+    if (ack !== undefined) {
+      link.send({ type: "acknowledge", group, epoch, receivedBytes: link.receivedBytes, ack });
+    }
+  }
+}

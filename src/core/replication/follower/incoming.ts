@@ -1,0 +1,147 @@
+/**
+ * A new leader's state while it is being transferred to a follower. It is built next to the
+ * follower's current state until it is complete.
+ *
+ * An empty or stale follower builds a snapshot (snapshot.ts). One with a state from an earlier
+ * epoch builds an *overlay* on it. That state is valid up to its commit watermark, because every
+ * later leader has those writes. Above the commit watermark it may hold writes that no leader
+ * knows. The follower therefore receives all of the leader's entries above that watermark and asks
+ * about each of its own keys above it. The leader replies with its version of the key, even an
+ * older one, or reports that it has none.
+ */
+
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { Compared, Comparison } from "../../contracts/replica-state.ts";
+import type { Entry } from "../../entries/entry.ts";
+import type { Replica } from "../../entries/replica.ts";
+import type { Holding } from "../holding.ts";
+import type { Room } from "./room.ts";
+import { type Jump, type Target, Watermark } from "./watermark.ts";
+
+/** The number of keys per comparison, which limits the size of the request and the reply. */
+const KEYS_AT_ONCE = 500;
+
+interface OverlayLimits extends Pick<Room, "divergentBytes"> {
+  /** See Follower.ledBy. */
+  readonly keeps: number;
+}
+
+/** The new state of a follower that has a state from an earlier epoch. */
+export class OverlayState implements Target {
+  readonly epoch: number;
+  /** Only the entries received from the new leader. */
+  readonly replica: Replica;
+  readonly watermark: Watermark;
+  readonly since = 0;
+  pagedTo: number;
+  commitWatermark: number;
+  jump: Jump | undefined;
+  jumped = false;
+  /** The highest horizon that the leader has reported. */
+  horizon = 0;
+  /** Set if there are too many divergent keys to compare, so that a snapshot is needed instead. */
+  readonly hopeless: boolean;
+  /** The follower's own keys that may be uncommitted, and so may differ from the leader's. */
+  readonly #divergent: readonly string[];
+  readonly #isDivergent: ReadonlySet<string>;
+  /** Whether the leader has everything that the follower considers committed. */
+  readonly #continues: boolean;
+  readonly #absent = new Set<string>();
+  #answered = 0;
+  #asked = 0;
+  /** The newest write that an answer reflects. It may be only part of a batch. */
+  #needs = 0;
+
+  /** `replica` must be empty. The commit watermark of `base` may exceed its watermark. */
+  constructor(epoch: number, replica: Replica, base: Holding, limits: OverlayLimits) {
+    const { keeps, divergentBytes } = limits;
+    const committed = Math.min(base.commitWatermark, keeps);
+    const valid = Math.min(committed, base.watermark);
+    this.epoch = epoch;
+    this.replica = replica;
+    this.watermark = new Watermark(valid);
+    this.pagedTo = valid;
+    this.commitWatermark = valid;
+    this.#continues = keeps >= base.commitWatermark && keeps > 0;
+    const above = base.replica.above(committed, UNBOUNDED, divergentBytes);
+    const end = above.at(-1)?.sequence ?? committed;
+    this.hopeless = base.replica.firstAbove(end) !== undefined;
+    this.#divergent = this.hopeless ? [] : above.map(({ key }) => key);
+    this.#isDivergent = new Set(this.#divergent);
+  }
+
+  /**
+   * Whether a committed entry may go directly into the follower's own state, which keeps a long
+   * catch-up from doubling its memory. Every later leader has that entry, so no election is misled.
+   */
+  mayBypass({ key }: Entry): boolean {
+    return this.#continues && !this.#isDivergent.has(key);
+  }
+
+  /** Whether all pages and answers have arrived, as well as the new entries that they rely on. */
+  get complete(): boolean {
+    const isAnswered = !this.hopeless && this.#answered === this.#divergent.length;
+    return this.jumped && isAnswered && this.watermark.value >= this.#needs;
+  }
+
+  reconnected(): void {
+    this.#asked = this.#answered;
+  }
+
+  takeComparison(): Comparison | undefined {
+    const from = this.#answered;
+    if (this.#asked > from || from === this.#divergent.length) {
+      return undefined;
+    }
+    const keys = this.#divergent.slice(from, from + KEYS_AT_ONCE);
+    this.#asked = from + keys.length;
+    return { from, keys };
+  }
+
+  takeCompared({ from, upTo, entries, absent, horizon = 0 }: Compared): void {
+    if (from !== this.#answered || this.#asked === from) {
+      return;
+    }
+    this.horizon = Math.max(this.horizon, horizon);
+    // A key may be absent because of any delete up to the horizon.
+    this.#needs = Math.max(this.#needs, horizon);
+    for (const entry of entries) {
+      this.replica.apply(entry);
+      this.#needs = Math.max(this.#needs, entry.sequence);
+    }
+    for (const key of absent) {
+      this.#absent.add(key);
+    }
+    this.#answered = Math.min(this.#asked, Math.max(from, upTo));
+    this.#asked = this.#answered;
+  }
+
+  /** Turns `base` into the leader's state and returns the changes. */
+  layOver(base: Replica): { forgotten: string[]; entries: Entry[] } {
+    const merging = INJECTED_BUG === "merge-all";
+    const forgotten = [...this.#absent].filter(
+      (key) => this.replica.get(key) === undefined && !merging,
+    );
+    for (const key of forgotten) {
+      base.forget(key);
+    }
+    const entries: Entry[] = [];
+    for (const entry of this.replica.all()) {
+      if (this.#isDivergent.has(entry.key) && !merging) {
+        base.replace(entry);
+        entries.push(entry);
+      } else if (base.apply(entry)) {
+        entries.push(entry);
+      }
+    }
+    return { forgotten, entries };
+  }
+
+  /** Returns the follower's new state, with `base` as its replica. */
+  over(base: Replica): Target {
+    const { epoch, watermark, since, pagedTo, commitWatermark, jump, jumped } = this;
+    return { epoch, replica: base, watermark, since, pagedTo, commitWatermark, jump, jumped };
+  }
+}
+
+const UNBOUNDED = Number.POSITIVE_INFINITY;

@@ -1,0 +1,79 @@
+/**
+ * Tells a follower's leader how much room the follower has, and remembers whether the leader has
+ * paused replication because there is too little (leader/group-memory.ts).
+ */
+
+import { roundBytes } from "#base/bytes.ts";
+import type { PauseMessage } from "../../contracts/messages.ts";
+import { OLD_PROTOCOL } from "../../contracts/protocol.ts";
+import type { Link } from "../../links/network.ts";
+import { marginOf } from "../memory.ts";
+import type { Leadership } from "./group-follower.ts";
+import type { FollowerHost } from "./host.ts";
+
+/** A report is due when the room has changed by this share of the margin. */
+const STEP_SHARE = 1 / 4;
+
+export class MemoryReports {
+  readonly #state: FollowerHost;
+  readonly #stepBytes: number;
+  #reportedTo: Leadership | undefined;
+  #roomBytes = 0;
+  #pause: { readonly by: Leadership; readonly reason: string } | undefined;
+
+  constructor(state: FollowerHost) {
+    this.#state = state;
+    this.#stepBytes = STEP_SHARE * marginOf(state.options.memory.limitBytes);
+  }
+
+  /** Why the leader sends this follower no data, if it has paused replication. */
+  get pauseReason(): string | undefined {
+    const pause = this.#pause;
+    return pause?.by === this.#state.follower.leadership ? pause?.reason : undefined;
+  }
+
+  /**
+   * Sends a report if one is due. `replicaBytes` is this group's share of the memory. With
+   * `isTick`, a full node reports even a small change.
+   */
+  send(replicaBytes: number, isTick: boolean): void {
+    const { follower, options } = this.#state;
+    const { leadership } = follower;
+    const { group, memory } = options;
+    const { limited, limitBytes, roomBytes, full } = memory;
+    if (!limited || leadership === undefined || leadership.link.protocol === OLD_PROTOCOL) {
+      return;
+    }
+    const change = Math.abs(roomBytes - this.#roomBytes);
+    const isDue = change >= this.#stepBytes || (isTick && full && change > 0);
+    if (isDue || leadership !== this.#reportedTo || full !== this.#roomBytes <= 0) {
+      this.#reportedTo = leadership;
+      this.#roomBytes = roomBytes;
+      const { link, epoch } = leadership;
+      const yields = this.#state.assigned !== undefined && options.builds.featureLevel >= 4;
+      const dataBytes = Math.max(
+        0,
+        Math.ceil(memory.dataBytes - (yields ? memory.yieldingBytes : 0)),
+      );
+      link.send({ type: "memory", group, epoch, limitBytes, dataBytes, replicaBytes });
+    }
+  }
+
+  onPause(link: Link, { epoch, neededBytes }: PauseMessage): void {
+    const { follower, options } = this.#state;
+    const by = follower.leadership;
+    if (by?.link !== link || by.epoch !== epoch) {
+      return;
+    }
+    if (neededBytes === 0) {
+      this.#pause = undefined;
+      return;
+    }
+    const reason =
+      `This node needs ${roundBytes(neededBytes)} for the leader's data and MAX_MEMORY is ` +
+      `${roundBytes(options.memory.limitBytes)}, so it keeps what it has and receives no more; ` +
+      "raise its MAX_MEMORY or delete keys.";
+    this.#pause = { by, reason };
+    options.logger.warn("replication.paused", { reason });
+  }
+}

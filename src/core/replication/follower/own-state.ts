@@ -1,0 +1,178 @@
+/**
+ * The state that a follower reads from and votes with, and the view of it that clients get during
+ * a catch-up. Every change to it is also collected for the disk. This file is pure.
+ */
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { CatchUpPage } from "../../contracts/replica-state.ts";
+import type { Entry } from "../../entries/entry.ts";
+import { METADATA_KEY } from "../../entries/group-metadata.ts";
+import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
+import type { Replica } from "../../entries/replica.ts";
+import { assertRule } from "../assert-rule.ts";
+import type { Holding } from "../holding.ts";
+import { Before, type Shown } from "./before.ts";
+import type { Changes } from "./changes.ts";
+import type { OverlayState } from "./incoming.ts";
+import type { Snapshot } from "./snapshot.ts";
+import { type Target, Watermark } from "./watermark.ts";
+
+export class OwnState {
+  target: Target;
+  /**
+   * Catch-up sends only the newest entry of each key, so the group's states before this sequence
+   * number cannot be reconstructed here.
+   */
+  compactedTo = 0;
+  /** The view is lost, after a restart or for lack of memory, so a batch may show in part. */
+  showsHalf: boolean;
+  readonly #createReplica: () => Replica;
+  readonly #changes: Changes;
+  /** What clients read while catch-up is incomplete. */
+  #before: Before | undefined;
+
+  constructor(createReplica: () => Replica, changes: Changes, holding: Holding | undefined) {
+    this.#createReplica = createReplica;
+    this.#changes = changes;
+    this.showsHalf = holding?.half ?? false;
+    this.target = {
+      epoch: holding?.epoch ?? 0,
+      replica: holding?.replica ?? createReplica(),
+      watermark: new Watermark(holding?.watermark ?? 0),
+      since: 0,
+      pagedTo: holding?.watermark ?? 0,
+      commitWatermark: holding?.commitWatermark ?? 0,
+      jump: undefined,
+      jumped: true,
+    };
+  }
+
+  /** The commit watermark reported by the leader, limited to this state's own watermark. */
+  get commitWatermark(): number {
+    return Math.min(this.target.commitWatermark, this.target.watermark.value);
+  }
+
+  get holding(): Holding {
+    const { epoch, replica, watermark } = this.target;
+    const { commitWatermark } = this;
+    const half = this.showsHalf || this.#before?.differs === true;
+    return { epoch, replica, watermark: watermark.value, commitWatermark, half };
+  }
+
+  /** What clients read. It never contains a partial batch, unless `showsHalf` is set. */
+  get shown(): Shown {
+    const { replica } = this.target;
+    return INJECTED_BUG === "shown-half-way" ? replica : (this.#before ?? replica);
+  }
+
+  /** Clients see everything up to this sequence number. */
+  get shownUpTo(): number {
+    return this.#before?.watermark ?? this.target.watermark.value;
+  }
+
+  get catchingUp(): boolean {
+    return this.#before !== undefined || this.showsHalf;
+  }
+
+  /** The memory of the view; see Replica.bytes. */
+  get viewBytes(): number {
+    return this.#before?.bytes ?? 0;
+  }
+
+  apply(entry: Entry): void {
+    if (entry.epoch > 0) {
+      this.#before?.keep(entry);
+    } else {
+      this.#before?.putManually(entry);
+    }
+    if (this.target.replica.apply(entry, true)) {
+      this.#changes.put(entry);
+    }
+  }
+
+  /** Starts showing clients the current state until catch-up is complete. */
+  keepView(): void {
+    const { replica, watermark } = this.target;
+    if (!this.showsHalf) {
+      this.#before ??= new Before(replica, watermark.value);
+    }
+  }
+
+  /** Prepares for a page. One that completes catch-up by itself needs no view. */
+  expectPage({ last, upTo, needs }: CatchUpPage): void {
+    const isWhole = last && this.target.watermark.wouldReach(upTo, needs);
+    if (isWhole && this.#before?.differs !== true) {
+      this.endView();
+    } else {
+      this.keepView();
+    }
+    this.compactedTo = Math.max(this.compactedTo, needs);
+  }
+
+  /** Frees the view's memory, at the cost of local reads. */
+  dropView(): void {
+    if (this.#before?.differs === true) {
+      this.endView();
+      this.showsHalf = true;
+    }
+  }
+
+  caughtUp(): void {
+    const { pagedTo, watermark } = this.target;
+    assertRule(pagedTo <= watermark.value, "clients see a catch-up only when it is complete");
+    this.endView();
+    this.showsHalf = false;
+  }
+
+  /** Frees the entries' memory, except for those that describe the group. They stay on disk. */
+  unload(): void {
+    const old = this.target.replica;
+    const replica = this.#createReplica();
+    for (const entry of [old.get(QUORUM_KEY), old.get(METADATA_KEY), ...old.manualEntries()]) {
+      if (entry !== undefined) {
+        replica.apply(entry);
+      }
+    }
+    replica.raiseHorizon(old.horizon);
+    this.target = { ...this.target, replica };
+    this.endView();
+  }
+
+  /** Switches to a snapshot. Manually inserted entries are kept, below all of the group's. */
+  adopt(snapshot: Snapshot): void {
+    const { replica, horizon } = snapshot;
+    this.#changes.adopt(this.target.replica.manualEntries().filter((each) => replica.apply(each)));
+    replica.removals.keys.raise(Math.max(replica.newest, horizon));
+    this.#switchTo(snapshot, horizon);
+  }
+
+  layOver(overlay: OverlayState): void {
+    const { replica } = this.target;
+    const { forgotten, entries } = overlay.layOver(replica);
+    if (forgotten.length > 0) {
+      replica.removals.keys.raise(replica.newest);
+    }
+    this.#changes.forget(forgotten);
+    for (const entry of entries) {
+      this.#changes.put(entry);
+    }
+    this.#switchTo(overlay.over(replica), overlay.horizon);
+  }
+
+  /** Must also be called before anything else writes to the replica. */
+  endView(): void {
+    this.#before?.end();
+    this.#before = undefined;
+  }
+
+  #switchTo(target: Target, horizon: number): void {
+    this.target = target;
+    if (INJECTED_BUG !== "horizon-forgotten") {
+      target.replica.raiseHorizon(horizon);
+    }
+    assertRule(target.replica.horizon >= horizon, "a new state inherits its leader's horizon");
+    this.compactedTo = 0;
+    this.endView();
+    // Another catch-up may have begun while a snapshot was loading.
+    this.showsHalf = !target.jumped;
+  }
+}

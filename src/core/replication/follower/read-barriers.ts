@@ -1,0 +1,208 @@
+/**
+ * Read barriers make a read at a follower as fresh as a read at its leader, in one round trip. The
+ * follower asks for the leader's newest sequence number and its group clock, waits until it shows
+ * everything up to that number, and then serves the reads by that clock.
+ *
+ * A barrier serves only the reads that arrived before it was sent, because the leader may
+ * acknowledge a write right after it has answered. The reads of one turn share a barrier, and
+ * several barriers may be in flight.
+ */
+
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { BarrierMessage } from "../../contracts/messages.ts";
+import { OLD_PROTOCOL } from "../../contracts/protocol.ts";
+import type { BarrierReader, Freshness } from "../../contracts/service.ts";
+import type { Link } from "../../links/network.ts";
+import { assertRule } from "../assert-rule.ts";
+import type { Leadership } from "./group-follower.ts";
+import type { FollowerHost } from "./host.ts";
+import { LeaderWait } from "./leader-wait.ts";
+
+/** How long reads wait for this follower before they go to the leader instead. */
+export const BARRIER_WAIT_MS = 100;
+/** The interval of the sweep while any barrier is in flight, and of looking for a leader. */
+const SWEEP_EVERY_MS = 20;
+
+interface Barrier {
+  readonly number: number;
+  readonly leadership: Leadership;
+  readonly deadlineMs: number;
+  readonly readers: BarrierReader[];
+  answer: BarrierMessage | undefined;
+}
+
+export class ReadBarriers {
+  readonly leaderWait: LeaderWait;
+  readonly #state: FollowerHost;
+  /** The readers without a barrier: those of this turn, and those that wait for a leader. */
+  #readers: BarrierReader[] = [];
+  /** The barriers in flight, oldest first. */
+  readonly #sent: Barrier[] = [];
+  #lastNumber = 0;
+  /** The last barrier that was reached, until another leader takes over. */
+  #reached: BarrierMessage | undefined;
+  /** Whether the readers of `#reached` are running. */
+  #serving = false;
+  /** The last barrier that took too long. Until it is reached, later ones would too. */
+  #overdue: Barrier | undefined;
+  #sweeping = false;
+
+  constructor(state: FollowerHost) {
+    this.#state = state;
+    this.leaderWait = new LeaderWait(state);
+  }
+
+  /** Returns the freshness if it is known now. Otherwise `reader` receives it in a later step. */
+  request(reader: BarrierReader): Freshness | undefined {
+    const known = this.#knownFreshness();
+    if (known !== undefined) {
+      return known;
+    }
+    const reused = INJECTED_BUG === "barrier-reused" ? this.#sent.at(-1) : undefined;
+    if (reused !== undefined) {
+      reused.readers.push(reader);
+    } else {
+      this.#enqueue(reader);
+    }
+    return undefined;
+  }
+
+  #enqueue(reader: BarrierReader): void {
+    if (this.#readers.push(reader) === 1) {
+      this.#state.options.clock.endOfTurn(this.#send);
+    }
+  }
+
+  /**
+   * The time by which reads judge expiry. A barrier's readers use exactly its clock: by a later
+   * time, a key would look expired although the leader has renewed it since.
+   */
+  clockMs(): number {
+    const reached = this.#reached;
+    if (reached === undefined || INJECTED_BUG === "barrier-own-clock") {
+      return this.#state.clock.read();
+    }
+    return this.#serving ? reached.clockMs : Math.max(reached.clockMs, this.#state.clock.read());
+  }
+
+  answered(link: Link, answer: BarrierMessage): void {
+    const barrier = this.#sent.find(({ number }) => number === answer.number);
+    if (barrier?.leadership.link === link && barrier.leadership.epoch === answer.epoch) {
+      barrier.answer = answer;
+      this.#release(Number.NEGATIVE_INFINITY);
+    }
+  }
+
+  /** Called after each turn, in which entries may have arrived or the leader may have changed. */
+  turnEnded(): void {
+    if (this.#reached !== undefined) {
+      const { leader, follower } = this.#state;
+      const epoch = leader?.epoch ?? follower.leadership?.epoch;
+      if (epoch !== undefined && epoch !== this.#reached.epoch) {
+        // A new leader's clock may be behind that of the previous one.
+        this.#reached = undefined;
+      }
+    }
+    this.#release(Number.NEGATIVE_INFINITY);
+  }
+
+  /** Undefined if only a leader can tell. */
+  #knownFreshness(): Freshness | undefined {
+    const { leader, follower } = this.#state;
+    const { leadership, core } = follower;
+    if (leader !== undefined || leadership === undefined) {
+      const freshness = leader === undefined ? "unknown" : "fresh";
+      return this.leaderWait.holdsReads() ? undefined : freshness;
+    }
+    if (leadership.link.protocol === OLD_PROTOCOL) {
+      return "unknown";
+    }
+    const overdue = this.#overdue?.leadership === leadership ? this.#overdue.answer : undefined;
+    return core.catchingUp || core.view.shownUpTo < (overdue?.sequence ?? 0) ? "behind" : undefined;
+  }
+
+  readonly #send = (): void => {
+    const { follower, options } = this.#state;
+    const { leadership } = follower;
+    const known = this.#knownFreshness();
+    if (known === undefined && leadership === undefined) {
+      options.clock.after(SWEEP_EVERY_MS, this.#send);
+      return;
+    }
+    const readers = this.#readers;
+    this.#readers = [];
+    if (known !== undefined || leadership === undefined) {
+      tell(readers, known ?? "unknown");
+      return;
+    }
+    const { link, epoch } = leadership;
+    const { group, clock } = options;
+    const number = ++this.#lastNumber;
+    const deadlineMs = clock.nowMs() + BARRIER_WAIT_MS;
+    this.#sent.push({ number, leadership, deadlineMs, readers, answer: undefined });
+    link.send({ type: "requestBarrier", group, epoch, number, receivedBytes: link.receivedBytes });
+    this.#scheduleSweep();
+  };
+
+  /** Ends the barriers that are reached or obsolete, and gives up those due by `giveUpMs`. */
+  #release(giveUpMs: number): void {
+    for (let barrier = this.#sent[0]; barrier !== undefined; barrier = this.#sent[0]) {
+      const freshness = this.#freshnessOf(barrier);
+      if (freshness === undefined && barrier.deadlineMs > giveUpMs) {
+        return;
+      }
+      this.#sent.shift();
+      if (freshness === "reached") {
+        this.#serve(barrier);
+      } else if (freshness === "obsolete") {
+        for (const reader of barrier.readers) this.#enqueue(reader);
+      } else {
+        this.#overdue = barrier;
+        tell(barrier.readers, "behind");
+      }
+    }
+  }
+
+  #freshnessOf({ leadership, answer }: Barrier): "reached" | "obsolete" | undefined {
+    const { follower } = this.#state;
+    if (follower.leadership !== leadership || follower.core.catchingUp) {
+      return "obsolete";
+    }
+    const upTo = INJECTED_BUG === "barrier-unawaited" ? Infinity : follower.core.view.shownUpTo;
+    return answer !== undefined && answer.sequence <= upTo ? "reached" : undefined;
+  }
+
+  #serve({ answer, readers }: Barrier): void {
+    const isShown = (answer?.sequence ?? Infinity) <= this.#state.follower.core.view.shownUpTo;
+    assertRule(isShown, "a fresh read sees every write up to its barrier");
+    this.#reached = answer;
+    this.#serving = true;
+    tell(readers, "fresh");
+    this.#serving = false;
+  }
+
+  /** One timer serves all barriers. It also notices that the leader is lost. */
+  #scheduleSweep(): void {
+    const oldest = this.#sent[0];
+    if (this.#sweeping || oldest === undefined) {
+      return;
+    }
+    this.#sweeping = true;
+    const { clock } = this.#state.options;
+    const { link } = oldest.leadership;
+    const { receivedBytes } = link;
+    clock.after(SWEEP_EVERY_MS, () => {
+      this.#sweeping = false;
+      // A silent leader would not answer a forwarded read either. Its link closes soon.
+      const isAlive = this.#sent[0]?.answer !== undefined || link.receivedBytes > receivedBytes;
+      this.#release(isAlive ? clock.nowMs() : Number.NEGATIVE_INFINITY);
+      this.#scheduleSweep();
+    });
+  }
+}
+
+function tell(readers: readonly BarrierReader[], freshness: Freshness): void {
+  for (const reader of readers) {
+    reader(freshness);
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * Tells an interrupted first start from a group that has lost its data. Both have more empty nodes
+ * than the write quorum tolerates; see "An interrupted first start" in election/DESIGN.md. This
+ * file is pure.
+ */
+import type { GroupIdentity } from "../contracts/group-record.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { StateMessage } from "../contracts/messages.ts";
+import type { VoteState } from "../contracts/replica-state.ts";
+
+/**
+ * Whether these states show no sign of an acknowledged write. None has ever had an entry, and too
+ * few of the empty members are known to have had data to have acknowledged one among themselves.
+ */
+export function isUnused(
+  states: readonly VoteState[],
+  isEmpty: (slot: number) => boolean,
+): boolean {
+  const positions = states.flatMap(({ provenance }) => provenance?.positions ?? []);
+  const emptied = positions.filter(({ slot, synced }) => synced > 0 && isEmpty(slot));
+  const lost = new Set(emptied.map(({ slot }) => slot)).size;
+  return (
+    INJECTED_BUG !== "first-start-stuck" &&
+    states.every(({ blank, sequence, provenance, quorum }) => {
+      const isCovered = blank || lost <= quorum.writes;
+      return sequence === 0 && provenance?.rolledBack === undefined && isCovered;
+    })
+  );
+}
+
+/** A node's report about itself, as in `state`. */
+type Member = Pick<StateMessage, "identity" | "voteState" | "leader">;
+
+/**
+ * Whether this member leaves its group for `other`. A founder that loses its data during the first
+ * start may create a second group, while a node that it has already synced is out of reach.
+ */
+export function givesWay({ identity, voteState, leader }: Member, other: GroupIdentity): boolean {
+  return (
+    identity !== undefined &&
+    identity.groupId !== other.groupId &&
+    identity.members.join() === other.members.join() &&
+    leader === "" &&
+    isUnused([voteState], (slot) => slot !== voteState.provenance?.slot)
+  );
+}

@@ -1,0 +1,148 @@
+/**
+ * What the members of a group tell each other about eviction, from feature level 4 on. None of it
+ * is stored or acknowledged, and a lost message costs only some hits.
+ *
+ * - Each node sees only its own reads. Followers send the marks of the keys that they have served
+ *   to the leader, which sends them on with its own, so any successor knows the hot keys.
+ * - Every message names its sender's EVICTION_DATABASES, which a leader respects like its own.
+ * - A worker is also filled by the partitions that it follows, and asks their primaries for room.
+ */
+
+import type { Cancel } from "#base/clock.ts";
+import type { Evictor } from "../contracts/memory.ts";
+import type { ReportUsageMessage, UsageMessage } from "../contracts/messages.ts";
+import type { KeyUsage, KeyUse } from "../entries/key-usage.ts";
+import type { PeerLinks } from "../links/peer-links.ts";
+import type { Leadership } from "./follower/group-follower.ts";
+import type { GroupState } from "./group-state.ts";
+import { overdraftOf } from "./memory.ts";
+
+/** With one message in this time, a group sends at most 50,000 names per second on a link. */
+const SEND_AFTER_MS = 20;
+/** A primary evicts about this much in one step, even if its keys are tiny. */
+const NEEDED_BYTES_MAX = 256 * 1024;
+
+export class GroupCache implements Evictor {
+  readonly #state: GroupState;
+  readonly #links: () => PeerLinks | undefined;
+  /** The leader that knows this node's setting. */
+  #greeted: Leadership | undefined;
+  /** The marks for which this node has asked a leader, or which it has had as one. */
+  #filled: KeyUsage | undefined;
+  #neededBytes = 0;
+  #cancelSend: Cancel | undefined;
+
+  constructor(state: GroupState, links: () => PeerLinks | undefined) {
+    this.#state = state;
+    this.#links = links;
+  }
+
+  /** Called after each turn, because the replica or the leader may have changed. */
+  review(): void {
+    const { replica, leader, options, assigned } = this.#state;
+    const { memory } = options;
+    if (memory.evictsByUse) replica.trackUsage(memory.scope, this.#sendSoon);
+    if (leader !== undefined) this.#filled = replica.usage;
+    const leadership = this.#leadership;
+    if (leadership && assigned && memory.isCache) memory.evictors.add(this);
+    else memory.evictors.delete(this);
+    if (assigned && memory.isCache && memory.full) memory.evictExcess(options.clock.nowMs());
+    if (leadership && (leadership !== this.#greeted || this.#wantsAll)) this.#report([]);
+  }
+
+  read(key: string): void {
+    this.#state.replica.usage?.read(key);
+  }
+
+  stop(): void {
+    this.#cancelSend?.();
+    this.#state.options.memory.evictors.delete(this);
+  }
+
+  get evictableKeys(): number {
+    return this.#evictable.size;
+  }
+
+  evictableBytes(enough: number): number {
+    const { roomBytes, limitBytes } = this.#state.options.memory;
+    // The primary may be unable to evict, so its keys are no security for unlimited credit.
+    return -roomBytes > overdraftOf(limitBytes) ? 0 : this.#evictable.bytesUpTo(enough);
+  }
+
+  evict(bytes: number): number {
+    const before = this.#neededBytes;
+    const needed = this.#evictable.bytesUpTo(Math.min(NEEDED_BYTES_MAX, before + Math.ceil(bytes)));
+    if (needed <= before) return 0;
+    this.#neededBytes = needed;
+    this.#sendSoon();
+    return needed - before;
+  }
+
+  /** Handles a message of the leader or a follower at this address. */
+  received(address: string, message: UsageMessage | ReportUsageMessage): void {
+    const { replica, leader, options } = this.#state;
+    options.memory.heard(address, message.databases);
+    replica.flush();
+    for (const use of message.uses) replica.usage?.merge(use, leader !== undefined);
+    if (message.type === "usage" || leader?.epoch !== message.epoch) return;
+    if (message.wantsAll) replica.usage?.resendAll();
+    const neededBytes = Math.min(NEEDED_BYTES_MAX, message.neededBytes);
+    if (neededBytes > 0) leader.engine.evictor.evict(neededBytes);
+    else if (message.uses.length === 0) this.#broadcast([]);
+  }
+
+  get #evictable() {
+    return this.#state.replica.evictable(this.#state.options.memory.scope);
+  }
+
+  get #leadership(): Leadership | undefined {
+    const { follower, options } = this.#state;
+    return options.builds.featureLevel < 4 ? undefined : follower.leadership;
+  }
+
+  /** A node that has restarted or was rebuilt knows nothing about earlier reads. */
+  get #wantsAll(): boolean {
+    return this.#state.replica.usage !== this.#filled && this.#state.follower.core.synced;
+  }
+
+  readonly #sendSoon = (): void => {
+    this.#cancelSend ??= this.#state.options.clock.after(SEND_AFTER_MS, () => {
+      this.#cancelSend = undefined;
+      const { replica, leader } = this.#state;
+      const uses = replica.usage?.take() ?? [];
+      if (leader === undefined && uses.length + this.#neededBytes > 0) this.#report(uses);
+      else if (uses.length > 0) this.#broadcast(uses);
+      if (replica.usage?.hasUnsent) this.#sendSoon();
+    });
+  };
+
+  #report(uses: readonly KeyUse[]): void {
+    const [leadership, wantsAll, neededBytes] = [
+      this.#leadership,
+      this.#wantsAll,
+      this.#neededBytes,
+    ];
+    this.#neededBytes = 0;
+    if (leadership === undefined) return;
+    this.#greeted = leadership;
+    if (wantsAll) this.#filled = this.#state.replica.usage;
+    const common = this.#fields(leadership.epoch, uses);
+    leadership.link.send({ type: "reportUsage", ...common, wantsAll, neededBytes });
+  }
+
+  #broadcast(uses: readonly KeyUse[]): void {
+    const { leader, options } = this.#state;
+    if (leader === undefined || options.builds.featureLevel < 4) return;
+    const message = { type: "usage", ...this.#fields(leader.epoch, uses) } as const;
+    for (const { index } of leader.followerSlots) {
+      const peer = this.#links()?.peers[index];
+      // Marks must not take the room that entries need on a slow link.
+      if (peer && peer.outstandingBytes < options.linkQueueBytes / 2) peer.send(message);
+    }
+  }
+
+  #fields(epoch: number, uses: readonly KeyUse[]) {
+    const { group, memory } = this.#state.options;
+    return { group, epoch, databases: memory.scope.databases, uses };
+  }
+}

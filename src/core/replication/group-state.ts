@@ -1,0 +1,410 @@
+/**
+ * A node's state for one group in any role: the group record, the entries, the changes that are not
+ * stored yet, and the callbacks that wait for them. Each role sees only a part of it, through an
+ * interface that the role declares, such as those in election/hosts.ts.
+ */
+
+import { printableKey } from "#base/binary-keys.ts";
+import { randomId } from "#base/random.ts";
+import type { Assignment, ClusterIdentity } from "../contracts/assignment.ts";
+import {
+  blankRecord,
+  type GroupRecord,
+  type IncarnationRecord,
+  type KnownPositions,
+} from "../contracts/group-record.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { ReportUsageMessage } from "../contracts/messages.ts";
+import type { VoteState } from "../contracts/replica-state.ts";
+import type { Change, GroupChange } from "../contracts/storage.ts";
+import { clientKey, databaseOf } from "../entries/databases.ts";
+import { QUORUM_KEY, type QuorumState, quorumOf, stableQuorum } from "../entries/quorum-entry.ts";
+import type { Replica } from "../entries/replica.ts";
+import { assertRule } from "./assert-rule.ts";
+import { ClockKeeper } from "./clock/clock-keeper.ts";
+import type { Shown } from "./follower/before.ts";
+import { GroupFollower } from "./follower/group-follower.ts";
+import { type Room, roomOf } from "./follower/room.ts";
+import { type Holding, holdingOf } from "./holding.ts";
+import type { Participant } from "./journal.ts";
+import type { GroupLeader } from "./leader/group-leader.ts";
+import { Roster } from "./membership/roster.ts";
+import { Sightings } from "./membership/sightings.ts";
+import type { GroupAssignment, GroupOptions } from "./options.ts";
+import { PossibleLosses } from "./possible-losses.ts";
+import { RecordKeeper } from "./record-keeper.ts";
+import type { Lineage } from "./rollback/history.ts";
+import { LostWrites } from "./rollback/lost-writes.ts";
+import type { Lookup } from "./rollback/missing-writes.ts";
+import { mergePositions } from "./rollback/positions.ts";
+import { TombstoneLimits } from "./tombstone-limits.ts";
+import { newestIncarnationRecords, see, withIncarnationRecords } from "./votes.ts";
+
+/** How many repaired keys the log names for one election. */
+const REPAIRS_LOGGED = 1_000;
+
+export class GroupState {
+  readonly options: GroupOptions;
+  readonly tombstoneLimits: TombstoneLimits;
+  readonly clock: ClockKeeper;
+  /** The controller's latest assignment; undefined without a controller. */
+  assigned: GroupAssignment | undefined;
+  readonly #participant: Participant;
+  readonly #room: Room;
+  readonly #keeper: RecordKeeper;
+  #leader: GroupLeader | undefined;
+  #follower: GroupFollower;
+  readonly #afterwards: (() => void)[] = [];
+  /**
+   * How many of them have their changes in the journal. A failed transaction is retried on a timer,
+   * and may succeed before the changes of the current turn have joined it.
+   */
+  #journaled = 0;
+  /** The replica that started out equal to the disk's live state. Weak, as it may be unloaded. */
+  #onDisk: WeakSet<Replica>;
+  readonly sightings = new Sightings();
+  readonly roster: Roster = new Roster(this);
+  readonly losses = new PossibleLosses();
+  readonly lostWrites: LostWrites = new LostWrites(this);
+
+  /** `participant` is the group, which the journal calls at the end of each turn. */
+  constructor(options: GroupOptions, participant: Participant) {
+    this.options = options;
+    this.#participant = participant;
+    this.tombstoneLimits = new TombstoneLimits(options);
+    this.#room = roomOf({ ...options, stagesOnDisk: options.durable });
+    const { stored, random, copy } = options;
+    const blank = blankRecord(randomId(random), copy);
+    const kept = stored === undefined ? blank : { ...blank, ...stored.record };
+    const known = INJECTED_BUG === "old-copy-kept" ? { ...kept, copy } : kept;
+    const remembers = (known.rolledBack ?? known).synced > 0 && known.copy === copy;
+    // A rolled-back node counts as empty, so it gets a new incarnation at each start.
+    const { incarnation } = known.synced > 0 ? known : blank;
+    this.#keeper = new RecordKeeper(remembers ? { ...known, incarnation } : blank, () =>
+      this.clock.toStore(),
+    );
+    const holding = remembers && stored ? holdingOf(stored) : undefined;
+    this.#follower = this.#createFollower(holding);
+    this.#onDisk = new WeakSet(holding || stored === undefined ? [this.replica] : []);
+    if (holding) holding.replica.isDirty = false;
+    this.clock = new ClockKeeper(this);
+    if (options.discards === true || (stored !== undefined && known.copy !== copy)) {
+      this.#keeper.stage({ clearIncoming: true, adopt: true });
+    }
+  }
+
+  get record(): GroupRecord {
+    return this.#keeper.record;
+  }
+
+  assign(assignment: Assignment, cluster: ClusterIdentity): void {
+    const groupId = `${cluster.id}/${assignment.partition}`;
+    for (const { slot } of this.assigned?.assignment.members ?? []) {
+      if (!assignment.members.some((member) => member.slot === slot)) this.losses.dismiss(slot);
+    }
+    this.assigned = { assignment, writeQuorum: cluster.writeQuorum - 1, groupId };
+  }
+
+  /** Set while this node is the leader. */
+  get leader(): GroupLeader | undefined {
+    return this.#leader;
+  }
+
+  startLeading(leader: GroupLeader): void {
+    const { epoch } = leader;
+    const { led, synced } = this.record;
+    assertRule(this.#leader === undefined, "a leader steps down before it leads again");
+    assertRule(this.storedPromise === epoch, "a new leader has stored its vote, and no later one");
+    assertRule(led === epoch && synced === epoch, "a new leader has the state of its own epoch");
+    this.#leader = leader;
+    this.roster.led(undefined);
+  }
+
+  /** Makes this node a follower that has the leader's state and no leader. */
+  stopLeading(): void {
+    const leader = this.#leader;
+    if (leader === undefined) return;
+    this.stage(leader.takeChange());
+    this.resetFollower(leader.holding);
+    this.#leader = undefined;
+  }
+
+  /** The follower state, which is unused while this node is the leader. */
+  get follower(): GroupFollower {
+    return this.#follower;
+  }
+
+  get holding(): Holding {
+    return this.leader?.holding ?? this.#follower.core.holding;
+  }
+
+  get replica(): Replica {
+    return this.leader?.replica ?? this.#follower.core.replica;
+  }
+
+  /** The replica as clients see it; see Follower. */
+  get shown(): Shown {
+    return this.leader?.replica ?? this.#follower.core.view.shown;
+  }
+
+  /** Whether the node is empty: it has never been synced, or has lost its data. */
+  get blank(): boolean {
+    return this.holding.epoch === 0;
+  }
+
+  /** Like `holding`, but describes the data of a rolled-back node, which counts as empty. */
+  get kept(): Holding {
+    const { holding, record } = this;
+    if (record.rolledBack === undefined || holding.epoch > 0) {
+      return holding;
+    }
+    const { synced: epoch, watermark, commitWatermark } = record.rolledBack;
+    return { ...holding, epoch, watermark, commitWatermark };
+  }
+
+  /** Whether this node counts as empty because it was rolled back. */
+  get rolledBack(): boolean {
+    return this.record.rolledBack !== undefined && this.blank;
+  }
+
+  /** The epoch and history of the data that this node has. */
+  get lineage(): Lineage {
+    return { epoch: this.kept.epoch, history: this.record.history ?? [] };
+  }
+
+  /** Announces the state that is about to be built, whose history is stored when it is complete. */
+  expect(successor: Lineage): void {
+    this.#keeper.successor = successor;
+  }
+
+  /** The members' positions, for another node. */
+  get knownPositions(): KnownPositions | undefined {
+    const { identity, positions } = this.record;
+    return positions?.groupId === identity?.groupId ? positions : undefined;
+  }
+
+  /** Adds these positions to the next transaction. */
+  learnPositions({ groupId, members: heard }: KnownPositions): void {
+    const { record } = this;
+    const known = record.positions?.groupId === groupId ? record.positions.members : [];
+    const size = Math.max(this.roster.members.length, record.identity ? 0 : heard.length);
+    const members = mergePositions(known, heard, 2 * size);
+    if (members !== known) {
+      this.update({ ...record, positions: { groupId, members } });
+    }
+  }
+
+  /** Makes this follower an empty node with a new incarnation. Its entries stay where they are. */
+  markRolledBack(): void {
+    assertRule(this.#leader === undefined, "a leader that was rolled back steps down");
+    const { epoch: synced, replica, watermark, commitWatermark } = this.holding;
+    const nothing = { watermark: 0, commitWatermark: 0 };
+    this.stage(this.#follower.core.takeChange());
+    this.resetFollower({ epoch: 0, replica, ...nothing });
+    this.update({
+      // It may have voted in any generation up to the current one; see Roles.assign.
+      ...see(this.record, this.assigned?.assignment.generation ?? 0),
+      ...nothing,
+      synced: 0,
+      half: false,
+      incarnationRecords: [],
+      incarnation: randomId(this.options.random),
+      rolledBack: { synced, watermark, commitWatermark },
+    });
+    this.schedule();
+  }
+
+  /** Makes this follower, which has no entries, an empty node. It still keeps its vote. */
+  leaveGroup(): void {
+    const { promised, before } = this.record;
+    assertRule(this.replica.newest === 0, "only a node without entries leaves its group");
+    this.resetFollower({ epoch: 0, replica: this.replica, watermark: 0, commitWatermark: 0 });
+    this.update({ ...blankRecord(randomId(this.options.random)), promised, before });
+    this.schedule();
+  }
+
+  /** The latest quorum that this node knows. */
+  get quorum(): QuorumState {
+    const { identity } = this.record;
+    if (this.assigned !== undefined) {
+      return stableQuorum(this.assigned.writeQuorum);
+    }
+    if (identity === undefined) {
+      return stableQuorum(this.options.bootstrap?.writeQuorum ?? 0);
+    }
+    return this.leader?.quorum ?? quorumOf(this.replica.get(QUORUM_KEY), identity.firstQuorum);
+  }
+
+  get voteState(): VoteState {
+    const { epoch, replica, watermark, commitWatermark } = this.holding;
+    const { incarnation, before, led, incarnationRecords, forcedEpoch } = this.record;
+    const { slot, history = [], rolledBack } = this.record;
+    const positions = this.knownPositions?.members ?? [];
+    const { quorum } = this;
+    const inherited = quorum.membership?.incarnationRecords;
+    return {
+      blank: epoch === 0,
+      incarnation,
+      before,
+      led,
+      synced: epoch,
+      watermark,
+      commitWatermark,
+      sequence: Math.max(replica.newest, watermark),
+      forcedEpoch,
+      horizon: replica.horizon,
+      quorum,
+      incarnationRecords:
+        inherited === undefined
+          ? incarnationRecords
+          : newestIncarnationRecords([...incarnationRecords, ...inherited]),
+      provenance: slot < 0 ? undefined : { slot, positions, history, rolledBack },
+    };
+  }
+
+  /** The current disk error, if any. */
+  get storageFailure(): Error | undefined {
+    return this.options.journal.failure;
+  }
+
+  /** Schedules the end of this turn, when the journal stores the changes and replies are sent. */
+  schedule(): void {
+    this.options.journal.schedule(this.#participant);
+  }
+
+  /** Like `schedule`, but lets the turn continue briefly while more writes arrive. */
+  gather(): void {
+    this.options.journal.gather(this.#participant);
+  }
+
+  /** Replaces the group record. If it has changed, it is stored with this turn. */
+  update(record: GroupRecord): void {
+    this.#keeper.update(record);
+    this.losses.onIncarnationRecords(this.record.incarnationRecords);
+  }
+
+  /** Stores the watermarks of an idle follower, because its tombstones wait for them. */
+  refreshRecord(): void {
+    if (this.options.durable && this.replica.tombstones > 0) {
+      this.#keeper.refresh();
+    }
+  }
+
+  /** See Acknowledgement. */
+  get storedCommit(): number {
+    return this.options.durable ? this.#keeper.storedCommit : this.#follower.core.commitWatermark;
+  }
+
+  /** The highest epoch in the last record that went to the journal. */
+  get storedPromise(): number {
+    return this.#keeper.storedPromise;
+  }
+
+  /** Adds a change to this turn's storage transaction. */
+  stage(change: Change | undefined): void {
+    this.#keeper.stage(change);
+  }
+
+  /** Calls back once everything updated and staged so far is stored. */
+  afterwards(call: () => void): void {
+    this.#afterwards.push(call);
+    this.schedule();
+  }
+
+  /** Resolves when this turn's changes are stored. */
+  stored(): Promise<void> {
+    return new Promise((resolve) => this.afterwards(resolve));
+  }
+
+  /** Adds an incarnation record to the next transaction and calls back when it is stored. */
+  recordIncarnation(incarnationRecord: IncarnationRecord, kept: () => void): void {
+    this.update(withIncarnationRecords(this.record, [incarnationRecord]));
+    this.afterwards(kept);
+  }
+
+  /** Stores the incarnation records of the leader that this node has just synced with. */
+  adoptIncarnationRecords(incarnationRecords: readonly IncarnationRecord[]): void {
+    // Update the synced epoch first, because an empty node stores no incarnation records.
+    this.#keeper.describe(this.holding);
+    this.update(withIncarnationRecords(this.record, incarnationRecords));
+  }
+
+  /** Replaces the follower with one that has this state and no leader. */
+  resetFollower(holding: Holding): void {
+    this.#follower.core.retire();
+    this.#follower = this.#createFollower(holding);
+  }
+
+  #createFollower(holding: Holding | undefined): GroupFollower {
+    const follower = new GroupFollower(this.options.group, holding, this.#room);
+    follower.core.mayChangeOver = (lookup: Lookup | undefined) => {
+      const { successor } = this.#keeper;
+      return successor === undefined || this.lostWrites.mayDrop({ ...successor, lookup });
+    };
+    return follower;
+  }
+
+  /** Called when more entries may be held or committed. */
+  committed: () => void = () => {};
+  countMemory: () => void = () => {};
+  usageReported: (address: string, message: ReportUsageMessage) => void = () => {};
+
+  /** Warns that acknowledged writes may be lost; see PossibleLosses.raise. */
+  possibleLoss(sentence: string, absent?: readonly number[]): void {
+    this.options.logger.error("possible.loss", { reason: sentence });
+    this.losses.raise(sentence, absent);
+  }
+
+  /** Reports the keys that an election has repaired, given by their stored names. */
+  reportRepair(keys: readonly string[]): void {
+    if (keys.length === 0) return;
+    this.losses.repairedKeys += keys.length;
+    const { logger } = this.options;
+    logger.warn("keys.repaired", { count: keys.length });
+    for (const key of keys.slice(0, REPAIRS_LOGGED)) {
+      logger.warn("key.repaired", { key: printableKey(clientKey(key)), db: databaseOf(key) });
+    }
+  }
+
+  /** Returns the changes to store at the end of a turn. */
+  takeChanges(): readonly GroupChange[] {
+    const { core } = this.#follower;
+    const change = this.leader?.takeChange() ?? core.takeChange();
+    if (this.options.durable) {
+      // In a worker, another partition's snapshot would make up for all upkeep in one long pause.
+      const urgent = this.leader === undefined && !core.synced && this.assigned === undefined;
+      this.stage(urgent && change ? { ...change, urgent } : change);
+    }
+    if (core.busy) {
+      this.schedule();
+    }
+    this.#keeper.describe(this.holding);
+    this.#journaled = this.#afterwards.length;
+    const { promised } = this.#keeper;
+    const epoch = (this.#leader ?? this.#follower.leadership)?.epoch ?? promised;
+    assertRule(epoch >= promised, "a node neither leads nor follows in an epoch below its vote");
+    const changes = this.#keeper.take(this.options.group, this.options.clock);
+    if (changes.some(({ adopt }) => adopt)) this.#onDisk = new WeakSet([this.replica]);
+    this.replica.isDirty = false;
+    return changes;
+  }
+
+  /** Whether the replica has exactly the entries of the disk's live state. */
+  get isStored(): boolean {
+    const { replica, options, follower } = this;
+    const isWhole = this.#onDisk.has(replica) && !follower.core.loading;
+    return isWhole && !replica.isDirty && options.journal.isCommitted;
+  }
+
+  /** Runs the callbacks that were waiting for the changes to be stored. */
+  persisted(): void {
+    if (this.#journaled === 0) {
+      return;
+    }
+    const afterwards = this.#afterwards.splice(0, this.#journaled);
+    this.#journaled = 0;
+    for (const call of afterwards) {
+      call();
+    }
+  }
+}

@@ -1,0 +1,565 @@
+/**
+ * One node's replica of one group, as follower, candidate or leader. This class is the group's
+ * interface to the rest of the node, and it enforces the order of a turn: store first, then reply.
+ */
+
+import type { KvError } from "#base/errors.ts";
+import type { Assignment, ClusterIdentity } from "../contracts/assignment.ts";
+import type { GroupRecord } from "../contracts/group-record.ts";
+import type { LeadReport, ReplicaReport } from "../contracts/heartbeat.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { DialerMessage, StateMessage } from "../contracts/messages.ts";
+import type { ReadSource } from "../contracts/proposer.ts";
+import type { ReplicaUpkeep } from "../contracts/status.ts";
+import type { GroupChange } from "../contracts/storage.ts";
+import type { WatchOptions } from "../contracts/watch.ts";
+import { walkForBackup } from "../entries/backup-walk.ts";
+import { type BodyBytes, expiryAt } from "../entries/body.ts";
+import type { DatabaseStats } from "../entries/database-counts.ts";
+import { storedKey } from "../entries/databases.ts";
+import type { Entry } from "../entries/entry.ts";
+import { generationOf } from "../entries/epoch.ts";
+import type { KeyRange } from "../entries/key-walk.ts";
+import type { QuorumState } from "../entries/quorum-entry.ts";
+import {
+  type ReadEntry,
+  type ReadScope,
+  readAll,
+  readAt,
+  readChange,
+  readEntry,
+} from "../entries/reading.ts";
+import type { Replica } from "../entries/replica.ts";
+import type { KeyRun } from "../entries/store/key-run.ts";
+import type { Version } from "../entries/version.ts";
+import type { Link } from "../links/network.ts";
+import type { PeerLinks } from "../links/peer-links.ts";
+import { Feed, type FeedSource } from "../watching/feed.ts";
+import type { GroupWatch } from "../watching/group-watch.ts";
+import { historyIdOf } from "../watching/token.ts";
+import { Waiters } from "../watching/waiters.ts";
+import { Contact } from "./contact.ts";
+import { Acceptor } from "./election/acceptor.ts";
+import { Roles } from "./election/roles.ts";
+import type { GroupFollower } from "./follower/group-follower.ts";
+import { MemoryReports } from "./follower/memory-reports.ts";
+import { ReadBarriers } from "./follower/read-barriers.ts";
+import { SnapshotLoader } from "./follower/snapshot-loader.ts";
+import { GroupCache } from "./group-cache.ts";
+import { GroupState } from "./group-state.ts";
+import type { Holding } from "./holding.ts";
+import type { Participant } from "./journal.ts";
+import type { GroupLeader } from "./leader/group-leader.ts";
+import { moveMembers } from "./members.ts";
+import type { Roster } from "./membership/roster.ts";
+import type { Sightings } from "./membership/sightings.ts";
+import type { GroupOptions } from "./options.ts";
+import { isPlausible } from "./plausible.ts";
+import { awaitedEntry, wholeEntries, wholeEntry } from "./shown-strings.ts";
+
+export class Group implements Participant {
+  readonly barriers: ReadBarriers;
+  readonly roster: Roster;
+  readonly sightings: Sightings;
+  readonly #state: GroupState;
+  readonly #roles: Roles;
+  readonly #acceptor: Readonly<Acceptor>;
+  readonly #waiters: Waiters;
+  readonly #memoryReports: MemoryReports;
+  readonly #contact: Contact;
+  readonly #loader: SnapshotLoader;
+  /** Undefined without eviction. */
+  readonly #cache: GroupCache | undefined;
+  /** Notifies watchers. Created for the first watch. */
+  #feed: Feed | undefined;
+  #stopped = false;
+  /** This group's share of `Memory.dataBytes`. */
+  #countedBytes = 0;
+
+  constructor(options: GroupOptions) {
+    this.#state = new GroupState(options, this);
+    this.roster = this.#state.roster;
+    this.sightings = this.#state.sightings;
+    this.#state.committed = () => this.#notifyWaiters();
+    this.#state.countMemory = () => this.#countMemory();
+    this.#waiters = new Waiters(options.clock);
+    this.#contact = new Contact(this.#state);
+    this.#loader = new SnapshotLoader(this.#state);
+    this.barriers = new ReadBarriers(this.#state);
+    this.#memoryReports = new MemoryReports(this.#state);
+    this.#roles = new Roles(this.#state);
+    this.#acceptor = new Acceptor(this.#state, this.#roles);
+    if (options.memory.eviction !== "none") {
+      this.#cache = new GroupCache(this.#state, () => this.links);
+      this.#state.usageReported = this.#cache.received.bind(this.#cache);
+    }
+    this.#countMemory();
+  }
+
+  get role(): "leader" | "candidate" | "follower" {
+    if (this.leader !== undefined) {
+      return "leader";
+    }
+    return this.#roles.candidate === undefined ? "follower" : "candidate";
+  }
+
+  get leader(): GroupLeader | undefined {
+    return this.#state.leader;
+  }
+
+  get follower(): GroupFollower {
+    return this.#state.follower;
+  }
+
+  get record(): GroupRecord {
+    return this.#state.record;
+  }
+
+  get replica(): Replica {
+    return this.#state.replica;
+  }
+
+  get isStored(): boolean {
+    return this.#state.isStored;
+  }
+
+  /** Applies MEMBERS to a stored group. */
+  moveMembers(members: readonly string[]): void {
+    const state = this.#state;
+    const { address, logger } = state.options;
+    const { recorded } = state.roster;
+    const result = recorded
+      ? state.roster.configure(members, recorded)
+      : moveMembers(state.record, { members, address });
+    if (typeof result === "string") {
+      logger.warn("settings.differ", { reason: result });
+    } else if (result !== undefined && result !== state.record) {
+      state.update(result);
+      state.schedule();
+    }
+  }
+
+  get blank(): boolean {
+    return this.#state.blank;
+  }
+
+  /** Whether this replica counts as empty because it was rolled back. It still has its data. */
+  get rolledBack(): boolean {
+    return this.#state.rolledBack;
+  }
+
+  /** URL of the current or most recent leader, which may be this node; null if none is known. */
+  get leaderAddress(): string | null {
+    return this.leader === undefined ? this.#acceptor.leaderAddress : this.#state.options.address;
+  }
+
+  get links(): PeerLinks | undefined {
+    return this.#roles.links;
+  }
+
+  /** Undefined until this node knows its group. */
+  get quorum(): QuorumState | undefined {
+    return this.record.identity === undefined ? undefined : this.#state.quorum;
+  }
+
+  /** Whether a read could see a partial batch or a partial state here until catch-up completes. */
+  get showsHalf(): boolean {
+    const { view, loading } = this.follower.core;
+    return this.leader === undefined && (loading || view.showsHalf);
+  }
+
+  /** A leader counts the writes of the current turn too. */
+  get watermarks(): Pick<Holding, "watermark" | "commitWatermark"> {
+    const { watermark, commitWatermark } = this.#state.holding;
+    return { watermark: this.leader?.sequence ?? watermark, commitWatermark };
+  }
+
+  get upkeep(): ReplicaUpkeep {
+    const { tombstones, tombstoneBytes } = this.replica;
+    const { catchingUp, rebuilding } = this.follower.core;
+    const { rolledBack, losses } = this.#state;
+    const { repairedKeys } = losses;
+    return { tombstones, tombstoneBytes, catchingUp, rebuilding, rolledBack, repairedKeys };
+  }
+
+  /** Reads this replica. Throws if the key is INCOMPLETE, or may have expired in a downtime. */
+  read(key: string): ReadEntry | undefined {
+    const entry = this.#state.shown.get(key);
+    this.#cache?.read(key);
+    const read = readAt(entry, this.#hiddenUpToMs);
+    if (read === undefined && entry?.expiresAtMs !== undefined) {
+      this.#state.clock.checkExpiry(entry.expiresAtMs);
+    }
+    return read?.type === "chunks"
+      ? readAt(wholeEntry(entry as Entry, this.#state), this.#hiddenUpToMs)
+      : read;
+  }
+
+  databaseStats(database: number): DatabaseStats {
+    return this.replica.databaseStats(database, this.#clockMs);
+  }
+
+  /** Like `read`, without decoding the entry. If it returns undefined, call `read` instead. */
+  peek(key: string): BodyBytes | undefined {
+    const body = this.#state.shown.peek?.(key);
+    if (body !== undefined) this.#cache?.read(key);
+    const expiresAtMs = body && expiryAt(body.bytes, body.bodyStart);
+    return expiresAtMs !== undefined && expiresAtMs <= this.#hiddenUpToMs() ? undefined : body;
+  }
+
+  /** See KvService.readSource. */
+  readSource(): ReadSource | undefined {
+    const { leader, shown, clock, options } = this.#state;
+    const { replica, follower } = this;
+    const hasGaps =
+      replica.newest > follower.core.view.shownUpTo && INJECTED_BUG !== "read-with-gaps";
+    const isWhole =
+      shown === replica ? !this.showsHalf && !hasGaps : INJECTED_BUG === "command-split";
+    if (leader === undefined && !isWhole) return undefined;
+    const clockMs = this.#hiddenUpToMs;
+    return {
+      replica,
+      partition: undefined,
+      clockMs,
+      timeOfDayMs: () => options.clock.timeOfDayMs(),
+      downtime: clock,
+      isCommitted: () => true,
+      featureLevel: options.builds.featureLevel,
+      workBytesMax: options.memory.workBytesMax,
+    };
+  }
+
+  /** Yields this replica's keys in order. Deleted and expired ones have no value. */
+  walk(range: KeyRange): Iterable<ReadEntry> {
+    return readAll(wholeEntries(range, this.#state), this.#hiddenUpToMs);
+  }
+
+  /** The next `count` entries of a range, for adding up their sizes. */
+  run(range: KeyRange, count: number): KeyRun {
+    return this.replica.run(range, count, this.#hiddenUpToMs());
+  }
+
+  /** Yields this replica's live entries; see KvService.entries. */
+  *entries(scope: ReadScope = 0): Generator<ReadEntry | undefined> {
+    const { replica } = this;
+    const isBackup = scope === "backup";
+    const range = { prefix: storedKey(isBackup ? 0 : scope, ""), after: null };
+    const entries = isBackup
+      ? walkForBackup(replica, this.#clockMs)
+      : readAll(replica.walk(range), this.#hiddenUpToMs);
+    for (const entry of entries) {
+      if (entry?.type === "chunks") {
+        const whole = yield* awaitedEntry(entry.key, this.#state);
+        yield whole && readEntry(whole, this.#clockMs);
+      } else yield isBackup || entry?.value !== undefined ? entry : undefined;
+    }
+  }
+
+  /**
+   * Resolves to true as soon as this replica has everything up to this version, or to false after
+   * the timeout. A later epoch includes all earlier ones.
+   */
+  holds({ epoch, sequence }: Version, timeoutMs: number): Promise<boolean> {
+    return this.#waiters.until(() => {
+      const { holding, leader, follower } = this.#state;
+      const generation = generationOf(holding.epoch);
+      const isWhole = leader !== undefined || follower.core.synced;
+      const reaches = (leader?.sequence ?? follower.core.view.shownUpTo) >= sequence;
+      return isWhole && (generation > epoch || (generation === epoch && reaches));
+    }, timeoutMs);
+  }
+
+  /** Starts watching committed changes. This works on any member of the group. */
+  watch(options: WatchOptions): GroupWatch {
+    this.#feed ??= new Feed(this.#feedSource(), this.#state.options.clock.scheduler);
+    return this.#feed.watch(options);
+  }
+
+  #feedSource(): FeedSource {
+    const state = this.#state;
+    return {
+      get replica() {
+        return state.holding.replica;
+      },
+      get epoch() {
+        const { epoch } = state.holding;
+        return epoch < state.record.forcedEpoch || state.follower.core.loading ? 0 : epoch;
+      },
+      get committed() {
+        const { replica, commitWatermark } = state.holding;
+        return INJECTED_BUG === "watch-uncommitted" ? replica.newest : commitWatermark;
+      },
+      get compactedTo() {
+        return state.leader === undefined ? state.follower.core.view.compactedTo : 0;
+      },
+      get historyId() {
+        return historyIdOf(state.record);
+      },
+      read: (entries) => [...entries].map((entry) => readChange(entry, this.#clockMs)),
+    };
+  }
+
+  /** Called when more entries may be held or committed. */
+  #notifyWaiters(): void {
+    this.#waiters.turn();
+    this.#feed?.turn();
+  }
+
+  readonly #clockMs = (): number => this.barriers.clockMs();
+
+  /** Reads and listings show no key that expires by this time. Watches and backups still do. */
+  readonly #hiddenUpToMs = (): number => Math.max(this.#state.clock.suspectedMs(), this.#clockMs());
+
+  /** Why the leader sends this replica no data, if it has paused replication. */
+  get pauseReason(): string | undefined {
+    return this.#memoryReports.pauseReason;
+  }
+
+  get possibleLoss(): readonly string[] {
+    return this.#state.losses.warnings;
+  }
+
+  /** This replica's share of NodeCounters. */
+  get counters() {
+    const { pendingCount: pendingWrites = 0, pendingBytes = 0 } = this.leader ?? {};
+    const pendingLosses = this.#state.losses.pending;
+    return { ...this.#roles.counters, pendingWrites, pendingBytes, pendingLosses };
+  }
+
+  get watched(): boolean {
+    return this.#feed?.idle === false;
+  }
+
+  get assignment(): Assignment | undefined {
+    return this.#state.assigned?.assignment;
+  }
+
+  /** Why this node is not leader yet, if it is a candidate. */
+  get waitsFor(): KvError | undefined {
+    return this.#roles.candidate?.reason;
+  }
+
+  /** Whether this node is a candidate that is collecting votes or entries. */
+  get voting(): boolean {
+    return this.#roles.candidate?.voting === true;
+  }
+
+  get storageFailure(): Error | undefined {
+    return this.#state.storageFailure;
+  }
+
+  start(): void {
+    this.#roles.start();
+  }
+
+  /**
+   * Whether this replica has been out of contact with the group for longer than a failover takes.
+   */
+  get cutOff(): boolean {
+    return this.#contact.cutOff;
+  }
+
+  /**
+   * Identifies the group's history for watchers. It changes when committed writes may have been
+   * lost.
+   */
+  get historyId(): string {
+    return historyIdOf(this.record);
+  }
+
+  /** With automatic failover, steps down permanently. */
+  retire(): void {
+    if (this.#state.options.failoverMs !== undefined) {
+      this.#roles.retire();
+    }
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#roles.stop();
+    this.#loader.stop();
+    this.#cache?.stop();
+    this.barriers.leaderWait.stop();
+    this.#state.lostWrites.stop();
+    this.#feed?.end();
+    this.#countMemory();
+  }
+
+  /** Stores the group record although it has not changed, which measures the disk. */
+  storeRecord(): void {
+    this.#state.update({ ...this.record });
+    this.#state.schedule();
+  }
+
+  tick(): void {
+    this.#state.clock.sync();
+    this.#countMemory();
+    this.#memoryReports.send(this.#countedBytes, true);
+    this.#cache?.review();
+    const { tombstoneLimits, options, holding } = this.#state;
+    tombstoneLimits.tick(options.clock.nowMs(), holding.commitWatermark);
+    this.roster.tick();
+    this.#roles.tick();
+    this.#contact.check();
+    this.barriers.leaderWait.tick();
+    if (this.roster.removed) {
+      this.#feed?.end();
+    } else if (this.cutOff) {
+      this.#feed?.cutOff();
+    }
+  }
+
+  /**
+   * Applies the controller's assignment, which makes this replica a primary, follower or learner.
+   */
+  assign(assignment: Assignment, cluster: ClusterIdentity): void {
+    this.#roles.assign(assignment, cluster);
+  }
+
+  report(): ReplicaReport {
+    const { options, record, holding, blank } = this.#state;
+    const synced = generationOf(holding.epoch);
+    const { copy } = record;
+    return { partition: options.group, copy, blank, synced, leads: this.#leadReport() };
+  }
+
+  #leadReport(): LeadReport | undefined {
+    const { leader, assigned, losses } = this.#state;
+    const possibleLosses = losses.raised;
+    if (leader === undefined) {
+      return undefined;
+    }
+    const { members = [], learners = [] } = assigned?.assignment ?? {};
+    const followers = leader.followerSlots.flatMap(({ index, slot }) => {
+      const known = [...members, ...learners].find((copy) => copy.slot === slot);
+      if (known === undefined) {
+        return [];
+      }
+      const { worker, copy } = known;
+      const { connected, synced, lagEntries } = leader.followerView(index);
+      return [{ worker, copy, connected, synced, lagEntries, lagging: !leader.isUpToDate(index) }];
+    });
+    const { epoch, open, leadership } = leader;
+    const { bootstrapped: founded } = leadership;
+    return { generation: generationOf(epoch), epoch, open, founded, possibleLosses, followers };
+  }
+
+  /** Starts a manual election; see KvService.promote. */
+  promote(manual: { readonly force: boolean }): Promise<void> {
+    return this.#roles.promote(manual);
+  }
+
+  /** Inserts an entry manually, below all of the group's versions. Resolves when it is stored. */
+  putManually(item: { key: string; value: string; version?: number }): Promise<void> {
+    const { memory, hello } = this.#state.options;
+    if (memory.full) {
+      return Promise.reject(memory.refuse(hello.node));
+    }
+    const current = this.replica.get(item.key);
+    const next = current?.epoch === 0 ? current.sequence + 1 : 1;
+    const { key, value, version: sequence = next } = item;
+    this.follower.core.putManually({ key, value, epoch: 0, sequence });
+    return this.#state.stored();
+  }
+
+  /** Handles a message from a leader or candidate, on a link that the sender opened. */
+  message(link: Link, address: string, message: DialerMessage): void {
+    if (!isPlausible(message)) return;
+    // If the replica numbers differ, the sender or this node has an outdated assignment.
+    if ("copy" in message) {
+      const handle = () => this.message(link, address, message);
+      const isOutdated = message.copy !== this.#state.options.copy;
+      if (isOutdated || this.#loader.defers(link, message.type, handle)) {
+        return;
+      }
+    }
+    if (message.type === "lead" || message.type === "requestVote") {
+      this.#roles.considerGivingWay(message.identity);
+    }
+    this.#roles.checkForRollback(message);
+    if (message.type === "barrier") {
+      this.barriers.answered(link, message);
+    } else if (message.type === "pause") {
+      this.#memoryReports.onPause(link, message);
+    } else if (message.type === "usage") {
+      if (link === this.follower.leadership?.link) this.#cache?.received(address, message);
+    } else {
+      this.#acceptor.message(link, address, message);
+    }
+  }
+
+  /** Handles a member's state that arrived outside of any campaign. */
+  overheard(message: StateMessage): void {
+    if (message.identity?.groupId === this.record.identity?.groupId) {
+      this.roster.hear(message.voteState.quorum.membership);
+    }
+    this.#roles.checkForRollback(message);
+  }
+
+  /** Returns true if that was the leader's link. For `lastHeardMs`, see Roles.leaderLost. */
+  linkClosed(link: Link, lastHeardMs: number): boolean {
+    this.#loader.linkClosed(link);
+    if (this.follower.leadership?.link !== link) return false;
+    this.follower.unfollow();
+    this.barriers.leaderWait.linkClosed(lastHeardMs);
+    this.#roles.leaderLost(lastHeardMs);
+    return true;
+  }
+
+  awaits(link: Link): boolean {
+    return this.#roles.awaits(link);
+  }
+
+  peerWorks(link: Link): void {
+    this.#roles.peerWorks(link);
+  }
+
+  peerCrashed(address: string): void {
+    this.#roles.peerCrashed(address);
+  }
+
+  takeChanges(): readonly GroupChange[] {
+    if (this.#stopped) {
+      return [];
+    }
+    // Apply both only now, so that no client reads an entry that a crash could still lose.
+    this.#acceptor.applyInbox();
+    this.#roles.applyVictory();
+    return this.#state.takeChanges();
+  }
+
+  persisted(): void {
+    if (this.#stopped) {
+      return;
+    }
+    this.#state.persisted();
+    this.leader?.persisted();
+    this.follower.sendReplies(this.#state.storedCommit);
+    this.#loader.persisted();
+    this.#notifyWaiters();
+  }
+
+  turnEnded(): void {
+    this.#state.replica.flush();
+    this.#countMemory();
+    this.#memoryReports.send(this.#countedBytes, false);
+    if (!this.#stopped) this.#cache?.review();
+    this.leader?.turnEnded();
+    this.barriers.turnEnded();
+  }
+
+  #countMemory(): void {
+    const { replica, follower, options } = this.#state;
+    const bytes = this.#stopped ? 0 : replica.bytes + follower.core.stagedBytes;
+    options.memory.add(bytes - this.#countedBytes);
+    this.#countedBytes = bytes;
+  }
+
+  storageFailed(): void {
+    this.leader?.storageFailed();
+    // A follower must not apply entries that it cannot store. The leader keeps reconnecting.
+    const { leadership } = this.follower;
+    this.follower.unfollow();
+    leadership?.link.close("this node's disk has failed");
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * What a replica holds, and how that is loaded from storage. A Node loads it in its constructor,
+ * unless the process has done so in advance, in steps between which it can answer health checks.
+ */
+
+import { invariant } from "#base/invariant.ts";
+import type { StoredGroup } from "../contracts/storage.ts";
+import type { Entry } from "../entries/entry.ts";
+import { sizeOf } from "../entries/packed-entry.ts";
+import { Replica } from "../entries/replica.ts";
+
+/** A step takes about a millisecond. */
+const STEP = { entries: 256, bytes: 256 * 1024 };
+
+export interface LoadStep {
+  readonly entries: number;
+  readonly bytes: number;
+}
+
+/** Stored entries that are already in a replica. */
+export class LoadedEntries implements Iterable<Entry> {
+  #replica: Replica | undefined;
+
+  constructor(replica: Replica) {
+    this.#replica = replica;
+  }
+
+  /** Works once. A group keeps its options, which must not keep a replaced replica in memory. */
+  take(): Replica {
+    const replica = this.#replica;
+    invariant(replica !== undefined, "stored entries are read once");
+    this.#replica = undefined;
+    return replica;
+  }
+
+  [Symbol.iterator](): Iterator<Entry> {
+    return this.take().all();
+  }
+}
+
+/** Reads the entries in steps, and returns them in a form that `replicaOf` takes at no cost. */
+export function* loadInSteps(stored: Iterable<Entry>): Generator<LoadStep, LoadedEntries> {
+  const replica = new Replica();
+  replica.deferIndexes("key");
+  const rest = stored[Symbol.iterator]();
+  for (let step = loadStep(rest, replica); step.entries > 0; step = loadStep(rest, replica)) {
+    yield step;
+  }
+  for (const _ of replica.indexing()) yield { entries: 0, bytes: 0 };
+  return new LoadedEntries(replica);
+}
+
+function loadStep(rest: Iterator<Entry>, replica: Replica): LoadStep {
+  const entries: Entry[] = [];
+  let bytes = 0;
+  while (entries.length < STEP.entries && bytes < STEP.bytes) {
+    const next = rest.next();
+    if (next.done) break;
+    entries.push(next.value);
+    bytes += sizeOf(next.value);
+  }
+  replica.prefetch(entries);
+  for (const entry of entries) replica.apply(entry);
+  return { entries: entries.length, bytes };
+}
+
+function replicaOf(stored: Iterable<Entry>): Replica {
+  if (stored instanceof LoadedEntries) return stored.take();
+  const steps = loadInSteps(stored);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  return step.value.take();
+}
+
+/** A replica's entries, their origin and how complete they are. */
+export interface Holding {
+  /** The epoch of the leader that the state comes from; 0 if the replica is empty. */
+  readonly epoch: number;
+  readonly replica: Replica;
+  /** The replica has everything up to this sequence number. */
+  readonly watermark: number;
+  /** Everything up to this sequence number is known to be committed. */
+  readonly commitWatermark: number;
+  /** Set while catch-up is partly applied; see before.ts. */
+  readonly half?: boolean;
+}
+
+export function holdingOf({ record, entries }: StoredGroup): Holding {
+  const replica = replicaOf(entries);
+  const { synced: epoch, watermark, commitWatermark, half = false } = record;
+  replica.removals.keys.raise((record.rolledBack ?? record).watermark);
+  replica.raiseHorizon(record.horizon ?? 0);
+  return { epoch, replica, watermark, commitWatermark, half };
+}

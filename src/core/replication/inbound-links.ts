@@ -1,0 +1,227 @@
+/**
+ * The links that other nodes open to this one. After the handshake, each message is routed to its
+ * group, unless the link is a call or topic link and is handed over. Outgoing links are in
+ * links/peer-connection.ts.
+ */
+
+import { isSamePlace } from "#base/loopback.ts";
+import type { LongWork } from "#base/scheduling/long-work.ts";
+import type { DiskStatus } from "../contracts/disk.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import { type HelloMessage, isAnswer, type PeerMessage } from "../contracts/messages.ts";
+import { type LinkPurpose, protocolOf, purposeOf } from "../links/builds.ts";
+import { answerToProbe, isProbe } from "../links/mtu-probe.ts";
+import type { Link, LinkEvents } from "../links/network.ts";
+import type { ConnectionParts } from "../links/peer-connection.ts";
+import type { Group } from "./group.ts";
+
+/** The messages that follow the handshake. */
+type FromPeer = Exclude<PeerMessage, { type: "hello" | "refuse" | "calls" }>;
+
+/** The last-message time of a leader that sent `leave`, so that followers need not wait for it. */
+const LEFT = Number.NEGATIVE_INFINITY;
+
+const OUTDATED_KEPT = 32;
+
+interface InboundLink {
+  readonly link: Link;
+  /** The peer's `hello`; undefined until it arrives. */
+  hello: HelloMessage | undefined;
+  lastHeardMs: number;
+  /** The peer's disk, from its last ping. */
+  disk?: DiskStatus | undefined;
+  /** Set once the link has been handed over as a call or topic link. */
+  callee?: LinkEvents | undefined;
+}
+
+/** Each takes over a call or topic link, or returns undefined to turn it down. */
+export type LinkAcceptors = {
+  [Purpose in LinkPurpose]?: (link: Link, from: HelloMessage) => LinkEvents | undefined;
+};
+
+export interface InboundLinksOptions extends Required<Omit<ConnectionParts, "network" | "random">> {
+  /** A live view of this node's groups, by number. */
+  readonly groups: ReadonlyMap<number, Group>;
+  /** Called when the link to a group's leader closes, or without a reason if the leader leaves. */
+  leaderLost(leader: HelloMessage, reason: string | undefined): void;
+  /** Called when the link of a candidate that has this node's vote closes. */
+  candidateLost(address: string): void;
+  /** Called with the address of each node that opens a link. */
+  dialed(address: string): void;
+  readonly acceptors: LinkAcceptors;
+}
+
+export class InboundLinks {
+  readonly #options: InboundLinksOptions;
+  readonly #work: LongWork;
+  readonly #inbound = new Set<InboundLink>();
+  /** The instances that were last rejected as too old, so that each is logged only once. */
+  #outdated: readonly string[] = [];
+
+  constructor(options: InboundLinksOptions) {
+    this.#options = options;
+    this.#work = options.clock.longWork;
+  }
+
+  accept(link: Link): LinkEvents {
+    const lastHeardMs = this.#work.ownClock.nowMs();
+    const inbound: InboundLink = { link, hello: undefined, lastHeardMs };
+    this.#inbound.add(inbound);
+    return {
+      message: (message) =>
+        inbound.callee ? inbound.callee.message(message) : this.#message(inbound, message),
+      closed: (reason) =>
+        inbound.callee ? inbound.callee.closed(reason) : this.#closed(inbound, reason),
+    };
+  }
+
+  /** Closes links that are silent for too long, or outdated. See PeerConnection.tick. */
+  tick(unreadMs: number): void {
+    const { groups, silenceMs } = this.#options;
+    for (const inbound of this.#inbound) {
+      const { link, hello } = inbound;
+      if (this.#silentMs(inbound) - unreadMs > silenceMs) {
+        link.close(`silent for more than ${silenceMs} ms`);
+      } else if (hello !== undefined && this.#rejectsOutdated(link, hello)) {
+        link.close("the peer runs an older kvnode");
+      } else if (hello !== undefined && this.#work.isWorking(hello.instance)) {
+        for (const group of groups.values()) group.peerWorks(link);
+      }
+    }
+  }
+
+  /** See LongWork.aliveAtMs. */
+  aliveAtMs(link: Link): number {
+    const inbound = this.#inbound.values().find((each) => each.link === link);
+    return this.#work.aliveAtMs(inbound?.hello?.instance, inbound?.lastHeardMs ?? LEFT);
+  }
+
+  /** The disk of the node that advertises this address, if it is connected and reports it. */
+  diskOf(address: string): DiskStatus | undefined {
+    return [...this.#inbound].findLast(({ hello }) => hello?.address === address)?.disk;
+  }
+
+  /** The addresses that the connected nodes advertise. */
+  get dialers(): string[] {
+    return [...this.#inbound].flatMap(({ hello }) => hello?.address ?? []);
+  }
+
+  stop(): void {
+    for (const { link } of this.#inbound) {
+      link.close("this node is stopping");
+    }
+  }
+
+  #message(inbound: InboundLink, message: PeerMessage): void {
+    inbound.lastHeardMs = this.#work.ownClock.nowMs();
+    this.#options.heard?.(inbound.lastHeardMs);
+    const { link, hello } = inbound;
+    if (message.type === "hello" && hello !== undefined) {
+      link.close("received a second hello on the same link");
+    } else if (message.type === "hello") {
+      this.#onHello(inbound, message);
+    } else if (message.type === "refuse") {
+      link.close(`refused: ${message.reason}`);
+    } else if (hello !== undefined && message.type !== "calls") {
+      this.#fromPeer(inbound, hello, message);
+    }
+  }
+
+  #onHello(inbound: InboundLink, hello: HelloMessage): void {
+    const { hello: own, logger } = this.#options;
+    if (hello.cluster !== own.cluster) {
+      const reason =
+        `${own.node} belongs to cluster "${own.cluster}", not to "${hello.cluster}"; ` +
+        "check CLUSTER";
+      inbound.link.send({ type: "refuse", reason });
+      return;
+    }
+    const purpose = purposeOf(hello);
+    if (purpose !== undefined) {
+      this.#handOver(inbound, hello, purpose);
+      return;
+    }
+    if (this.#rejectsOutdated(inbound.link, hello)) {
+      return;
+    }
+    inbound.hello = hello;
+    this.#options.builds.met(hello.address, hello);
+    inbound.link.send(own);
+    inbound.link.protocol = protocolOf(hello);
+    logger.info("peer.connected", { peer: hello.node, address: hello.address });
+    this.#options.dialed(hello.address);
+    const { instance, address } = own;
+    if (hello.instance !== instance && isSamePlace(hello.address, address)) {
+      const reason =
+        `${hello.node} advertises ${address}, which is this node's address; set ADDRESS on ` +
+        `${hello.node}`;
+      logger.warn("address.misleading", { reason });
+    }
+  }
+
+  /** Such links come and go with the load and may be idle, so they are not logged or timed. */
+  #handOver(inbound: InboundLink, hello: HelloMessage, purpose: LinkPurpose): void {
+    const { link } = inbound;
+    inbound.callee = this.#options.acceptors[purpose]?.(link, hello);
+    if (inbound.callee === undefined) {
+      link.close("this node does not accept such a link now");
+      return;
+    }
+    this.#inbound.delete(inbound);
+    link.send(this.#options.hello);
+    link.protocol = protocolOf(hello);
+  }
+
+  /** Refuses the link and returns true if the peer is too old. The peer then closes it. */
+  #rejectsOutdated(link: Link, hello: HelloMessage): boolean {
+    const { builds, logger } = this.#options;
+    const reason = builds.rejectionOf(hello);
+    if (reason === undefined) {
+      return false;
+    }
+    if (!this.#outdated.includes(hello.instance)) {
+      this.#outdated = [...this.#outdated, hello.instance].slice(-OUTDATED_KEPT);
+      logger.error("peer.outdated", { peer: hello.node, address: hello.address, reason });
+    }
+    link.send({ type: "refuse", reason });
+    return true;
+  }
+
+  #fromPeer(inbound: InboundLink, hello: HelloMessage, message: FromPeer): void {
+    const { groups, logger, disk } = this.#options;
+    const { link } = inbound;
+    if (message.type === "ping") {
+      inbound.disk = message.disk;
+      link.send({ type: "pong", receivedBytes: link.receivedBytes, disk: disk.status });
+    } else if (isProbe(message)) {
+      link.send(answerToProbe(message));
+    } else if (message.type === "leave") {
+      const { group } = message;
+      if (groups.get(group)?.linkClosed(link, LEFT)) this.#options.leaderLost(hello, undefined);
+      logger.debug("leader.left", { leader: hello.node, group });
+    } else if (message.type !== "pong" && !isAnswer(message)) {
+      groups.get(message.group)?.message(link, hello.address, message);
+    }
+  }
+
+  #silentMs({ hello, lastHeardMs }: InboundLink): number {
+    const aliveAtMs = this.#work.aliveAtMs(hello?.instance, lastHeardMs);
+    if (INJECTED_BUG === "busy-unaware") return this.#work.ownClock.nowMs() - aliveAtMs;
+    return this.#work.silentMs(aliveAtMs);
+  }
+
+  #closed(inbound: InboundLink, reason: string): void {
+    this.#inbound.delete(inbound);
+    const { link, hello } = inbound;
+    const aliveAtMs = this.#work.ownClock.nowMs() - this.#silentMs(inbound);
+    let led = false;
+    for (const group of this.#options.groups.values()) {
+      led = group.linkClosed(link, aliveAtMs) || led;
+    }
+    if (led && hello !== undefined) {
+      this.#options.leaderLost(hello, reason);
+    } else if (hello && this.#options.groups.values().some((group) => group.awaits(link))) {
+      this.#options.candidateLost(hello.address);
+    }
+  }
+}

@@ -1,0 +1,54 @@
+/**
+ * Answers the followers' read barriers (follower/read-barriers.ts). An answer is sent after the
+ * entries that it names, so the follower can usually serve its reads as soon as it arrives.
+ */
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { RequestBarrierMessage } from "../../contracts/messages.ts";
+import type { SendingParts } from "./sender.ts";
+
+export class BarrierAnswers {
+  readonly #parts: SendingParts;
+  /** The requests that wait for this turn's entries to be sent. */
+  #waiting: { readonly follower: number; readonly number: number }[] = [];
+
+  constructor(parts: SendingParts) {
+    this.#parts = parts;
+  }
+
+  requested(follower: number, { number, receivedBytes }: RequestBarrierMessage): void {
+    const { leader, sender, links } = this.#parts;
+    // Without writes there are no acknowledgements, and the answers would fill the link's queue.
+    links.peers[follower]?.confirmed(receivedBytes);
+    if (sender.givenOut === leader.sequence) {
+      this.#answer(follower, number);
+    } else {
+      this.#waiting.push({ follower, number });
+    }
+  }
+
+  entriesSent(): void {
+    if (this.#waiting.length > 0) {
+      const waiting = this.#waiting;
+      this.#waiting = [];
+      for (const { follower, number } of waiting) {
+        this.#answer(follower, number);
+      }
+    }
+  }
+
+  #answer(follower: number, number: number): void {
+    const { group, leader, sender, links, host } = this.#parts;
+    if (sender.isQueueFull(follower)) {
+      // The follower is far behind, and gives up on the barrier.
+      return;
+    }
+    const { epoch } = leader;
+    // Writes commit out of order, so some above the commit watermark are already acknowledged.
+    const sequence =
+      INJECTED_BUG === "barrier-at-commit" ? leader.commitWatermark : leader.sequence;
+    // Expiry times are whole milliseconds, so rounding down changes no key's state.
+    const clockMs = Math.floor(host.clock.read());
+    sender.stopSparing(follower);
+    links.peers[follower]?.send({ type: "barrier", group, epoch, number, sequence, clockMs });
+  }
+}

@@ -1,0 +1,265 @@
+/**
+ * Completes or fails what clients wait for at a leader: the batches that the engine proposes,
+ * linearizable reads and quorum changes. One periodic sweep finds everything that has timed out, so
+ * no request has a timer of its own.
+ */
+
+import type { Cancel } from "#base/clock.ts";
+import type { KvError } from "#base/errors.ts";
+import type { LongWork } from "#base/scheduling/long-work.ts";
+import type { CommitTimes } from "../../contracts/disk.ts";
+import type { Engine } from "../../contracts/engine.ts";
+import type { ChangeObserver, Downtime, Proposer, Waiter } from "../../contracts/proposer.ts";
+import { LEVEL_PENDING } from "../../contracts/protocol.ts";
+import type { Entry, Write } from "../../entries/entry.ts";
+import { isStable } from "../../entries/quorum-entry.ts";
+import type { Replica } from "../../entries/replica.ts";
+import { assertRule } from "../assert-rule.ts";
+import { GroupMemory } from "./group-memory.ts";
+import { Handover } from "./handover.ts";
+import { type IndeterminateReason, indeterminate } from "./indeterminate.ts";
+import type { PendingWrite } from "./pending-writes.ts";
+import { QuorumChange } from "./quorum-change.ts";
+import { Reads } from "./reads.ts";
+import {
+  handingOver,
+  leaderChanged,
+  overloaded,
+  stopping,
+  storageFailed,
+  tooFewForWrites,
+  upgradeFirst,
+} from "./refusals.ts";
+import type { SendingParts } from "./sender.ts";
+
+/** The interval of the sweep while any request is waiting. */
+const SWEEP_EVERY_MS = 20;
+/** A sweep that is this late follows a stall. */
+const STALL_MS = 100;
+
+export class Clients implements Proposer {
+  readonly replica: Replica;
+  readonly epoch: number;
+  readonly partition: number | undefined;
+  readonly downtime: Downtime;
+  readonly reads: Reads;
+  readonly memory: GroupMemory;
+  readonly engine: Engine;
+  readonly quorumChange: QuorumChange;
+  readonly handover: Handover;
+  observer: ChangeObserver | undefined;
+  readonly #parts: SendingParts;
+  /** The clock of all deadlines. */
+  readonly #timeouts: LongWork["sharedClock"];
+  /** How many batches are waiting for their outcome. */
+  #writes = 0;
+  #cancelSweep: Cancel | undefined;
+
+  constructor(parts: SendingParts) {
+    this.#parts = parts;
+    const { leader, clock, leadership } = parts;
+    this.#timeouts = clock.longWork.sharedClock;
+    this.replica = leadership.replica;
+    this.epoch = leader.epoch;
+    this.partition = leader.assigned ? parts.group : undefined;
+    this.downtime = parts.leaderClock;
+    this.reads = new Reads(parts);
+    this.quorumChange = new QuorumChange(parts);
+    this.handover = new Handover(clock, {
+      busy: () => leader.pendingCount > 0,
+      isAlone: () => this.#isAlone,
+    });
+    this.memory = new GroupMemory(parts);
+    this.engine = parts.createEngine(this);
+    this.memory.start(this.engine.evictor);
+  }
+
+  get busy(): boolean {
+    return this.#writes > 0 || this.reads.busy || this.engine.busy;
+  }
+
+  get sequence(): number {
+    return this.#parts.leader.sequence;
+  }
+
+  get commitWatermark(): number {
+    return this.#parts.leader.commitWatermark;
+  }
+
+  get writeQuorum(): number {
+    return this.#parts.leader.writeQuorum;
+  }
+
+  propose(writes: readonly Write[], waiter: Waiter | undefined): number {
+    const { leader, clock, sender } = this.#parts;
+    const nowMs = clock.nowMs();
+    const entries = leader.accept(writes, this.#timeouts.at(nowMs), waiter);
+    if (waiter !== undefined) {
+      this.#writes += 1;
+      sender.trace(entries[0] as Entry, nowMs);
+      this.#scheduleSweep();
+    }
+    sender.send(entries, nowMs);
+    this.observer?.wrote(writes, waiter?.client);
+    return leader.sequence;
+  }
+
+  isCommitted(sequence: number): boolean {
+    return this.#parts.leader.isCommitted(sequence);
+  }
+
+  confirmLeadership(): Promise<void> {
+    return this.reads.confirmed(this.deadlineMs());
+  }
+
+  readCommitted(key: string): Promise<Entry | undefined> {
+    return this.reads.read(key, this.deadlineMs());
+  }
+
+  holdersOf(sequence: number): number {
+    return this.#parts.leader.holdersOf(sequence);
+  }
+
+  checkUpgraded(wereAll: boolean): void {
+    const { links, leader } = this.#parts;
+    const { builds } = links;
+    if (wereAll && !builds.metOld) {
+      return;
+    }
+    const old = links.peers.filter(({ address }, index) => {
+      const mayBeOld = wereAll ? builds.isOld(address) : !builds.isNew(address);
+      return leader.followers[index]?.removed === false && mayBeOld;
+    });
+    if (old.length > 0) {
+      throw upgradeFirst(old, builds);
+    }
+  }
+
+  get featureLevel(): number {
+    return this.#parts.links.builds.featureLevel;
+  }
+
+  get levelPending(): KvError | undefined {
+    const { links, clock } = this.#parts;
+    return links.builds.isLevelPending(clock) ? LEVEL_PENDING : undefined;
+  }
+
+  get workBytesMax(): number {
+    return this.#parts.memory.workBytesMax;
+  }
+
+  get nextCommit(): CommitTimes {
+    return this.#parts.disk.nextCommit;
+  }
+
+  monotonicMs(): number {
+    return this.#parts.clock.nowMs();
+  }
+
+  clockMs(): number {
+    return this.#parts.host.clock.read();
+  }
+
+  timeOfDayMs(): number {
+    return this.#parts.clock.timeOfDayMs();
+  }
+
+  deadlineMs(): number {
+    this.#scheduleSweep();
+    return this.#timeouts.nowMs() + this.#parts.replicationTimeoutMs;
+  }
+
+  after(delayMs: number, run: () => void): Cancel {
+    return this.#parts.clock.after(delayMs, run);
+  }
+
+  get refusal(): KvError | undefined {
+    const { host, leader, links, pendingBytes } = this.#parts;
+    const failure = host.storageFailure;
+    if (failure !== undefined) {
+      return storageFailed(failure);
+    }
+    if (this.handover.underWay) {
+      return handingOver();
+    }
+    if (leader.availableCount < leader.writeQuorum) {
+      return this.memory.pausedRefusal ?? tooFewForWrites({ leader, links });
+    }
+    if (leader.pendingBytes - leader.exemptBytes >= pendingBytes) {
+      return overloaded("Too many writes are waiting for followers", "PENDING_BYTES");
+    }
+    return undefined;
+  }
+
+  /** Completes the writes that an acknowledgement or the leader's own disk has just committed. */
+  committed(writes: readonly PendingWrite<Waiter>[]): void {
+    for (const write of writes) {
+      if (write.waiter !== undefined) {
+        this.#writes -= 1;
+        assertRule(this.#writes >= 0, "the outcome of a write is reported once");
+        write.waiter.committed(write.acks, write.required);
+      }
+      this.reads.committed(write.sequence);
+    }
+    if (writes.length > 0) {
+      this.engine.committed();
+    }
+    this.#parts.host.committed();
+    this.#parts.sender.committed();
+    if (!isStable(this.#parts.leader.quorum) || this.quorumChange.busy) {
+      this.quorumChange.advance();
+    }
+    this.handover.check();
+  }
+
+  end(why: "stops" | "deposed"): void {
+    this.#cancelSweep?.();
+    this.memory.end();
+    this.reads.expire(Number.POSITIVE_INFINITY, why === "stops" ? stopping : leaderChanged);
+    this.engine.end(handingOver);
+    this.quorumChange.end();
+    this.markIndeterminate(why);
+  }
+
+  /** Tells the clients of these writes, or of all, that the outcome is indeterminate, and why. */
+  markIndeterminate(
+    why: IndeterminateReason,
+    released = this.#parts.leader.expired(Infinity),
+  ): void {
+    const { epoch } = this;
+    this.#writes -= released.length;
+    for (const { write, waiter } of released) {
+      const timeoutMs = this.#parts.replicationTimeoutMs;
+      waiter.indeterminate(indeterminate(why, { ...write, epoch }, timeoutMs));
+    }
+  }
+
+  /** Whether everything that is pending completes with this node's next commit, however late. */
+  get #isAlone(): boolean {
+    const { leader, host } = this.#parts;
+    const { writes, membership } = leader.quorum;
+    return writes === 0 && membership?.outgoing === undefined && host.storageFailure === undefined;
+  }
+
+  #scheduleSweep(): void {
+    if (this.#cancelSweep !== undefined) return;
+    const dueMs = this.#timeouts.nowMs() + SWEEP_EVERY_MS;
+    this.#cancelSweep = this.#parts.clock.after(SWEEP_EVERY_MS, () => this.#sweep(dueMs));
+  }
+
+  #sweep(dueMs: number): void {
+    this.#cancelSweep = undefined;
+    const { leader, replicationTimeoutMs } = this.#parts;
+    const nowMs = this.#timeouts.nowMs();
+    if (!this.#isAlone) {
+      this.markIndeterminate("timed out", leader.expired(nowMs - replicationTimeoutMs));
+      this.reads.expire(nowMs);
+    }
+    // After a stall, the requests that are queued behind that commit get their turn first.
+    if (!this.#isAlone || nowMs - dueMs < STALL_MS) this.engine.expire(nowMs);
+    this.quorumChange.expire(nowMs);
+    if (this.busy || this.quorumChange.busy) {
+      this.#scheduleSweep();
+    }
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * What a leader concludes from a follower's report of its memory. This file is pure.
+ *
+ * A report trails the leader's writes. The leader therefore assumes that the follower will hold
+ * what the leader holds now. That way its own deletes count at once, and it evicts nothing twice.
+ */
+
+import type { MemoryMessage } from "../../contracts/messages.ts";
+import { dataLimitOf, marginOf, overdraftOf } from "../memory.ts";
+
+export type Report = Pick<MemoryMessage, "limitBytes" | "dataBytes" | "replicaBytes">;
+
+/**
+ * By how many margins a follower may exceed its limit. One that has restarted must be able to get
+ * back what it held, and one that the quorum needs must confirm deletes.
+ */
+const MARGINS = { growing: 1, returning: 2, needed: 3 };
+/** Resuming at a lower level than pausing prevents flapping. */
+const RESUME_MARGINS = 0.5;
+/** A follower that lacks less than this share of its replica counts as up to date. */
+const LEVEL_SHARE = 1 / 16;
+
+/** The follower's room once its replica has `leaderBytes`. It is negative above its limit. */
+export function roomAt({ limitBytes, dataBytes, replicaBytes }: Report, leaderBytes: number) {
+  return dataLimitOf(limitBytes) - (dataBytes - replicaBytes + leaderBytes);
+}
+
+export interface PauseInput {
+  /** The `Replica.bytes` of the leader's replica. */
+  readonly leaderBytes: number;
+  /** By how much the leader's own node exceeds a limit that is no higher than the follower's. */
+  readonly excessBytes: number;
+  readonly learner: boolean;
+  /** Whether the quorum needs this follower. */
+  readonly needed: boolean;
+  /** Whether the leader refuses writes that add data. */
+  readonly refuses: boolean;
+  readonly paused: boolean;
+}
+
+/** Whether sending the follower more data would take it too far above its limit. */
+export function mustPause(report: Report, input: PauseInput): boolean {
+  const { leaderBytes, excessBytes, learner, needed, refuses, paused } = input;
+  // Even far above its limit, a follower gets the deletes that make its replica smaller.
+  const lackedBytes = leaderBytes - report.replicaBytes;
+  if (lackedBytes <= (refuses && !learner ? LEVEL_SHARE * report.replicaBytes : 0)) {
+    return false;
+  }
+  const unneeded = learner || refuses ? MARGINS.returning : MARGINS.growing;
+  const margins = needed ? MARGINS.needed : unneeded - (paused ? RESUME_MARGINS : 0);
+  const marginBytes = marginOf(report.limitBytes);
+  // Pausing it within the overdraft would stop the workers that use it, and all deletes.
+  const overdrawnBytes = needed ? overdraftOf(report.limitBytes) + marginBytes : 0;
+  const allowedBytes = Math.max(overdrawnBytes, excessBytes + margins * marginBytes);
+  return -roomAt(report, leaderBytes) > allowedBytes;
+}

@@ -1,0 +1,397 @@
+/**
+ * The shell around leader.ts: one node as the leader of one group. It passes client requests to
+ * clients.ts and follower replies to the component that handles them. It also enforces the order of
+ * a turn: entries are sent to the followers before this node stores them, so that all disks work in
+ * parallel, and the leader counts as a holder of a write only once it has stored it.
+ */
+
+import type { KvError } from "#base/errors.ts";
+import type { AssignedReplica } from "../../contracts/assignment.ts";
+import type { Engine } from "../../contracts/engine.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type {
+  AcknowledgeMessage,
+  AnswerMessage,
+  CompareMessage,
+} from "../../contracts/messages.ts";
+import type { Proposer, Waiter } from "../../contracts/proposer.ts";
+import type { FollowerStatus } from "../../contracts/status.ts";
+import type { GroupChange } from "../../contracts/storage.ts";
+import type { WriteTrace } from "../../contracts/write-trace.ts";
+import type { QuorumState } from "../../entries/quorum-entry.ts";
+import type { Replica } from "../../entries/replica.ts";
+import type { Holding } from "../holding.ts";
+import { memberIsChanging } from "../membership/refusals.ts";
+import { BarrierAnswers } from "./barrier-answers.ts";
+import { Clients } from "./clients.ts";
+import { Joining } from "./joining.ts";
+import { Leader } from "./leader.ts";
+import type { GroupLeaderOptions, Leadership } from "./leadership.ts";
+import { MemberChanges } from "./member-changes.ts";
+import { PageSender } from "./page-sender.ts";
+import type { WantedQuorum } from "./quorum-change.ts";
+import { Sender } from "./sender.ts";
+
+/** Approximate size of one catch-up page, in UTF-16 code units. */
+const PAGE_BUDGET = 256 * 1024;
+
+export interface FollowerView
+  extends Omit<FollowerStatus, "node" | "address" | "learner" | "disk"> {
+  /** See Progress.share. */
+  readonly progress: number;
+  readonly full: boolean;
+}
+
+export class GroupLeader {
+  readonly leadership: Leadership;
+  readonly replica: Replica;
+  readonly epoch: number;
+  /** Runs the requests of clients. */
+  readonly engine: Engine;
+  readonly memberChanges: MemberChanges;
+  readonly #options: GroupLeaderOptions;
+  readonly #leader: Leader<Waiter>;
+  readonly #clients: Clients;
+  readonly #sender: Readonly<Sender>;
+  readonly #pages: PageSender;
+  readonly #joining: Joining;
+  readonly #barriers: BarrierAnswers;
+  #open = false;
+
+  constructor(leadership: Leadership, options: GroupLeaderOptions) {
+    this.leadership = leadership;
+    this.replica = leadership.replica;
+    this.epoch = leadership.epoch;
+    this.#options = options;
+    const leader = new Leader<Waiter>({
+      ...leadership,
+      followerCount: options.links.peers.length,
+      assigned: leadership.copies.size > 0,
+      pageBudget: Math.min(PAGE_BUDGET, 1 + (options.catchUpBytes ?? PAGE_BUDGET)),
+    });
+    const parts = { ...options, leadership, leader };
+    const sender = new Sender(parts);
+    const pages = new PageSender({ ...parts, sender });
+    this.#leader = leader;
+    this.#sender = sender;
+    this.#pages = pages;
+    this.#clients = new Clients({ ...parts, sender });
+    this.engine = this.#clients.engine;
+    const onRemoved = (index: number) => this.#clients.memory.peerDown(index);
+    this.#joining = new Joining({ ...parts, sender, pages }, onRemoved);
+    this.memberChanges = new MemberChanges({ ...parts, sender }, this.#joining);
+    this.#barriers = new BarrierAnswers({ ...parts, sender });
+  }
+
+  /**
+   * Whether a write quorum has received the leader's entire initial state. From then on, the writes
+   * of earlier leaders depend only on this epoch's members.
+   */
+  get open(): boolean {
+    const { availableCount, writeQuorum } = this.#leader;
+    this.#open ||= availableCount >= writeQuorum || INJECTED_BUG === "open-too-early";
+    return this.#open;
+  }
+
+  /** Whether a write quorum of followers is connected, up to date or not. */
+  get reachesQuorum(): boolean {
+    const { followers, writeQuorum } = this.#leader;
+    return (
+      followers.filter(({ connected, learner }) => connected && !learner).length >= writeQuorum
+    );
+  }
+
+  get followerSlots(): readonly { readonly index: number; readonly slot: number }[] {
+    const { links } = this.#options;
+    return this.#leader.followers.flatMap(({ removed }, index) =>
+      removed ? [] : [{ index, slot: links.slotOf(index) }],
+    );
+  }
+
+  followerView(follower: number): FollowerView {
+    const progress = this.#leader.followers[follower];
+    const watermark = progress?.watermark ?? 0;
+    return {
+      connected: progress?.connected ?? false,
+      synced: progress?.synced ?? false,
+      watermark,
+      lagEntries: this.sequence - watermark,
+      progress: progress?.share ?? 0,
+      lagMs: this.#sender.lagMs(watermark),
+      queueBytes: this.#sender.queueBytes(follower),
+      full: this.#clients.memory.isFull(follower),
+    };
+  }
+
+  /** Whether this follower has everything except the entries in flight. */
+  isUpToDate(follower: number): boolean {
+    const progress = this.#leader.followers[follower];
+    return progress?.synced === true && progress.streaming;
+  }
+
+  get proposer(): Proposer {
+    return this.#clients;
+  }
+
+  get sequence(): number {
+    return this.#leader.sequence;
+  }
+
+  get commitWatermark(): number {
+    return this.#leader.commitWatermark;
+  }
+
+  get quorum(): QuorumState {
+    return this.#leader.quorum;
+  }
+
+  get pendingCount(): number {
+    return this.#leader.pendingCount;
+  }
+
+  get pendingBytes(): number {
+    return this.#leader.pendingBytes;
+  }
+
+  get exemptBytes(): number {
+    return this.#leader.exemptBytes;
+  }
+
+  /** The state that this node keeps when it steps down, or reports to a candidate. */
+  get holding(): Holding {
+    const { epoch, replica, commitWatermark } = this;
+    return { epoch, replica, watermark: this.#sender.givenOut, commitWatermark };
+  }
+
+  // Client requests.
+
+  /**
+   * Changes the write quorum (see quorum-entry.ts) and resolves when it applies to writes. Rejects
+   * with `not_enough_replicas` or `overloaded` if a lower quorum cannot be committed and `force` is
+   * not set. A temporary change records the last permanent quorum for `revertQuorum`.
+   */
+  changeQuorum(target: number, how: { force: boolean; temporary: boolean }): Promise<void> {
+    const { force, temporary } = how;
+    const { changing } = this.memberChanges;
+    if (changing !== undefined && !force) {
+      throw memberIsChanging(changing);
+    }
+    const defaultQuorum = this.#leader.hasDefaultQuorum(this.leadership.identity.defaultQuorum);
+    const revert = this.quorum.revert ?? { target: this.quorum.target, defaultQuorum };
+    return this.#askQuorum({ target, force, ...(temporary && { revert }) });
+  }
+
+  /** Ends a temporary quorum, if there is one. It resolves and rejects like `changeQuorum`. */
+  async revertQuorum(): Promise<void> {
+    const { revert } = this.quorum;
+    if (revert === undefined) return;
+    // The entry may come from another leader, whose number is not checked on arrival.
+    const voters = this.#leader.followers.filter(({ learner }) => !learner).length;
+    await this.#askQuorum({ ...revert, target: Math.min(revert.target, voters), force: false });
+  }
+
+  #askQuorum(wanted: WantedQuorum): Promise<void> {
+    const changed = this.#clients.quorumChange.ask(wanted, this.#clients.deadlineMs());
+    this.memberChanges.relink();
+    return changed;
+  }
+
+  /** Resolves when enough followers have confirmed that this node still leads. */
+  confirmLeadership(): Promise<void> {
+    return this.#clients.confirmLeadership();
+  }
+
+  /** Returns the trace of the last traced write, and traces the next one. */
+  traceWrite(nodeId: string): WriteTrace | undefined {
+    const { tracer } = this.#sender;
+    tracer.armed = true;
+    const followers = this.#options.links.peers.map(({ peer, address, roundTripMs }, index) => {
+      const { learner, removed } = this.#leader.followers[index] ?? {};
+      return { node: peer?.node ?? address, roundTripMs, counts: !learner && !removed };
+    });
+    return tracer.look(nodeId, followers);
+  }
+
+  /** The reason why writes are rejected right now, if they are. */
+  get refusal(): KvError | undefined {
+    return this.#clients.refusal;
+  }
+
+  /** Whether any write or linearizable read is waiting for its outcome. */
+  get busy(): boolean {
+    return this.#clients.busy;
+  }
+
+  // Lifecycle.
+
+  /** Announces this leader to the members that are already connected. */
+  start(): void {
+    if (this.#options.leaderClock.start(this.leadership.members.length)) {
+      this.engine.storeClock();
+    }
+    this.memberChanges.relink();
+    this.#joining.start();
+    this.#options.links.peers.forEach((peer, index) => {
+      if (peer.connected) {
+        this.peerUp(index);
+      }
+    });
+    this.#sender.requestHeartbeat();
+  }
+
+  setLearners(learners: readonly AssignedReplica[]): void {
+    this.#joining.setLearners(learners);
+  }
+
+  /** Keeps tombstones, up to their limits, while an absent replica may still return. */
+  keepTombstones(keeps: boolean): void {
+    this.#sender.purge.awaitsReplica = keeps;
+  }
+
+  /** Called periodically. Sends a heartbeat unless all followers have answered a current one. */
+  tick(): void {
+    this.#joining.resend();
+    this.#clients.memory.review();
+    if (!this.#options.leaderClock.waits(this.refusal === undefined)) {
+      this.engine.tick();
+    }
+    this.#sender.purge.tick();
+    this.memberChanges.tick();
+    if (!this.#sender.quiet) {
+      this.#sender.requestHeartbeat();
+    }
+  }
+
+  /** Rejects new writes for a while, and calls back when the pending ones commit or time out. */
+  handOver(drained: () => void): void {
+    this.#clients.handover.begin(drained, this.#options.disk.status);
+  }
+
+  get handsOver(): boolean {
+    return this.#clients.handover.underWay;
+  }
+
+  /** Fails all waiting requests because this node is stopping or is no longer leader. */
+  end(why: "stops" | "deposed"): void {
+    this.#pages.stop();
+    this.#clients.end(why);
+    this.#sender.stop();
+  }
+
+  // Messages from followers.
+
+  peerUp(index: number): void {
+    this.#joining.peerUp(index);
+  }
+
+  peerDown(index: number): void {
+    this.#sender.connectionLost(index);
+    this.#joining.peerDown(index);
+    this.#options.changed();
+    this.#clients.markIndeterminate("followers lost", this.#leader.left(index));
+    this.#clients.memory.peerDown(index);
+  }
+
+  message(index: number, message: AnswerMessage): void {
+    if (message.epoch !== this.epoch) {
+      return;
+    }
+    switch (message.type) {
+      case "acknowledge":
+        this.#onAcknowledge(index, message);
+        break;
+      case "requestBarrier":
+        this.#barriers.requested(index, message);
+        break;
+      case "memory":
+        this.#clients.memory.reported(index, message);
+        break;
+      case "reportUsage":
+        this.#options.host.usageReported(this.#options.links.peers[index]?.address ?? "", message);
+        break;
+      case "state":
+        if (this.#options.leaderClock.joined(message)) {
+          this.engine.storeClock();
+        }
+        this.#joining.onState(index, message);
+        break;
+      case "incarnationRecorded":
+        this.#joining.admission.onIncarnationRecorded(index, message);
+        break;
+      case "compare":
+        this.#onCompare(index, message);
+        break;
+      case "fenced":
+        if (message.promised > this.epoch && INJECTED_BUG !== "no-fence") {
+          this.#options.fenced(message.promised);
+        }
+        break;
+      default:
+        break;
+    }
+  }
+
+  #onAcknowledge(index: number, { ack, receivedBytes }: AcknowledgeMessage): void {
+    if (ack.round > this.#sender.lastRound) {
+      return;
+    }
+    this.#options.links.peers[index]?.confirmed(receivedBytes);
+    const follower = this.#leader.followers[index];
+    const wasSynced = follower?.synced;
+    const committed = this.#leader.acknowledged(index, ack);
+    const { tracer, thrift } = this.#sender;
+    thrift.answered(index);
+    if (tracer.sequence !== 0) {
+      tracer.confirmed(index, ack, committed, this.#options.clock.nowMs());
+    }
+    this.#clients.committed(committed);
+    if (ack.synced && wasSynced === false) {
+      this.#joining.synced(index);
+      this.#options.changed();
+    }
+    if (follower?.streaming === false && this.#clients.memory.allowsPage(index)) {
+      this.#pages.advance(index);
+    }
+    this.#clients.reads.confirm();
+    this.memberChanges.progressed();
+  }
+
+  #onCompare(index: number, message: CompareMessage): void {
+    const { group, links } = this.#options;
+    const compared = this.#leader.compare(message);
+    links.peers[index]?.send({ type: "compared", group, epoch: this.epoch, ...compared });
+  }
+
+  // The end of a turn.
+
+  /** Sends this turn's messages to the followers and returns the changes to store. */
+  takeChange(): Pick<GroupChange, "entries" | "forgotten"> | undefined {
+    if (this.#sender.heartbeatWanted) {
+      this.#sender.sendHeartbeat();
+      this.#clients.reads.confirm();
+    }
+    const change = this.#sender.endTurn();
+    this.#barriers.entriesSent();
+    return change;
+  }
+
+  /** Called when the changes returned by `takeChange` are on disk. */
+  persisted(): void {
+    const { givenOut, tracer } = this.#sender;
+    const committed = this.#leader.persisted(givenOut);
+    if (tracer.sequence !== 0) {
+      tracer.stored(givenOut, committed, this.#options.clock.nowMs());
+    }
+    this.#clients.committed(committed);
+    this.memberChanges.progressed();
+  }
+
+  /** Called after the turn's messages are sent. */
+  turnEnded(): void {
+    this.#clients.memory.review();
+  }
+
+  storageFailed(): void {
+    this.#clients.markIndeterminate("storage failed");
+  }
+}

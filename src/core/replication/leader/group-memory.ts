@@ -1,0 +1,301 @@
+/**
+ * The memory of a group's nodes, as its leader sees it.
+ *
+ * The group is full when the leader is, or when fewer followers have room than the write quorum
+ * needs. A full follower that the quorum does not need stops no writes. Instead the leader pauses
+ * replication to it, as if its queue were full, until the data fits again. It keeps its replica and
+ * its vote in the meantime, like a follower that is slow.
+ */
+
+import { roundBytes } from "#base/bytes.ts";
+import { type KvError, refusal } from "#base/errors.ts";
+import type { Eviction, Evictor, MemoryPressure } from "../../contracts/memory.ts";
+import type { EvictionScope } from "../../entries/databases.ts";
+import { dataLimitOf, limitFor, type Memory, marginOf, overdraftOf } from "../memory.ts";
+import { mustPause, type Report, roomAt } from "./follower-room.ts";
+import type { SendingParts } from "./sender.ts";
+
+/** Another partition evicts instead of this one if it has this many times as many keys. */
+const LARGER_FACTOR = 1.25;
+
+/** A follower that has reported its memory on the current connection. */
+interface Reporter {
+  readonly index: number;
+  report: Report;
+  /** A pause before its first acknowledgement would leave it unable to answer heartbeats. */
+  acknowledged: boolean;
+  paused: boolean;
+}
+
+/** A follower that has no room. */
+interface FullNode {
+  readonly name: string;
+  readonly limitBytes: number;
+  readonly roomBytes: number;
+}
+
+export class GroupMemory implements MemoryPressure {
+  readonly #parts: SendingParts;
+  readonly #own: Memory;
+  #reporters: Reporter[] = [];
+  /** The full follower that the quorum needs, if there is one. */
+  #neededReporter: Reporter | undefined;
+  /** Whether a follower's memory makes the engine refuse or evict. */
+  #followerTight = false;
+  #evictor: Evictor | undefined;
+
+  constructor(parts: SendingParts) {
+    this.#parts = parts;
+    this.#own = parts.memory;
+  }
+
+  get tight(): boolean {
+    return this.#own.full || this.#followerTight;
+  }
+
+  get full(): boolean {
+    return this.#own.full || this.#neededReporter !== undefined;
+  }
+
+  get overfull(): boolean {
+    return isOverfull(this.#own) || (this.#needed !== undefined && isOverfull(this.#needed));
+  }
+
+  get eviction(): Eviction {
+    return this.#own.eviction;
+  }
+
+  /** A database is safe if any member protects it, so one wrong setting costs no key. */
+  get scope(): EvictionScope {
+    const { scope, otherDatabases } = this.#own;
+    if (otherDatabases.size === 0) return scope;
+    const { links, leader } = this.#parts;
+    const members = links.peers.filter((_, index) => leader.followers[index]?.removed === false);
+    const isAllowed = (database: number) =>
+      members.every(({ address }) => otherDatabases.get(address)?.includes(database) ?? true);
+    return { ...scope, databases: scope.databases.filter(isAllowed) };
+  }
+
+  get roomBytes(): number {
+    this.#parts.host.countMemory();
+    return this.#own.roomBytes;
+  }
+
+  fits(bytes: number, overdraftShare: number): boolean {
+    // Memory is counted once a turn, in which scripts can add far more than the overdraft.
+    this.#parts.host.countMemory();
+    const fitsAt = ({ roomBytes, limitBytes }: Omit<FullNode, "name">) =>
+      bytes < roomBytes + overdraftShare * overdraftOf(limitBytes);
+    return fitsAt(this.#own) && (this.#needed === undefined || fitsAt(this.#needed));
+  }
+
+  refuse(): KvError {
+    const follower = this.#own.full ? undefined : this.#needed;
+    return this.#own.refuse(follower?.name ?? this.#parts.hello.node, follower);
+  }
+
+  /** The error for any write if the quorum is short of followers because one is paused. */
+  get pausedRefusal(): KvError | undefined {
+    const { leader } = this.#parts;
+    const paused = this.#reporters.filter((each) => each.paused && this.#isMember(each));
+    const [first] = paused;
+    if (first === undefined || leader.availableCount + paused.length < leader.writeQuorum) {
+      return undefined;
+    }
+    const { availableCount: connected, writeQuorum: required } = leader;
+    return refusal(
+      "not_enough_replicas",
+      `The write quorum needs ${this.#nameOf(first)}, which cannot catch up within its ` +
+        `MAX_MEMORY; raise that to at least ${roundBytes(this.#neededBytes(first))}, or start ` +
+        "the followers that are down.",
+      { connected, required, missing: paused.map(({ index }) => this.#peer(index)?.address) },
+    );
+  }
+
+  evicted(keys: number): void {
+    this.#own.evictedKeys += keys;
+  }
+
+  expired(keys: number): void {
+    this.#own.expiredKeys += keys;
+  }
+
+  otherEvictors(): Iterable<Evictor> {
+    if (this.#needsOwnKeys) return [];
+    return this.#own.evictors.values().filter((evictor) => evictor !== this.#evictor);
+  }
+
+  largerEvictor(): Evictor | undefined {
+    const other = this.#own.isCache ? this.#own.nextEvictor() : undefined;
+    if (other === undefined || other === this.#evictor || this.#needsOwnKeys) return undefined;
+    const ownKeys = this.#evictor?.evictableKeys ?? 0;
+    return other.evictableKeys > LARGER_FACTOR * ownKeys ? other : undefined;
+  }
+
+  /** Offers this group's keys to the other groups of the process, until `end`. */
+  start(evictor: Evictor): void {
+    this.#evictor = evictor;
+    this.#own.evictors.add(evictor);
+  }
+
+  end(): void {
+    if (this.#evictor !== undefined) {
+      this.#own.evictors.delete(this.#evictor);
+    }
+  }
+
+  /** Whether this follower is full, or would be if it caught up. */
+  isFull(index: number): boolean {
+    const reporter = this.#find(index);
+    return reporter !== undefined && this.#roomOf(reporter) <= 0;
+  }
+
+  reported(index: number, report: Report): void {
+    const reporter = this.#find(index) ?? { index, report, acknowledged: false, paused: false };
+    reporter.report = report;
+    if (!this.#reporters.includes(reporter)) {
+      this.#reporters.push(reporter);
+    }
+    this.#own.compare(this.#nameOf(reporter), report.limitBytes);
+    this.review();
+  }
+
+  /** Called for each acknowledgement during catch-up. Returns whether the next page may follow. */
+  allowsPage(index: number): boolean {
+    const reporter = this.#find(index);
+    if (reporter === undefined) {
+      return true;
+    }
+    reporter.acknowledged = true;
+    this.review();
+    return !reporter.paused;
+  }
+
+  peerDown(index: number): void {
+    this.#reporters = this.#reporters.filter((each) => each.index !== index);
+    this.review();
+  }
+
+  /** Called after each turn, and whenever a follower's memory or state has changed. */
+  review(): void {
+    let isCalm = true;
+    for (const reporter of this.#reporters) {
+      isCalm &&= !reporter.paused && this.#roomOf(reporter) > 0;
+    }
+    this.#neededReporter = undefined;
+    this.#followerTight = false;
+    if (!isCalm) {
+      this.#reviewFull();
+    }
+  }
+
+  /** Other partitions may have other followers, so evicting there may not help this one's. */
+  get #needsOwnKeys(): boolean {
+    return this.#needed !== undefined && isOverfull(this.#needed);
+  }
+
+  get #needed(): FullNode | undefined {
+    const it = this.#neededReporter;
+    if (it === undefined) return undefined;
+    const { limitBytes } = it.report;
+    return { name: this.#nameOf(it), limitBytes, roomBytes: this.#roomOf(it) };
+  }
+
+  #reviewFull(): void {
+    const { leader } = this.#parts;
+    const full = this.#reporters
+      .filter((each) => this.#isMember(each) && this.#roomOf(each) <= 0)
+      .sort((one, other) => this.#roomOf(other) - this.#roomOf(one));
+    const others = leader.followers.filter(({ connected, learner }, index) => {
+      return connected && !learner && !full.some((each) => each.index === index);
+    });
+    const lacking = leader.writeQuorum - others.filter(({ synced }) => synced).length;
+    const needed = full.slice(0, Math.max(0, lacking));
+    // After an election nobody is synced yet, and writes should wait for the others, not fail.
+    const othersSuffice = others.length >= leader.writeQuorum;
+    const last = needed.findLast(({ index }) => !othersSuffice || leader.followers[index]?.synced);
+    this.#neededReporter = last;
+    // Workers fill unevenly, so a primary evicts for any of them to keep all replicas up to date.
+    const evictsForAll = leader.assigned && this.eviction !== "none";
+    this.#followerTight =
+      last !== undefined || (evictsForAll && full.some(({ paused }) => !paused));
+    for (const reporter of this.#reporters) {
+      this.#setPaused(reporter, this.#mustPause(reporter, needed.includes(reporter)));
+    }
+  }
+
+  #mustPause({ index, report, acknowledged, paused }: Reporter, needed: boolean): boolean {
+    const { leader, leadership } = this.#parts;
+    const progress = leader.followers[index];
+    if (progress?.connected !== true || !(acknowledged || progress.streaming)) {
+      return false;
+    }
+    // What fits in the leader's node also fits in one with the same limit.
+    const isAsLarge = report.limitBytes >= this.#own.limitBytes;
+    if (isAsLarge && !leader.assigned) {
+      return false;
+    }
+    return mustPause(report, {
+      leaderBytes: leadership.replica.bytes,
+      excessBytes: isAsLarge ? Math.max(0, -this.#own.roomBytes) : 0,
+      learner: progress.learner,
+      needed,
+      refuses: this.full,
+      paused,
+    });
+  }
+
+  #setPaused(reporter: Reporter, paused: boolean): void {
+    const { group, leader, logger } = this.#parts;
+    const { index } = reporter;
+    if (paused && (!reporter.paused || leader.followers[index]?.behind === false)) {
+      // Its next acknowledgement resumes replication, unless `allowsPage` prevents that.
+      leader.fellBehind(index);
+    }
+    if (paused === reporter.paused) {
+      return;
+    }
+    reporter.paused = paused;
+    reporter.acknowledged = true;
+    const neededBytes = paused ? this.#neededBytes(reporter) : 0;
+    this.#peer(index)?.send({ type: "pause", group, epoch: leader.epoch, neededBytes });
+    const follower = this.#nameOf(reporter);
+    if (paused) {
+      logger.warn("follower.paused", { follower, neededBytes });
+    } else {
+      logger.info("follower.resumed", { follower });
+      this.#parts.sender.requestHeartbeat();
+    }
+  }
+
+  /** The MAX_MEMORY with which this follower could catch up. */
+  #neededBytes(reporter: Reporter): number {
+    return limitFor(dataLimitOf(reporter.report.limitBytes) - this.#roomOf(reporter));
+  }
+
+  #roomOf({ report }: Reporter): number {
+    return roomAt(report, this.#parts.leadership.replica.bytes);
+  }
+
+  #isMember({ index }: Reporter): boolean {
+    const progress = this.#parts.leader.followers[index];
+    return progress?.connected === true && !progress.learner;
+  }
+
+  #find(index: number): Reporter | undefined {
+    return this.#reporters.find((each) => each.index === index);
+  }
+
+  #peer(index: number) {
+    return this.#parts.links.peers[index];
+  }
+
+  #nameOf({ index }: Reporter): string {
+    const peer = this.#peer(index);
+    return peer?.peer?.node ?? peer?.address ?? "";
+  }
+}
+
+function isOverfull({ roomBytes, limitBytes }: Omit<FullNode, "name">): boolean {
+  return -roomBytes > marginOf(limitBytes);
+}

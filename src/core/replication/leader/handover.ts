@@ -1,0 +1,72 @@
+/**
+ * A planned change of leader, to another node or to the same node in a later generation. The leader
+ * rejects new writes and waits for the pending ones to commit.
+ */
+
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import type { DiskStatus } from "../../contracts/disk.ts";
+
+/** How long a leader waits for its pending writes to commit. */
+export const HANDOVER_MS = 750;
+/** How long writes are rejected. If there is no new leader by then, they are accepted again. */
+const RESUME_AFTER_MS = 2_000;
+/** How many of the leader's commits a handover may have to wait for, and the limit in total. */
+const COMMITS = 4;
+const ALLOWANCE_MS_MAX = 4_000;
+
+/** How much longer a handover may take because every commit blocks the leader's event loop. */
+export function slowDiskAllowanceMs(disk: DiskStatus | undefined): number {
+  return disk?.slow === true ? Math.min(ALLOWANCE_MS_MAX, COMMITS * disk.commitMs) : 0;
+}
+
+interface Writes {
+  /** Whether any accepted write is still uncommitted. */
+  busy(): boolean;
+  /** Whether they need only this node's disk. They are then awaited without a time limit. */
+  isAlone(): boolean;
+}
+
+export class Handover {
+  readonly #clock: ProcessClock;
+  readonly #writes: Writes;
+  readonly #waiting: (() => void)[] = [];
+  #resumesAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: ProcessClock, writes: Writes) {
+    this.#clock = clock;
+    this.#writes = writes;
+  }
+
+  /** Whether the leader must reject writes right now. */
+  get underWay(): boolean {
+    const never = this.#resumesAtMs === Number.NEGATIVE_INFINITY;
+    return !never && this.#clock.longWork.ownClock.nowMs() < this.#resumesAtMs;
+  }
+
+  /** Calls back when all accepted writes are committed, or when the time is up. */
+  begin(drained: () => void, disk?: DiskStatus): void {
+    const allowanceMs = slowDiskAllowanceMs(disk);
+    this.#resumesAtMs = this.#clock.longWork.ownClock.nowMs() + RESUME_AFTER_MS + allowanceMs;
+    this.#waiting.push(drained);
+    if (this.#writes.busy()) {
+      this.#clock.longWork.sharedClock.after(HANDOVER_MS + allowanceMs, () => {
+        if (!this.#writes.isAlone()) this.#notify();
+      });
+    } else {
+      this.#notify();
+    }
+  }
+
+  /** Must be called whenever pending writes may have been committed. */
+  check(): void {
+    if (this.#waiting.length > 0 && !this.#writes.busy()) {
+      this.#notify();
+    }
+  }
+
+  #notify(): void {
+    for (const notify of this.#waiting.splice(0)) {
+      notify();
+    }
+  }
+}

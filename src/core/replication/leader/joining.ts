@@ -1,0 +1,275 @@
+/**
+ * Connects followers to their leader. The leader announces itself (`lead`), the follower reports
+ * its state (`state`), and the leader then sends what is missing. An empty follower may have to
+ * wait until other members have recorded its new incarnation (group-admission.ts). Learners join
+ * the same way, and catch up in order to become members later.
+ */
+import type { AssignedReplica } from "../../contracts/assignment.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { StateMessage } from "../../contracts/messages.ts";
+import { hasData } from "../../contracts/replica-state.ts";
+import { METADATA_KEY } from "../../entries/group-metadata.ts";
+import type { Replica } from "../../entries/replica.ts";
+import type { Member } from "../../links/peer-link.ts";
+import { givesWay } from "../founding.ts";
+import { GroupAdmission } from "./group-admission.ts";
+import { LevelCheck } from "./level-check.ts";
+import type { PagingParts } from "./page-sender.ts";
+import { PositionReports } from "./position-reports.ts";
+import { NOTHING } from "./progress.ts";
+
+export class Joining {
+  readonly admission: GroupAdmission;
+  readonly #parts: PagingParts;
+  readonly #level: LevelCheck;
+  readonly #positions: PositionReports;
+  /** The learners by index. They come after the members, and indexes are never reused. */
+  readonly #learners = new Map<number, AssignedReplica>();
+
+  readonly #onRemoved: (index: number) => void;
+
+  constructor(parts: PagingParts, onRemoved: (index: number) => void) {
+    this.#onRemoved = onRemoved;
+    this.#parts = parts;
+    this.admission = new GroupAdmission(parts);
+    this.#level = new LevelCheck(parts);
+    this.#positions = new PositionReports(parts);
+  }
+
+  /** In a group of one, no follower joins to trigger the check. */
+  start(): void {
+    this.#level.check();
+  }
+
+  setLearners(learners: readonly AssignedReplica[]): void {
+    for (const [index, known] of this.#learners) {
+      if (!learners.some((learner) => isSameCopy(learner, known))) {
+        this.disconnect(index);
+      }
+    }
+    for (const learner of learners) {
+      if (![...this.#learners.values()].some((known) => isSameCopy(learner, known))) {
+        this.#addLearner(learner);
+      }
+    }
+  }
+
+  peerUp(index: number): void {
+    this.#present(index);
+    this.admission.peerUp(index);
+  }
+
+  synced(index: number): void {
+    this.admission.synced(index);
+    // Until the first write, only the positions show that the group has formed.
+    if (this.#parts.leader.sequence === 0) this.#positions.report();
+  }
+
+  peerDown(index: number): void {
+    this.#positions.report();
+    this.admission.peerDown(index);
+    this.#level.left(index);
+  }
+
+  /** Called periodically to resend unanswered requests. */
+  resend(): void {
+    const { leadership, links, leader } = this.#parts;
+    this.admission.resend();
+    this.#level.check();
+    this.#positions.report();
+    if (leadership.copies.size > 0) {
+      // A worker may have opened its replica only after the leader announced itself.
+      links.peers.forEach((peer, index) => {
+        if (peer.connected && leader.followers[index]?.connected === false) {
+          this.#present(index);
+        }
+      });
+    }
+  }
+
+  onState(index: number, message: StateMessage): void {
+    const { voteState, building } = message;
+    if (message.copy !== this.#copyOf(index) || !this.#accepts(index, message)) {
+      return;
+    }
+    this.#level.joined(index, message.featureLevel);
+    this.#positions.onState(message);
+    const { leader, pages, host } = this.#parts;
+    const { epoch } = leader;
+    const { blank, sequence, provenance } = voteState;
+    if (!blank && sequence === 0 && provenance) host.losses.dismiss(provenance.slot);
+    const { learner, outgoing } = leader.followers[index] ?? {};
+    const isLearner = learner === true && !outgoing;
+    if (voteState.synced === epoch && building?.epoch !== epoch) {
+      const { watermark } = voteState;
+      this.admission.synced(index);
+      pages.begin(index, { usable: true, synced: true, watermark, pagedTo: watermark });
+    } else if (
+      building?.epoch === epoch &&
+      (!voteState.blank || isLearner || this.admission.has(index, voteState))
+    ) {
+      pages.begin(index, { usable: true, synced: false, ...building });
+    } else if (voteState.blank && isLearner) {
+      pages.begin(index, NOTHING);
+    } else if (voteState.blank) {
+      this.admission.begin(index, voteState);
+    }
+  }
+
+  /** Closes the link to a follower for good. */
+  disconnect(index: number): void {
+    const { leader, sender, links } = this.#parts;
+    this.#learners.delete(index);
+    this.#level.left(index);
+    this.admission.peerDown(index);
+    sender.connectionLost(index);
+    leader.removeFollower(index);
+    links.remove(index);
+    this.#onRemoved(index);
+  }
+
+  /** Opens a link to a new learner and returns its index. It may already be connected. */
+  connect(member: Member): number {
+    const { leader, links } = this.#parts;
+    // Add the learner before its link, which closes at once if two addresses point to one node.
+    leader.addLearner();
+    return links.add(member);
+  }
+
+  /** Called when the voters are set. `added` holds the indexes that `connect` has returned. */
+  votersChanged(added: readonly number[]): void {
+    const { leader, links } = this.#parts;
+    this.admission.votersChanged();
+    for (const index of added.filter((at) => links.peers[at]?.connected)) {
+      this.peerUp(index);
+    }
+    leader.followers.forEach(({ connected, incarnation }, index) => {
+      if (connected) this.#isAtOwnAddress(index, this.#positions.slotOf(incarnation));
+    });
+  }
+
+  #addLearner(learner: AssignedReplica): void {
+    const index = this.connect(learner);
+    this.#learners.set(index, learner);
+    if (this.#parts.links.peers[index]?.connected) {
+      this.peerUp(index);
+    }
+  }
+
+  /**
+   * Once the members can differ in their roles, one must not answer for another. Rejects the
+   * follower and returns false if it claims another slot than that of its address.
+   */
+  #isAtOwnAddress(index: number, claimed: number | undefined): boolean {
+    const { leader, links } = this.#parts;
+    const isOwn = claimed === undefined || claimed === links.slotOf(index);
+    if (isOwn || leader.quorum.membership === undefined) {
+      return true;
+    }
+    links.peers[index]?.reject(
+      "it is another member of this group, or was removed from it; correct the address or its " +
+        "DNS entry, or start the node with an empty DATA_DIR",
+    );
+    return false;
+  }
+
+  /**
+   * Rejects the follower and returns false if its reported state is impossible or unusable here.
+   */
+  #accepts(index: number, { voteState, building, identity }: StateMessage): boolean {
+    const { links, leadership, leader, host } = this.#parts;
+    const peer = links.peers[index];
+    if (hasData(voteState) && identity?.groupId !== leadership.identity.groupId) {
+      // A node that has not noticed the end of an earlier first start joins at a later attempt.
+      const isLeftOver = givesWay({ identity, voteState, leader: "" }, leadership.identity);
+      if (!isLeftOver) host.losses.onForeignData(links.slotOf(index));
+      peer?.reject(
+        "it holds data of another group, which is left untouched; check which node is at " +
+          "this address, or let it join by starting it with another DATA_DIR (without one, " +
+          "just restart it)",
+      );
+      return false;
+    }
+    if (!this.#isAtOwnAddress(index, voteState.provenance?.slot)) {
+      return false;
+    }
+    if (INJECTED_BUG !== "by-address" && !this.#recognizes(index, voteState.incarnation)) {
+      return false;
+    }
+    if (peer !== undefined && links.builds.isOld(peer.address) && hasMetadata(leadership.replica)) {
+      peer.reject("its kvnode version is too old to store this group's data; upgrade it");
+      return false;
+    }
+    const claimed = voteState.synced === leader.epoch ? voteState.watermark : 0;
+    if (Math.max(claimed, building?.watermark ?? 0, building?.pagedTo ?? 0) > leader.sequence) {
+      peer?.reject("it reports more entries of this epoch than the leader has written");
+      return false;
+    }
+    return true;
+  }
+
+  /**
+   * Rejects the follower and returns false if its incarnation is already counted at another
+   * address.
+   */
+  #recognizes(index: number, incarnation: string): boolean {
+    const { leader, leadership, links } = this.#parts;
+    const { peers } = links;
+    const before = leader.indexOf(incarnation);
+    if (before === index) {
+      return true;
+    }
+    const isOwn = incarnation === leadership.incarnation;
+    if (isOwn || peers[before]?.connected) {
+      peers[index]?.reject(sameIncarnation(isOwn ? "this leader" : peers[before]?.address));
+      return false;
+    }
+    this.admission.forget(index);
+    this.admission.forget(before);
+    leader.answeredBy(index, incarnation);
+    return true;
+  }
+
+  /** Returns this follower's replica number, or 0 without a controller. */
+  #copyOf(index: number): number {
+    const { links, leadership } = this.#parts;
+    return this.#learners.get(index)?.copy ?? leadership.copies.get(links.slotOf(index)) ?? 0;
+  }
+
+  /** Sends `lead` to the follower, which replies with `state`. */
+  #present(index: number): void {
+    const { group, links, leadership, host } = this.#parts;
+    const { epoch, identity, sequence, inherited, forcedEpoch } = leadership;
+    links.peers[index]?.send({
+      type: "lead",
+      group,
+      epoch,
+      identity,
+      slot: links.slotOf(index),
+      copy: this.#copyOf(index),
+      vouched: sequence - inherited,
+      forcedEpoch,
+      leaderSlot: leadership.slot,
+      membership: this.#parts.leader.quorum.membership,
+      history: host.lineage.history,
+      positions: host.knownPositions,
+    });
+  }
+}
+
+/** Two processes have the same incarnation: a data directory was copied, or has just been moved. */
+function sameIncarnation(other = "another node"): string {
+  return (
+    `it has the same data directory as ${other} and counts only once; if one is a copy of ` +
+    "the other, stop the copy and start it with an empty DATA_DIR"
+  );
+}
+
+/** Whether the group holds data that builds without batch support cannot store. */
+function hasMetadata(replica: Replica): boolean {
+  return replica.get(METADATA_KEY)?.value !== undefined;
+}
+
+function isSameCopy(one: AssignedReplica, other: AssignedReplica): boolean {
+  return one.slot === other.slot && one.copy === other.copy && one.address === other.address;
+}

@@ -1,0 +1,548 @@
+/**
+ * The leader's state machine. It assigns versions, counts acknowledgements, and tracks what each
+ * follower is missing (progress.ts).
+ *
+ * It does no I/O and reads no clock. Its shell, group-leader.ts, passes in the events of a turn and
+ * acts on the results: which writes are committed and which catch-up page to send next.
+ *
+ * Only synced followers count toward a quorum. A *learner* never does; it is catching up in order
+ * to become a member later.
+ *
+ * Acknowledgements count per *incarnation*, not per address, because an address may point to
+ * another node for a while. Each follower is identified by the incarnation that last replied at its
+ * address, and no incarnation counts as two followers.
+ *
+ * The epoch, the sequence number and the commit watermark never decrease. Neither does a follower's
+ * watermark within one incarnation.
+ */
+
+import { invariant } from "#base/invariant.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type {
+  Acknowledgement,
+  CatchUpPage,
+  Compared,
+  Comparison,
+} from "../../contracts/replica-state.ts";
+import { type Entry, toEntry, type Write } from "../../entries/entry.ts";
+import {
+  isStable,
+  jointQuorum,
+  QUORUM_KEY,
+  type QuorumState,
+  type QuorumTerms,
+  quorumToValue,
+  stableQuorum,
+} from "../../entries/quorum-entry.ts";
+import type { Replica } from "../../entries/replica.ts";
+import { assertRule } from "../assert-rule.ts";
+import {
+  FOLLOWERS_MAX,
+  type OutgoingVoters,
+  type PendingWrite,
+  PendingWrites,
+  type ReleasedWrite,
+} from "./pending-writes.ts";
+import { type Held, Progress } from "./progress.ts";
+
+export interface InitialState {
+  readonly epoch: number;
+  readonly replica: Replica;
+  /** The last sequence number that the group has used; 0 in a new group. */
+  readonly sequence: number;
+  /** How many of the last sequence numbers were inherited uncommitted, with or without an entry. */
+  readonly inherited: number;
+  readonly quorum: QuorumState;
+}
+
+export interface LeaderOptions extends InitialState {
+  /** The number of members besides the leader. Learners get the indexes after them. */
+  readonly followerCount: number;
+  /**
+   * Set if a later epoch may have different members. A linearizable read must then be confirmed by
+   * C nodes of this epoch, because the votes that a later leader needs always include one of them.
+   */
+  readonly assigned?: boolean;
+  /** Approximate size of one catch-up page, in UTF-16 code units. */
+  readonly pageBudget: number;
+}
+
+/** `Waiter` is the value that the shell gets back when a write completes. */
+export class Leader<Waiter> {
+  readonly epoch: number;
+  /** See LeaderOptions. */
+  readonly assigned: boolean;
+  readonly #followers: Progress[];
+  readonly #replica: Replica;
+  readonly #pending: PendingWrites<Waiter>;
+  readonly #pageBudget: number;
+  #sequence: number;
+  #quorum: QuorumState;
+  /** The sequence number of the last entry that changed the quorum; 0 if there is none. */
+  #quorumSequence: number;
+  /** The quorum assumed by a candidate that has not seen a change started by this leader. */
+  #assumed: number;
+  /** Describes the followers and their roles at the last `setVoters`. */
+  #voters = "";
+  #outgoing: OutgoingVoters | undefined;
+
+  constructor(options: LeaderOptions) {
+    const { sequence, inherited, replica } = options;
+    assertRule(replica.newest <= sequence, "a new leader reuses no sequence number");
+    assertRule(inherited >= 0 && inherited <= sequence, "only numbers in use are committed");
+    this.epoch = options.epoch;
+    this.#replica = replica;
+    this.#sequence = sequence;
+    this.#pageBudget = options.pageBudget;
+    this.#quorum = options.quorum;
+    this.#quorumSequence = replica.get(QUORUM_KEY)?.sequence ?? 0;
+    this.#assumed = options.quorum.writes;
+    this.assigned = options.assigned ?? false;
+    const { followerCount: length } = options;
+    this.#followers = Array.from({ length }, (_, lane) => new Progress({ learner: false, lane }));
+    this.#pending = this.#inherit(sequence - inherited, sequence);
+  }
+
+  /** The other members in order, followed by the learners. Indexes never change. */
+  get followers(): readonly Readonly<Progress>[] {
+    return this.#followers;
+  }
+
+  /** The sequence number of the newest write. */
+  get sequence(): number {
+    return this.#sequence;
+  }
+
+  get commitWatermark(): number {
+    return this.#pending.commitWatermark;
+  }
+
+  /** How many accepted writes are uncommitted. */
+  get pendingCount(): number {
+    return this.#pending.count;
+  }
+
+  /** Approximate size of the uncommitted writes in bytes. */
+  get pendingBytes(): number {
+    return this.#pending.bytes;
+  }
+
+  /** The part of `pendingBytes` that does not count toward the limit; see LargestItem. */
+  get exemptBytes(): number {
+    return this.#pending.largest.bytes;
+  }
+
+  /** How many followers must acknowledge a write that is accepted now. */
+  get writeQuorum(): number {
+    return this.#quorum.writes;
+  }
+
+  get quorum(): QuorumState {
+    return this.#quorum;
+  }
+
+  /** How many followers could acknowledge a write that is accepted now. */
+  get availableCount(): number {
+    let count = 0;
+    for (const follower of this.#followers) {
+      if (isPresent(follower) && !follower.behind) {
+        count += 1;
+      }
+    }
+    return count;
+  }
+
+  /** Like `availableCount`, but includes followers that are paused because their queue is full. */
+  get presentCount(): number {
+    return this.#followers.filter(isPresent).length;
+  }
+
+  /** Every follower has everything up to this sequence number, and nothing older is in flight. */
+  get stableWatermark(): number {
+    const isBroken = INJECTED_BUG === "tombstone-at-quorum";
+    return isBroken ? this.commitWatermark : this.#lowest("watermark");
+  }
+
+  /** Like `stableWatermark`, but every follower would also know it after a crash. */
+  get storedWatermark(): number {
+    return this.#lowest("storedCommit");
+  }
+
+  /** Adds a learner at the next index. */
+  addLearner(): void {
+    const isFree = (lane: number) =>
+      this.#followers.every((each) => each.removed || each.lane !== lane);
+    const lane = Array.from({ length: FOLLOWERS_MAX }, (_, at) => at).find(isFree) ?? -1;
+    this.#followers.push(new Progress({ learner: true, lane }));
+  }
+
+  /** Makes the followers with these indexes the voters, and all others learners. */
+  setVoters(voters: readonly number[], outgoing: OutgoingVoters | undefined): void {
+    const { revision } = this.#quorum.membership ?? {};
+    const description = JSON.stringify([voters, this.#followers.length, revision, outgoing]);
+    if (description === this.#voters) {
+      return;
+    }
+    this.#voters = description;
+    this.#outgoing = outgoing;
+    this.#followers.forEach((follower, index) => {
+      const isOutgoing = outgoing?.followers.includes(index) ?? false;
+      follower.setRole({ learner: !voters.includes(index), outgoing: isOutgoing });
+    });
+    const lanesOf = (indexes: readonly number[]) => indexes.map((at) => this.#progress(at).lane);
+    const previous = outgoing && { ...outgoing, followers: lanesOf(outgoing.followers) };
+    const counted = INJECTED_BUG === "joining-counts" ? [...this.#followers.keys()] : voters;
+    this.#pending.setVoters(lanesOf(counted), this.#quorum.writes, previous);
+  }
+
+  /** Accepts a step of a membership change. The caller must call `setVoters` in the same turn. */
+  changeMembers(quorum: QuorumState, nowMs: number): Entry {
+    this.#assumed = quorum.writes;
+    return this.#acceptEntry(quorum, nowMs);
+  }
+
+  /** Whether the quorum follows the number of voters, given whether the group's first one did. */
+  hasDefaultQuorum(firstIsDefault = false): boolean {
+    const { membership, defaultQuorum = false } = this.#quorum;
+    return membership?.defaultQuorum ?? (this.#quorumSequence > 0 ? defaultQuorum : firstIsDefault);
+  }
+
+  /** Whether everything up to the last quorum entry is committed. */
+  get quorumCommitted(): boolean {
+    return this.commitWatermark >= this.#quorumSequence;
+  }
+
+  /** Whether a write quorum of the voters has everything up to the last quorum entry. */
+  get quorumHeld(): boolean {
+    const holders = this.#followers.filter(
+      ({ learner, synced, watermark }) => !learner && synced && watermark >= this.#quorumSequence,
+    );
+    return holders.length >= this.#quorum.writes;
+  }
+
+  /** Removes a follower. Its index is not reused. */
+  removeFollower(index: number): void {
+    this.#forget(index).remove();
+  }
+
+  /** Returns how many counting followers have everything up to this sequence number. */
+  holdersOf(sequence: number): number {
+    return this.#followers.filter((each) => isPresent(each) && each.watermark >= sequence).length;
+  }
+
+  isCommitted(sequence: number): boolean {
+    return this.#pending.isCommitted(sequence);
+  }
+
+  /**
+   * Accepts a batch: writes to different keys that get the next version, and are sent and stored
+   * together, so that a replica has either all of them or none. The caller has already checked that
+   * enough followers are available and that the keys and values are valid.
+   */
+  accept(writes: readonly Write[], nowMs: number, waiter?: Waiter): readonly Entry[] {
+    invariant(writes.length > 0, "a batch has at least one entry");
+    this.#sequence += 1;
+    const sequence = this.#sequence;
+    const entries: Entry[] = [];
+    let bytes = 0;
+    for (const write of writes) {
+      const entry = toEntry(write, this.epoch, sequence);
+      invariant(
+        this.#replica.apply(entry, true),
+        "a leader's new entry is newer than all it holds",
+      );
+      entries.push(entry);
+      bytes += write.key.length + (write.value?.length ?? 0);
+    }
+    const required = this.#quorum.writes;
+    this.#pending.add({ sequence, required, acceptedAtMs: nowMs, bytes, waiter });
+    return entries;
+  }
+
+  /**
+   * Accepts the entry that starts a quorum change (see quorum-entry.ts). With `force`, accepts the
+   * final entry right away, even though an election may then miss writes.
+   */
+  changeQuorum(change: { target: number; force: boolean; nowMs: number } & QuorumTerms): Entry {
+    const { target, force, nowMs, ...terms } = change;
+    const members = this.#followers.filter(({ learner }) => !learner).length;
+    invariant(
+      target >= 0 && target <= members,
+      "the quorum does not exceed the number of followers",
+    );
+    if (force || INJECTED_BUG === "quorum-early") {
+      return this.#completeChangeTo(target, terms, nowMs);
+    }
+    return this.#acceptQuorum({ ...this.quorumTowards(target), ...terms }, nowMs);
+  }
+
+  /** Returns the joint quorum that would apply during a change to this target. */
+  quorumTowards(target: number): QuorumState {
+    return jointQuorum(this.#quorum, target, this.#assumed);
+  }
+
+  /** Accepts and returns the final entry of a quorum change, if it is safe to do so now. */
+  completeQuorumChange(nowMs: number): Entry | undefined {
+    const isDue = !isStable(this.#quorum) && this.quorumCommitted && this.quorumHeld;
+    if (!isDue) return undefined;
+    const { target, revert } = this.#quorum;
+    const defaultQuorum = this.hasDefaultQuorum() || undefined;
+    return this.#completeChangeTo(target, { revert, defaultQuorum }, nowMs);
+  }
+
+  /**
+   * Records that the leader has stored everything up to `sequence`. Returns the writes that this
+   * commits.
+   */
+  persisted(sequence: number): PendingWrite<Waiter>[] {
+    return this.#pending.persisted(sequence);
+  }
+
+  /** Handles a follower's acknowledgement. Returns the writes that this commits. */
+  acknowledged(follower: number, ack: Acknowledgement): PendingWrite<Waiter>[] {
+    const progress = this.#progress(follower);
+    const claimed = Math.max(ack.watermark, ack.pagedTo);
+    if (!progress.connected || claimed > this.#sequence) {
+      return [];
+    }
+    const counted = progress.acknowledge(ack);
+    if (counted === undefined) return [];
+    assertRule(progress.synced, "only a synced follower's acknowledgement counts");
+    assertRule(!progress.learner || progress.outgoing, "a learner's acknowledgement never counts");
+    return this.#pending.acknowledged(progress.lane, counted, ack.watermark, ack.above);
+  }
+
+  /** Returns the index at which this incarnation last replied, or -1. */
+  indexOf(incarnation: string): number {
+    return this.#followers.findIndex((follower) => follower.incarnation === incarnation);
+  }
+
+  /**
+   * Binds this incarnation to this follower index. Acknowledgements from another incarnation at
+   * this index no longer count, and neither do this incarnation's at another index. It acknowledges
+   * its entries again and is counted once.
+   */
+  answeredBy(follower: number, incarnation: string): void {
+    const before = this.indexOf(incarnation);
+    if (before === follower) {
+      return;
+    }
+    if (before >= 0) {
+      this.#forget(before);
+    }
+    this.#forget(follower).incarnation = incarnation;
+  }
+
+  /** Starts catch-up for a follower that has connected and reported its state. */
+  joined(follower: number, held: Held): void {
+    const progress = this.#progress(follower);
+    progress.join(held, this.#sequence);
+    assertRule(progress.watermark <= this.#sequence, "no follower is ahead of its leader");
+    if (!progress.synced && progress.lane >= 0) {
+      this.#pending.forget(progress.lane);
+    }
+  }
+
+  /** Handles a lost connection. Returns the writes that can no longer reach their quorum. */
+  left(follower: number): ReleasedWrite<Waiter>[] {
+    const progress = this.#progress(follower);
+    progress.leave();
+    if (progress.learner) {
+      return [];
+    }
+    let reachable = 0;
+    for (const other of this.#followers) {
+      if (other.connected && !other.learner) {
+        reachable |= 2 << other.lane;
+      }
+    }
+    return this.#pending.unreachable(reachable);
+  }
+
+  /** Pauses replication to this follower because too much data is in flight to it. */
+  fellBehind(follower: number): void {
+    this.#progress(follower).fallBehind();
+  }
+
+  /** Resumes replication once the follower's queue has drained. Catch-up fills the gap. */
+  resume(follower: number): void {
+    this.#progress(follower).catchUp(this.#sequence);
+  }
+
+  /**
+   * Returns the next page to send to this follower, if any. Each page is returned once.
+   * It may grow to `budgetMax` if it must gain on new entries.
+   */
+  nextPage(follower: number, budgetMax = 0, hasRoom = false): CatchUpPage | undefined {
+    const progress = this.#progress(follower);
+    const range = progress.nextRange(this.#sequence, hasRoom);
+    if (range === undefined) {
+      return undefined;
+    }
+    const { from, until, reset } = range;
+    const owed = progress.behind ? progress.quota.take(this.#replica) : 0;
+    const quota = { entries: owed, budget: budgetMax };
+    const page = this.#replica.above(from, until, this.#pageBudget, quota);
+    const entries = INJECTED_BUG === "batch-split" ? page.slice(0, 4) : page;
+    const newest = entries[entries.length - 1]?.sequence ?? until;
+    const last = this.#replica.firstAbove(newest, until) === undefined;
+    const upTo = last ? until : newest;
+    assertRule(from <= upTo && upTo <= this.#sequence, "a page covers only numbers in use");
+    progress.pageSent(upTo);
+    const { horizon } = this.#replica;
+    const { commitWatermark } = this;
+    return { entries, from, upTo, reset, last, needs: this.#sequence, horizon, commitWatermark };
+  }
+
+  /**
+   * Returns the leader's entries for a follower's divergent keys, or for as many as fit in a page.
+   */
+  compare({ from, keys }: Comparison): Compared {
+    const entries: Entry[] = [];
+    const absent: string[] = [];
+    let left = this.#pageBudget;
+    for (const key of keys) {
+      if (left <= 0) {
+        break;
+      }
+      const entry = this.#replica.get(key);
+      if (entry === undefined) {
+        absent.push(key);
+      } else {
+        entries.push(entry);
+        left -= key.length + (entry.value?.length ?? 0);
+      }
+    }
+    const upTo = from + entries.length + absent.length;
+    return { from, upTo, entries, absent, horizon: this.#replica.horizon };
+  }
+
+  /** Removes and returns the waiters of the writes accepted at or before this time. */
+  expired(acceptedAtMs: number): ReleasedWrite<Waiter>[] {
+    return this.#pending.expired(acceptedAtMs);
+  }
+
+  /**
+   * Returns how many nodes, including this one, have answered this heartbeat round or a later one.
+   * Only synced voters count, because they remember their votes. In a joint configuration, the
+   * result is 0 until a write quorum of the previous voters has answered.
+   */
+  confirmations(round: number): number {
+    const outgoing = INJECTED_BUG === "read-by-one-half" ? undefined : this.#outgoing;
+    const hasAnswered = (index: number) => {
+      const follower = this.#progress(index);
+      return follower.connected && follower.synced && follower.round >= round;
+    };
+    if (outgoing && outgoing.followers.filter(hasAnswered).length < outgoing.required) {
+      return 0;
+    }
+    return 1 + this.#followers.filter((each) => isPresent(each) && each.round >= round).length;
+  }
+
+  /**
+   * How many nodes, including this one, must answer to prove that no other leader has been elected,
+   * or that none can have committed a write: min(C, R), or C if the members can change.
+   */
+  get confirmationsNeeded(): number {
+    const { writes, elections } = this.#quorum;
+    const canChange = this.assigned || this.#quorum.membership !== undefined;
+    if (canChange && INJECTED_BUG !== "read-by-min") {
+      return writes + 1;
+    }
+    const members = this.#followers.filter(({ learner }) => !learner).length;
+    return Math.min(writes + 1, members + 1 - elections);
+  }
+
+  #lowest(held: "watermark" | "storedCommit"): number {
+    let lowest = this.commitWatermark;
+    for (const follower of this.#followers) {
+      // Connected followers are distinct nodes, so if all are connected, no node is overlooked.
+      if (!follower.removed) {
+        lowest = Math.min(lowest, follower.connected && follower.synced ? follower[held] : 0);
+      }
+    }
+    return lowest;
+  }
+
+  #completeChangeTo(target: number, terms: QuorumTerms, nowMs: number): Entry {
+    this.#assumed = target;
+    return this.#acceptQuorum({ ...stableQuorum(target), ...terms }, nowMs);
+  }
+
+  #acceptQuorum(quorum: QuorumState, nowMs: number): Entry {
+    const { membership } = this.#quorum;
+    // Only a forced change can meet a joint configuration. It ends it, as the old voters may be
+    // gone.
+    const ended = membership?.outgoing && {
+      outgoing: undefined,
+      revision: membership.revision + 1,
+    };
+    const { defaultQuorum = false } = quorum;
+    const members = membership && { membership: { ...membership, ...ended, defaultQuorum } };
+    const entry = this.#acceptEntry({ ...quorum, ...members }, nowMs);
+    // A quorum that is enough for a new write is also enough for the earlier pending ones.
+    this.#pending.lower(quorum.writes);
+    return entry;
+  }
+
+  #acceptEntry(quorum: QuorumState, nowMs: number): Entry {
+    assertRule(quorum.elections <= quorum.writes, "elections assume no more than writes need");
+    assertRule(quorum.writes >= this.#assumed, "writes need what any candidate may assume");
+    this.#quorum = quorum;
+    const value = quorumToValue(quorum);
+    const entry = this.accept([{ key: QUORUM_KEY, value }], nowMs)[0] as Entry;
+    this.#quorumSequence = entry.sequence;
+    return entry;
+  }
+
+  /**
+   * Inherited entries are committed like any other write, except that no client waits for them.
+   *
+   * The numbers before the first one are not tracked individually, because there may be trillions:
+   * a partition that restarts empty skips ahead (see `firstSequence`), and a follower that has just
+   * synced over protocol 3 does not know yet that those numbers are committed. A follower's
+   * acknowledgements count only once it is synced, and it then holds all of them.
+   */
+  #inherit(committed: number, newest: number): PendingWrites<Waiter> {
+    const first = this.#replica.firstAbove(committed, newest) ?? Math.max(committed + 1, newest);
+    const pending = new PendingWrites<Waiter>(first - 1, committed);
+    if (this.#quorum.membership?.outgoing !== undefined) {
+      // Nothing may commit until `setVoters` names both halves, even if the new one needs nobody.
+      pending.setVoters([], this.#quorum.writes, { followers: [], required: 1 });
+    }
+    for (let sequence = first; sequence <= newest; sequence++) {
+      const acceptedAtMs = Number.NEGATIVE_INFINITY;
+      const required = this.#quorum.writes;
+      pending.add({ sequence, required, acceptedAtMs, bytes: 0, waiter: undefined });
+    }
+    pending.persisted(newest);
+    return pending;
+  }
+
+  /** Resets everything known about this follower. */
+  #forget(follower: number): Progress {
+    const { learner, outgoing, lane, removed } = this.#progress(follower);
+    const unknown = new Progress({ learner, lane });
+    unknown.outgoing = outgoing;
+    if (removed) {
+      // Its lane may belong to another follower by now.
+      return unknown;
+    }
+    this.#followers[follower] = unknown;
+    if (lane >= 0) {
+      this.#pending.forget(lane);
+    }
+    return unknown;
+  }
+
+  #progress(follower: number): Progress {
+    const progress = this.#followers[follower];
+    invariant(progress !== undefined, "the index belongs to a follower of this group");
+    return progress;
+  }
+}
+
+/** Whether the follower can acknowledge a write, now or once its queue has drained. */
+function isPresent(follower: Progress): boolean {
+  return !follower.learner && follower.connected && follower.synced;
+}

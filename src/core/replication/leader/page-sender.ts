@@ -1,0 +1,118 @@
+/**
+ * Sends catch-up pages, with at most two in flight to each follower. Pages to learners share the
+ * node's rate limit.
+ */
+import type { CatchUpPage } from "../../contracts/replica-state.ts";
+import { withExtents } from "../../entries/extents.ts";
+import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
+import { MESSAGE_UNITS_MAX } from "./message-batches.ts";
+import type { Held } from "./progress.ts";
+import type { SendingParts } from "./sender.ts";
+
+/** The dependencies of the components that bring followers up to date. */
+export interface PagingParts extends SendingParts {
+  readonly pages: PageSender;
+}
+
+export class PageSender {
+  readonly #parts: SendingParts;
+  /** The learners whose next page is delayed by the rate limit. */
+  readonly #waiting = new Set<number>();
+  #stopped = false;
+
+  constructor(parts: SendingParts) {
+    this.#parts = parts;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  /** Starts catch-up for a follower that has connected and reported its state. */
+  begin(follower: number, held: Held): void {
+    this.#parts.leader.joined(follower, held);
+    this.#send(follower);
+  }
+
+  /** Sends the next page if one is due, after an acknowledgement from a follower that is behind. */
+  advance(follower: number): void {
+    const { leader, sender, linkQueueBytes } = this.#parts;
+    const behind = leader.followers[follower]?.behind === true;
+    if (behind && sender.queueBytes(follower) <= linkQueueBytes / 4) {
+      leader.resume(follower);
+    }
+    this.#send(follower);
+  }
+
+  #send(follower: number): void {
+    const { leader, pace } = this.#parts;
+    if (leader.followers[follower]?.learner !== true) {
+      if (this.#sendNow(follower) > 0) this.#sendNow(follower);
+    } else if (pace.waitMs === 0) {
+      pace.sent(this.#sendNow(follower));
+    } else {
+      this.#sendLater(follower);
+    }
+  }
+
+  #sendLater(follower: number): void {
+    const { pace, clock, leader } = this.#parts;
+    if (this.#waiting.has(follower)) {
+      return;
+    }
+    this.#waiting.add(follower);
+    clock.after(pace.waitMs, () => {
+      this.#waiting.delete(follower);
+      if (!this.#stopped && leader.followers[follower]?.removed === false) {
+        this.#send(follower);
+      }
+    });
+  }
+
+  /** Returns the approximate number of bytes sent. */
+  #sendNow(follower: number): number {
+    const { group, leader, links, host, sender, linkQueueBytes } = this.#parts;
+    const budget = Math.min(linkQueueBytes / 4, MESSAGE_UNITS_MAX);
+    const page = leader.nextPage(follower, budget, sender.queueBytes(follower) <= budget);
+    if (page === undefined) {
+      return 0;
+    }
+    if (!page.last) this.#sendQuorum(follower, page.upTo);
+    const incarnationRecords = page.last ? host.record.incarnationRecords : [];
+    const entries =
+      page.last || links.builds.featureLevel < 4
+        ? page.entries
+        : withExtents(page.entries, page.upTo, this.#parts.leadership.replica);
+    links.peers[follower]?.send({
+      type: "page",
+      group,
+      epoch: leader.epoch,
+      page: { ...page, entries },
+      incarnationRecords,
+    });
+    return sizeOf(page);
+  }
+
+  /**
+   * Sends the quorum entry ahead of the pages that precede it. A follower that gets new entries but
+   * has missed a forced quorum would otherwise take an election that loses writes for a safe one.
+   */
+  #sendQuorum(follower: number, pagedTo: number): void {
+    const { group, leader, leadership, links } = this.#parts;
+    const entry = leadership.replica.get(QUORUM_KEY);
+    if (entry === undefined || entry.sequence <= pagedTo) return;
+    const { epoch, commitWatermark } = leader;
+    links.peers[follower]?.send({
+      type: "entries",
+      group,
+      epoch,
+      commitWatermark,
+      entries: [entry],
+    });
+  }
+}
+
+/** Returns the approximate size of a page's keys and values in bytes. */
+function sizeOf({ entries }: CatchUpPage): number {
+  return entries.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+}

@@ -1,0 +1,282 @@
+/**
+ * The leader's view of one follower: its replication state and what it holds.
+ *
+ *            joins                last page acknowledged
+ *    away ────────► catching up ────────────────────► streaming
+ *     ▲                 │  ▲                              │
+ *     │ connection lost │  │ queue mostly drained         │ queue full
+ *     │ (from any)      ▼  │                              │
+ *     └────────────── behind ◄────────────────────────────┘
+ *
+ * A learner that is no longer wanted becomes `removed`, which is final.
+ *
+ * Within one incarnation, the watermark and `pagedTo` never decrease.
+ */
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { Acknowledgement } from "../../contracts/replica-state.ts";
+import { Quota } from "../../entries/quota.ts";
+
+/** What a follower has of this leader's epoch when it connects. */
+export interface Held {
+  /**
+   * Whether it has a complete (`synced`) or partial state of this epoch. If not, it starts over.
+   */
+  readonly usable: boolean;
+  readonly synced: boolean;
+  readonly watermark: number;
+  readonly pagedTo: number;
+}
+
+/** The state of a follower that starts from nothing. */
+export const NOTHING: Held = { usable: false, synced: false, watermark: 0, pagedTo: 0 };
+
+/** The sequence numbers that the next catch-up page covers. */
+export interface PageRange {
+  /** Exclusive lower limit. */
+  readonly from: number;
+  /** Inclusive upper limit. A full page ends earlier. */
+  readonly until: number;
+  readonly reset: boolean;
+}
+
+/** The follower receives the entries it missed in pages, in addition to new entries. */
+interface CatchingUp {
+  readonly name: "catching up";
+  /** The next page starts after this sequence number. */
+  next: number;
+  /** The pages end here. Higher sequence numbers are sent as new entries. */
+  until: number;
+  /** The ends of the pages in flight. */
+  awaited: number[];
+  /**
+   * Set to send only pages until one reaches the newest entry. The follower cannot keep up with
+   * both pages and new entries, so it would otherwise never complete catch-up.
+   */
+  alone: boolean;
+}
+
+/** The replication state, which determines what is sent to a follower. */
+type State =
+  /** Nothing is sent: the follower has not reported its state on an open connection. */
+  | { readonly name: "away" }
+  | CatchingUp
+  /** New entries are sent as they are written. */
+  | { readonly name: "streaming" }
+  /** Nothing new is sent until its full queue has drained. */
+  | { readonly name: "behind" }
+  /** Nothing is ever sent again: it was a learner and is no longer wanted. */
+  | { readonly name: "removed" };
+
+const AWAY: State = { name: "away" };
+const STREAMING: State = { name: "streaming" };
+const BEHIND: State = { name: "behind" };
+const REMOVED: State = { name: "removed" };
+/** How many times a follower may fall behind during catch-up before it is sent only pages. */
+const FALLS_MAX = 1;
+
+export class Progress {
+  /** A learner does not vote, and its acknowledgements do not count unless it is `outgoing`. */
+  learner: boolean;
+  /** Whether it is one of the previous voters of a joint configuration. */
+  outgoing = false;
+  /** See PendingWrites; -1 if it has none. */
+  readonly lane: number;
+  /** For its pages while it is sent no new entries. */
+  readonly quota = new Quota();
+  /** The incarnation that the fields below describe; "" until a node has replied. */
+  incarnation = "";
+  /** The last watermark it reported; 0 if it came back empty. */
+  watermark = 0;
+  /** The highest heartbeat round that it has answered on this connection. */
+  round = 0;
+  /** See Acknowledgement; 0 until it has reported one as a synced follower on this connection. */
+  storedCommit = 0;
+  /** The leader's newest sequence number when the follower connected. */
+  #connectedAt = 0;
+  /**
+   * The same for the connection on which its snapshot began, which is no later than the snapshot.
+   */
+  #snapshotAt = 0;
+  #state: State = AWAY;
+  /**
+   * The last reported state of its replica of this epoch. It is kept while the follower is away.
+   */
+  #replica: "blank" | "building" | "synced" = "blank";
+  /**
+   * Its acknowledgements have been counted up to this sequence number. Reset on each connection.
+   */
+  #counted = 0;
+  /** The end of the last catch-up page that it acknowledged. */
+  #pagedTo = 0;
+  /** How many times it has fallen behind since it was last up to date. */
+  #falls = 0;
+
+  constructor(options: { readonly learner: boolean; readonly lane?: number }) {
+    this.learner = options.learner;
+    this.lane = options.lane ?? 0;
+  }
+
+  /** Changes its role. Its next acknowledgement is counted from the start. */
+  setRole({ learner, outgoing }: { readonly learner: boolean; readonly outgoing: boolean }): void {
+    this.learner = learner;
+    this.outgoing = outgoing;
+    this.#counted = 0;
+  }
+
+  /** Whether it has reported its state on the current connection. */
+  get connected(): boolean {
+    return this.#state !== AWAY && this.#state !== REMOVED;
+  }
+
+  /** Whether it has a complete replica of this epoch, or had one when it was last connected. */
+  get synced(): boolean {
+    return this.#replica === "synced";
+  }
+
+  /** Whether new entries are withheld because it cannot keep up. */
+  get behind(): boolean {
+    const state = this.#state;
+    return state.name === "behind" || (state.name === "catching up" && state.alone);
+  }
+
+  /** Whether it has everything except the entries in flight. */
+  get streaming(): boolean {
+    return this.#state === STREAMING;
+  }
+
+  /** Purging the tombstones up to this sequence number does not disturb its catch-up. */
+  get needsAbove(): number {
+    return this.synced ? this.storedCommit : Math.max(this.watermark, this.#snapshotAt);
+  }
+
+  /** How far its catch-up has come, from 0 to 1, by sequence numbers. */
+  get share(): number {
+    const state = this.#state;
+    if (state.name !== "catching up") return state === STREAMING ? 1 : 0;
+    return Math.min(0.99, state.next / Math.max(1, state.until));
+  }
+
+  get removed(): boolean {
+    return this.#state === REMOVED;
+  }
+
+  /**
+   * Handles the state that it reports on connecting. `newest` is the leader's newest sequence
+   * number.
+   */
+  join(held: Held, newest: number): void {
+    const { usable, synced, watermark, pagedTo } = held;
+    this.#replica = usable ? (synced ? "synced" : "building") : "blank";
+    this.watermark = usable ? watermark : 0;
+    this.#pagedTo = usable ? pagedTo : 0;
+    this.round = 0;
+    this.storedCommit = 0;
+    if (!this.connected) {
+      this.#connectedAt = newest;
+    }
+    if (!synced && this.#pagedTo === 0) {
+      this.#snapshotAt = this.#connectedAt;
+    }
+    // Acknowledgements may have been lost with the previous connection, so count from the start.
+    this.#counted = 0;
+    this.#falls = 0;
+    this.#state = AWAY;
+    this.catchUp(newest);
+  }
+
+  leave(): void {
+    this.#state = AWAY;
+  }
+
+  /** Pauses replication because the data in flight exceeds the limit. */
+  fallBehind(): void {
+    this.#falls += this.#state.name === "catching up" ? 1 : 0;
+    this.#state = BEHIND;
+  }
+
+  /**
+   * Resumes sending new entries, with pages to fill the gap. After repeated failures, sends only
+   * pages.
+   */
+  catchUp(newest: number): void {
+    const state = this.#state;
+    if (state.name === "catching up" && state.alone) {
+      return;
+    }
+    const next = Math.max(this.watermark, this.#pagedTo);
+    const alone = !this.learner && this.#falls > FALLS_MAX;
+    this.#state = { name: "catching up", next, until: newest, awaited: [], alone };
+  }
+
+  remove(): void {
+    this.#state = REMOVED;
+    this.learner = true;
+    this.outgoing = false;
+  }
+
+  /**
+   * Applies an acknowledgement. Returns the sequence number up to which earlier ones were counted,
+   * or undefined if this follower's acknowledgements do not count.
+   */
+  acknowledge(ack: Acknowledgement): number | undefined {
+    this.round = Math.max(this.round, ack.round);
+    this.watermark = Math.max(this.watermark, ack.watermark);
+    this.#pagedTo = Math.max(this.#pagedTo, ack.pagedTo);
+    if (this.#state.name === "catching up") {
+      this.#takePaged(this.#state, ack.pagedTo);
+    }
+    const countsEarly = this.learner && INJECTED_BUG === "joining-counts";
+    if (!ack.synced) {
+      return countsEarly ? 0 : undefined;
+    }
+    this.#replica = "synced";
+    this.storedCommit = Math.max(this.storedCommit, ack.storedCommit ?? 0);
+    const counts = !this.learner || this.outgoing || INJECTED_BUG === "learner-counts";
+    if (this.lane < 0 || !(counts || countsEarly)) {
+      return undefined;
+    }
+    const counted = this.#counted;
+    this.#counted = Math.max(counted, ack.watermark);
+    return counted;
+  }
+
+  /**
+   * Returns the range of the next page, or undefined if none is due. Writes may be waiting for a
+   * voter that is not synced, so if its link `hasRoom`, a page is built while it stores another.
+   */
+  nextRange(newest: number, hasRoom = false): PageRange | undefined {
+    const state = this.#state;
+    if (state.name !== "catching up") {
+      return undefined;
+    }
+    const hurries = hasRoom && this.#replica === "building" && !this.learner && !state.alone;
+    if (state.awaited.length > (hurries && state.next < state.until ? 1 : 0)) {
+      return undefined;
+    }
+    const reset = this.#replica === "blank" && state.next === 0;
+    if (reset || state.alone) {
+      // The follower applies no new entries before its first page, which may have been delayed.
+      state.until = newest;
+    }
+    return { from: state.next, until: state.until, reset };
+  }
+
+  /** Records that the page ending at `upTo` is in flight. */
+  pageSent(upTo: number): void {
+    const state = this.#state;
+    if (state.name === "catching up") {
+      state.awaited.push(upTo);
+      state.next = upTo;
+      state.alone &&= upTo < state.until;
+    }
+  }
+
+  #takePaged(pages: CatchingUp, pagedTo: number): void {
+    if (pages.awaited.some((end) => end <= pagedTo && end >= pages.until)) {
+      this.#state = STREAMING;
+      this.#falls = 0;
+    } else {
+      pages.awaited = pages.awaited.filter((end) => end > pagedTo);
+    }
+  }
+}

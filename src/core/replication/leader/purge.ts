@@ -1,0 +1,98 @@
+/**
+ * Decides which tombstones the group drops.
+ *
+ * A tombstone that every member has is dropped at once. One that exceeds a limit is dropped as soon
+ * as a write quorum has stored everything up to it. Members that lack it are then *stale* and need
+ * a snapshot (../follower/DESIGN.md). Releases 0.1 and 0.2 cannot receive one, so the limits apply
+ * from feature level 1 on.
+ */
+
+import { minOf } from "#base/arrays.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import { TombstoneDropper } from "../tombstone-dropper.ts";
+import type { LeaderParts } from "./leadership.ts";
+
+/** How long a catch-up keeps its tombstones after its link has closed. */
+const RECONNECT_MS = 15_000;
+
+export class Purge {
+  readonly dropper = new TombstoneDropper();
+  /** Set while a replica that is neither a member nor a learner may return. */
+  awaitsReplica = false;
+  readonly #parts: LeaderParts;
+  /** Tombstones up to this sequence number are dropped even if a member lacks them. */
+  #forced = 0;
+  /** By index, what each follower needed when it was last seen catching up. */
+  readonly #catchingUp = new Map<number, { readonly needsAbove: number; readonly atMs: number }>();
+
+  constructor(parts: LeaderParts) {
+    this.#parts = parts;
+  }
+
+  get raisesHorizon(): boolean {
+    // The horizon would make up for each of these bugs.
+    const isBroken =
+      INJECTED_BUG === "tombstone-at-quorum" ||
+      INJECTED_BUG === "tombstones-not-kept" ||
+      INJECTED_BUG === "old-copy-kept";
+    return this.#parts.links.builds.featureLevel >= 1 && !isBroken;
+  }
+
+  /** Tombstones up to this sequence number can be dropped. */
+  get stableWatermark(): number {
+    const { leader } = this.#parts;
+    if (this.awaitsReplica && INJECTED_BUG !== "tombstones-not-kept") {
+      return this.#forced;
+    }
+    // The horizon must not pass a stored record, or a crash would make its member stale.
+    return this.raisesHorizon
+      ? Math.max(leader.storedWatermark, this.#forced)
+      : leader.stableWatermark;
+  }
+
+  /** Whether tombstones wait for a follower's stored record, which only a heartbeat updates. */
+  get awaitsReports(): boolean {
+    const { leader, leadership } = this.#parts;
+    return (
+      this.raisesHorizon &&
+      leadership.replica.tombstones > 0 &&
+      leader.followers.some(
+        ({ connected, storedCommit }) => connected && storedCommit < leader.commitWatermark,
+      )
+    );
+  }
+
+  /** Called periodically to apply the limits. */
+  tick(): void {
+    const { leader, leadership, host } = this.#parts;
+    const { replica } = leadership;
+    const needed = this.#neededAbove();
+    if (!this.raisesHorizon || replica.tombstones === 0) {
+      return;
+    }
+    const connected = leader.followers.filter(({ connected }) => connected);
+    const wanted = host.tombstoneLimits.exceededUpTo(replica, needed);
+    // With fewer holders, the followers that the next write needs would all be stale.
+    const stored = connected
+      .filter(({ learner, synced }) => synced && !learner)
+      .map(({ storedCommit }) => storedCommit)
+      .sort((one, other) => other - one);
+    const held = [leader.commitWatermark, ...stored][leader.writeQuorum] ?? 0;
+    this.#forced = Math.max(this.#forced, Math.min(wanted, held, leader.commitWatermark));
+  }
+
+  /** The followers that are connected, or will probably resume a catch-up, need all above this. */
+  #neededAbove(): number {
+    const { leader, clock } = this.#parts;
+    const nowMs = clock.nowMs();
+    const needs = leader.followers.map(({ connected, streaming, needsAbove }, index) => {
+      if (connected && !streaming) this.#catchingUp.set(index, { needsAbove, atMs: nowMs });
+      const last = this.#catchingUp.get(index);
+      if (last !== undefined && (streaming || nowMs - last.atMs > RECONNECT_MS)) {
+        this.#catchingUp.delete(index);
+      }
+      return connected ? needsAbove : this.#catchingUp.get(index)?.needsAbove;
+    });
+    return minOf(needs.filter((need) => need !== undefined));
+  }
+}

@@ -1,0 +1,324 @@
+/**
+ * Sends a leader's messages at the end of a turn: new entries, and heartbeats that carry its
+ * watermarks and a round number for the followers to acknowledge.
+ *
+ * The entries of a turn form one message, which is encoded once for all followers unless a delay is
+ * simulated (simulated-delay.ts).
+ *
+ * Under load, followers that the quorum does not need receive several turns at once (thrift.ts).
+ *
+ * The data in flight to a follower is limited. A follower over the limit is sent nothing new until
+ * most of it has arrived ("behind" in progress.ts).
+ */
+
+import { pushAll } from "#base/arrays.ts";
+import type { Cancel } from "#base/clock.ts";
+import type { EntriesMessage, HeartbeatMessage } from "../../contracts/messages.ts";
+import type { GroupChange } from "../../contracts/storage.ts";
+import type { Entry } from "../../entries/entry.ts";
+import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
+import { assertRule } from "../assert-rule.ts";
+import { LagClock } from "./lag.ts";
+import type { LeaderParts } from "./leadership.ts";
+import { sizeOfAll, split } from "./message-batches.ts";
+import { Purge } from "./purge.ts";
+import { SimulatedDelay } from "./simulated-delay.ts";
+import { Thrift } from "./thrift.ts";
+import { WriteTracer } from "./write-tracer.ts";
+
+/**
+ * After this long without a write, the commit watermark is sent to the followers so that their
+ * watchers see the last writes. Otherwise it travels with the next entries.
+ */
+const ANNOUNCE_COMMIT_MS = 10;
+
+/** The dependencies of the components that send messages. */
+export interface SendingParts extends LeaderParts {
+  readonly sender: Readonly<Sender>;
+}
+
+export class Sender {
+  readonly tracer = new WriteTracer();
+  readonly thrift: Thrift;
+  readonly purge: Purge;
+  /** Entries up to this sequence number have been handed to storage. */
+  givenOut: number;
+  /** Whether a requested heartbeat has yet to be sent. */
+  heartbeatWanted = false;
+  readonly #parts: LeaderParts;
+  readonly #delay: SimulatedDelay;
+  readonly #lag: LagClock;
+  /** The changes of this turn. */
+  #entries: Entry[] = [];
+  #commitWatermark = 0;
+  /** The last heartbeat that started a round. */
+  #ack: HeartbeatMessage | undefined;
+  #cancelAnnounce: Cancel | undefined;
+  #cancelSparing: Cancel | undefined;
+
+  constructor(parts: LeaderParts) {
+    this.#parts = parts;
+    this.thrift = new Thrift(parts.linkQueueBytes, parts.thriftAfterTurns);
+    this.purge = new Purge(parts);
+    this.#delay = new SimulatedDelay({
+      ...parts,
+      tracer: this.tracer,
+      deliver: (entries, follower) => this.#sendNow(entries, [follower]),
+    });
+    this.#lag = new LagClock(parts.clock.nowMs());
+    this.givenOut = parts.leader.sequence;
+  }
+
+  get lastRound(): number {
+    return this.#ack?.round ?? 0;
+  }
+
+  /** Returns how many bytes sent to this follower are unconfirmed. */
+  queueBytes(follower: number): number {
+    return (
+      (this.#parts.links.peers[follower]?.outstandingBytes ?? 0) + this.#delay.heldBytes(follower)
+    );
+  }
+
+  /** Whether the unconfirmed bytes exceed the limit, apart from one large message. */
+  isQueueFull(follower: number): boolean {
+    const { links, linkQueueBytes } = this.#parts;
+    const sent = links.peers[follower]?.exemptBytes ?? 0;
+    const exemptBytes = Math.max(sent, this.#delay.exemptBytes(follower));
+    return this.queueBytes(follower) - exemptBytes > linkQueueBytes;
+  }
+
+  /** Returns the age in ms of the oldest entry above this watermark. */
+  lagMs(watermark: number): number {
+    const { leader, clock } = this.#parts;
+    return this.#lag.lagMs(watermark, leader.sequence, clock.nowMs());
+  }
+
+  connectionLost(follower: number): void {
+    this.#sendHeld();
+    this.#delay.connectionLost(follower);
+  }
+
+  stop(): void {
+    this.#sendHeld();
+    this.#cancelAnnounce?.();
+    this.#delay.stop();
+  }
+
+  /** Starts tracing the client write that is about to be sent, if a trace was requested. */
+  trace(entry: Entry, takenAtMs: number): void {
+    if (this.tracer.armed) {
+      const { leader, lab } = this.#parts;
+      const traced = { entry, takenAtMs, required: leader.writeQuorum, ...lab };
+      this.tracer.begin(traced, leader.followers.length);
+    }
+  }
+
+  /** Queues the entries of a new batch to be sent and stored at the end of the turn. */
+  send(entries: readonly Entry[], nowMs: number): void {
+    this.#lag.record((entries[0] as Entry).sequence, nowMs);
+    pushAll(this.#entries, entries);
+    const { host, lab } = this.#parts;
+    if (lab.maxDelayMs === 0) {
+      host.gather();
+    } else {
+      // With a simulated delay each entry is sent separately, so waiting for more saves nothing.
+      host.schedule();
+    }
+  }
+
+  committed(): void {
+    const givenOut = this.givenOut;
+    this.#cancelAnnounce ??= this.#parts.clock.after(ANNOUNCE_COMMIT_MS, () => {
+      this.#cancelAnnounce = undefined;
+      if (this.givenOut > givenOut) {
+        this.committed();
+      } else {
+        this.#announceCommit();
+      }
+    });
+  }
+
+  #announceCommit(): void {
+    const { leader } = this.#parts;
+    const announced = Math.max(this.#commitWatermark, this.#ack?.commitWatermark ?? 0);
+    if (leader.commitWatermark > announced) {
+      this.#commitWatermark = leader.commitWatermark;
+      this.#sendToAll(this.#heartbeat(0));
+    }
+  }
+
+  /** Requests a heartbeat at the end of the turn and returns its round number. */
+  requestHeartbeat(): number {
+    this.heartbeatWanted = true;
+    this.#parts.host.schedule();
+    return this.lastRound + 1;
+  }
+
+  /**
+   * Whether every connected follower has answered the last heartbeat and nothing has changed since.
+   */
+  get quiet(): boolean {
+    const ack = this.#ack;
+    const { sequence, commitWatermark, followers } = this.#parts.leader;
+    return (
+      ack?.sequence === sequence &&
+      ack.commitWatermark === commitWatermark &&
+      ack.stableWatermark === this.purge.stableWatermark &&
+      !this.purge.awaitsReports &&
+      followers.every(
+        ({ connected, synced, behind, round }) =>
+          !connected || (synced && !behind && round >= ack.round),
+      )
+    );
+  }
+
+  /** Sends the watermarks to the followers, and drops the tombstones that are no longer needed. */
+  sendHeartbeat(): void {
+    this.heartbeatWanted = false;
+    const heartbeat = this.#heartbeat(this.lastRound + 1);
+    this.#ack = heartbeat;
+    this.#sendToAll(heartbeat);
+    this.purge.dropper.allow(heartbeat);
+  }
+
+  #heartbeat(round: number): HeartbeatMessage {
+    const { group, leader } = this.#parts;
+    const { epoch, sequence, commitWatermark } = leader;
+    const { stableWatermark, raisesHorizon } = this.purge;
+    assertRule(stableWatermark <= commitWatermark, "only committed tombstones are dropped");
+    const watermarks = { sequence, commitWatermark, stableWatermark, raisesHorizon };
+    return { type: "heartbeat", group, epoch, ...watermarks, round };
+  }
+
+  #sendToAll(heartbeat: HeartbeatMessage): void {
+    this.#sendHeld();
+    this.#parts.links.peers.forEach((peer, index) => {
+      // The limit also applies to heartbeats. A follower that stays silent is disconnected.
+      if (!this.isQueueFull(index)) {
+        peer.send(heartbeat);
+      }
+    });
+  }
+
+  /** Sends this turn's entries and returns the changes to store, if any. */
+  endTurn(): Pick<GroupChange, "entries" | "forgotten"> | undefined {
+    const { leader, leadership } = this.#parts;
+    const entries = this.#entries;
+    const forgotten = this.purge.dropper.drop(leadership.replica, this.givenOut);
+    this.#entries = [];
+    if (this.purge.dropper.busy) {
+      this.#parts.host.schedule();
+    }
+    const last = entries[entries.length - 1];
+    const upTo = last?.sequence ?? this.givenOut;
+    assertRule(upTo === leader.sequence, "each write is sent and stored in its turn");
+    if (last !== undefined) {
+      this.#sendEntries(entries);
+      this.givenOut = last.sequence;
+    }
+    return last === undefined && forgotten.length === 0 ? undefined : { entries, forgotten };
+  }
+
+  /** Sends one turn's entries, now or slightly later, to every follower that can take them. */
+  #sendEntries(entries: readonly Entry[]): void {
+    const { leader, clock } = this.#parts;
+    const { commitWatermark } = leader;
+    assertRule(commitWatermark >= this.#commitWatermark, "the commit watermark never decreases");
+    this.#commitWatermark = commitWatermark;
+    let waitMs = 0;
+    if (this.#maySpare(entries)) {
+      const turn = { entries, units: sizeOfAll(entries), nowMs: clock.nowMs() };
+      waitMs = this.thrift.take(turn, leader);
+    } else {
+      this.#sendHeld();
+    }
+    this.#sendTo(entries, (follower) => !this.thrift.spares(follower));
+    if (waitMs === 0) {
+      this.#sendHeld();
+    } else {
+      this.#cancelSparing ??= clock.after(Math.ceil(waitMs), () => this.#sendHeld());
+    }
+  }
+
+  #maySpare(entries: readonly Entry[]): boolean {
+    const { lab, leader } = this.#parts;
+    const isObserved = lab.maxDelayMs > 0 || this.tracer.isAmong(entries);
+    return (
+      !isObserved &&
+      // With a quorum of 0, a write would be acknowledged before it is sent to any follower.
+      leader.writeQuorum > 0 &&
+      // Partitions share their links, so each worker gets a message in every turn anyway.
+      !leader.assigned &&
+      // If a follower misses a lowered quorum, the next election may count by the old one.
+      entries.every(({ key }) => key !== QUORUM_KEY)
+    );
+  }
+
+  /** Sends the entries that are held back from this follower, because reads wait for them. */
+  stopSparing(follower: number): void {
+    if (this.thrift.spares(follower)) {
+      this.#sendHeld();
+    }
+  }
+
+  /** Sends the entries that were held back from the spared followers. */
+  #sendHeld(): void {
+    const held = this.thrift.release();
+    if (held !== undefined) {
+      this.#cancelSparing?.();
+      this.#cancelSparing = undefined;
+      this.#sendTo(held.entries, (follower) => held.followers.includes(follower));
+    }
+  }
+
+  #sendTo(entries: readonly Entry[], isMeant: (follower: number) => boolean): void {
+    const { leader } = this.#parts;
+    const recipients: number[] = [];
+    const direct: number[] = [];
+    this.#parts.links.peers.forEach((_, follower) => {
+      const progress = leader.followers[follower];
+      if (!progress?.connected || progress.behind || !isMeant(follower)) {
+        return;
+      }
+      recipients.push(follower);
+      if (this.#delay.applies(follower)) {
+        this.#delay.hold(entries, follower);
+      } else {
+        direct.push(follower);
+      }
+    });
+    this.#sendNow(entries, direct);
+    for (const follower of recipients) {
+      if (this.isQueueFull(follower)) {
+        const queueBytes = this.queueBytes(follower);
+        leader.fellBehind(follower);
+        const { node } = this.#parts.links.peers[follower]?.peer ?? {};
+        this.#parts.logger.warn("follower.behind", { follower: node, queueBytes });
+      }
+    }
+  }
+
+  /**
+   * Sends each message to all followers before building the next, so that it is encoded only once.
+   */
+  #sendNow(entries: readonly Entry[], followers: readonly number[]): void {
+    for (const part of split(entries)) {
+      const message = this.#message(part);
+      for (const follower of followers) {
+        this.#parts.links.peers[follower]?.send(message);
+      }
+    }
+    if (this.tracer.isAmong(entries)) {
+      for (const follower of followers) {
+        this.tracer.left(follower, this.#parts.clock.nowMs());
+      }
+    }
+  }
+
+  #message(entries: readonly Entry[]): EntriesMessage {
+    const { group, leader } = this.#parts;
+    const commitWatermark = this.#commitWatermark;
+    return { type: "entries", group, epoch: leader.epoch, commitWatermark, entries };
+  }
+}

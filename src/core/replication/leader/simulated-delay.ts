@@ -1,0 +1,137 @@
+/**
+ * The simulated network delay. Each write is delayed by a separate random time for each follower,
+ * and writes that become due together are sent together. This reorders entries, but no entry
+ * overtakes a batch that wrote the same key, because a client could then read half of that batch.
+ */
+import { maxOf, pushAll } from "#base/arrays.ts";
+import { LargestItem } from "#base/memory/largest-item.ts";
+import type { Entry } from "../../entries/entry.ts";
+import type { DelayedWrite } from "../options.ts";
+import { DelayLine } from "./delay-line.ts";
+import type { LeaderParts } from "./leadership.ts";
+import { sizeOfAll, writesOf } from "./message-batches.ts";
+import type { WriteTracer } from "./write-tracer.ts";
+
+interface Lane {
+  readonly follower: number;
+  /** Incremented whenever the connection is lost. */
+  connection: number;
+  /** Approximate size of the delayed writes in bytes. */
+  heldBytes: number;
+  readonly largest: LargestItem;
+  /** For each key, when the last delayed batch that writes it is due. */
+  readonly heldBatches: Map<string, number>;
+}
+
+/** A write that is delayed for one follower. */
+interface Held extends DelayedWrite {
+  readonly lane: Lane;
+  /** The connection it was meant for. On a later connection, catch-up delivers the entries. */
+  readonly connection: number;
+  readonly dueMs: number;
+}
+
+interface DelayParts extends Pick<LeaderParts, "clock" | "random" | "lab" | "createDelayLine"> {
+  readonly tracer: WriteTracer;
+  /** Called with the entries that are due. */
+  deliver(entries: readonly Entry[], follower: number): void;
+}
+
+export class SimulatedDelay {
+  readonly #parts: DelayParts;
+  readonly #line: Pick<DelayLine<Held>, "hold" | "clear">;
+  /** Indexed by follower and created on first use. */
+  readonly #lanes: Lane[] = [];
+
+  constructor(parts: DelayParts) {
+    this.#parts = parts;
+    const deliver = (due: Held[]) => this.#deliver(due);
+    this.#line = parts.createDelayLine?.(deliver) ?? new DelayLine(parts.clock, deliver);
+  }
+
+  /**
+   * Whether entries must be delayed. This stays true after the delay is turned off while a batch is
+   * still held.
+   */
+  applies(follower: number): boolean {
+    return this.#parts.lab.maxDelayMs > 0 || this.#laneTo(follower).heldBatches.size > 0;
+  }
+
+  heldBytes(follower: number): number {
+    return this.#laneTo(follower).heldBytes;
+  }
+
+  exemptBytes(follower: number): number {
+    return this.#laneTo(follower).largest.bytes;
+  }
+
+  connectionLost(follower: number): void {
+    this.#laneTo(follower).connection += 1;
+  }
+
+  stop(): void {
+    this.#line.clear();
+  }
+
+  hold(entries: readonly Entry[], follower: number): void {
+    const lane = this.#laneTo(follower);
+    const { clock, random, lab, tracer } = this.#parts;
+    const nowMs = clock.nowMs();
+    const spreadMs = lab.maxDelayMs - lab.minDelayMs;
+    for (const write of writesOf(entries)) {
+      const ownMs = nowMs + lab.minDelayMs + random.next() * spreadMs;
+      const dueMs = maxOf(
+        write.map(({ key }) => lane.heldBatches.get(key) ?? 0),
+        ownMs,
+      );
+      if (write.length > 1) {
+        for (const { key } of write) {
+          lane.heldBatches.set(key, dueMs);
+        }
+      }
+      const { sequence } = write[0] as Entry;
+      const bytes = sizeOfAll(write);
+      lane.heldBytes += bytes;
+      lane.largest.offer(bytes, sequence);
+      if (sequence === tracer.sequence) {
+        tracer.delayed(follower, dueMs - nowMs);
+      }
+      this.#line.hold(dueMs, { lane, connection: lane.connection, entries: write, dueMs });
+    }
+  }
+
+  #deliver(due: readonly Held[]): void {
+    const batches = new Map<Lane, Entry[]>();
+    for (const { lane, connection, entries, dueMs } of due) {
+      lane.heldBytes -= sizeOfAll(entries);
+      if (entries[0]?.sequence === lane.largest.position) lane.largest.clear();
+      if (entries.length > 1) {
+        for (const { key } of entries) {
+          if (lane.heldBatches.get(key) === dueMs) {
+            lane.heldBatches.delete(key);
+          }
+        }
+      }
+      if (connection !== lane.connection) {
+        continue;
+      }
+      const batch = batches.get(lane) ?? [];
+      batches.set(lane, batch);
+      pushAll(batch, entries);
+    }
+    for (const [lane, entries] of batches) {
+      this.#parts.deliver(entries, lane.follower);
+    }
+  }
+
+  #laneTo(follower: number): Lane {
+    this.#lanes[follower] ??= {
+      follower,
+      connection: 0,
+      heldBytes: 0,
+      largest: new LargestItem(),
+      heldBatches: new Map(),
+    };
+    return this.#lanes[follower];
+  }
+}

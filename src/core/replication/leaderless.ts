@@ -1,0 +1,76 @@
+/**
+ * A follower without a leader still serves local reads, but its data becomes stale. It warns about
+ * this in its log, in `/ready` and `/status`, and with each local read.
+ *
+ * Usually the leader is down. But if the follower has moved, even a live leader cannot find it,
+ * because a group stores its members' addresses. Only the follower can detect that case.
+ */
+import type { GroupRecord } from "../contracts/group-record.ts";
+import { configuredMembers, howToMove } from "./members.ts";
+
+/** How long to wait before warning. A leader that restarts is back sooner. */
+const WARN_AFTER_MS = 3_000;
+
+/** The follower's state, as far as the warning depends on it. */
+export interface Follower {
+  /** The follower's URL. */
+  readonly address: string;
+  /** URL of its most recent leader. */
+  readonly leaderAddress: string | null;
+  readonly record: GroupRecord;
+  /** Whether it is a leader or candidate, or is connected to a leader. */
+  readonly led: boolean;
+  /** Whether it is empty and so has no data that could be stale. */
+  readonly blank: boolean;
+}
+
+export class Leaderless {
+  /** The warning text; undefined while there is a leader. */
+  warning: string | undefined;
+  #sinceMs: number | undefined;
+  #logged = false;
+
+  /** Records that the loss of the leader has already been logged. */
+  logged(): void {
+    this.#logged = true;
+  }
+
+  /**
+   * Called periodically. Returns true once when the warning should be logged, unless `logged` was
+   * called.
+   */
+  check(follower: Follower, nowMs: number): boolean {
+    if (follower.led || follower.blank) {
+      this.#sinceMs = undefined;
+      this.warning = undefined;
+      return false;
+    }
+    this.#sinceMs ??= nowMs;
+    if (this.warning !== undefined || nowMs - this.#sinceMs < WARN_AFTER_MS) {
+      return false;
+    }
+    const why = whyLeaderless(follower);
+    this.warning = `This node has no contact with a leader, so its data may be stale. ${why}`;
+    return !this.#logged;
+  }
+}
+
+/** Explains why the follower has no leader and what to do. */
+export function whyLeaderless({ address, leaderAddress, record }: Follower): string {
+  const moved = configuredMembers(record, address);
+  if (moved !== undefined) {
+    return (
+      `Its group expects it at ${record.identity?.members[record.slot]}, but its ADDRESS is ` +
+      `${address}: start it at the old address, or ${howToMove(moved)}.`
+    );
+  }
+  if (record.identity === undefined) {
+    return (
+      "No leader has contacted this node. Start the leader; if the group is already running, " +
+      "check that this node is one of its members, or add it with kvnode member add."
+    );
+  }
+  const leader =
+    leaderAddress === null ? "No leader is known" : `Its leader ${leaderAddress} is not responding`;
+  return `${leader}: kvnode status shows which nodes to start or promote.`;
+}

@@ -1,0 +1,118 @@
+/**
+ * A group's members and their addresses. A group stores its members, their addresses and its write
+ * quorum when it is created. A node that starts with different settings logs a warning with advice.
+ *
+ * After members have moved, each node must be started once with all new addresses in MEMBERS.
+ */
+
+import { isLoopback, isSamePlace } from "#base/loopback.ts";
+import type { GroupRecord } from "../contracts/group-record.ts";
+import type { Member } from "../links/peer-link.ts";
+
+/** Returns the members of a group without a controller, where a slot is a position in the list. */
+export function inPlace(addresses: readonly string[]): readonly Member[] {
+  return addresses.map((address, slot) => ({ slot, address }));
+}
+
+/**
+ * Returns this node's slot when a peer addresses it as `slot`. A host name may point to the wrong
+ * node for a while, so the slot of this node's own advertised address takes precedence.
+ */
+export function ownSlot(
+  members: readonly Member[],
+  slot: number,
+  own: { readonly address: string; readonly dialer: string; readonly stored?: number | undefined },
+): number {
+  const { address, dialer, stored = -1 } = own;
+  const place = members.find((member) => member.address === address)?.slot ?? stored;
+  const dialed = members.find((member) => member.slot === slot)?.address ?? "";
+  // Without ADDRESS, every node advertises the same loopback address.
+  const isConfigured = address !== dialer && (!isLoopback(address) || isLoopback(dialed));
+  return place >= 0 && isConfigured ? place : slot;
+}
+
+/**
+ * Returns the record with the members at these URLs, or a message that explains why they are
+ * invalid.
+ */
+export function moveMembers(
+  record: GroupRecord,
+  { members, address }: { readonly members: readonly string[]; readonly address: string },
+): GroupRecord | string {
+  const { identity, slot } = record;
+  if (identity === undefined || slot < 0) return record;
+  const known = identity.members;
+  if (members.length === known.length && isSamePlace(members[slot] ?? "", address)) {
+    return { ...record, identity: { ...identity, members } };
+  }
+  return (
+    `MEMBERS is ignored: it must list all ${known.length} members in the order of ` +
+    `${known.join(", ")}, with this node's ADDRESS, ${address}, as number ${slot + 1}.`
+  );
+}
+
+/**
+ * Returns the members' addresses according to this node's ADDRESS and, if it was started as leader,
+ * FOLLOWERS (`configured` holds both). Returns undefined if they match the stored ones.
+ */
+export function configuredMembers(
+  { identity, slot }: GroupRecord,
+  address: string,
+  configured: readonly string[] = [],
+): readonly string[] | undefined {
+  const known = identity?.members ?? [];
+  const own = known.map((member, at) => (at === slot ? address : member));
+  const unknown = without(configured, own);
+  const left = configured.length === known.length ? without(own, configured) : [];
+  const members = own.map((member) => unknown[left.indexOf(member)] ?? member);
+  return members.every((one, at) => isSamePlace(one, known[at] ?? "")) ? undefined : members;
+}
+
+/** Returns advice for members that have moved, as part of a sentence. */
+export function howToMove(members: readonly string[]): string {
+  return `start each node of the group once with MEMBERS=${members.join(",")}`;
+}
+
+/** The settings of a group, either configured on a node or stored in the group. */
+export interface GroupSettings {
+  /** The members' URLs. */
+  readonly members: readonly string[];
+  readonly writeQuorum: number;
+}
+
+/**
+ * Returns a warning for each setting of this node that differs from the group's. `moved` holds the
+ * members' new addresses if they seem to have moved; see configuredMembers.
+ */
+export function settingsThatDiffer(
+  configured: GroupSettings,
+  group: GroupSettings,
+  moved?: readonly string[],
+): string[] {
+  const sentences: string[] = [];
+  const unknown = without(configured.members, group.members);
+  const leftOut = without(group.members, configured.members);
+  if (unknown.length > 0 || leftOut.length > 0) {
+    const differences = [
+      ...(unknown.length > 0 ? [`include the non-members ${unknown.join(", ")}`] : []),
+      ...(leftOut.length > 0 ? [`omit the members ${leftOut.join(", ")}`] : []),
+    ];
+    const orMove = moved === undefined ? "" : `, or, if they have moved, ${howToMove(moved)}`;
+    sentences.push(
+      `ADDRESS and FOLLOWERS ${differences.join(" and ")}. This is ignored, because a group ` +
+        `keeps its stored members: ${group.members.join(", ")}. Start its nodes at these ` +
+        `addresses${orMove}; to add or remove one, use kvnode member.`,
+    );
+  }
+  if (configured.writeQuorum !== group.writeQuorum) {
+    sentences.push(
+      `WRITE_QUORUM is ${configured.writeQuorum}, but it is ignored because the group ` +
+        `already has a write quorum of ${group.writeQuorum}. Change it with PATCH /config.`,
+    );
+  }
+  return sentences;
+}
+
+function without(addresses: readonly string[], others: readonly string[]): string[] {
+  return addresses.filter((address) => !others.some((other) => isSamePlace(address, other)));
+}

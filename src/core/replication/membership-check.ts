@@ -1,0 +1,268 @@
+/**
+ * Checks whether a node without a leader is a member of the group in its settings. A leader dials
+ * only its members, so any other node would wait forever without learning why. The check sends
+ * `preVote` to the configured nodes, which changes nothing there. The result is reported.
+ * The replies also show whether this node was rolled back or removed, or must announce that it has
+ * moved. An empty node also asks the nodes that dial it or that a reply names, so that it does not
+ * bootstrap a second group; see Sightings. A group that was bootstrapped all the same finds out in
+ * the same way, and takes no more writes.
+ */
+
+import type { Cancel, Clock } from "#base/clock.ts";
+import { poll } from "#base/clock.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { isLoopback, isSamePlace, withHttps } from "#base/loopback.ts";
+import type { StateMessage } from "../contracts/messages.ts";
+import { memberAt } from "../entries/membership.ts";
+import { dial } from "../links/handshake.ts";
+import type { Link, Network } from "../links/network.ts";
+import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
+import { addressesIn } from "./election/pre-vote.ts";
+import { hasMoved } from "./membership/roster.ts";
+import type { Node } from "./node.ts";
+
+/** Short enough that the peer does not close the link as silent. */
+const ASK_EVERY_MS = 500;
+/**
+ * Delay before the first connection and between attempts. A leader dials its members much sooner.
+ */
+const DIAL_AFTER_MS = 2_000;
+/** The longest delay before this node sees a member reconnect. */
+const LISTEN_MS = DIAL_AFTER_MS + 2 * ASK_EVERY_MS;
+/** The same on one machine, where the members were refused and therefore dial every 100 ms. */
+const LISTEN_LOCALLY_MS = 300;
+const PRE_VOTE = { type: "preVote", group: 0, copy: 0, generation: 0 } as const;
+
+export interface MembershipCheckParts {
+  readonly node: Node;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Whether the nodes use TLS, so that the printed command must too. */
+  readonly overTls?: boolean;
+}
+
+interface Peer {
+  readonly link: Link;
+  greeted: boolean;
+  answered: boolean;
+  /** When it was dialed or last sent a message. */
+  heardAtMs: number;
+  /** Why this node is not a member of the peer's group, according to the peer's last reply. */
+  verdict: string | undefined;
+}
+
+export class MembershipCheck {
+  readonly #parts: MembershipCheckParts;
+  readonly #peers = new Map<string, Peer>();
+  #dialAtMs = 0;
+  #listenUntilMs = 0;
+  #logged: string | undefined;
+  #cancel: Cancel = () => {};
+
+  constructor(parts: MembershipCheckParts) {
+    this.#parts = parts;
+  }
+
+  start(): void {
+    const { clock, node } = this.#parts;
+    node.group.sightings.listening = true;
+    this.#listenUntilMs = clock.nowMs() + LISTEN_MS;
+    this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
+    this.#cancel = clock.every(ASK_EVERY_MS, () => this.#tick());
+    node.dialed = (address) => {
+      const { blank, roster } = node.group;
+      const mayBeSecond = blank ? node.settings.role === "leader" : roster.recorded === undefined;
+      if (mayBeSecond) this.#askStrangers([address]);
+    };
+  }
+
+  /**
+   * Resolves when the node may start. An empty node whose settings name no other would bootstrap a
+   * group at once, so it first gives the members of a group that has grown from it time to dial.
+   */
+  async listen(): Promise<void> {
+    const { clock, node } = this.#parts;
+    const { blank, follower, sightings } = node.group;
+    if (!blank || node.settings.role !== "leader" || node.settings.followers.length > 0) return;
+    const isFound = () => (follower.leadership ?? sightings.witness) !== undefined;
+    const timeoutMs = isLoopback(node.settings.address) ? LISTEN_LOCALLY_MS : LISTEN_MS;
+    await poll(clock, isFound, { timeoutMs });
+    const haveAnswered = () => this.#peers.values().every(({ answered }) => answered);
+    await poll(clock, () => isFound() || haveAnswered(), { timeoutMs: LISTEN_MS });
+  }
+
+  stop(): void {
+    this.#cancel();
+    this.#hangUp();
+  }
+
+  #tick(): void {
+    const { node, clock } = this.#parts;
+    const { leader, follower, roster, sightings } = node.group;
+    if ((leader ?? follower.leadership) !== undefined || roster.removed) {
+      this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
+      this.#hangUp();
+      sightings.clear();
+      return;
+    }
+    for (const { link, greeted } of this.#peers.values()) if (greeted) link.send(PRE_VOTE);
+    const isAsking = node.group.blank && this.#askStrangers(node.dialers);
+    if (!isAsking && clock.nowMs() >= this.#listenUntilMs) sightings.listening = false;
+    if (clock.nowMs() < this.#dialAtMs) return;
+    this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
+    // A link to a machine that is off or unreachable never closes, and would prevent a new one.
+    for (const { link, heardAtMs } of this.#peers.values()) {
+      if (clock.nowMs() - heardAtMs > SILENCE_MAX_MS) link.close("the peer does not respond");
+    }
+    for (const address of namedNodes(node)) if (!this.#peers.has(address)) this.#dial(address);
+  }
+
+  /** Returns true if this node knew nothing of one of these. */
+  #askStrangers(dialers: readonly string[]): boolean {
+    const { node } = this.#parts;
+    const known = [...namedNodes(node), ...ownAddresses(node)];
+    const strangers = dialers.filter(
+      (address) =>
+        !known.some((one) => isSamePlace(one, address)) && node.group.sightings.follow(address),
+    );
+    for (const address of strangers) if (!this.#peers.has(address)) this.#dial(address);
+    return strangers.length > 0;
+  }
+
+  #dial(address: string): void {
+    const { node, network, clock } = this.#parts;
+    const link = dial(
+      address,
+      { network, hello: node.hello, refusals: node.refusals },
+      {
+        greeted() {
+          peer.heardAtMs = clock.nowMs();
+          peer.greeted = true;
+          link.send(PRE_VOTE);
+        },
+        message: (message) => {
+          peer.heardAtMs = clock.nowMs();
+          if (message.type === "state") {
+            peer.answered = true;
+            this.#checkForOriginal(message);
+            node.group.overheard(message);
+            if (node.group.blank) node.group.sightings.saw(address, message.voteState);
+            announceMove(link, message, node);
+            peer.verdict = whyNotMember(message, this.#parts);
+            this.#report();
+          }
+        },
+        closed: () => {
+          this.#peers.delete(address);
+          node.group.sightings.lost(address);
+          this.#report();
+        },
+      },
+    );
+    const peer: Peer = {
+      link,
+      greeted: false,
+      answered: false,
+      heardAtMs: clock.nowMs(),
+      verdict: undefined,
+    };
+    this.#peers.set(address, peer);
+  }
+
+  /**
+   * A group that was created by the same node and counts this one as a member is the original.
+   * Any other group that dials this node is misconfigured, and must not be able to stop it.
+   */
+  #checkForOriginal(reply: StateMessage): void {
+    const { node, logger } = this.#parts;
+    const { record, blank } = node.group;
+    const [own, other] = [record.identity, reply.identity];
+    if (blank || reply.voteState.blank || node.secondGroup !== undefined) return;
+    if (own === undefined || other === undefined || own.groupId === other.groupId) return;
+    const members = addressesIn(reply);
+    const isMember = members.some((one) => isSamePlace(one, node.settings.address));
+    if (!isMember || !isSamePlace(own.members[0] ?? "", other.members[0] ?? "")) return;
+    node.secondGroup =
+      `This node is a member of the group of ${members.join(", ")}, but is in a second group, so ` +
+      "it takes no writes; export any keys that you need, and restart it with that list in " +
+      "MEMBERS and an empty DATA_DIR.";
+    logger.error("group.duplicate", { reason: node.secondGroup });
+  }
+
+  #hangUp(): void {
+    for (const { link } of this.#peers.values()) link.close("the membership check has finished");
+  }
+
+  #report(): void {
+    const { node, logger } = this.#parts;
+    const reason = [...this.#peers.values()].find(({ verdict }) => verdict)?.verdict;
+    node.notMember = reason;
+    if (reason === undefined || reason === this.#logged) return;
+    this.#logged = reason;
+    logger.warn("settings.differ", { reason });
+  }
+}
+
+/** The other nodes listed in this node's settings or data directory, and those it has heard of. */
+function namedNodes(node: Node): string[] {
+  const { settings, group } = node;
+  const { members = [], followers, role } = settings;
+  // The members that it has stored may all have been replaced while it was away.
+  const known = [...group.roster.members, ...group.roster.electors];
+  const stored = [...known.map(({ address }) => address), ...group.sightings.leads];
+  const own = ownAddresses(node);
+  return [...new Set([...members, ...(role === "leader" ? followers : []), ...stored])].filter(
+    (other) => !own.some((one) => isSamePlace(one, other)),
+  );
+}
+
+/** Without ADDRESS, a node's default address differs from the one that its group has stored. */
+function ownAddresses({ settings: { address }, group }: Node): string[] {
+  return [address, group.roster.own?.address ?? address];
+}
+
+/** Tells the peer this node's address if it expects this node's data directory at another one. */
+function announceMove(link: Link, reply: StateMessage, { group, settings }: Node): void {
+  const { identity, slot, incarnation } = group.record;
+  const { membership } = reply.voteState.quorum;
+  const expected = membership ? memberAt(membership, slot)?.address : reply.identity?.members[slot];
+  if (reply.featureLevel < 1 || group.blank || identity === undefined || expected === undefined)
+    return;
+  if (hasMoved(expected, settings.address)) {
+    link.send({ type: "announce", group: 0, groupId: identity.groupId, slot, incarnation });
+  }
+}
+
+/**
+ * Returns undefined if this node is a member, or if the peer has no leader and may be out of date.
+ */
+function whyNotMember(reply: StateMessage, parts: MembershipCheckParts): string | undefined {
+  const { node, overTls = false } = parts;
+  const { identity, leader } = reply;
+  const { record, roster } = node.group;
+  const { address } = node.settings;
+  if (identity === undefined || leader === "" || roster.removed) return undefined;
+  const members = addressesIn(reply);
+  const verdict = `This node (${address}) is not a member of the group of ${members.join(", ")}`;
+  if (record.synced > 0 && record.identity?.groupId !== identity.groupId) {
+    return (
+      `${verdict}: it holds the data of another group. Correct its DATA_DIR, MEMBERS or ` +
+      "FOLLOWERS; only a node with an empty DATA_DIR can join."
+    );
+  }
+  const isReachable = !isLoopback(address) || isLoopback(leader);
+  if (node.group.rolledBack && isReachable && !members.some((one) => isSamePlace(one, address))) {
+    return (
+      `${verdict}: it holds an outdated copy of a member's data. Start it at that member's ` +
+      "address, or start it with an empty DATA_DIR and add it with kvnode member add."
+    );
+  }
+  const own = ownAddresses(node);
+  if (members.some((member) => own.some((one) => isSamePlace(one, member)))) return undefined;
+  if (!isReachable) {
+    return `${verdict}. To join it, first set ADDRESS to the URL at which they can reach it.`;
+  }
+  const command = `kvnode member add ${address} --node ${leader}`;
+  return `${verdict}. To join it, run: ${overTls ? withHttps(command) : command}`;
+}

@@ -1,0 +1,79 @@
+/** Checks that the node at an address can join a group, without changing anything there. */
+
+import type { Clock } from "#base/clock.ts";
+import type { HelloMessage, StateMessage } from "../../contracts/messages.ts";
+import { hasData } from "../../contracts/replica-state.ts";
+import { levelMaxOf } from "../../links/builds.ts";
+import { dial } from "../../links/handshake.ts";
+import type { Network } from "../../links/network.ts";
+import { cannotJoin } from "./refusals.ts";
+
+const TIMEOUT_MS = 2_500;
+const START_EMPTY = "restart it with an empty DATA_DIR and ROLE=follower";
+
+export interface ProbeParts {
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly hello: HelloMessage;
+}
+
+export interface Probed {
+  readonly hello: HelloMessage;
+  readonly state: StateMessage;
+}
+
+/** Asks the node for its state. Rejects with `cannot_join` if it does not report one. */
+export function probe(address: string, parts: ProbeParts): Promise<Probed> {
+  const { promise, resolve, reject } = Promise.withResolvers<Probed>();
+  let hello: HelloMessage | undefined;
+  const fail = (problem: string) => reject(cannotJoin(address, problem));
+  const unreachable = (reason: string) =>
+    fail(
+      `can't be reached from the leader (${reason}); start it, or check the URL and PEER_SECRET`,
+    );
+  const link = dial(address, parts, {
+    greeted(peer) {
+      hello = peer;
+      link.send({ type: "preVote", group: 0, copy: 0, generation: 0 });
+    },
+    message(state) {
+      if (state.type === "state" && hello !== undefined) resolve({ hello, state });
+    },
+    closed(reason, refusal) {
+      if (refusal === undefined) unreachable(reason);
+      else fail(`refuses the leader (${refusal}); check the URL and its settings`);
+    },
+  });
+  const cancel = parts.clock.after(TIMEOUT_MS, () => {
+    if (hello === undefined) unreachable("no reply");
+    else fail("belongs to a partitioned cluster; check the URL");
+  });
+  return promise.finally(() => {
+    cancel();
+    link.close("the check of a new member has finished");
+  });
+}
+
+/** Returns why this node can't join the group of the leader of this epoch, if it can't. */
+export function obstacleOf(
+  { hello, state }: Probed,
+  group: { readonly groupId: string; readonly epoch: number; readonly featureLevel: number },
+): string | undefined {
+  const isOurs = state.identity?.groupId === group.groupId;
+  if (levelMaxOf(hello) < group.featureLevel) {
+    return "runs an earlier release; upgrade it first";
+  }
+  if (hasData(state.voteState)) {
+    const whose = isOurs ? "old data of this group" : "the data of another group";
+    return `holds ${whose}; check the URL, or ${START_EMPTY}`;
+  }
+  const follows = state.leader !== "" && state.leader !== hello.address;
+  if ((follows && !isOurs) || state.promised > group.epoch) {
+    return `is a member of another group; check the URL, or ${START_EMPTY}`;
+  }
+  if (follows) {
+    // Data that is still on its way would bind the node to the slot that it was removed from.
+    return `is still following ${state.leader} as a former member; try again in a few seconds`;
+  }
+  return undefined;
+}

@@ -1,0 +1,228 @@
+/**
+ * What one node knows about its group's members: the membership in its replica, newer ones that
+ * other nodes have reported, and addresses that have changed since. Unused with a controller.
+ */
+
+import type { Logger } from "#base/logging/log.ts";
+import { isLoopback, isSamePlace } from "#base/loopback.ts";
+import type { GroupRecord, KnownPositions } from "../../contracts/group-record.ts";
+import type { AnnounceMessage } from "../../contracts/messages.ts";
+import type { VoteState } from "../../contracts/replica-state.ts";
+import {
+  type GroupMember,
+  isRemoved,
+  isVoter,
+  type Membership,
+  memberAt,
+} from "../../entries/membership.ts";
+import type { QuorumState } from "../../entries/quorum-entry.ts";
+import type { Member } from "../../links/peer-link.ts";
+import { founders } from "./steps.ts";
+
+export const REMOVED =
+  "This node was removed from its group; stop it, or start it with an empty DATA_DIR and add it " +
+  "again with kvnode member add.";
+
+/** The part of a group's state that its roster reads. */
+export interface RosterHost {
+  readonly record: GroupRecord;
+  readonly kept: { readonly epoch: number };
+  readonly blank: boolean;
+  readonly quorum: QuorumState;
+  readonly voteState: VoteState;
+  readonly knownPositions: KnownPositions | undefined;
+  readonly options: { readonly address: string; readonly logger: Logger };
+}
+
+interface Move {
+  /** The move is forgotten once the membership no longer has this address. */
+  readonly from: string;
+  readonly to: string;
+}
+
+/** Whether a node that advertises `address` is no longer where the others expect it. */
+export function hasMoved(expected: string, address: string): boolean {
+  // Without ADDRESS, a node advertises a loopback address, which the others can't use.
+  const isUsable = !isLoopback(address) || isLoopback(expected);
+  return isUsable && !isSamePlace(expected, address);
+}
+
+export class Roster {
+  readonly #state: RosterHost;
+  readonly #moves = new Map<number, Move>();
+  /**
+   * The memberships that other nodes have reported since this one last had a leader, by revision.
+   */
+  readonly #heard = new Map<number, Membership>();
+  /** The revision of its own membership at the last tick. */
+  #revision = 0;
+  #wasRemoved = false;
+  #logged = false;
+
+  constructor(state: RosterHost) {
+    this.#state = state;
+  }
+
+  /** The membership in the quorum entry. An empty node goes by the newest that it has heard of. */
+  get recorded(): Membership | undefined {
+    const { kept, quorum } = this.#state;
+    return kept.epoch > 0 ? quorum.membership : this.#heardInOrder().at(-1);
+  }
+
+  /** The membership with the highest revision that this node has or has heard of. */
+  get newest(): Membership | undefined {
+    const [own, heard] = [this.recorded, this.#heardInOrder().at(-1)];
+    return (heard?.revision ?? 0) > (own?.revision ?? 0) ? heard : own;
+  }
+
+  /** The membership without the moves that this node knows of. Undefined if it knows no group. */
+  get unmoved(): Membership | undefined {
+    const { identity } = this.#state.record;
+    return (
+      this.recorded ?? (identity && founders(identity.members, identity.defaultQuorum === true))
+    );
+  }
+
+  /** All members at their current addresses. */
+  get members(): readonly GroupMember[] {
+    return this.unmoved?.members.map((member) => this.#moved(member)) ?? [];
+  }
+
+  get voterAddresses(): string[] {
+    return this.members.filter(isVoter).map(({ address }) => address);
+  }
+
+  get own(): GroupMember | undefined {
+    return this.members.find(({ slot }) => slot === this.#state.record.slot);
+  }
+
+  get removed(): boolean {
+    const { record, kept } = this.#state;
+    return kept.epoch > 0 && (this.#wasRemoved || isRemoved(this.recorded, record.slot));
+  }
+
+  /**
+   * The members whose votes a candidate may need. A membership that it has only heard of may turn
+   * out to be the newest, or to be lost, so it contacts the voters of all of them.
+   */
+  get electors(): Member[] {
+    const { unmoved } = this;
+    const all = [...(unmoved === undefined ? [] : [unmoved]), ...this.#heardInOrder()];
+    const bySlot = new Map<number, Member>();
+    for (const { members, outgoing } of all.sort((one, other) => one.revision - other.revision)) {
+      for (const member of members) {
+        const { slot, address } = this.#moved(member);
+        const votes = isVoter(member) || outgoing?.slots.includes(slot) === true;
+        if (votes || slot === this.#state.record.slot) bySlot.set(slot, { slot, address });
+      }
+    }
+    // A later member may have taken over the address of a removed one.
+    const electors = [...bySlot.values()].sort((one, other) => one.slot - other.slot);
+    return electors.filter(({ address }, at) =>
+      electors.slice(at + 1).every((later) => later.address !== address),
+    );
+  }
+
+  /** Takes note of the membership of another node in this group. */
+  hear(membership: Membership | undefined): void {
+    if (membership !== undefined) {
+      this.#heard.set(membership.revision, membership);
+      this.#wasRemoved ||= !this.#state.blank && isRemoved(membership, this.#state.record.slot);
+    }
+  }
+
+  /** Called when a leader connects. Its membership supersedes all that were heard before. */
+  led(membership: Membership | undefined): void {
+    this.#heard.clear();
+    this.hear(membership);
+  }
+
+  tick(): void {
+    this.#forgetSuperseded();
+    if (!this.#logged && this.removed) {
+      this.#logged = true;
+      this.#state.options.logger.warn("member.removed", { reason: REMOVED });
+    }
+  }
+
+  /** Applies MEMBERS to a group whose members have changed. Returns why it is ignored, if it is. */
+  configure(addresses: readonly string[], membership: Membership): string | undefined {
+    const { record, options } = this.#state;
+    const { members, formerAddresses } = membership;
+    const isAmong = (known: readonly string[]) => (address: string) =>
+      known.some((other) => isSamePlace(other, address));
+    const current = members.map(({ address }) => address);
+    const own = addresses[members.findIndex(({ slot }) => slot === record.slot)] ?? "";
+    const moves = members.flatMap(({ slot, address: from }, at) => {
+      const to = addresses[at] ?? from;
+      return isSamePlace(from, to) ? [] : [{ slot, from, to }];
+    });
+    if (addresses.every(isAmong(current)) || addresses.some(isAmong(formerAddresses))) {
+      // The setting is from before a change, which is normal.
+      return undefined;
+    }
+    const isReordered = moves.some(({ to }) => isAmong(current)(to));
+    if (addresses.length !== members.length || !isSamePlace(own, options.address) || isReordered) {
+      return (
+        `MEMBERS is ignored, because the group's members are ${current.join(", ")}. Add a node ` +
+        "with kvnode member add; to move members, list all of them in this order."
+      );
+    }
+    for (const { slot, ...move } of moves) this.#moves.set(slot, move);
+    return undefined;
+  }
+
+  /** Records a member's new address, unless a newer data directory has taken its place. */
+  announced({ groupId, slot, incarnation }: AnnounceMessage, address: string): void {
+    const { record, knownPositions, voteState, options } = this.#state;
+    const { unmoved, members } = this;
+    const member = unmoved && memberAt(unmoved, slot);
+    const known = [...(knownPositions?.members ?? []), ...voteState.incarnationRecords].filter(
+      (each) => each.slot === slot,
+    );
+    const isMember = known.length === 0 || known.some((each) => each.incarnation === incarnation);
+    const isTaken = members.some((each) => each.address === address);
+    if (
+      member &&
+      isMember &&
+      !isTaken &&
+      groupId === record.identity?.groupId &&
+      slot !== record.slot
+    ) {
+      this.#moves.set(slot, { from: member.address, to: address });
+      options.logger.info("member.moved", { from: member.address, address });
+    }
+  }
+
+  /** A leader announces its address to nobody, so it must notice that it has moved. */
+  noteOwnMove(): void {
+    const { address: to, logger } = this.#state.options;
+    const { own, members, unmoved } = this;
+    const isTaken = members.some(({ address }) => address === to);
+    if (own && unmoved && !isTaken && hasMoved(own.address, to)) {
+      this.#moves.set(own.slot, { from: memberAt(unmoved, own.slot)?.address ?? "", to });
+      logger.info("member.moved", { from: own.address, address: to });
+    }
+  }
+
+  /**
+   * Keeps a later campaign from dialing members that have been removed since. If it needs their
+   * votes after all, a reply names them again.
+   */
+  #forgetSuperseded(): void {
+    const { kept, quorum } = this.#state;
+    const revision = kept.epoch > 0 ? (quorum.membership?.revision ?? 0) : 0;
+    if (revision === this.#revision) return;
+    this.#revision = revision;
+    for (const heard of this.#heard.keys()) if (heard < revision) this.#heard.delete(heard);
+  }
+
+  #moved(member: GroupMember): GroupMember {
+    const move = this.#moves.get(member.slot);
+    return move?.from === member.address ? { ...member, address: move.to } : member;
+  }
+
+  #heardInOrder(): Membership[] {
+    return [...this.#heard.values()].sort((one, other) => one.revision - other.revision);
+  }
+}

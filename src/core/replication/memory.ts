@@ -1,0 +1,250 @@
+/**
+ * A process's memory against MAX_MEMORY, across all its replicas.
+ *
+ * Decisions rest on an estimate from the live entries, never on resident memory. That falls long
+ * after a delete, so a full node would stay full, and it would make the simulator nondeterministic.
+ */
+
+import { roundBytes } from "#base/bytes.ts";
+import { type KvError, refusal } from "#base/errors.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { workBytesOf } from "#base/memory/shares.ts";
+import type { Eviction, Evictor, MemoryStatus } from "../contracts/memory.ts";
+import { ALL_DATABASES, type EvictionScope } from "../entries/databases.ts";
+import type { Replica } from "../entries/replica.ts";
+
+const MIB = 1024 ** 2;
+/** The runtime, the code and the buffers of a busy process without data. */
+const PROCESS_BYTES = 112 * MIB;
+/** The memory that one byte of `Replica.bytes` takes, with its garbage and allocator slack. */
+const DATA_FACTOR = 1.2;
+/** Room for garbage between two collections. It grows with the data, so a small limit has some. */
+const SLACK = { share: 0.2, bytesMax: 32 * MIB };
+/** The share of the data limit by which a node may exceed it before it counts as overfull. */
+const MARGIN_SHARE = 1 / 16;
+/** The overdraft ends at this multiple of the limit. The rest up to 1.25 is left for requests. */
+const OVERDRAFT_FACTOR = 1.1;
+/** A worker waits for the deletes that it has asked for, or it would ask for them again. */
+const EXCESS = { everyMs: 50, bytesMax: MIB };
+/** The size of a cache is estimated from this many keys. */
+const SIZE_SAMPLES = 256;
+/** Limits this close count as equal, because the defaults of similar machines differ a little. */
+const SIMILAR_SHARE = 1 / 20;
+
+export interface MemorySettings {
+  /** MAX_MEMORY; unlimited by default. */
+  readonly maxMemoryBytes?: number | undefined;
+  readonly eviction?: Eviction | undefined;
+  /** All by default. */
+  readonly evictionDatabases?: readonly number[] | undefined;
+}
+
+/** How many `Replica.bytes` fit within this MAX_MEMORY. */
+export function dataLimitOf(limitBytes: number): number {
+  const bytes = limitBytes - PROCESS_BYTES;
+  const withFullSlack = (bytes - SLACK.bytesMax) / DATA_FACTOR;
+  return Math.floor(Math.max(withFullSlack, bytes / (DATA_FACTOR + SLACK.share)));
+}
+
+/** The MAX_MEMORY that this many `Replica.bytes` need. */
+export function limitFor(dataBytes: number): number {
+  const slackBytes = Math.min(SLACK.bytesMax, SLACK.share * dataBytes);
+  return Math.ceil(PROCESS_BYTES + DATA_FACTOR * dataBytes + slackBytes);
+}
+
+/** By how many `Replica.bytes` a node with this MAX_MEMORY may exceed it in normal operation. */
+export function marginOf(limitBytes: number): number {
+  return MARGIN_SHARE * dataLimitOf(limitBytes);
+}
+
+/** By how many `Replica.bytes` the workers of a queue may take a node above this MAX_MEMORY. */
+export function overdraftOf(limitBytes: number): number {
+  return dataLimitOf(OVERDRAFT_FACTOR * limitBytes) - dataLimitOf(limitBytes);
+}
+
+export class Memory {
+  readonly limited: boolean;
+  readonly limitBytes: number;
+  /** How many `Replica.bytes` fit within the limit. */
+  readonly dataLimitBytes: number;
+  readonly eviction: Eviction;
+  readonly scope: EvictionScope;
+  readonly evictsByUse: boolean;
+  /** Whether the node is meant to stay full. */
+  readonly isCache: boolean;
+  /** The groups that this process leads, and in a cache, the partitions that it follows. */
+  readonly evictors = new Set<Evictor>();
+  /** By address, the EVICTION_DATABASES of the nodes that protect more than this one. */
+  readonly otherDatabases = new Map<string, readonly number[]>();
+  /** See MemoryStatus. */
+  full = false;
+  evictedKeys = 0;
+  expiredKeys = 0;
+  refusedWrites = 0;
+  readonly #logger: Logger;
+  readonly #residentBytes: () => number;
+  readonly #replicas: () => readonly Replica[];
+  readonly #databases: readonly number[] | undefined;
+  #dataBytes = 0;
+  /** An estimate of the evictable part of `dataBytes`, as of the last tick. */
+  #cacheBytes = 0;
+  #refusedAtTick = 0;
+  #excessDueMs = 0;
+  /** Whether `memory.full` was logged, and `memory.available` not yet. */
+  #warned = false;
+  /** By node, the last differing limit that was logged. */
+  readonly #otherLimits = new Map<string, number>();
+
+  /** `residentBytes` is only reported. */
+  constructor(
+    settings: MemorySettings,
+    logger: Logger,
+    residentBytes = () => 0,
+    replicas = (): readonly Replica[] => [],
+  ) {
+    this.limited = settings.maxMemoryBytes !== undefined;
+    this.limitBytes = settings.maxMemoryBytes ?? Number.MAX_SAFE_INTEGER;
+    this.dataLimitBytes = dataLimitOf(this.limitBytes);
+    this.eviction = settings.eviction ?? "none";
+    this.#databases = settings.evictionDatabases;
+    this.scope = { databases: this.#databases ?? ALL_DATABASES, needsTtl: this.eviction !== "lru" };
+    this.evictsByUse = this.eviction === "lru" || this.eviction === "expiring-lru";
+    this.isCache = this.evictsByUse || (this.eviction !== "none" && this.#databases !== undefined);
+    this.#logger = logger;
+    this.#residentBytes = residentBytes;
+    this.#replicas = replicas;
+  }
+
+  /** The `Replica.bytes` of all replicas, including those that are being built. */
+  get dataBytes(): number {
+    return this.#dataBytes;
+  }
+
+  /** How many more `Replica.bytes` fit. It is negative above the limit. */
+  get roomBytes(): number {
+    return this.dataLimitBytes - this.#dataBytes;
+  }
+
+  /** The estimate of the whole process's memory. */
+  get usedBytes(): number {
+    return limitFor(this.#dataBytes);
+  }
+
+  /** The memory that one request may use while it runs. */
+  get workBytesMax(): number {
+    return workBytesOf(this.limitBytes, Math.max(0, this.limitBytes - this.usedBytes));
+  }
+
+  get status(): MemoryStatus {
+    const { limitBytes, usedBytes, full, eviction, evictedKeys, refusedWrites } = this;
+    const residentBytes = this.#residentBytes();
+    const counts = { evictedKeys, refusedWrites, expiredKeys: this.expiredKeys };
+    const cache = {
+      ...(this.#databases && { evictionDatabases: this.#databases }),
+      ...(this.isCache && {
+        cacheBytes: usedBytes - limitFor(Math.max(0, this.#dataBytes - this.#cacheBytes)),
+      }),
+    };
+    return { limitBytes, usedBytes, residentBytes, full, eviction, ...cache, ...counts };
+  }
+
+  /** The bytes that a worker does not report as used, because it can evict them in time. */
+  get yieldingBytes(): number {
+    return -this.roomBytes > marginOf(this.limitBytes) ? 0 : this.#cacheBytes;
+  }
+
+  /** Returns the evictors in turn, so that all partitions share the loss. */
+  nextEvictor(): Evictor | undefined {
+    const [next] = this.evictors;
+    if (next !== undefined && this.evictors.delete(next)) this.evictors.add(next);
+    return next;
+  }
+
+  heard(address: string, databases: readonly number[]): void {
+    const allowsAll = this.scope.databases.every((database) => databases.includes(database));
+    if (allowsAll) this.otherDatabases.delete(address);
+    else this.otherDatabases.set(address, databases);
+  }
+
+  /**
+   * Makes room on a worker for the writes of other primaries and for replicas that move to it.
+   * Tombstones go away by themselves.
+   */
+  evictExcess(nowMs: number): void {
+    if (nowMs < this.#excessDueMs) return;
+    this.#excessDueMs = nowMs + EXCESS.everyMs;
+    let bytes = -this.roomBytes - marginOf(this.limitBytes) / 4;
+    for (const { tombstoneBytes } of this.#replicas()) bytes -= tombstoneBytes;
+    bytes = Math.min(bytes, EXCESS.bytesMax);
+    for (let left = this.evictors.size; left > 0 && bytes > 0; left--) {
+      bytes -= this.nextEvictor()?.evict(bytes) ?? 0;
+    }
+  }
+
+  /** Records that a group's replicas have grown, or shrunk if `bytes` is negative. */
+  add(bytes: number): void {
+    this.#dataBytes += bytes;
+    this.full = this.#dataBytes >= this.dataLimitBytes;
+  }
+
+  /** Counts a refusal and returns its error. `node` names this node, or else the `follower`. */
+  refuse(node: string, follower?: { readonly limitBytes: number }): KvError {
+    this.refusedWrites += 1;
+    const { limitBytes } = follower ?? this;
+    const who = follower === undefined ? node : `${node}, which the write quorum needs,`;
+    const why = this.eviction === "none" ? "" : ` and too few ${this.#evictable} can be evicted`;
+    return refusal(
+      "out_of_memory",
+      `The node ${who} has reached its MAX_MEMORY of ${roundBytes(limitBytes)}${why}; delete ` +
+        "keys or raise MAX_MEMORY.",
+      { node, limitBytes },
+    );
+  }
+
+  /** Called periodically. A node that hovers around its limit logs only once. */
+  tick(): void {
+    const replicas = this.isCache ? this.#replicas() : [];
+    const samples = Math.ceil(SIZE_SAMPLES / replicas.length);
+    this.#cacheBytes = 0;
+    for (const it of replicas) this.#cacheBytes += it.evictable(this.scope).estimateBytes(samples);
+    const isNormal = this.isCache && this.refusedWrites === this.#refusedAtTick;
+    this.#refusedAtTick = this.refusedWrites;
+    if (this.full && !this.#warned && !isNormal) {
+      this.#warned = true;
+      this.#logger.warn("memory.full", { reason: this.#whyFull() });
+    } else if (this.#warned && this.roomBytes > marginOf(this.limitBytes)) {
+      this.#warned = false;
+      this.#logger.info("memory.available");
+    }
+  }
+
+  /** Warns once if another node's limit differs from this one's. */
+  compare(node: string, limitBytes: number): void {
+    const differs = Math.abs(limitBytes - this.limitBytes) > SIMILAR_SHARE * this.limitBytes;
+    if (!this.limited || !differs || this.#otherLimits.get(node) === limitBytes) {
+      return;
+    }
+    this.#otherLimits.set(node, limitBytes);
+    this.#logger.warn("memory.differs", {
+      reason:
+        `MAX_MEMORY is ${roundBytes(limitBytes)} on ${node} but ${roundBytes(this.limitBytes)} ` +
+        "on this node, so one of them may not fit the data; use the same value on all nodes.",
+    });
+  }
+
+  get #evictable(): string {
+    const where = this.#databases === undefined ? "" : " in EVICTION_DATABASES";
+    return `keys${this.scope.needsTtl ? " with a TTL" : ""}${where}`;
+  }
+
+  #whyFull(): string {
+    const effect =
+      this.eviction === "none"
+        ? "writes that add data are refused"
+        : `writes that add data evict ${this.#evictable}, and are refused if there are too few`;
+    return (
+      `This node needs ${roundBytes(this.usedBytes)} for its data and MAX_MEMORY is ` +
+      `${roundBytes(this.limitBytes)}, so ${effect}; delete keys or raise MAX_MEMORY.`
+    );
+  }
+}

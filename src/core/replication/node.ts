@@ -1,0 +1,478 @@
+/**
+ * A running node: its identity, its links, and its replica of one group, or of many if it is a
+ * worker. The clock, random source, network and storage are injected, so that tests can run the
+ * same code on simulated ones.
+ */
+
+import { type Cancel, poll } from "#base/clock.ts";
+import { invariant } from "#base/invariant.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { randomId } from "#base/random.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import { isMuchFaster } from "../contracts/disk.ts";
+import { blankRecord } from "../contracts/group-record.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { HelloMessage } from "../contracts/messages.ts";
+import { FEATURE_LEVEL_MAX } from "../contracts/protocol.ts";
+import {
+  type GroupChange,
+  LEVEL_GROUP,
+  levelChange,
+  type Storage,
+  type StoredGroup,
+  storedLevelOf,
+} from "../contracts/storage.ts";
+import type { Replica } from "../entries/replica.ts";
+import { Builds, instanceOf } from "../links/builds.ts";
+import { CrashProber } from "../links/crash-prober.ts";
+import { LinkPool } from "../links/link-pool.ts";
+import type { Link, LinkEvents, Network } from "../links/network.ts";
+import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
+import { LinkRefusals } from "../links/refusals.ts";
+import { ConfigRevert } from "./config-revert.ts";
+import { DISK_WINDOW_MS, DiskMonitor, slowDiskAdvice } from "./disk-monitor.ts";
+import { Group } from "./group.ts";
+import { InboundLinks, type LinkAcceptors } from "./inbound-links.ts";
+import { Journal, type Participant } from "./journal.ts";
+import { type Follower, Leaderless } from "./leaderless.ts";
+import { type Probed, probe } from "./membership/probe.ts";
+import { REMOVED } from "./membership/roster.ts";
+import { Memory } from "./memory.ts";
+import type { Environment, GroupOptions, LabSettings, NodeSettings } from "./options.ts";
+import { Pace } from "./pace.ts";
+import { Urgency } from "./urgency.ts";
+
+/** The group number in a cluster without partitions. */
+const ONLY_GROUP = 0;
+/** The interval of the periodic work on groups and links. */
+const TICK_EVERY_MS = 500;
+/** A tick that is later than this follows a stall. */
+const LATE_MS = 50;
+
+export interface NodeParts extends Environment {
+  readonly settings: NodeSettings;
+  readonly network: Network;
+  readonly storage: Storage;
+  /** Reads the process's resident memory, for the status only. */
+  readonly residentBytes?: () => number;
+}
+
+export class Node {
+  readonly settings: NodeSettings;
+  readonly clock: ProcessClock;
+  readonly lab: LabSettings;
+  readonly configRevert: ConfigRevert;
+  readonly journal: Journal;
+  readonly disk: DiskMonitor;
+  readonly memory: Memory;
+  /** Whether stored data survives a restart. */
+  readonly durable: boolean;
+  /** What the other nodes support. */
+  readonly builds: Builds;
+  readonly refusals: LinkRefusals;
+  /** The `hello` that this node sends on each link. */
+  readonly hello: HelloMessage;
+  readonly #parts: NodeParts;
+  readonly #pool: LinkPool;
+  readonly #inbound: InboundLinks;
+  readonly #groups = new Map<number, Group>();
+  readonly #pace: Pace;
+  /** Stored groups that have not been opened yet. */
+  readonly #stored: Map<number, StoredGroup>;
+  /**
+   * Called when this node becomes or stops being a group's leader, or one of its followers syncs.
+   */
+  groupChanged: (group: number) => void = () => {};
+  /** Called when a replica starts to follow a leader. */
+  followed = () => {};
+  /** Called when a link closes on which this node followed a leader. */
+  leaderDisconnected: () => void = () => {};
+  /** Filled in by Callee and Mesh. */
+  readonly acceptors: LinkAcceptors = {};
+  /** Why this node is not a member of its configured group; set by MembershipCheck. */
+  notMember: string | undefined;
+  /** Why this node's group must take no more writes, if it is a second one; set by the same. */
+  secondGroup: string | undefined;
+  /** Called with the address of each node that opens a link to this one. */
+  dialed: (address: string) => void = () => {};
+  readonly #prober: CrashProber;
+  /** The address of the leader or candidate whose link closed last. */
+  #lost = "";
+  readonly #leaderless = new Leaderless();
+  readonly #urgency: Urgency;
+  /** On `ownClock`, which leaves out the stalls that LongWork knows about. */
+  #tickedAtMs = 0;
+  #stopTicking: Cancel = () => {};
+  #stopping = false;
+  #heardAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: NodeParts) {
+    const { settings, storage } = parts;
+    const { nodeId, address, cluster, role, writeQuorum } = settings;
+    this.#parts = parts;
+    this.settings = settings;
+    this.clock = parts.clock;
+    this.lab = { minDelayMs: settings.minDelayMs, maxDelayMs: settings.maxDelayMs };
+    this.configRevert = new ConfigRevert({
+      lab: this.lab,
+      clock: parts.clock,
+      logger: parts.logger,
+      leader: () => (role === "worker" ? undefined : this.group.leader),
+    });
+    this.durable = storage.durable;
+    const replicas = () => Array.from(this.#groups.values(), ({ replica }) => replica);
+    this.memory = new Memory(settings, parts.logger, parts.residentBytes, replicas);
+    const { featureLevelMax = FEATURE_LEVEL_MAX } = settings;
+    const instance = instanceOf(randomId(parts.random), featureLevelMax);
+    this.#stored = new Map([...storage.load()].map((stored) => [stored.group, stored]));
+    const builds = new Builds({
+      featureLevel: storedLevelOf(this.takeStored(LEVEL_GROUP), featureLevelMax),
+      featureLevelMax,
+      store: (featureLevel) => {
+        this.journal.schedule(once(levelChange(featureLevel)));
+        parts.logger.info("upgrade.complete", { featureLevel });
+      },
+    });
+    this.builds = builds;
+    this.hello = { type: "hello", cluster, node: nodeId, instance, address };
+    const silenceMs = silenceFor(settings.failoverMs);
+    const disk = new DiskMonitor({
+      windowMs: settings.failoverMs ?? DISK_WINDOW_MS,
+      advice: slowDiskAdvice(settings),
+      logger: parts.logger,
+    });
+    this.disk = disk;
+    const refusals = new LinkRefusals(parts.clock);
+    this.refusals = refusals;
+    const heard = (atMs: number) => (this.#heardAtMs = atMs);
+    const linkParts = { ...parts, hello: this.hello, builds, refusals, silenceMs, disk, heard };
+    this.#pool = new LinkPool(linkParts);
+    this.journal = new Journal({ ...parts, disk });
+    this.#inbound = new InboundLinks({
+      ...linkParts,
+      groups: this.#groups,
+      leaderLost: (leader, reason) => this.#leaderLost(leader, reason),
+      candidateLost: (candidate) => this.#checkForCrash(candidate),
+      dialed: (dialer) => {
+        this.#pool.retryNow(dialer);
+        this.dialed(dialer);
+      },
+      acceptors: this.acceptors,
+    });
+    this.#urgency = new Urgency({
+      groups: this.#groups,
+      clock: parts.clock,
+      failoverMs: settings.failoverMs,
+      aliveAtMs: (link) => this.#inbound.aliveAtMs(link),
+    });
+    this.#prober = new CrashProber({
+      ...linkParts,
+      timeoutMs: SILENCE_MAX_MS,
+      awaited: () => ((this.group.leader ?? this.group.follower.leadership) ? [] : [this.#lost]),
+      crashed: (peer) => this.group.peerCrashed(peer),
+    });
+    const { rebalanceBytesPerSecond = Number.POSITIVE_INFINITY } = settings;
+    this.#pace = new Pace(parts.clock, rebalanceBytesPerSecond);
+    if (role !== "worker") {
+      const members = [address, ...settings.followers];
+      this.#add(ONLY_GROUP, {
+        copy: 0,
+        bootstrap:
+          role === "leader"
+            ? { members, writeQuorum, defaultQuorum: settings.defaultQuorum }
+            : undefined,
+        stored: this.takeStored(ONLY_GROUP),
+      });
+      if (settings.members !== undefined) this.group.moveMembers(settings.members);
+    }
+  }
+
+  /** Asks the node at this address for its state, before it is added to the group. */
+  probe(address: string): Promise<Probed> {
+    return probe(address, { ...this.#parts, hello: this.hello });
+  }
+
+  /** The only group of a node that is not a worker. */
+  get group(): Group {
+    const group = this.#groups.get(ONLY_GROUP);
+    invariant(group !== undefined, "a leader or follower has its group");
+    return group;
+  }
+
+  /** See Builds. A feature of a higher level must answer `upgrade_first`. */
+  get featureLevel(): number {
+    return this.builds.featureLevel;
+  }
+
+  /**
+   * Whether its group has dropped this node. Every request asks, so the cheap checks come first.
+   */
+  get removed(): boolean {
+    if (this.settings.role === "worker") return false;
+    const { leader, follower, roster } = this.group;
+    return leader === undefined && follower.leadership === undefined && roster.removed;
+  }
+
+  /** Why this node's data may be stale, if it may be. */
+  get warning(): string | undefined {
+    if (this.removed) return REMOVED;
+    return this.secondGroup ?? this.notMember ?? this.#leaderless.warning;
+  }
+
+  /**
+   * Why clients should avoid this node, if its disk is slow, it leads nothing, and a leader that it
+   * follows is much faster. Each commit blocks every request here, also the forwarded ones.
+   */
+  get tooSlow(): string | undefined {
+    const own = this.disk.status;
+    const groups = own.slow ? [...this.#groups.values()] : [];
+    const isOutpaced = groups.some(({ follower: { leadership } }) => {
+      return (
+        leadership !== undefined && isMuchFaster(this.#inbound.diskOf(leadership.address), own)
+      );
+    });
+    return isOutpaced && groups.every(({ leader }) => leader === undefined)
+      ? `This node's disk is slow (${Math.round(own.commitMs)} ms per commit), which delays ` +
+          "every request here; use another node, and check or replace the disk."
+      : undefined;
+  }
+
+  /** For how long a ping or its answer has been overdue on all links, or 0. */
+  get silentMs(): number {
+    const { ownClock, isAnyPeerWorking } = this.clock.longWork;
+    return isAnyPeerWorking ? 0 : Math.max(0, ownClock.nowMs() - this.#heardAtMs - TICK_EVERY_MS);
+  }
+
+  /** All groups of which this node has a replica, by number. */
+  get groups(): ReadonlyMap<number, Group> {
+    return this.#groups;
+  }
+
+  /** On a worker, the replica numbers of the groups that are stored but not open, by group. */
+  get storedCopies(): ReadonlyMap<number, number> {
+    return new Map([...this.#stored].map(([group, { record }]) => [group, record.copy ?? 0]));
+  }
+
+  /** The open replicas that equal what is on disk, by group. */
+  get storedReplicas(): Map<number, Replica> {
+    const stored = [...this.#groups].filter(([, { isStored }]) => isStored);
+    return new Map(stored.map(([group, { replica }]) => [group, replica]));
+  }
+
+  /** Returns the data that was stored under this group number at the start, once. */
+  takeStored(group: number): StoredGroup | undefined {
+    const stored = this.#stored.get(group);
+    this.#stored.delete(group);
+    return stored;
+  }
+
+  /**
+   * On a worker, opens the replica with this replica number and loads its stored state. Data stored
+   * under another replica number is discarded.
+   */
+  open(group: number, copy: number): Group {
+    const open = this.#groups.get(group);
+    if (open?.record.copy === copy) {
+      return open;
+    }
+    open?.stop();
+    const keeps = INJECTED_BUG === "old-copy-kept" && open !== undefined;
+    const stored = keeps ? storedOf(open) : this.takeStored(group);
+    const discards = open !== undefined && !keeps;
+    const opened = this.#add(group, { copy, bootstrap: undefined, stored, discards });
+    opened.start();
+    return opened;
+  }
+
+  /** On a worker, deletes the replica of this group. */
+  discard(group: number): void {
+    const stored = this.takeStored(group);
+    const open = this.#groups.get(group);
+    if (open === undefined && stored === undefined) {
+      return;
+    }
+    open?.stop();
+    this.#groups.delete(group);
+    const record = blankRecord(randomId(this.#parts.random));
+    this.journal.schedule(once({ group, clearIncoming: true, adopt: true, record }));
+  }
+
+  #add(
+    group: number,
+    options: Pick<GroupOptions, "copy" | "bootstrap" | "stored" | "discards">,
+  ): Group {
+    const { logger } = this.#parts;
+    const added = new Group({
+      ...this.#parts,
+      ...this.settings,
+      ...options,
+      group,
+      logger: this.settings.role === "worker" ? partitionLogger(logger, group) : logger,
+      durable: this.durable,
+      leaderWaitMs: silenceFor(this.settings.failoverMs) + TICK_EVERY_MS,
+      lab: this.lab,
+      hello: this.hello,
+      builds: this.builds,
+      pool: this.#pool,
+      pace: this.#pace,
+      memory: this.memory,
+      journal: this.journal,
+      replicaCount: () => Math.max(1, this.#groups.size),
+      disk: this.disk,
+      dialerDisk: (address) => this.#inbound.diskOf(address),
+      changed: () => this.groupChanged(group),
+      followed: () => this.followed(),
+    });
+    this.#groups.set(group, added);
+    return added;
+  }
+
+  /** Whether this node has stopped accepting writes. */
+  get stopping(): boolean {
+    return this.#stopping;
+  }
+
+  start(): void {
+    this.clock.scheduler.holds = (ms) => !this.#stopping && this.#urgency.holdsSlowJobs(ms);
+    this.#stopTicking = this.clock.every(TICK_EVERY_MS, () => this.#tick());
+    for (const group of this.#groups.values()) {
+      group.start();
+    }
+  }
+
+  /**
+   * With automatic failover, commits the pending writes, steps down, and resolves when another node
+   * leads or after `timeoutMs`. On a follower it resolves immediately.
+   */
+  async handOver(timeoutMs: number): Promise<void> {
+    const { group } = this;
+    const { leader } = group;
+    group.retire();
+    // Without a quorum of followers no successor can be elected, so do not wait for one.
+    if (this.settings.failoverMs === undefined || leader?.reachesQuorum !== true) {
+      return;
+    }
+    await poll(this.clock, () => group.follower.leadership !== undefined, { timeoutMs });
+  }
+
+  /** Stops accepting writes, and resolves when no request is waiting or after `timeoutMs`. */
+  async drain(timeoutMs: number): Promise<void> {
+    this.#stopping = true;
+    const isIdle = () => this.#groups.values().every(({ leader }) => leader?.busy !== true);
+    await poll(this.clock, isIdle, { timeoutMs });
+    // A write that needs no follower completes with the next commit, however slow the disk is.
+    const isStoring = ({ leader }: Group) =>
+      leader?.quorum.writes === 0 &&
+      leader.busy &&
+      leader.pendingCount > 0 &&
+      !this.journal.failure;
+    await poll(this.clock, () => !this.#groups.values().some(isStoring), {});
+  }
+
+  /** Closes all links and stops writing to storage. */
+  stop(): void {
+    this.#stopping = true;
+    this.#stopTicking();
+    for (const group of this.#groups.values()) {
+      group.stop();
+    }
+    this.#pool.stop();
+    this.#prober.stop();
+    this.journal.stop();
+    this.#inbound.stop();
+  }
+
+  /** The addresses of the nodes that have a link open to this one. */
+  get dialers(): readonly string[] {
+    return this.#inbound.dialers;
+  }
+
+  readonly accept = (link: Link): LinkEvents => this.#inbound.accept(link);
+
+  #leaderLost({ node: leader, address }: HelloMessage, reason: string | undefined): void {
+    if (this.#stopping) return;
+    this.#checkForCrash(address);
+    if (reason !== undefined) {
+      this.#parts.logger.warn("leader.lost", { leader, reason });
+      this.#leaderless.logged();
+      this.leaderDisconnected();
+    }
+  }
+
+  #checkForCrash(address: string): void {
+    if (this.#stopping || this.settings.role === "worker") return;
+    this.#lost = address;
+    this.#prober.stop();
+    this.#prober.check();
+  }
+
+  /** Returns the state that the warning about a missing leader depends on. Not for workers. */
+  asFollower(): Follower {
+    const { leader, follower, waitsFor, record, blank, leaderAddress } = this.group;
+    const led = (leader ?? waitsFor ?? follower.leadership) !== undefined;
+    return { address: this.settings.address, leaderAddress, record, led, blank };
+  }
+
+  #lookForLeader(): void {
+    if (this.settings.role === "worker" || this.group.roster.removed) {
+      return;
+    }
+    const { clock, logger } = this.#parts;
+    if (this.#leaderless.check(this.asFollower(), clock.nowMs())) {
+      logger.warn("leader.missing", { reason: this.warning });
+    }
+  }
+
+  #tick(): void {
+    // After a stall, a timer may fire before the input of that time is read.
+    const gapMs = this.clock.longWork.ownClock.nowMs() - this.#tickedAtMs;
+    const unreadMs = gapMs > TICK_EVERY_MS + LATE_MS ? gapMs : 0;
+    this.#tickedAtMs += gapMs;
+    if (this.disk.tick(this.clock.nowMs())) this.#groups.values().next().value?.storeRecord();
+    for (const group of this.#groups.values()) {
+      group.tick();
+    }
+    this.configRevert.tick();
+    this.memory.tick();
+    this.#urgency.check();
+    this.#pool.tick(unreadMs);
+    this.#lookForLeader();
+    this.#inbound.tick(unreadMs);
+  }
+}
+
+/**
+ * Returns how long a link may be silent. With automatic failover, followers must have dropped a
+ * frozen leader by the time they may replace it. The result always allows for two pings.
+ */
+function silenceFor(failoverMs: number | undefined): number {
+  return failoverMs === undefined
+    ? SILENCE_MAX_MS
+    : Math.min(SILENCE_MAX_MS, Math.max(2 * TICK_EVERY_MS, failoverMs - TICK_EVERY_MS));
+}
+
+/** Used only by the injected bug `old-copy-kept`. */
+function storedOf({ record, replica }: Group): StoredGroup {
+  const all = Number.POSITIVE_INFINITY;
+  return { group: ONLY_GROUP, record, entries: replica.above(0, all, all) };
+}
+
+/** Returns a participant that stores one change and needs no callback. */
+function once(change: GroupChange): Participant {
+  const changes = [change];
+  return { takeChanges: () => changes.splice(0) };
+}
+
+/**
+ * Returns a logger that adds the partition to each line and lowers `info` to `debug`. Events that
+ * matter in a single group are routine when a controller moves hundreds of groups, and the
+ * controller logs those moves itself.
+ */
+function partitionLogger(logger: Logger, partition: number): Logger {
+  return {
+    debug: (event, fields) => logger.debug(event, { partition, ...fields }),
+    info: (event, fields) => logger.debug(event, { partition, ...fields }),
+    warn: (event, fields) => logger.warn(event, { partition, ...fields }),
+    error: (event, fields) => logger.error(event, { partition, ...fields }),
+  };
+}

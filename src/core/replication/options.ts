@@ -1,0 +1,152 @@
+/** The settings of a node, and what it passes to each of its groups. */
+
+import type { Logger } from "#base/logging/log.ts";
+import type { Random } from "#base/random.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import type { Assignment } from "../contracts/assignment.ts";
+import type { DiskStatus } from "../contracts/disk.ts";
+import type { CreateEngine } from "../contracts/engine.ts";
+import type { HelloMessage } from "../contracts/messages.ts";
+import type { ReadLevel } from "../contracts/service.ts";
+import type { CreateFile, Storage, StoredGroup } from "../contracts/storage.ts";
+import type { Entry } from "../entries/entry.ts";
+import type { Builds } from "../links/builds.ts";
+import type { LinkPool } from "../links/link-pool.ts";
+import type { DiskMonitor } from "./disk-monitor.ts";
+import type { Journal } from "./journal.ts";
+import type { Memory, MemorySettings } from "./memory.ts";
+import type { Pace } from "./pace.ts";
+import type { TombstoneSettings } from "./tombstone-limits.ts";
+
+export interface GroupSettings extends TombstoneSettings {
+  /** The URL at which other nodes reach this one. */
+  readonly address: string;
+  /** How long a write or a linearizable read may wait. */
+  readonly replicationTimeoutMs: number;
+  /** How long a request waits for a leader and is retried, if that is longer. */
+  readonly requestTimeoutMs?: number | undefined;
+  /**
+   * How long a follower waits without a leader before it campaigns; undefined if automatic failover
+   * is off.
+   */
+  readonly failoverMs?: number | undefined;
+  /** How many bytes may be in flight to one follower before replication to it pauses. */
+  readonly linkQueueBytes: number;
+  /** How many bytes of writes may be pending before new ones are rejected. */
+  readonly pendingBytes: number;
+  /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
+  readonly thriftAfterTurns?: number;
+  /** See RoomOptions. */
+  readonly catchUpBytes?: number | undefined;
+  readonly catchUpFits?: boolean | undefined;
+}
+
+export interface NodeSettings extends GroupSettings, MemorySettings, LabSettings {
+  readonly nodeId: string;
+  readonly cluster: string;
+  /**
+   * A `leader` bootstraps the group if it does not exist yet; after that, the group's state
+   * determines who leads. A `worker` hosts the groups that a controller assigns to it.
+   */
+  readonly role: "leader" | "follower" | "worker";
+  /** The followers' URLs. Ignored on a follower. */
+  readonly followers: readonly string[];
+  /** The URLs of all members in slot order, if they have moved. */
+  readonly members?: readonly string[] | undefined;
+  /** The initial write quorum of a new group. */
+  readonly writeQuorum: number;
+  /** Whether `writeQuorum` is the default, which follows the number of voters. */
+  readonly defaultQuorum?: boolean | undefined;
+  /** The level of reads that do not specify one; local by default. */
+  readonly readLevel?: ReadLevel | undefined;
+  /** How long writes must have been quick before they are shared. The simulator shortens it. */
+  readonly shareAfterMs?: number;
+  /** Replaces FEATURE_LEVEL_MAX in tests. */
+  readonly featureLevelMax?: number | undefined;
+  /** A worker's total rate limit for catching up learners; unlimited by default. */
+  readonly rebalanceBytesPerSecond?: number;
+}
+
+/** Settings that can be changed at run time. */
+export interface LabSettings {
+  minDelayMs: number;
+  maxDelayMs: number;
+}
+
+/** What a process injects into its node, and the node passes on to each group. */
+export interface Environment {
+  readonly clock: ProcessClock;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** Creates the files in which writes are saved that the group has lost. */
+  readonly createFile?: CreateFile | undefined;
+  /** Called for each leadership. */
+  readonly createEngine: CreateEngine;
+  /** Replaces the timer of the simulated delay, so that the playground can hold single writes. */
+  readonly createDelayLine?: CreateDelayLine | undefined;
+}
+
+/** A write that waits for its simulated delay to the follower with this index. */
+export interface DelayedWrite {
+  readonly lane: { readonly follower: number };
+  /** One entry, or all entries of a batch. */
+  readonly entries: readonly Entry[];
+}
+
+export type CreateDelayLine = <Write extends DelayedWrite>(
+  deliver: (due: Write[]) => void,
+) => { hold(deadlineMs: number, write: Write): void; clear(): void };
+
+export interface GroupOptions extends GroupSettings, Environment {
+  readonly group: number;
+  /** This replica's number (see AssignedReplica); 0 without a controller. */
+  readonly copy: number;
+  /** Set if this node bootstraps the group. `members` lists all URLs, this node's first. */
+  readonly bootstrap:
+    | {
+        readonly members: readonly string[];
+        readonly writeQuorum: number;
+        readonly defaultQuorum?: boolean | undefined;
+      }
+    | undefined;
+  readonly stored: StoredGroup | undefined;
+  /** The stored data of this group belongs to an older replica number and must be discarded. */
+  readonly discards?: boolean;
+  /** Whether stored data survives a restart. */
+  readonly durable: boolean;
+  /** How long it can take to notice that a leader has stopped responding. */
+  readonly leaderWaitMs: number;
+  readonly lab: LabSettings;
+  readonly hello: HelloMessage;
+  readonly builds: Builds;
+  readonly pool: LinkPool;
+  /** The rate limit for catching up learners. */
+  readonly pace: Pace;
+  readonly memory: Memory;
+  /** How many replicas share the process. */
+  replicaCount(): number;
+  /** Called when this node becomes or stops being leader, and when a follower syncs or is lost. */
+  changed(): void;
+  /** Called when this node starts to follow a leader. */
+  followed(): void;
+  readonly journal: Journal;
+  readonly storage: Pick<Storage, "staged">;
+  readonly disk: DiskMonitor;
+  /** The disk of a node that has opened a link to this one, if it reports it. */
+  dialerDisk(address: string): DiskStatus | undefined;
+}
+
+/** The controller's assignment for a group, as known to one worker. */
+export interface GroupAssignment {
+  readonly assignment: Assignment;
+  /** How many followers must acknowledge a write. */
+  readonly writeQuorum: number;
+  /** See GroupIdentity. */
+  readonly groupId: string;
+}
+
+export function requestTimeoutOf(
+  settings: Pick<GroupSettings, "requestTimeoutMs" | "replicationTimeoutMs">,
+): number {
+  return settings.requestTimeoutMs ?? settings.replicationTimeoutMs;
+}

@@ -1,0 +1,39 @@
+/**
+ * Recognizes messages that no correct node of any release sends, and that would make their receiver
+ * break a rule later. They are ignored, which to the protocol is the same as losing them.
+ */
+import type { GroupMessage } from "../contracts/messages.ts";
+import { type VoteState, withKeptData } from "../contracts/replica-state.ts";
+import type { Entry } from "../entries/entry.ts";
+
+/** Leaves a new leader room for trillions of writes before adding 1 has no effect on a double. */
+const SEQUENCE_MAX = 2 ** 53 - 2 ** 46;
+
+export function isPlausible(message: GroupMessage): boolean {
+  switch (message.type) {
+    case "entries":
+    case "compared":
+    case "fetched":
+      return areUpTo(message.epoch, message.entries);
+    case "page":
+      return message.page.upTo <= SEQUENCE_MAX && areUpTo(message.epoch, message.page.entries);
+    case "state":
+    case "vote":
+      return isPlausibleVote(message.voteState) && isPlausibleVote(withKeptData(message.voteState));
+    default:
+      return true;
+  }
+}
+
+/** No write of the next leader could replace an entry from a later epoch. */
+function areUpTo(epoch: number, entries: readonly Entry[]): boolean {
+  for (const entry of entries) {
+    if (entry.epoch > epoch || entry.sequence > SEQUENCE_MAX) return false;
+  }
+  return true;
+}
+
+function isPlausibleVote({ sequence, watermark, commitWatermark, quorum }: VoteState): boolean {
+  const highest = Math.max(sequence, watermark, commitWatermark);
+  return highest <= SEQUENCE_MAX && quorum.elections <= quorum.writes;
+}

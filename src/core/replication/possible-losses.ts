@@ -1,0 +1,92 @@
+/**
+ * The warnings that acknowledged writes may be lost, as shown in `/status` and the metrics.
+ *
+ * Most last until the process exits. The exception is the warning about a group that was
+ * bootstrapped while members were absent, which happens whenever nodes are installed one after
+ * another. That warning is *pending*: it is withdrawn once each absent member has joined empty, and
+ * becomes permanent if one of them holds another group's data.
+ */
+import type { IncarnationRecord } from "../contracts/group-record.ts";
+
+/** How many warnings are kept; the log has all of them. */
+const WARNINGS_KEPT = 20;
+
+interface Bootstrap {
+  readonly warning: string;
+  /** The slots of the members that did not reply. */
+  absent: readonly number[];
+  state: "pending" | "withdrawn" | "confirmed";
+}
+
+export class PossibleLosses {
+  /** How many keys this process has repaired after elections that lost writes. */
+  repairedKeys = 0;
+  #raised = 0;
+  #permanent: readonly string[] = [];
+  #bootstrap: Bootstrap | undefined;
+
+  /** The current warnings, oldest first. */
+  get warnings(): readonly string[] {
+    const bootstrap = this.#bootstrap;
+    if (bootstrap === undefined || bootstrap.state === "withdrawn") return this.#permanent;
+    return [bootstrap.warning, ...this.#permanent];
+  }
+
+  /**
+   * How many warnings have ever been raised, or 0 if none stands. A controller reports each rise,
+   * and a new one starts counting at 0.
+   */
+  get raised(): number {
+    return this.warnings.length === 0 ? 0 : this.#raised;
+  }
+
+  /** How many of the current warnings may still be withdrawn. */
+  get pending(): number {
+    return this.#bootstrap?.state === "pending" ? 1 : 0;
+  }
+
+  /** With `absent`, the warning is pending until the members in those slots have joined. */
+  raise(warning: string, absent?: readonly number[]): void {
+    this.#raised += 1;
+    if (absent !== undefined && this.#bootstrap?.state !== "confirmed") {
+      this.#bootstrap = { warning, absent, state: "pending" };
+    } else {
+      this.#permanent = [...this.#permanent, warning].slice(-WARNINGS_KEPT);
+    }
+  }
+
+  /**
+   * Checks the node's current incarnation records. A record is created only for an empty node and
+   * is sent to every member, so this also works after another node has become leader.
+   */
+  onIncarnationRecords(incarnationRecords: readonly IncarnationRecord[]): void {
+    const bootstrap = this.#bootstrap;
+    if (bootstrap?.state !== "pending") return;
+    // A node that replies at two members' addresses proves nothing about the second member.
+    const isUnique = (incarnationRecord: IncarnationRecord) =>
+      incarnationRecords.every(
+        (one) => one === incarnationRecord || one.incarnation !== incarnationRecord.incarnation,
+      );
+    const hasJoined = (slot: number) =>
+      incarnationRecords.some(
+        (incarnationRecord) => incarnationRecord.slot === slot && isUnique(incarnationRecord),
+      );
+    if (bootstrap.absent.every(hasJoined)) bootstrap.state = "withdrawn";
+  }
+
+  /** Stops waiting for this member, because it has no entries or is no longer a member. */
+  dismiss(slot: number): void {
+    const bootstrap = this.#bootstrap;
+    if (bootstrap?.state !== "pending") return;
+    bootstrap.absent = bootstrap.absent.filter((other) => other !== slot);
+    if (bootstrap.absent.length === 0) bootstrap.state = "withdrawn";
+  }
+
+  /**
+   * Confirms the warning because this member holds another group's data. Emptying it later does not
+   * undo that.
+   */
+  onForeignData(slot: number): void {
+    if (this.#bootstrap?.absent.includes(slot)) this.#bootstrap.state = "confirmed";
+  }
+}

@@ -1,0 +1,168 @@
+/**
+ * Holds a group's record and the changes to be stored with it. Votes, incarnation records and
+ * similar fields are stored in the turn that changes them. The watermarks change with every entry
+ * and are stored only periodically. A replica that under-reports them is merely sent more than it
+ * needs.
+ */
+
+import type { Clock } from "#base/clock.ts";
+import type { ClockReading, GroupRecord } from "../contracts/group-record.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { Change, GroupChange } from "../contracts/storage.ts";
+import { isMetadata } from "../entries/group-metadata.ts";
+import { assertRule } from "./assert-rule.ts";
+import type { Holding } from "./holding.ts";
+import type { Lineage } from "./rollback/history.ts";
+import { see } from "./votes.ts";
+
+/** How often the watermarks are stored while entries are being written. */
+const RECORD_EVERY_MS = 100;
+
+const NO_CHANGES: readonly GroupChange[] = [];
+
+export class RecordKeeper {
+  /** The commit watermark in the last record that `take` has returned. */
+  storedCommit: number;
+  /** The highest epoch in that record. */
+  storedPromise: number;
+  /** The record's two watermarks change in every turn, so they are kept in the fields below. */
+  #record: GroupRecord;
+  #watermark: number;
+  #commitWatermark: number;
+  #changed = false;
+  #refreshes = false;
+  #storedMs = Number.NEGATIVE_INFINITY;
+  #staged: Change[] = [];
+  readonly #readClock: () => ClockReading | undefined;
+  #writtenMs = Number.NEGATIVE_INFINITY;
+  /** How many transactions there have been since the last pause of RECORD_EVERY_MS. */
+  #burst = 0;
+  /** The state that is being built. Its history is stored with it. */
+  successor: Lineage | undefined;
+
+  /** `readClock` returns the time to store with the record. */
+  constructor(record: GroupRecord, readClock: () => ClockReading | undefined = () => undefined) {
+    this.#readClock = readClock;
+    this.#record = record;
+    this.#watermark = record.watermark;
+    this.#commitWatermark = record.commitWatermark;
+    this.storedCommit = record.commitWatermark;
+    this.storedPromise = record.promised;
+  }
+
+  /** Stores the watermarks with this turn if they are due, even if nothing else has changed. */
+  refresh(): void {
+    this.#refreshes = true;
+  }
+
+  get record(): GroupRecord {
+    const record = this.#record;
+    const watermark = this.#watermark;
+    const commitWatermark = this.#commitWatermark;
+    if (record.watermark !== watermark || record.commitWatermark !== commitWatermark) {
+      this.#record = { ...record, watermark, commitWatermark };
+    }
+    return this.#record;
+  }
+
+  /** Like `record.promised`, without building a record. */
+  get promised(): number {
+    return this.#record.promised;
+  }
+
+  /** Replaces the record. If it is a different object, it is stored with this turn. */
+  update(record: GroupRecord): void {
+    if (record !== this.#record) {
+      assertRule(record.promised >= this.promised, "a node never takes back a vote");
+      const isSameNode = record.incarnation === this.#record.incarnation;
+      assertRule(isSameNode || record.synced === 0, "a new incarnation starts empty");
+      this.#record = record;
+      this.#watermark = record.watermark;
+      this.#commitWatermark = record.commitWatermark;
+      this.#changed = true;
+    }
+  }
+
+  stage(change: Change | undefined): void {
+    if (change !== undefined) {
+      this.#staged.push(change);
+    }
+  }
+
+  /** Updates the record with the state's epoch and watermarks. */
+  describe(holding: Holding): void {
+    const { epoch, watermark, commitWatermark, half = false } = holding;
+    const { horizon } = holding.replica;
+    assertRule(epoch >= this.#record.synced, "no state replaces one of a later epoch");
+    assertRule(commitWatermark <= watermark, "the commit watermark never passes the watermark");
+    if ((this.#record.horizon ?? 0) !== horizon) {
+      this.update({ ...this.#record, horizon });
+    }
+    const record = this.#record;
+    if (record.synced !== epoch || (record.half ?? false) !== half) {
+      // Having this leader's state implies following it, so older leaders are rejected from now on,
+      // even after a restart.
+      const seen = see(record.synced === epoch ? record : this.#succeeded(epoch), epoch);
+      this.update({ ...seen, synced: epoch, watermark, commitWatermark, half });
+    } else {
+      this.#watermark = watermark;
+      this.#commitWatermark = commitWatermark;
+    }
+  }
+
+  /** Returns the record without what described the previous state. */
+  #succeeded(epoch: number): GroupRecord {
+    const { history: _history, rolledBack: _rolledBack, ...record } = this.#record;
+    const history = this.successor?.epoch === epoch ? this.successor.history : [];
+    return history.length === 0 ? record : { ...record, history };
+  }
+
+  /**
+   * A burst of writes also stores the watermarks with its 1st, 2nd, 4th, 8th … transaction. If the
+   * group loses the whole burst, this node then knows after a crash that some of it was committed.
+   */
+  #isEarlyInBurst(nowMs: number): boolean {
+    this.#burst = nowMs - this.#writtenMs < RECORD_EVERY_MS ? this.#burst + 1 : 1;
+    this.#writtenMs = nowMs;
+    return (this.#burst & (this.#burst - 1)) === 0;
+  }
+
+  /** Returns this turn's changes, with the record last. */
+  take(group: number, clock: Pick<Clock, "nowMs">): readonly GroupChange[] {
+    if (!this.#changed && this.#staged.length === 0 && !this.#refreshes) {
+      return NO_CHANGES;
+    }
+    const nowMs = clock.nowMs();
+    const changes: GroupChange[] = [];
+    // Tombstones are dropped below the watermark, so the stored watermark must be updated with
+    // them.
+    let bound = false;
+    for (const change of this.#staged) {
+      changes.push({ group, ...change });
+      bound ||= change.adopt === true || (change.forgotten?.length ?? 0) > 0;
+      // The record has the wall-clock time that belongs to the group clock in the metadata entry.
+      bound ||= change.entries?.some(isMetadata) === true;
+    }
+    this.#staged = [];
+    const isWanted = changes.length > 0 || this.#commitWatermark !== this.storedCommit;
+    const isEarly = changes.length > 0 && this.#isEarlyInBurst(nowMs);
+    const due = isEarly || (isWanted && nowMs - this.#storedMs >= RECORD_EVERY_MS);
+    this.#refreshes = false;
+    if (this.#changed || bound || due) {
+      this.#changed = false;
+      this.#storedMs = nowMs;
+      this.storedCommit = this.#commitWatermark;
+      const reading = this.#readClock();
+      const record = stored(this.record);
+      this.storedPromise = record.promised;
+      changes.push({ group, record: reading ? { ...record, clock: reading } : record });
+    }
+    return changes;
+  }
+}
+
+function stored(record: GroupRecord): GroupRecord {
+  return INJECTED_BUG === "forget-promise"
+    ? { ...record, promised: record.synced, before: 0 }
+    : record;
+}

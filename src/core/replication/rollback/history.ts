@@ -1,0 +1,54 @@
+/**
+ * The election history of a state: how much of each earlier epoch it includes. Comparing two
+ * histories shows where two states parted. This file is pure.
+ */
+
+import { maxOf, minOf } from "#base/arrays.ts";
+import type { EndedEpoch } from "../../contracts/group-record.ts";
+import type { VoteState } from "../../contracts/replica-state.ts";
+
+/** The history is stored with every group record, so it is kept short. */
+const EPOCHS_KEPT = 16;
+
+/** The epoch of a state, and the earlier ones that it derives from, oldest first. */
+export interface Lineage {
+  readonly epoch: number;
+  readonly history: readonly EndedEpoch[];
+}
+
+/** Where an older state parts from a newer one, as sequence numbers of the older one. */
+export interface Fork {
+  /** The newer state includes every write up to here. */
+  readonly shared: number;
+  /** It includes none above. No write above is committed unless an election lost it. */
+  readonly last: number;
+}
+
+/** Two states of one epoch have not parted. Nothing is known without a common epoch. */
+const NO_FORK: Fork = { shared: Number.POSITIVE_INFINITY, last: Number.POSITIVE_INFINITY };
+
+/**
+ * Returns the history of a state that is merged from these sources, which share one epoch. With too
+ * few votes (`forced`), nothing suggests that they fill each other's gaps.
+ */
+export function historyAfter(sources: readonly VoteState[], forced: boolean): EndedEpoch[] {
+  const [first] = sources;
+  if (first === undefined) return [];
+  const complete = maxOf(sources.map(({ watermark }) => watermark));
+  const last = forced ? complete : maxOf(sources.map(({ sequence }) => sequence));
+  const earlier = first.provenance?.history ?? [];
+  return [...earlier, { epoch: first.synced, complete, last }].slice(-EPOCHS_KEPT);
+}
+
+/** Compares two states from the latest epoch that both derive from. */
+export function forkOf(older: Lineage, newer: Lineage): Fork {
+  const epochs = [...older.history.map(({ epoch }) => epoch), older.epoch];
+  const common = newer.history.findLast(({ epoch }) => epochs.includes(epoch));
+  if (common === undefined || older.epoch === newer.epoch) return NO_FORK;
+  // A later election can end below an earlier one if its sources were rolled back.
+  const since = [...older.history, ...newer.history].filter(({ epoch }) => epoch >= common.epoch);
+  return {
+    shared: minOf(since.map(({ complete }) => complete)),
+    last: minOf(since.map(({ last }) => last)),
+  };
+}

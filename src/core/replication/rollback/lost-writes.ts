@@ -1,0 +1,207 @@
+/**
+ * Guards the moment at which a node replaces its state with a newer leader's. If the old state has
+ * committed writes that the new one lacks, it saves them to a file first and warns the operator.
+ */
+
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import { type DraftFile, StorageError } from "../../contracts/storage.ts";
+import type { Entry } from "../../entries/entry.ts";
+import { generationOf } from "../../entries/epoch.ts";
+import { hasMetadata } from "../../entries/value.ts";
+import type { Holding } from "../holding.ts";
+import type { GroupOptions } from "../options.ts";
+import { type Fork, forkOf, type Lineage } from "./history.ts";
+import { type Lookup, lineOf, toSave } from "./missing-writes.ts";
+
+/** How much is examined or saved in one turn, in UTF-16 code units. */
+const PAGE_BUDGET = 256 * 1024;
+const RETRY_AFTER_MS = 1_000;
+
+/** The state that is about to replace this node's. */
+export interface Successor extends Lineage {
+  /** Undefined if its entries cannot be looked up, so that only the history tells what is lost. */
+  readonly lookup?: Lookup | undefined;
+}
+
+/** What the guard needs from the group that hosts it; see GroupState. */
+export interface LostWritesHost {
+  readonly kept: Holding;
+  readonly lineage: Lineage;
+  readonly options: GroupOptions;
+  readonly clock: { read(): number };
+  schedule(): void;
+  possibleLoss(sentence: string): void;
+}
+
+interface Rescue {
+  /** Identifies the comparison, which a new leader with the same past need not repeat. */
+  readonly id: string;
+  readonly old: Holding;
+  readonly fork: Fork;
+  readonly lookup: Lookup | undefined;
+  done: boolean;
+  failed: boolean;
+}
+
+/** Yields the time to wait before the next step. */
+type Steps<Result = void> = Generator<number, Result>;
+
+export class LostWrites {
+  readonly #state: LostWritesHost;
+  #rescue: Rescue | undefined;
+  #stopped = false;
+
+  constructor(state: LostWritesHost) {
+    this.#state = state;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  /**
+   * Whether the current state may be dropped now. If not, a turn is scheduled once it may, and the
+   * caller asks again.
+   */
+  mayDrop(successor: Successor): boolean {
+    const { kept: old, lineage } = this.#state;
+    if (old.epoch === 0 || old.epoch === successor.epoch || INJECTED_BUG === "lost-unsaved") {
+      return true;
+    }
+    const fork = forkOf(lineage, successor);
+    const id = `${old.epoch} ${fork.shared} ${fork.last}`;
+    if (this.#rescue?.id !== id) {
+      this.#rescue = { id, old, fork, lookup: successor.lookup, done: false, failed: false };
+      this.#continue(this.#rescue, this.#steps(this.#rescue));
+    }
+    const { done } = this.#rescue;
+    // Let go of the old replica.
+    if (done) this.#rescue = undefined;
+    return done;
+  }
+
+  #continue(rescue: Rescue, steps: Steps): void {
+    const step = steps.next();
+    if (step.done) {
+      rescue.done = true;
+      return;
+    }
+    this.#state.options.clock.after(step.value, () => {
+      if (this.#stopped || this.#rescue !== rescue || this.#state.kept.epoch !== rescue.old.epoch) {
+        steps.return();
+        return;
+      }
+      this.#continue(rescue, steps);
+      if (rescue.done) this.#state.schedule();
+    });
+  }
+
+  *#steps(rescue: Rescue): Steps {
+    const { old, fork } = rescue;
+    if (yield* this.#lacksCommitted(rescue)) yield* this.#saveOrGiveUp(rescue);
+    if (Math.min(old.replica.horizon, old.commitWatermark) > fork.last) {
+      this.#warn(rescue, "deletes", "They can't be saved, because their tombstones were purged.");
+    }
+  }
+
+  *#saveOrGiveUp(rescue: Rescue): Steps {
+    const { durable, createFile, logger } = this.#state.options;
+    for (;;) {
+      try {
+        return yield* this.#save(rescue);
+      } catch (error) {
+        if (!(error instanceof StorageError)) throw error;
+        // Without a disk, waiting would protect nothing, because a restart loses them too.
+        if (!durable || createFile === undefined) {
+          this.#warn(rescue, "writes", `They could not be saved: ${error.message}`);
+          return;
+        }
+        if (!rescue.failed) logger.error("lost_writes.unsaved", { reason: error.message });
+        rescue.failed = true;
+        yield RETRY_AFTER_MS;
+      }
+    }
+  }
+
+  /** Uncommitted writes are dropped after any election, so only a committed one proves a loss. */
+  *#lacksCommitted(rescue: Rescue): Steps<boolean> {
+    const { old, fork, lookup } = rescue;
+    const isProven = old.commitWatermark > fork.last;
+    if (!isProven && lookup === undefined) return false;
+    // A committed write that is lost may have been overwritten here by an uncommitted one.
+    const upTo = isProven ? Number.POSITIVE_INFINITY : old.commitWatermark;
+    let isFirst = true;
+    for (const page of pagesOf(old, lookup === undefined ? fork.last : fork.shared, upTo)) {
+      if (!isFirst) yield 0;
+      isFirst = false;
+      if (page.some((entry) => toSave(entry, rescue))) return true;
+    }
+    return false;
+  }
+
+  /** Writes above the commit watermark are saved too, because they may have been acknowledged. */
+  *#save(rescue: Rescue): Steps {
+    const { old, fork } = rescue;
+    const saved = new Set<string>();
+    const file = this.#createFile();
+    let count = 0;
+    try {
+      for (const page of pagesOf(old, fork.shared, Number.POSITIVE_INFINITY)) {
+        const missing = page.flatMap((entry) => {
+          const lost = toSave(entry, rescue);
+          if (lost === undefined || saved.has(lost.key)) return [];
+          if (hasMetadata(lost.type)) saved.add(lost.key);
+          return [lost];
+        });
+        yield* this.#append(file, missing, old);
+        count += missing.length;
+      }
+      const path = file.finish();
+      const advice = `They are saved in ${path}; review them, then run: kvnode import ${path}`;
+      this.#warn(rescue, count === 1 ? "a write to 1 key" : `writes to ${count} keys`, advice);
+    } finally {
+      file.close();
+    }
+  }
+
+  *#append(file: DraftFile, entries: readonly Entry[], { replica }: Holding): Steps {
+    const clockMs = this.#state.clock.read();
+    let text = "";
+    for (const entry of entries) {
+      for (const part of lineOf(entry, replica, clockMs)) {
+        text += part;
+        if (text.length < PAGE_BUDGET || !hasMetadata(entry.type)) continue;
+        file.append(text);
+        text = "";
+        yield 0;
+      }
+    }
+    file.append(text);
+    yield 0;
+  }
+
+  #createFile(): DraftFile {
+    const { createFile, copy, group, clock } = this.#state.options;
+    if (createFile === undefined) throw new StorageError("this node can't write files.");
+    const time = Math.floor(clock.timeOfDayMs());
+    return createFile(`lost-writes-${copy > 0 ? `partition-${group}-` : ""}${time}.jsonl`);
+  }
+
+  #warn({ old }: Rescue, what: string, advice: string): void {
+    this.#state.possibleLoss(
+      `The group elected a leader without ${what} that this node held in epoch ` +
+        `${generationOf(old.epoch)} and that may have been acknowledged. ${advice}`,
+    );
+  }
+}
+
+/** Yields the entries with above < sequence ≤ upTo, except those that a later leader has sent. */
+function* pagesOf({ replica, epoch }: Holding, above: number, upTo: number): Generator<Entry[]> {
+  for (let from = above; from < upTo; ) {
+    const page = replica.above(from, upTo, PAGE_BUDGET);
+    const last = page.at(-1);
+    if (last === undefined) return;
+    yield page.filter((entry) => entry.epoch <= epoch);
+    from = last.sequence;
+  }
+}

@@ -1,0 +1,109 @@
+/** Decides which writes of an old state a newer one lacks, and formats them. This file is pure. */
+
+import { keyFields } from "#base/binary-keys.ts";
+import { joined } from "../../entries/chunks.ts";
+import { RECORDS } from "../../entries/collections/group-records.ts";
+import { chunkOf, membersIn } from "../../entries/collections/member-chunks.ts";
+import type { CollectionMember } from "../../entries/collections/member-entry.ts";
+import {
+  idOfMember,
+  isMemberKey,
+  prefixOf,
+  sortKeyOf,
+} from "../../entries/collections/member-entry.ts";
+import { isRecord, memberToJson } from "../../entries/collections/member-json.ts";
+import { type Ends, parseMetadata, typeOfId } from "../../entries/collections/metadata.ts";
+import { PackedMembers } from "../../entries/collections/packed-members.ts";
+import { typeFields } from "../../entries/collections/stream-history.ts";
+import { clientKey, databaseOf } from "../../entries/databases.ts";
+import { type Entry, versionOf } from "../../entries/entry.ts";
+import { isInternal } from "../../entries/internal-keys.ts";
+import type { Replica } from "../../entries/replica.ts";
+import { AFTER_ALL } from "../../entries/store/collection-index.ts";
+import { isCollection, toJson } from "../../entries/value.ts";
+import { compareVersions } from "../../entries/version.ts";
+import type { Fork } from "./history.ts";
+
+/** Returns the newer state's entry for a key that the old state wrote after the fork. */
+export type Lookup = (key: string) => Entry | undefined;
+
+/**
+ * Returns the entry of the old state to save if the newer state lacks this write, or undefined. A
+ * member stands for its whole collection, whose metadata may be equal although the members differ.
+ */
+export function toSave(
+  entry: Entry,
+  { old, fork, lookup }: { old: { replica: Replica }; fork: Fork; lookup: Lookup | undefined },
+): Entry | undefined {
+  if (!isMissing(entry, fork, lookup)) return undefined;
+  if (!isMemberKey(entry.key)) return entry;
+  const owner = old.replica.collections.ownerOf(idOfMember(entry.key));
+  return owner === undefined ? undefined : old.replica.get(owner);
+}
+
+/**
+ * Whether the newer state may lack this client write, which is above `fork.shared`. Up to
+ * `fork.last` the history cannot tell, because the sources of the election may have had gaps.
+ */
+function isMissing(entry: Entry, fork: Fork, lookup: Lookup | undefined): boolean {
+  if (isInternal(entry.key) && !isMemberKey(entry.key)) return false;
+  if (lookup === undefined) return true;
+  const theirs = lookup(entry.key);
+  if (theirs === undefined) return entry.value !== undefined;
+  const isSame =
+    theirs.value === entry.value &&
+    theirs.type === entry.type &&
+    theirs.expiresAtMs === entry.expiresAtMs;
+  const isOlder = compareVersions(versionOf(theirs), versionOf(entry)) < 0;
+  return !isSame && (isOlder || entry.sequence > fork.last);
+}
+
+/**
+ * Yields an entry's line for `kvnode import` in parts. One that has expired counts as deleted.
+ * `replica` has the members of a collection, and the chunks of a string.
+ */
+export function* lineOf(entry: Entry, replica: Replica, clockMs: number): Generator<string> {
+  const database = databaseOf(entry.key);
+  const db = database === 0 ? "" : `,"db":${database}`;
+  const key = JSON.stringify(keyFields(clientKey(entry.key))).slice(1, -1) + db;
+  const ttlMs = Math.ceil((entry.expiresAtMs ?? Number.POSITIVE_INFINITY) - clockMs);
+  const ttl = Number.isFinite(ttlMs) ? `,"ttl":"${ttlMs}ms"` : "";
+  if (entry.value === undefined || ttlMs <= 0) yield `{${key},"deleted":true}\n`;
+  else if (isCollection(entry.type)) {
+    const { id, extra, isPacked, ends } = parseMetadata(entry.value);
+    yield `{${key},${typeFields(entry.type, entry.value)}${ttl},"members":[`;
+    let separator = "";
+    for (const member of isPacked ? new PackedMembers(extra).all() : membersOf(id, replica, ends)) {
+      // An expired field gets 1 ms, because an import refuses a hash without fields.
+      const ttlMs = member.expiresAtMs && Math.max(1, Math.ceil(member.expiresAtMs - clockMs));
+      yield separator + JSON.stringify(memberToJson(entry.type, { ...member, ttlMs }));
+      separator = ",";
+    }
+    yield "]}\n";
+  } else {
+    const { value, raw } = toJson(joined(entry, replica));
+    // In JSON text, a line break can only be white space.
+    yield `{${key},"${raw ? "base64" : "value"}":${value.replace(/[\r\n]+/g, " ")}${ttl}}\n`;
+  }
+}
+
+/** Each step looks its place up again, because the replica may change between steps. */
+function* membersOf(id: string, replica: Replica, ends?: Ends): Generator<CollectionMember> {
+  yield* chunkOf(ends?.head).all();
+  const tail = chunkOf(ends?.tail).all();
+  const [prefix, type] = [prefixOf(id), typeOfId(id)];
+  for (let from = prefix; ; ) {
+    const { collections } = replica;
+    const rank = collections.rank(from);
+    if (rank >= collections.rank(prefix + AFTER_ALL)) return yield* tail;
+    const member = collections.memberAt(rank);
+    const sortKey = sortKeyOf(collections.keyAt(rank), member);
+    if (isRecord(type, member) && member.name.startsWith(RECORDS.derived)) {
+      from = prefix + RECORDS.derived + AFTER_ALL;
+      continue;
+    }
+    if (isRecord(type, member)) yield* tail.splice(0);
+    yield* membersIn(member);
+    from = `${sortKey}\0`;
+  }
+}

@@ -1,0 +1,140 @@
+/**
+ * Passes the members' positions on, and checks this node against its own. A node judges only
+ * itself, because only it knows its current state; the others have reports that may be outdated.
+ */
+import type { GroupRecord, KnownPositions, MemberPosition } from "../../contracts/group-record.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { GroupMessage } from "../../contracts/messages.ts";
+import type { VoteState } from "../../contracts/replica-state.ts";
+import type { Builds } from "../../links/builds.ts";
+import type { Holding } from "../holding.ts";
+import { compareProgress, isRolledBack } from "./positions.ts";
+
+/** The part of a group's state that the check reads. */
+export interface RollbackView {
+  readonly options: { readonly builds: Builds };
+  readonly record: GroupRecord;
+  readonly kept: Holding;
+  readonly blank: boolean;
+  readonly voteState: VoteState;
+  readonly knownPositions: KnownPositions | undefined;
+  readonly leader: { readonly epoch: number; readonly open: boolean } | undefined;
+  readonly follower: { readonly core: { readonly loading: boolean } };
+}
+
+export interface RollbackHost extends RollbackView {
+  learnPositions(positions: KnownPositions): void;
+}
+
+/** Why a node that was rolled back is not ready and serves no reads. */
+export const ROLLED_BACK =
+  "This node's data is older than what it had confirmed to its group, as after restoring a " +
+  "snapshot or a copy of DATA_DIR; it serves no reads and its vote does not count until a " +
+  "leader has rebuilt it, so leave it running and start the other nodes.";
+
+/**
+ * Stores the positions in a message from another node. Returns true if they show that this node
+ * was rolled back.
+ */
+export function revealsRollback(state: RollbackHost, message: GroupMessage): boolean {
+  const known = positionsIn(state, message);
+  if (known === undefined) return false;
+  if (state.kept.epoch > 0 && known.groupId !== state.record.identity?.groupId) return false;
+  state.learnPositions(known);
+  // While a snapshot is loaded, the entries that show how far this node got are not in memory.
+  if (state.blank || state.follower.core.loading || isBlind()) return false;
+  const { slot, incarnation, promised } = state.record;
+  const { synced, sequence, watermark } = state.voteState;
+  // The stored watermark trails the acknowledgements. The newest stored entry does not.
+  const reached = INJECTED_BUG === "rollback-by-watermark" ? watermark : sequence;
+  const own = { slot, incarnation, promised, synced, sequence: reached };
+  return isRolledBack(own, state.knownPositions?.members ?? []) || wonUnchecked(state, known);
+}
+
+/**
+ * A candidate that needs only its own vote can win before it hears from anyone, which puts it ahead
+ * of its known position. Until it takes writes, its history still shows what it had.
+ */
+function wonUnchecked({ leader, record }: RollbackView, { members }: KnownPositions): boolean {
+  const ended = record.history?.at(-1);
+  if (leader === undefined || ended === undefined) return false;
+  if (leader.open || record.forcedEpoch === leader.epoch) return false;
+  const had = { synced: ended.epoch, sequence: ended.last };
+  return members.some(
+    (one) =>
+      one.incarnation === record.incarnation &&
+      one.synced < leader.epoch &&
+      compareProgress(one, had) > 0,
+  );
+}
+
+/** Whether this vote is behind its sender's known position, so that it must be requested again. */
+export function isSuspect({ knownPositions }: RollbackView, vote: VoteState): boolean {
+  const voter = positionOf(vote, Number.POSITIVE_INFINITY);
+  const isBehind = voter !== undefined && isRolledBack(voter, knownPositions?.members ?? []);
+  return isBehind && !isBlind();
+}
+
+/** The check would also catch the injected bugs that confirm what is not stored, and mask them. */
+function isBlind(): boolean {
+  return (
+    INJECTED_BUG === "rollback-unnoticed" ||
+    INJECTED_BUG === "forget-promise" ||
+    INJECTED_BUG === "ack-before-commit"
+  );
+}
+
+function positionOf(reply: VoteState, promised: number): MemberPosition | undefined {
+  const { blank, provenance, incarnation, synced, sequence } = reply;
+  if (blank || provenance === undefined) return undefined;
+  return { slot: provenance.slot, incarnation, promised, synced, sequence };
+}
+
+function positionsIn(state: RollbackView, message: GroupMessage): KnownPositions | undefined {
+  switch (message.type) {
+    case "preVote":
+    case "lead":
+    case "positions":
+      return message.positions;
+    case "requestVote": {
+      const { positions, candidate: slot, incarnation, epoch: promised, blank } = message;
+      if (positions === undefined || blank) return positions;
+      // A candidate stores its own vote before it requests any.
+      const candidate = { slot, incarnation, promised, synced: 0, sequence: 0 };
+      return { ...positions, members: [...positions.members, candidate] };
+    }
+    case "state":
+      return reported(state, message.voteState, message.identity?.groupId, 0);
+    case "vote":
+      // A node of another group does not vote.
+      return reported(state, message.voteState, state.record.identity?.groupId, message.epoch);
+    default:
+      return undefined;
+  }
+}
+
+function reported(
+  state: RollbackView,
+  reply: VoteState,
+  groupId: string | undefined,
+  promised: number,
+): KnownPositions | undefined {
+  if (groupId === undefined || reply.provenance === undefined) return undefined;
+  const members = [...reply.provenance.positions];
+  if (members.length === 0 && state.options.builds.featureLevel < 1) return undefined;
+  const voter = promised > 0 ? positionOf(reply, promised) : undefined;
+  // Its `sequence` may include entries that it has discarded, which a restart forgets.
+  if (voter !== undefined) members.push({ ...voter, sequence: 0 });
+  const { slot, incarnation, led } = state.record;
+  if (led > 0 && reply.synced === led && !state.blank) {
+    // This node led the sender's epoch, and a leader commits only what it has stored itself.
+    members.push({
+      slot,
+      incarnation,
+      promised: led,
+      synced: led,
+      sequence: reply.commitWatermark,
+    });
+  }
+  return { groupId, members };
+}

@@ -1,0 +1,85 @@
+/**
+ * Decides when a node must start no slow command, because a failover may depend on it. An election
+ * takes about ten round trips, and each could otherwise wait for another command.
+ */
+
+import type { LongWork } from "#base/scheduling/long-work.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import { generationOf } from "../entries/epoch.ts";
+import type { Link } from "../links/network.ts";
+import type { Group } from "./group.ts";
+
+/** A healthy peer is heard every 500 ms. */
+const OVERDUE_MS = 750;
+/** How long an election holds slow commands back if there is no FAILOVER_TIMEOUT. */
+const ELECTION_MS = 2_000;
+/** After an election, the requests that have waited for it go first. */
+const RETRIES_MS = 250;
+/** A command that seems to have taken longer may have been interrupted by a freeze. */
+const COMMAND_MS_MAX = 10_000;
+
+export interface UrgencyParts {
+  readonly groups: ReadonlyMap<number, Group>;
+  readonly clock: ProcessClock;
+  readonly failoverMs: number | undefined;
+  /** See LongWork.aliveAtMs. */
+  aliveAtMs(link: Link): number;
+}
+
+export class Urgency {
+  readonly #parts: UrgencyParts;
+  readonly #work: LongWork;
+  /** The replicas that are waiting for an election, each with the newest generation it knows. */
+  #waits = new Map<Group, { readonly generation: number; readonly sinceMs: number }>();
+  #waitedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: UrgencyParts) {
+    this.#parts = parts;
+    this.#work = parts.clock.longWork;
+  }
+
+  /** `commandMs` is the time of the last slow command. Other voters may be running one like it. */
+  holdsSlowJobs(commandMs: number): boolean {
+    if (INJECTED_BUG === "busy-unaware") return false;
+    const { groups, clock, failoverMs } = this.#parts;
+    this.check();
+    const holdMs = (failoverMs ?? ELECTION_MS) + Math.min(commandMs, COMMAND_MS_MAX);
+    const nowMs = clock.nowMs();
+    if (this.#waits.values().some(({ sinceMs }) => nowMs - sinceMs < holdMs))
+      this.#waitedAtMs = nowMs;
+    if (nowMs - this.#waitedAtMs < RETRIES_MS) return true;
+    return failoverMs !== undefined && groups.values().some((group) => this.#isInDoubt(group));
+  }
+
+  /** Also called periodically, so that a wait does not include the time since an earlier one. */
+  check(): void {
+    const { groups, clock, failoverMs } = this.#parts;
+    const before = this.#waits;
+    this.#waits = new Map();
+    for (const group of groups.values()) {
+      const { leader, follower, record, assignment } = group;
+      const generation = Math.max(generationOf(record.promised), assignment?.generation ?? 0);
+      const { epoch } = leader ?? follower.leadership ?? follower.core.holding;
+      const isLed =
+        leader?.reachesQuorum ?? (follower.leadership !== undefined && follower.core.synced);
+      // A primary that lacks its quorum does not step down, so it has nothing to hurry.
+      const failsOver = failoverMs !== undefined || (assignment !== undefined && !leader);
+      if (generation <= generationOf(epoch) && (isLed || !failsOver)) continue;
+      const known = before.get(group);
+      const sinceMs = known?.generation === generation ? known.sinceMs : clock.nowMs();
+      this.#waits.set(group, { generation, sinceMs });
+    }
+  }
+
+  /** Whether the leader, or the quorum of this leader, may have failed. Its links will tell. */
+  #isInDoubt({ leader, follower, links }: Group): boolean {
+    const isOverdue = (aliveAtMs: number) => this.#work.ageMsMax(aliveAtMs) > OVERDUE_MS;
+    if (leader === undefined) {
+      const link = follower.leadership?.link;
+      return link !== undefined && isOverdue(this.#parts.aliveAtMs(link));
+    }
+    const heard = links?.peers.filter((peer) => peer.connected && !isOverdue(peer.aliveAtMs)) ?? [];
+    return leader.reachesQuorum && heard.length < leader.quorum.writes;
+  }
+}

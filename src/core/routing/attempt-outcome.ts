@@ -1,0 +1,41 @@
+/** What the error of one attempt says about its request. */
+
+import type { ErrorCode, KvError } from "#base/errors.ts";
+import { RecordedRefusal } from "../contracts/slot.ts";
+
+export type AttemptOutcome =
+  /** The leader's record decides it for all attempts, or has shown that nothing can. */
+  | "final"
+  /** This attempt changed nothing, and another leader or its followers may let the next succeed. */
+  | "retryable"
+  | "indeterminate"
+  /** This attempt changed nothing, and the leader is in no state to record that. */
+  | "unavailable"
+  /** This attempt changed nothing, and another would get the same error. */
+  | "refused";
+
+const RETRYABLE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  "recovering",
+  "not_leader",
+  "leader_changed",
+  "not_enough_replicas",
+  "stopping",
+  "quorum_timeout",
+  "quorum_unreachable",
+]);
+const UNAVAILABLE: readonly ErrorCode[] = [
+  "overloaded",
+  "storage_failed",
+  "controller_unavailable",
+  "out_of_memory",
+];
+/** With these, a leader says that its record no longer has the outcome. */
+const FORGOTTEN: readonly ErrorCode[] = ["forward_lost", "interrupted"];
+
+export function outcomeOf(error: KvError, writes: boolean): AttemptOutcome {
+  const { code, outcome } = error;
+  if (error instanceof RecordedRefusal) return "final";
+  if (RETRYABLE.has(code) && !(writes && outcome === "indeterminate")) return "retryable";
+  if (outcome === "indeterminate") return FORGOTTEN.includes(code) ? "final" : "indeterminate";
+  return UNAVAILABLE.includes(code) ? "unavailable" : "refused";
+}

@@ -1,0 +1,238 @@
+/**
+ * One blocking command on its way to its partition's leader. Unlike a RoutedRequest, it may wait
+ * for days, can be canceled, and keeps its place among the others when it moves to a new leader.
+ */
+
+import { KvError } from "#base/errors.ts";
+import type { SentWait } from "../../contracts/forward-port.ts";
+import type { SlotUse } from "../../contracts/slot.ts";
+import { WAIT_CANCELED, type Wait, type WaitAnswer, type Waiting } from "../../contracts/wait.ts";
+import type { GroupLeader } from "../../replication/leader/group-leader.ts";
+import { requestTimeoutOf } from "../../replication/options.ts";
+import { PAUSED } from "../refusals.ts";
+import type { Router, Target } from "../router.ts";
+import type { Topology } from "../topology.ts";
+
+/** A leader evaluates or refuses an attempt within REPLICATION_TIMEOUT. This is added to it. */
+const EVALUATED_MARGIN_MS = 10_000;
+
+/** What a wait needs of the others of its partition. */
+export interface WaitRoom {
+  readonly router: Router;
+  readonly partition: number;
+  /** Calls `proceed` after a pause, or when there is a new leader. */
+  pause(wait: RoutedWait): void;
+  ended(wait: RoutedWait, mayBeRecorded: boolean): void;
+}
+
+export class RoutedWait implements Waiting {
+  readonly use: SlotUse;
+  readonly #wait: Wait;
+  readonly #room: WaitRoom;
+  readonly #answer = Promise.withResolvers<WaitAnswer>();
+  readonly #deadlineMs: number;
+  #attempt: { target: Target; cancel(): void; abandon(): void } | undefined;
+  #tried = false;
+  #resumes = false;
+  /** If an attempt may have taken an element, the earliest time at which it did. */
+  #doubtSinceMs: number | undefined;
+  /** When to stop asking what became of such an attempt, once the timeout has passed. */
+  #giveUpAtMs: number | undefined;
+  /** How much time timeouts had left out when the last attempt was sent. */
+  #skippedMs = 0;
+  #canceled = false;
+  #ended = false;
+
+  constructor(wait: Wait, use: SlotUse, room: WaitRoom) {
+    this.use = use;
+    this.#wait = wait;
+    this.#room = room;
+    this.#deadlineMs = this.#nowMs() + wait.timeoutMs;
+  }
+
+  get answer(): Promise<WaitAnswer> {
+    return this.#answer.promise;
+  }
+
+  cancel(): void {
+    if (this.#canceled || this.#ended) return;
+    this.#canceled = true;
+    if (this.#attempt === undefined) this.#endIfOver();
+    else this.#attempt.cancel();
+  }
+
+  /** Makes an attempt if there is a leader and time is left. None may be in progress. */
+  proceed(target: Target | undefined, isWanted = false): void {
+    // However short its timeout is, it is tried once if there is a leader.
+    const isFirst = !this.#tried && target !== undefined;
+    if (this.#ended || (!isFirst && this.#endIfOver())) return;
+    if (target === undefined) {
+      this.#room.pause(this);
+      return;
+    }
+    if (!isWanted && this.#waitsForCheck(target)) return;
+    this.#tried = true;
+    const sentAtMs = this.#nowMs();
+    this.#skippedMs = this.#timeouts.skippedMs(sentAtMs);
+    const since = this.#doubtSinceMs;
+    const wait = {
+      ...this.#wait,
+      timeoutMs: Math.max(0, this.#deadlineMs - sentAtMs),
+      attempt: {
+        slot: this.use.slot,
+        serial: this.use.serial,
+        resumes: this.#resumes,
+        doubtMs: since === undefined ? undefined : sentAtMs - since,
+      },
+    };
+    if (typeof target === "string") this.#forward(target, wait, sentAtMs);
+    else this.#startHere(target, wait, sentAtMs);
+  }
+
+  /** Gives up an attempt at another leader than this one, which may be frozen or cut off. */
+  leaveUnless(target: Target): void {
+    if (this.#attempt !== undefined && this.#attempt.target !== target) this.#attempt.abandon();
+  }
+
+  /** After an outage, a command that takes an element first checks that its client is there. */
+  #waitsForCheck(target: Target): boolean {
+    const { router, partition } = this.#room;
+    const { origin, call } = this.#wait;
+    const epoch = typeof target === "string" ? undefined : target.epoch;
+    const attempt = origin && { origin, partition, epoch };
+    if (!attempt || !call.writes || !router.outages.affects(attempt)) return false;
+    void router.outages.isWanted(attempt).then((isWanted) => {
+      if (isWanted) this.proceed(router.target(partition), true);
+      else this.cancel();
+    });
+    return true;
+  }
+
+  #startHere(leader: GroupLeader, wait: Wait, sentAtMs: number): void {
+    let waiting: Waiting;
+    try {
+      waiting = blockHere(leader, wait, this.#room.router.parts.topology);
+    } catch (error) {
+      this.#failed(error, sentAtMs);
+      return;
+    }
+    const cancel = () => waiting.cancel();
+    this.#attempt = { target: leader, cancel, abandon: cancel };
+    waiting.answer.then(
+      (answer) => this.#end(answer),
+      (error) => this.#failed(error, sentAtMs),
+    );
+  }
+
+  #forward(to: string, wait: Wait, sentAtMs: number): void {
+    const { router } = this.#room;
+    router.sentOn += 1;
+    const { answer, cancel, abandon } = router.parts.forward.block(to, wait);
+    this.#attempt = { target: to, cancel, abandon };
+    void answer.then((sent) => this.#onSent(sent, sentAtMs));
+  }
+
+  #onSent(sent: SentWait, sentAtMs: number): void {
+    switch (sent.kind) {
+      case "answer":
+        this.#end(sent.answer);
+        break;
+      case "error":
+        this.#room.router.learn(this.#room.partition, sent.error);
+        this.#failed(sent.error, sentAtMs);
+        break;
+      case "lost":
+        this.#resumes = true;
+        this.#doubt(sentAtMs, sent.heardAtMs);
+        this.#retry();
+        break;
+      case "unsent":
+        this.#retry();
+        break;
+    }
+  }
+
+  #failed(error: unknown, sentAtMs: number): void {
+    if (!(error instanceof KvError) || !clearsUp(error)) {
+      this.#fail(error);
+      return;
+    }
+    const { wasBlocked, ageMs } = error.details;
+    this.#resumes ||= wasBlocked === true;
+    if (error.outcome === "indeterminate" || this.#doubtSinceMs !== undefined) {
+      this.#doubt(sentAtMs, this.#nowMs() - (typeof ageMs === "number" ? ageMs : 0));
+    }
+    this.#retry();
+  }
+
+  /** An attempt that was still unanswered long after it was sent had found no earlier outcome. */
+  #doubt(sentAtMs: number, unansweredAtMs: number): void {
+    if (!this.#wait.call.writes) return;
+    const { replicationTimeoutMs } = this.#room.router.parts.node.settings;
+    const longWorkMs = this.#timeouts.skippedMs() - this.#skippedMs;
+    const blockedAtMs =
+      unansweredAtMs - longWorkMs - 2 * replicationTimeoutMs - EVALUATED_MARGIN_MS;
+    this.#doubtSinceMs = blockedAtMs > sentAtMs ? blockedAtMs : (this.#doubtSinceMs ?? sentAtMs);
+  }
+
+  #retry(): void {
+    this.#attempt = undefined;
+    if (!this.#endIfOver()) this.#room.pause(this);
+  }
+
+  #endIfOver(): boolean {
+    if (!this.#canceled && this.#nowMs() < this.#deadlineMs) return false;
+    if (this.#doubtSinceMs === undefined) {
+      if (this.#canceled) this.#fail(WAIT_CANCELED);
+      else this.#end(undefined);
+      return true;
+    }
+    const nowMs = this.#timeouts.nowMs();
+    this.#giveUpAtMs ??= nowMs + requestTimeoutOf(this.#room.router.parts.node.settings);
+    if (this.#canceled || nowMs >= this.#giveUpAtMs) this.#fail(IN_DOUBT);
+    return this.#ended;
+  }
+
+  #end(answer: WaitAnswer): void {
+    this.#leave(answer !== undefined && this.#wait.call.writes);
+    this.#answer.resolve(answer);
+  }
+
+  #fail(error: unknown): void {
+    this.#leave(this.#doubtSinceMs !== undefined);
+    this.#answer.reject(error);
+  }
+
+  #leave(mayBeRecorded: boolean): void {
+    this.#ended = true;
+    this.#attempt = undefined;
+    this.#room.ended(this, mayBeRecorded);
+  }
+
+  get #timeouts() {
+    return this.#room.router.parts.clock.longWork.sharedClock;
+  }
+
+  #nowMs(): number {
+    return this.#room.router.parts.clock.nowMs();
+  }
+}
+
+/** Starts one attempt at this node's leadership. Throws if it is refused. */
+export function blockHere(leader: GroupLeader, wait: Wait, topology: Topology): Waiting {
+  if (topology.admitWrite() !== undefined) throw PAUSED;
+  return leader.engine.block(wait);
+}
+
+/** Whether another attempt may succeed, at this leader or the next. */
+function clearsUp({ code, status }: KvError): boolean {
+  return code === "not_leader" || ((status === 503 || status === 504) && code !== "interrupted");
+}
+
+const IN_DOUBT = new KvError({
+  code: "forward_lost",
+  message:
+    "The leader was lost while this command was blocked, and no leader could tell in time " +
+    "whether an element was taken for it.",
+  outcome: "indeterminate",
+});

@@ -1,0 +1,305 @@
+/**
+ * The calling end of one call link. Calls are numbered and sent in order, and answered in any
+ * order. A call that ends without a reply is `unsent` only if the peer certainly did not run it.
+ */
+
+import type { Cancel } from "#base/clock.ts";
+import { type ByteReader, type ByteWriter, FrameError } from "#base/codec.ts";
+import type { KvError } from "#base/errors.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import type { ForwardedWait, Sender, Sent } from "../../contracts/forward-port.ts";
+import type { HelloMessage } from "../../contracts/messages.ts";
+import { OLD_PROTOCOL } from "../../contracts/protocol.ts";
+import type { Receipt } from "../../contracts/slot.ts";
+import type { Wait } from "../../contracts/wait.ts";
+import { needsUpgrade } from "../../engine/legacy/old-features.ts";
+import { levelMaxOf } from "../../links/builds.ts";
+import { dial, type LinkTraffic } from "../../links/handshake.ts";
+import type { Link, Network } from "../../links/network.ts";
+import { SequenceWindow } from "../../replication/leader/sequence-window.ts";
+import { BatchStream } from "./batch-stream.ts";
+import { OutgoingWaits } from "./outgoing-waits.ts";
+import {
+  type Invocation,
+  readReply,
+  UNANSWERED_MAX,
+  writeCall,
+  writeReceipt,
+  writeWithdrawal,
+} from "./records.ts";
+
+/** An unused link is closed after this time, well before the callee would close it. */
+export const IDLE_MS = 30_000;
+/** After this much silence the peer may be gone, so calls wait until it has answered a ping. */
+export const TRUSTED_MS = 4_000;
+/** The minimum age of a link that is replaced because the peer is not the leader. */
+export const REDIAL_MS = 1_000;
+/** However long the timeout is, an idle link is closed and a new call withdrawn on time. */
+const SWEEP_MS_MAX = 1_000;
+/** While calls have no reply, their senders are asked this often whether they still want one. */
+const BUSY_SWEEP_MS_MAX = 250;
+
+const UNSENT = { kind: "unsent" } as const;
+const LOST = { kind: "lost" } as const;
+
+export interface Call extends Invocation {
+  readonly sender: Sender | undefined;
+  readonly madeAtMs: number;
+  /** On the clock that leaves out long commands. */
+  readonly deadlineMs: number;
+  isWithdrawn: boolean;
+  resolve(sent: Sent<unknown> | Promise<Sent<unknown>>): void;
+}
+
+export interface OutgoingCallsOptions {
+  readonly address: string;
+  readonly hello: HelloMessage;
+  readonly network: Network;
+  readonly clock: ProcessClock;
+  readonly timeoutMs: number;
+  greeted(peer: HelloMessage): void;
+  /** Sends a call to a peer that speaks protocol 3. */
+  fallBack(call: Call): Promise<Sent<unknown>>;
+  /** Called once, when this link takes no more calls. */
+  retired(): void;
+}
+
+export class OutgoingCalls {
+  readonly #options: OutgoingCallsOptions;
+  readonly #link: Link;
+  readonly #stream: BatchStream;
+  readonly #blocked: OutgoingWaits;
+  readonly #dialedAtMs: number;
+  /** The calls without a result, by number. Their deadlines are in the same order. */
+  readonly #calls = new SequenceWindow<Call>(0);
+  readonly #receipts: Receipt[] = [];
+  /** The numbers of the calls whose withdrawal has not been sent. */
+  readonly #withdrawals: number[] = [];
+  #takesWithdrawals = false;
+  /** The number of the last call that the peer may have run. */
+  #lastSent = 0;
+  /** How many sent calls have no reply, including those that have timed out. */
+  #unanswered = 0;
+  /** The peer's name; undefined until its `hello` arrives. */
+  #node: string | undefined;
+  #peerAddress: string | undefined;
+  /** Whether calls wait for a `hello` or a `pong`. */
+  #waits = true;
+  #heardAtMs = Number.NEGATIVE_INFINITY;
+  #retired = false;
+  #cancelSweep: Cancel;
+
+  constructor(options: OutgoingCallsOptions) {
+    const { address, clock, timeoutMs } = options;
+    this.#options = options;
+    this.#dialedAtMs = clock.nowMs();
+    this.#link = dial(address, options, {
+      greeted: (peer) => this.#onHello(peer),
+      message: (message) => this.#message(message),
+      closed: () => this.#closed(),
+    });
+    this.#stream = new BatchStream(this.#link, clock, {
+      write: (to) => this.#write(to),
+      read: (from) => this.#read(from),
+    });
+    const changed = () => this.#stream.flushSoon();
+    this.#blocked = new OutgoingWaits({ link: this.#link, clock, timeoutMs, changed });
+    this.#cancelSweep = clock.after(Math.min(timeoutMs, SWEEP_MS_MAX), () => this.#sweep());
+  }
+
+  add(call: Call): void {
+    const calls = this.#calls;
+    if (calls.size === 0 && !this.#waits && call.madeAtMs - this.#heardAtMs > TRUSTED_MS) {
+      this.#waits = true;
+      this.#link.send({ type: "ping" });
+    }
+    calls.add(calls.newest + 1, call);
+    this.#stream.flushSoon();
+  }
+
+  block(wait: Wait): ForwardedWait {
+    return this.#blocked.add(wait);
+  }
+
+  confirm(receipt: Receipt): void {
+    this.#receipts.push(receipt);
+    this.#stream.flushSoon();
+  }
+
+  /** Takes no more calls, cancels its waits, and closes the link when all are finished. */
+  retire(): void {
+    if (!this.#retired) {
+      this.#retired = true;
+      this.#options.retired();
+      this.#blocked.cancelAll();
+    }
+    this.#closeIfFinished();
+  }
+
+  #heard(): void {
+    this.#heardAtMs = this.#options.clock.nowMs();
+    this.#blocked.heard(this.#heardAtMs);
+  }
+
+  #message(message: LinkTraffic): void {
+    this.#heard();
+    if (message.type === "calls") {
+      this.#stream.receive(message);
+      this.#closeIfFinished();
+    } else if (message.type === "pong") {
+      this.#resume();
+    } else {
+      this.#link.close(`unexpected ${message.type} on a call link`);
+    }
+  }
+
+  #onHello(peer: HelloMessage): void {
+    this.#heard();
+    this.#options.greeted(peer);
+    if (this.#link.protocol === OLD_PROTOCOL) {
+      this.#endAfter(0, this.#options.fallBack);
+      this.#blocked.endAll({ kind: "error", error: needsUpgrade("Blocking commands", "0.3") });
+      this.retire();
+    } else {
+      this.#node = peer.node;
+      this.#peerAddress = peer.address;
+      this.#takesWithdrawals = levelMaxOf(peer) >= 3;
+      this.#resume();
+    }
+  }
+
+  #resume(): void {
+    this.#waits = false;
+    this.#stream.flushSoon();
+  }
+
+  #write(to: ByteWriter): boolean {
+    // Calls that timed out before they were sent are skipped.
+    const id = Math.max(this.#lastSent + 1, this.#calls.first);
+    const call = this.#calls.get(id);
+    if (this.#waits) return false;
+    // These go first, because the next write may need the memory that they release.
+    const receipt = this.#receipts.pop();
+    if (receipt !== undefined) {
+      writeReceipt(to, receipt);
+      return true;
+    }
+    if (this.#withdrawals.length > 0) {
+      writeWithdrawal(to, this.#withdrawals.pop() as number);
+      return true;
+    }
+    if (call === undefined || this.#unanswered === UNANSWERED_MAX) return this.#blocked.write(to);
+    this.#lastSent = id;
+    if (call.sender?.withdraws()) {
+      this.#calls.delete(id);
+      call.resolve(UNSENT);
+      return true;
+    }
+    this.#unanswered += 1;
+    writeCall(to, id, call);
+    return true;
+  }
+
+  #read(from: ByteReader): void {
+    const reply = readReply(from, this.#node as string);
+    if (reply.kind === "served" || reply.kind === "failed") {
+      this.#blocked.replied(reply);
+      if (reply.kind === "failed") this.#redialAfter(reply.error);
+      return;
+    }
+    if (reply.id > this.#lastSent) throw new FrameError("a reply to a call that was not sent");
+    if (reply.kind === "stopping") {
+      this.#endAfter(reply.id, () => UNSENT);
+      this.retire();
+      return;
+    }
+    if (this.#unanswered === UNANSWERED_MAX) this.#stream.flushSoon();
+    this.#unanswered -= 1;
+    const call = this.#calls.get(reply.id);
+    if (call === undefined) return;
+    if (reply.kind === "answer" && reply.method !== call.method) {
+      throw new FrameError("an answer of the wrong type");
+    }
+    this.#calls.delete(reply.id);
+    if (reply.kind === "answer") {
+      call.resolve({ kind: "answer", answer: reply.answer });
+    } else {
+      call.resolve({ kind: "error", error: reply.error });
+      this.#redialAfter(reply.error);
+    }
+  }
+
+  /** A link outlives a DNS change, so the leader's name may now point to another node. */
+  #redialAfter({ code, details }: KvError): void {
+    const { address } = this.#options;
+    // A worker refuses with another code, and names the primary that was meant to be dialed.
+    const isOtherWorker = details.primary === address && this.#peerAddress !== address;
+    if (code !== "not_leader" && !isOtherWorker) return;
+    if (this.#heardAtMs - this.#dialedAtMs >= REDIAL_MS) this.retire();
+  }
+
+  /** Ends the calls that have timed out. One timer serves all calls, and closes an idle link. */
+  #sweep(): void {
+    const { clock, timeoutMs } = this.#options;
+    const calls = this.#calls;
+    const nowMs = clock.nowMs();
+    const dueMs = clock.longWork.sharedClock.at(nowMs);
+    let isSilent = false;
+    let oldest = calls.get(calls.first);
+    for (; oldest && oldest.deadlineMs <= dueMs; oldest = calls.get(calls.first)) {
+      isSilent ||= this.#heardAtMs < oldest.madeAtMs;
+      oldest.resolve(calls.first <= this.#lastSent ? LOST : UNSENT);
+      calls.delete(calls.first);
+    }
+    const isEmpty = oldest === undefined && this.#blocked.size === 0;
+    const isUnused = isEmpty && (this.#retired || nowMs - this.#heardAtMs >= IDLE_MS);
+    if (isSilent || isUnused) {
+      this.#close(isSilent ? `silent for more than ${timeoutMs} ms` : "no longer needed");
+      return;
+    }
+    if (this.#takesWithdrawals) this.#withdrawUnwanted(nowMs);
+    const leftMs = oldest ? Math.min(oldest.deadlineMs - dueMs, BUSY_SWEEP_MS_MAX) : timeoutMs;
+    this.#cancelSweep = clock.after(Math.min(Math.ceil(leftMs), SWEEP_MS_MAX), () => this.#sweep());
+  }
+
+  /** Deadlines leave out long commands, so a leader's queue could outlast its clients by far. */
+  #withdrawUnwanted(nowMs: number): void {
+    for (let id = this.#calls.first; id <= this.#lastSent; id++) {
+      const call = this.#calls.get(id);
+      if (call === undefined || call.isWithdrawn || !call.sender?.isUnwanted(nowMs)) continue;
+      call.isWithdrawn = true;
+      this.#withdrawals.push(id);
+      this.#stream.flushSoon();
+    }
+  }
+
+  #closeIfFinished(): void {
+    const isEmpty = this.#calls.size + this.#blocked.size === 0;
+    if (this.#retired && isEmpty) this.#close("no longer needed");
+  }
+
+  /** A call that was reported as lost must not arrive when a cut heals, and undo newer writes. */
+  #close(reason: string): void {
+    this.#link.close(reason, this.#unanswered > 0);
+  }
+
+  #closed(): void {
+    this.#cancelSweep();
+    this.#endAfter(this.#lastSent, () => UNSENT);
+    this.#endAfter(0, () => LOST);
+    this.#blocked.endAll();
+    this.retire();
+  }
+
+  /** Ends every call with a higher number than `id`. */
+  #endAfter(id: number, result: (call: Call) => Parameters<Call["resolve"]>[0]): void {
+    const calls = this.#calls;
+    for (let next = Math.max(id + 1, calls.first); next <= calls.newest; next++) {
+      const call = calls.get(next);
+      if (call !== undefined) {
+        calls.delete(next);
+        call.resolve(result(call));
+      }
+    }
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * Encodes the records of a batch. Each starts with the number of its call and a tag. In a call, the
+ * tag is the method's, and the request follows. An answer has its method's tag too. Waits have
+ * numbers and tags of their own.
+ */
+
+import {
+  type ByteReader,
+  type ByteWriter,
+  COUNT,
+  FrameError,
+  fields,
+  NAME,
+  optional,
+} from "#base/codec.ts";
+import { errorIn, type KvError } from "#base/errors.ts";
+import { tryParse } from "#base/json-text.ts";
+import { type Receipt, RecordedRefusal } from "../../contracts/slot.ts";
+import type { TransactionAnswer } from "../../contracts/transaction.ts";
+import type { Wait, WaitAnswer } from "../../contracts/wait.ts";
+import { ANSWER, WAIT } from "../../engine/wire.ts";
+import { EXECUTE, METHODS, type Method } from "./methods.ts";
+
+/** The most calls on one link that have been sent but not answered. */
+export const UNANSWERED_MAX = 1_024;
+
+/** The most waits on one link. They do not count as calls. */
+export const WAITS_MAX = 100_000;
+/** A link with waits is pinged this often per timeout, and closed after as many silent pings. */
+export const PINGS_MISSED_MAX = 4;
+/** The bounds of that timeout. */
+const SILENCE_MS = { min: 100, max: 3_600_000 };
+
+const WAIT_ANSWER = optional(ANSWER);
+const RECEIPT = fields<Receipt>({ partition: COUNT, slot: NAME, serial: COUNT });
+
+/** The client of this call has left. Only for callees that support feature level 3. */
+const WITHDRAWN = 249;
+/** A replayed answer to `execute`, for callers that support feature level 3. */
+const REPLAYED = 250;
+/** A receipt, from feature level 2 on. It has no number and no reply. */
+const RECEIVED = 251;
+/** A wait, or its answer. */
+const WAITS = 252;
+/** The cancellation of a wait, or its error. */
+const WAIT_ENDS = 253;
+const ERROR = 254;
+const STOPPING = 255;
+
+/** A method with its argument. */
+export interface Invocation {
+  readonly method: Method;
+  readonly request: unknown;
+}
+
+/** Without a method, it withdraws an earlier call. */
+type CallRecord = { readonly id: number } & (Invocation | { readonly method: undefined });
+
+export type WaitRecord = { readonly id: number } & (
+  | { readonly kind: "wait"; readonly wait: Wait; readonly silenceMs: number }
+  | { readonly kind: "cancel" }
+  | { readonly kind: "receipt"; readonly receipt: Receipt }
+);
+
+export type WaitReply = { readonly id: number } & (
+  | { readonly kind: "served"; readonly answer: WaitAnswer }
+  | { readonly kind: "failed"; readonly error: KvError }
+);
+
+export type Reply = WaitReply | CallReply;
+
+type CallReply = { readonly id: number } & (
+  | { readonly kind: "answer"; readonly method: Method; readonly answer: unknown }
+  | { readonly kind: "error"; readonly error: KvError }
+  /** The callee will never start a call with a higher number than `id`. */
+  | { readonly kind: "stopping" }
+);
+
+export function writeCall(to: ByteWriter, id: number, { method, request }: Invocation): void {
+  to.count(id);
+  to.byte(method.tag);
+  method.request.write(to, request);
+}
+
+/** `silenceMs` is how long the callee keeps the wait without hearing from the caller. */
+export function writeWait(to: ByteWriter, id: number, wait: Wait, silenceMs: number): void {
+  to.count(id);
+  to.byte(WAITS);
+  WAIT.write(to, wait);
+  to.count(silenceMs);
+}
+
+export function writeCancel(to: ByteWriter, id: number): void {
+  to.count(id);
+  to.byte(WAIT_ENDS);
+}
+
+export function writeWithdrawal(to: ByteWriter, id: number): void {
+  to.count(id);
+  to.byte(WITHDRAWN);
+}
+
+export function writeReceipt(to: ByteWriter, receipt: Receipt): void {
+  to.count(0);
+  to.byte(RECEIVED);
+  RECEIPT.write(to, receipt);
+}
+
+/** Throws FrameError if the bytes are not a caller's record. */
+export function readCall(from: ByteReader): CallRecord | WaitRecord {
+  const id = from.count();
+  const tag = from.byte();
+  if (tag === WITHDRAWN) return { id, method: undefined };
+  if (tag === WAIT_ENDS) return { kind: "cancel", id };
+  if (tag === RECEIVED) return { kind: "receipt", id, receipt: RECEIPT.read(from) };
+  if (tag === WAITS) {
+    const wait = WAIT.read(from);
+    const silenceMs = Math.min(Math.max(from.number(), SILENCE_MS.min), SILENCE_MS.max);
+    return { kind: "wait", id, wait, silenceMs };
+  }
+  const method = methodOf(tag);
+  return { id, method, request: method.request.read(from) };
+}
+
+/** `levelMax` is the highest feature level that the caller supports. */
+export function writeReply(to: ByteWriter, reply: Reply, levelMax: number): void {
+  to.count(reply.id);
+  if (reply.kind === "answer") {
+    const isReplayed = reply.method === EXECUTE && (reply.answer as TransactionAnswer).replayed;
+    to.byte(isReplayed && levelMax >= 3 ? REPLAYED : reply.method.tag);
+    reply.method.answer.write(to, reply.answer);
+  } else if (reply.kind === "served") {
+    to.byte(WAITS);
+    WAIT_ANSWER.write(to, reply.answer);
+  } else if (reply.kind === "error" || reply.kind === "failed") {
+    const { code, message, outcome, details } = reply.error;
+    to.byte(reply.kind === "error" ? ERROR : WAIT_ENDS);
+    const recorded = reply.error instanceof RecordedRefusal || undefined;
+    to.text(JSON.stringify({ error: code, message, outcome, ...details, recorded }));
+  } else {
+    to.byte(STOPPING);
+  }
+}
+
+/** Names `node` in an answer as the one that served it. Throws FrameError for malformed bytes. */
+export function readReply(from: ByteReader, node: string): Reply {
+  const id = from.count();
+  const tag = from.byte();
+  if (tag === STOPPING) return { kind: "stopping", id };
+  if (tag === ERROR) return { kind: "error", id, error: readError(from.text()) };
+  if (tag === WAIT_ENDS) return { kind: "failed", id, error: readError(from.text()) };
+  if (tag === WAITS) {
+    const answer = WAIT_ANSWER.read(from);
+    return { kind: "served", id, answer: answer && { ...answer, node } };
+  }
+  if (tag === REPLAYED) {
+    const answer = { ...ANSWER.read(from), node, replayed: true };
+    return { kind: "answer", id, method: EXECUTE, answer };
+  }
+  const method = methodOf(tag);
+  return { kind: "answer", id, method, answer: method.servedBy(method.answer.read(from), node) };
+}
+
+function methodOf(tag: number): Method {
+  const method = METHODS[tag];
+  if (method === undefined) throw new FrameError("unknown method");
+  return method;
+}
+
+function readError(text: string): KvError {
+  const error = errorIn(tryParse(text));
+  if (error === undefined) throw new FrameError("an error is malformed");
+  const { recorded, ...details } = error.details;
+  return recorded
+    ? new RecordedRefusal({ code: error.code, message: error.message, details })
+    : error;
+}

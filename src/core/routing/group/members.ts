@@ -1,0 +1,200 @@
+/** Lists, adds and removes the members of a group; see MemberService. */
+
+import { poll } from "#base/clock.ts";
+import { refusal } from "#base/errors.ts";
+import { isSamePlace } from "#base/loopback.ts";
+import type {
+  MemberChange,
+  MemberList,
+  MemberService,
+  MemberStatus,
+} from "../../contracts/members.ts";
+import { changingMember, type GroupMember, isVoter } from "../../entries/membership.ts";
+import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
+import type { GroupLeader } from "../../replication/leader/group-leader.ts";
+import { obstacleOf } from "../../replication/membership/probe.ts";
+import * as refusals from "../../replication/membership/refusals.ts";
+import type { Node } from "../../replication/node.ts";
+import { stopping } from "../refusals.ts";
+import type { GroupTopology } from "./topology.ts";
+
+/** A removal may include a handover and an election, on top of its own entries. */
+const REMOVAL_MS = 10_000;
+const NO_GROUP = "This node has not joined a group yet; ask one of the members.";
+
+export class GroupMembers implements MemberService {
+  readonly #node: Node;
+  readonly #topology: GroupTopology;
+
+  constructor(node: Node, topology: GroupTopology) {
+    this.#node = node;
+    this.#topology = topology;
+  }
+
+  list(): MemberList {
+    this.#topology.checkMember();
+    return this.#list();
+  }
+
+  #list(): MemberList {
+    const { roster, quorum, leader, replica } = this.#node.group;
+    const { unmoved } = roster;
+    if (unmoved === undefined || quorum === undefined) {
+      throw refusal("recovering", this.#node.notMember ?? NO_GROUP);
+    }
+    const members = this.#members();
+    const changing = members.find(({ slot }) => slot === changingMember(unmoved)?.slot);
+    return {
+      members: members.map((member) => this.#statusOf(member, leader)),
+      writeQuorum: quorum.writes,
+      defaultQuorum:
+        quorum.membership?.defaultQuorum ??
+        quorum.defaultQuorum ??
+        (unmoved.defaultQuorum && (unmoved.revision > 0 || replica.get(QUORUM_KEY) === undefined)),
+      changing: changing?.address ?? null,
+    };
+  }
+
+  async add(address: string, { readOnly }: { readonly readOnly: boolean }): Promise<MemberChange> {
+    const isAt = (member: GroupMember) => isSamePlace(member.address, address);
+    const leader = await this.#settledLeader();
+    const listed = this.#members().find(isAt);
+    if (listed !== undefined) return this.#addedBefore(listed, readOnly);
+    leader.memberChanges.checkIdle();
+    const revision = leader.quorum.membership?.revision;
+    const probed = await this.#node.probe(address);
+    if (
+      (await this.#settledLeader()) !== leader ||
+      leader.quorum.membership?.revision !== revision
+    ) {
+      // The node may have been added and removed in the meantime, and then has data and a slot.
+      return this.add(address, { readOnly });
+    }
+    const { hello, group } = this.#node;
+    const { instance, node: name } = probed.hello;
+    const isSame = (member: GroupMember) =>
+      isAt(member) ||
+      (member.slot === group.record.slot ? hello : group.links?.at(member.slot)?.peer)?.instance ===
+        instance;
+    const same = this.#members().find(isSame);
+    if (same !== undefined) return this.#addedBefore(same, readOnly);
+    const { featureLevel } = this.#node;
+    const obstacle = obstacleOf(probed, {
+      ...leader.leadership.identity,
+      epoch: leader.epoch,
+      featureLevel,
+    });
+    if (obstacle !== undefined) throw refusals.cannotJoin(address, obstacle);
+    const role = readOnly ? "read-only" : "joining";
+    const sequence = leader.memberChanges.add({ address, name, role });
+    const isOver = () => group.leader !== leader || leader.commitWatermark >= sequence;
+    await this.#until(isOver, this.#node.settings.replicationTimeoutMs);
+    if (leader.commitWatermark < sequence) {
+      throw refusals.unconfirmed(group.leader === leader ? "quorum_timeout" : "leader_changed");
+    }
+    return this.#result(true, address);
+  }
+
+  async remove(node: string): Promise<MemberChange> {
+    const { group, settings, removed } = this.#node;
+    const isOwn = node === settings.nodeId || isSamePlace(node, settings.address);
+    if (removed && isOwn) return this.#result(false, null);
+    const leader = await this.#settledLeader();
+    const member = this.#find(node);
+    if (member === undefined) return this.#result(false, null);
+    const changed = member.role !== "leaving" && member.role !== "removing";
+    if (changed) leader.memberChanges.remove(member);
+    // This node may hand over in the meantime, and then sees the removal as a follower.
+    // Until the last entry has committed, the next leader may still need the member's vote.
+    const isGone = () =>
+      (group.roster.members.every(({ slot }) => slot !== member.slot) &&
+        group.leader?.memberChanges.settled !== false) ||
+      (member.slot === group.record.slot && group.roster.removed);
+    if (!(await this.#until(isGone, settings.replicationTimeoutMs + REMOVAL_MS))) {
+      throw refusals.unconfirmed(group.leader === leader ? "quorum_timeout" : "leader_changed");
+    }
+    return this.#result(changed, member.address);
+  }
+
+  /** Returns undefined for a member that was removed before, and throws for any other stranger. */
+  #find(node: string): GroupMember | undefined {
+    const members = this.#members();
+    const isAt = (address: string) =>
+      [node, `http://${node}`].some((url) => isSamePlace(address, url));
+    const named = members.filter(({ name }) => name === node);
+    if (named.length > 1) throw refusals.ambiguousName(node, named);
+    const found = named[0] ?? members.find(({ address }) => isAt(address));
+    const { formerAddresses = [], formerNames = [] } = this.#node.group.roster.unmoved ?? {};
+    const wasMember =
+      formerAddresses.some(isAt) ||
+      formerNames.includes(node) ||
+      members.some(({ address }) => this.#node.builds.formerNameAt(address) === node);
+    if (found === undefined && !wasMember) throw refusals.unknownMember(node, members);
+    return found;
+  }
+
+  /** Answers a request to add a member. Throws if it conflicts with the member's role. */
+  #addedBefore(member: GroupMember, readOnly: boolean): MemberChange {
+    if (member.role === "leaving" || member.role === "removing") {
+      throw refusals.memberIsChanging(member);
+    }
+    if ((member.role === "read-only") !== readOnly) throw refusals.hasOtherRole(member);
+    return this.#result(false, member.address);
+  }
+
+  /** Waits for the last steps of the previous change, which take a round trip or two. */
+  async #settledLeader(): Promise<GroupLeader> {
+    const { group, settings } = this.#node;
+    if (this.#node.stopping) throw stopping();
+    const isSettled = () => group.leader?.memberChanges.settled !== false;
+    const settled = await this.#until(isSettled, settings.replicationTimeoutMs);
+    const leader = this.#topology.leader();
+    if (!settled) {
+      leader.memberChanges.checkIdle();
+      throw refusals.quorumIsChanging();
+    }
+    return leader;
+  }
+
+  async #until(holds: () => boolean, timeoutMs: number): Promise<boolean> {
+    await poll(this.#node.clock, () => holds() || this.#node.stopping, { timeoutMs });
+    return holds();
+  }
+
+  /** The members, with the names that this node knows. */
+  #members(): GroupMember[] {
+    const { group, builds, settings } = this.#node;
+    return group.roster.members.map((member) => {
+      const { slot, address } = member;
+      const name =
+        slot === group.record.slot ? settings.nodeId : builds.namesOf([address])[address];
+      return { ...member, name: name ?? member.name };
+    });
+  }
+
+  #result(changed: boolean, address: string | null): MemberChange {
+    return { ...this.#list(), changed, address };
+  }
+
+  #statusOf(member: GroupMember, leader: GroupLeader | undefined): MemberStatus {
+    const { group } = this.#node;
+    const { slot, address, name, role } = member;
+    const isOwn = slot === group.record.slot;
+    const leads = isOwn ? leader !== undefined : address === group.follower.leadership?.address;
+    const view = isOwn ? undefined : leader?.followerView(group.links?.indexOf(slot) ?? -1);
+    const isUp = isOwn ? !group.upkeep.catchingUp : view?.synced && view.progress === 1;
+    const state =
+      isOwn || view?.connected ? (isUp ? "up" : "catching up") : view ? "down" : "unknown";
+    const nonVoter = role === "read-only" ? role : "learner";
+    return {
+      name: name || null,
+      address,
+      role: leads ? "leader" : isVoter(member) ? "voter" : nonVoter,
+      state,
+      leaving: role === "leaving" || role === "removing",
+      lagEntries: view?.lagEntries ?? (isOwn && leads ? 0 : null),
+      lagMs: view?.lagMs ?? (isOwn && leads ? 0 : null),
+      progress: state === "catching up" ? (view?.progress ?? null) : null,
+    };
+  }
+}

@@ -1,0 +1,144 @@
+/** Assembles the service of a group member. */
+
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import type { LeaderForward } from "../../contracts/forward-port.ts";
+import type { UsageStep } from "../../contracts/prefixes.ts";
+import type { KvService, ListPage } from "../../contracts/service.ts";
+import type { WatchOptions } from "../../contracts/watch.ts";
+import { INCOMPLETE } from "../../entries/chunks.ts";
+import { EVERY_DATABASE } from "../../entries/internal-keys.ts";
+import { isLeaving } from "../../entries/membership.ts";
+import type { ListOptions } from "../../entries/replica.ts";
+import { cutOffError } from "../../replication/contact.ts";
+import type { Node } from "../../replication/node.ts";
+import { checkRevertible } from "../lab-config.ts";
+import { listPage } from "../list-page.ts";
+import { measureUsage } from "../prefixes/usage.ts";
+import { usagePage } from "../prefixes/usage-page.ts";
+import { type PullMap, pull } from "../pull.ts";
+import { backupFormatOf, keysOf } from "../replicas.ts";
+import { type LeaderCall, RoutedRequest } from "../routed-request.ts";
+import { Router } from "../router.ts";
+import { type Ranges, Service } from "../service.ts";
+import { groupAdmin } from "./admin.ts";
+import { GroupTopology, ONLY } from "./topology.ts";
+
+/** The service that never forwards. Unless this node leads, it refuses writes with `not_leader`. */
+export function createGroupService(node: Node) {
+  const topology = new GroupTopology(node);
+  const service = new Service(node, topology);
+  return Object.assign(service, groupRanges(node, topology), groupAdmin(node, topology));
+}
+
+/** The service that forwards to the leader, and waits while there is none. */
+export function createForwardingService(
+  node: Node,
+  { forward, clock }: { readonly forward: LeaderForward; readonly clock: ProcessClock },
+): KvService & Required<Pick<KvService, "here" | "watchOutages">> {
+  const topology = new GroupTopology(node);
+  const router = new Router({ node, topology, forward, clock });
+  node.groupChanged = () => router.wake(ONLY);
+  node.followed = () => router.wake(ONLY);
+  const here = createGroupService(node);
+  const timeoutMs = node.settings.replicationTimeoutMs;
+  const routed = <R, A>(call: LeaderCall<R, A>, request: R) =>
+    new RoutedRequest(router, ONLY, call, request).start();
+  const list: LeaderCall<ListOptions, ListPage> = {
+    writes: false,
+    here: async (_leader, page) => here.list(page),
+    there: (port, to, page) => port.list(to, page),
+  };
+  const forwarding = {
+    here,
+    list: (page, atLeader) =>
+      atLeader || here.readLevel === "linearizable"
+        ? routed(list, page)
+        : listHere(here, page, () => routed(list, page)),
+    readBarrier: (reader) => node.group.barriers.request(reader),
+    async configure(change, options = {}) {
+      const local = () => here.configure(change, options);
+      // A leader fails immediately instead of retrying, because no other node could succeed.
+      if (node.group.leader !== undefined) return local();
+      // A leader of release 0.1 or 0.2 would only call the field unknown.
+      checkRevertible(node, options);
+      const there = (_port: unknown, to: string) => forward.configure(to, change, options);
+      return routed({ writes: true, here: local, there }, undefined);
+    },
+    watchOutages: () => router.outages.watch(),
+    counters: () => ({ ...here.counters(), sentOn: router.sentOn }),
+    copies: {
+      keys: () => keysOf(node),
+      pull: (asked) => pull({ node, map: mapOf(node), forward, clock, timeoutMs }, asked),
+    },
+  } satisfies Partial<KvService>;
+  const shared = { ...groupRanges(node, topology), ...groupAdmin(node, topology) };
+  return Object.assign(new Service(node, topology, router), { ...shared, ...forwarding });
+}
+
+/**
+ * The service without automatic failover. Followers name their leader instead of forwarding writes,
+ * except for a read-only member, whose clients may be unable to reach any other. All nodes forward
+ * and wait while a member is being removed, because a handover briefly leaves no leader to name.
+ */
+export function createRedirectingService(
+  node: Node,
+  forwarding: KvService & { readonly here: KvService },
+): KvService {
+  const { group } = node;
+  const isRemoving = () => group.quorum?.membership?.members.some(isLeaving) === true;
+  const forWrites = () =>
+    isRemoving() || (group.leader === undefined && group.roster.own?.role === "read-only")
+      ? forwarding
+      : forwarding.here;
+  return Object.assign(createGroupService(node), {
+    execute: (transaction, timing) => forWrites().execute(transaction, timing),
+    settle: (request, timing) => forWrites().settle(request, timing),
+    deletePrefix: (options) => forWrites().deletePrefix(options),
+    readLocal: (key, timing) => forwarding.readLocal(key, timing),
+    list: (page) => listHere(forwarding.here, page, () => forwarding.list(page, true)),
+  } satisfies Partial<KvService>);
+}
+
+function listHere(here: Ranges, page: ListOptions, atLeader: () => ReturnType<Ranges["list"]>) {
+  try {
+    return here.list(page);
+  } catch (error) {
+    if (error !== INCOMPLETE) throw error;
+    return atLeader();
+  }
+}
+
+function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
+  function watch(options: WatchOptions) {
+    topology.checkReadable();
+    if (options.requireLeader && group.cutOff) throw cutOffError();
+    return group.watch(options);
+  }
+  async function read(step: UsageStep) {
+    topology.checkReadable();
+    return [usagePage({ clock, replicas: [group], countsManual: true }, step)];
+  }
+  return {
+    watch,
+    usage: (options) => measureUsage({ clock, partitions: [ONLY], read }, options),
+    list(options) {
+      topology.checkReadable();
+      return listPage([group.walk.bind(group)], options, clock);
+    },
+    async moment() {
+      // A leader that was deposed without noticing would lack the writes acknowledged since.
+      await topology.leader().engine.read("");
+      const format = backupFormatOf({ groups: new Map([[ONLY, group]]) });
+      return { watch: watch({ prefix: EVERY_DATABASE, after: undefined }), format };
+    },
+  };
+}
+
+/** Presents the other members as holders of one partition, with their URLs as IDs. */
+function mapOf({ group, settings }: Node): PullMap {
+  const addresses = group.roster.members.map(({ address }) => address);
+  const others = addresses.filter((address) => address !== settings.address);
+  const members = others.map((address) => ({ worker: address, address }));
+  const assignments = new Map([[ONLY, { members, learners: [], retained: [] }]]);
+  return { cluster: { partitions: 1 }, assignments };
+}

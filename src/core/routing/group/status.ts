@@ -1,0 +1,109 @@
+/** The status and readiness of a group member. */
+
+import type { Readiness } from "../../contracts/service.ts";
+import type { NodeStatus } from "../../contracts/status.ts";
+import { generationOf } from "../../entries/epoch.ts";
+import { type GroupMember, isVoter } from "../../entries/membership.ts";
+import { whyLeaderless } from "../../replication/leaderless.ts";
+import { REMOVED } from "../../replication/membership/roster.ts";
+import type { Node } from "../../replication/node.ts";
+import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
+import { notReady } from "../refusals.ts";
+
+/** See KvService.status. */
+export function statusOf(node: Node): NodeStatus {
+  const { settings, lab, durable, group, journal } = node;
+  const { leader, record, links } = group;
+  const { core } = group.follower;
+  const { members } = group.roster;
+  const followers =
+    leader &&
+    members.flatMap((member) => {
+      const index = links?.indexOf(member.slot) ?? -1;
+      const { address } = member;
+      const { peer, disk = null } = links?.peers[index] ?? {};
+      const { progress: _, ...view } = leader.followerView(index);
+      const name = peer?.node ?? (member.name || address);
+      const role = isVoter(member) ? {} : { learner: true };
+      return index < 0 ? [] : [{ node: name, address, disk, ...view, ...role }];
+    });
+  return {
+    node: settings.nodeId,
+    role: group.role,
+    leader: group.leaderAddress,
+    epoch: generationOf(leader?.epoch ?? core.holding.epoch),
+    synced: leader !== undefined || core.synced,
+    ...group.watermarks,
+    writeQuorum: group.quorum?.writes ?? null,
+    ...lab,
+    keys: group.replica.keys,
+    ...group.upkeep,
+    followers: followers ?? [],
+    blank: group.blank,
+    durable,
+    promised: generationOf(record.promised),
+    members: group.roster.voterAddresses,
+    learners: addressesOf(members.filter((member) => !isVoter(member))),
+    readOnly: addressesOf(members.filter(({ role }) => role === "read-only")),
+    removed: group.roster.removed,
+    names: node.builds.namesOf(addressesOf(members)),
+    refusals: refusalsOf(node),
+    groupId: record.identity?.groupId ?? null,
+    electionQuorum: group.quorum?.elections ?? null,
+    ledLast: !group.blank && record.led === record.synced,
+    possibleLoss: group.possibleLoss,
+    automaticFailover: settings.failoverMs !== undefined,
+    storageFailed: journal.failure !== undefined,
+    disk: node.disk.status,
+    ...node.builds.status,
+    memory: node.memory.status,
+  };
+}
+
+/** A link that has come up since makes a refusal obsolete. A follower dials nobody. */
+function refusalsOf({ group, refusals }: Node): Record<string, string> {
+  if (group.follower.leadership !== undefined) return {};
+  const isMissing = ([address]: [string, string]) =>
+    group.leader === undefined ||
+    group.links?.peers.some((peer) => peer.address === address && !peer.connected);
+  return Object.fromEntries(Object.entries(refusals.recent).filter(isMissing));
+}
+
+function addressesOf(members: readonly GroupMember[]): string[] {
+  return members.map(({ address }) => address);
+}
+
+/** A leader is ready if it accepts writes, and a follower if it has caught up with its leader. */
+export function readinessOf(node: Node): Readiness {
+  const { journal, group } = node;
+  if (node.stopping) return notReady("This node is stopping.", "stopping");
+  if (journal.failure !== undefined) {
+    return notReady(journal.failure.message, "storage_failed");
+  }
+  if (node.secondGroup !== undefined) return notReady(node.secondGroup);
+  if (group.roster.removed) return notReady(REMOVED);
+  if (group.rolledBack) {
+    return notReady(node.notMember ?? ROLLED_BACK);
+  }
+  const { tooSlow } = node;
+  if (tooSlow !== undefined) return notReady(tooSlow, "overloaded");
+  if (group.leader !== undefined) {
+    const { refusal } = group.leader;
+    return refusal === undefined ? { ready: true } : notReady(refusal.message, refusal.code);
+  }
+  if (group.pauseReason !== undefined) {
+    return notReady(group.pauseReason);
+  }
+  if (group.follower.leadership === undefined) {
+    const [refused] = Object.entries(node.refusals.recent);
+    const why = refused && `This node has no leader, and can't link to ${refused.join(": ")}.`;
+    return notReady(
+      node.notMember ?? why ?? group.waitsFor?.message ?? whyLeaderless(node.asFollower()),
+    );
+  }
+  if (!group.follower.core.catchingUp) return { ready: true };
+  const reason =
+    "This node is catching up with its leader; reads here may miss recent writes until it " +
+    "is done.";
+  return notReady(reason);
+}

@@ -1,0 +1,135 @@
+/** A group as a cluster with one partition. */
+import { KvError, refusal } from "#base/errors.ts";
+import { isSamePlace } from "#base/loopback.ts";
+import type { Group } from "../../replication/group.ts";
+import type { GroupLeader } from "../../replication/leader/group-leader.ts";
+import { REMOVED } from "../../replication/membership/roster.ts";
+import type { Node } from "../../replication/node.ts";
+import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
+import { stopping } from "../refusals.ts";
+import type { Route, Topology } from "../topology.ts";
+import { readinessOf } from "./status.ts";
+
+/** The number of a group's only partition. */
+export const ONLY = 0;
+
+export class GroupTopology implements Topology {
+  readonly #node: Node;
+  readonly #group: Group;
+
+  constructor(node: Node) {
+    this.#node = node;
+    this.#group = node.group;
+  }
+
+  partitionOf(): number {
+    this.checkMember();
+    return ONLY;
+  }
+
+  partitionToWrite(): number {
+    return this.partitionOf();
+  }
+
+  partitionsWith(): readonly number[] {
+    return [this.partitionOf()];
+  }
+
+  /** A removed node's data is frozen. The code makes clients try another node. */
+  checkMember(): void {
+    if (!this.#node.removed) return;
+    const members = this.#group.roster.newest?.members.map(({ address }) => address) ?? [];
+    throw refusal("recovering", REMOVED, { members });
+  }
+
+  /** Uses only a connected leader. One that is merely remembered may be frozen. */
+  route(): Route {
+    const { leadership } = this.#group.follower;
+    return leadership ? { partition: ONLY, primary: leadership.address } : { partition: ONLY };
+  }
+
+  outdated(): void {}
+
+  isConnected(): boolean {
+    const { leader, follower } = this.#group;
+    if (leader?.followerSlots.length === 0) return true;
+    const hasLeader = leader?.reachesQuorum ?? follower.leadership !== undefined;
+    return hasLeader && this.#node.silentMs === 0;
+  }
+
+  replicaOf(): Group {
+    return this.#group;
+  }
+
+  checkReadable(): void {
+    this.checkMember();
+    const { journal, notMember } = this.#node;
+    if (journal.failure !== undefined) {
+      // Memory may be ahead of the disk, and a crash would lose entries that clients have read.
+      const message = `${journal.failure.message} Read from another node until that is fixed.`;
+      throw new KvError({ code: "storage_failed", message });
+    }
+    const group = this.#group;
+    if (group.rolledBack) throw new KvError({ code: "recovering", message: ROLLED_BACK });
+    if (group.leader === undefined && group.replica.keys === 0 && group.blank) {
+      throw new KvError({ code: "recovering", message: notMember ?? NO_DATA });
+    }
+    if (group.showsHalf) throw new KvError({ code: "recovering", message: HALF_A_BATCH });
+  }
+
+  admitWrite(): undefined {
+    const { secondGroup } = this.#node;
+    if (this.#node.stopping) throw stopping();
+    if (secondGroup !== undefined) throw refusal("recovering", secondGroup);
+  }
+
+  /** This node's leadership. Throws if it does not lead. */
+  leader(): GroupLeader {
+    const { leader } = this.#group;
+    if (leader !== undefined) return leader;
+    this.checkMember();
+    throw this.notLeader();
+  }
+
+  notLeader(): KvError {
+    const { leaderAddress: leader, waitsFor, follower } = this.#group;
+    const { notMember, settings } = this.#node;
+    if (notMember !== undefined) return refusal("not_leader", notMember);
+    if (waitsFor !== undefined) return waitsFor;
+    if (leader === null) return refusal("not_leader", NO_LEADER_YET);
+    if (isSamePlace(leader, settings.address)) {
+      return refusal(
+        "not_leader",
+        `The leader advertises ${settings.address}, which is this follower's address; set ` +
+          "ADDRESS on the leader.",
+      );
+    }
+    const advice =
+      follower.leadership === undefined
+        ? ` and has lost contact with its leader ${leader}; try again when there is a leader.`
+        : `; send the request to the leader at ${leader}.`;
+    return refusal("not_leader", `This node is a follower${advice}`, { leader });
+  }
+
+  noLeader({ primary }: Route): KvError {
+    if (primary !== undefined && primary !== this.#node.settings.address) {
+      const advice = "try again, or see kvnode status.";
+      return refusal("recovering", `The leader at ${primary} can't be reached; ${advice}`);
+    }
+    const readiness = readinessOf(this.#node);
+    const why = readiness.ready ? "Try again." : readiness.reason;
+    return refusal("recovering", `No leader is available. ${why}`);
+  }
+
+  leaderFields({ primary }: Route): KvError["details"] {
+    return { leader: primary };
+  }
+}
+
+const NO_LEADER_YET =
+  "This node is a follower and does not know a leader yet; try again when there is one.";
+const NO_DATA =
+  "This node has no data yet; read from another node, or try again when it has caught up.";
+const HALF_A_BATCH =
+  "This node is in the middle of a catch-up and may hold half of a batch; read from another " +
+  "node, or try again when it has caught up.";

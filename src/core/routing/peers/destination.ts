@@ -1,0 +1,166 @@
+/** The messages for one address, and the link that is dialed when there are any. */
+import type { Cancel } from "#base/clock.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { Backlog } from "./backlog.ts";
+import { type LinkParts, OutgoingLink } from "./outgoing-link.ts";
+import { type Answer, type Message, PROBE } from "./records.ts";
+
+/** Above this backlog, senders wait for a node that responds. */
+export const CONGESTED_BYTES = 4 * 1024 * 1024;
+/** Above this backlog, messages for a node that does not respond are dropped. */
+export const SILENT_BYTES_MAX = 8 * 1024 * 1024;
+/** The time between a failed attempt to connect and the next. */
+export const RETRY_MS = 250;
+/** An attempt that fails within this time was refused, so waiting for another one costs little. */
+const REFUSED_WITHIN_MS = 100;
+const WARN_EVERY_MS = 60_000;
+
+export interface DestinationParts extends LinkParts {
+  readonly logger: Logger;
+  /** Called when a backlog stops being congested. */
+  relieved(): void;
+  heard(address: string): void;
+}
+
+type OnAnswer = (payload: Answer["payload"]) => void;
+
+export class Destination {
+  readonly #address: string;
+  readonly #parts: DestinationParts;
+  readonly #backlog = new Backlog<Message>();
+  readonly #questions = new Map<number, OnAnswer>();
+  #link: OutgoingLink | undefined;
+  /** Set between a failed attempt to connect and the next. */
+  #cancelRetry: Cancel | undefined;
+  /** Whether the node is known not to respond in time. */
+  #silent = false;
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether it has had a message whose loss matters to a client. */
+  #matters = false;
+  #stopped = false;
+
+  constructor(address: string, parts: DestinationParts) {
+    this.#address = address;
+    this.#parts = parts;
+  }
+
+  get instance(): string | undefined {
+    return this.#link?.instance;
+  }
+
+  get backlogBytes(): number {
+    return this.#backlog.bytes;
+  }
+
+  get congested(): boolean {
+    return this.#backlog.bytes > CONGESTED_BYTES && this.#reachable;
+  }
+
+  get #reachable(): boolean {
+    return !this.#silent && this.#cancelRetry === undefined;
+  }
+
+  /** Returns true if `onAnswer` will be called, with undefined if the node turns out to be gone. */
+  send(message: Message, onAnswer?: OnAnswer): boolean {
+    // A node that refused the last attempt may be back, and another refusal comes at once.
+    if (onAnswer !== undefined && !this.#silent) {
+      this.#cancelRetry?.();
+      this.#cancelRetry = undefined;
+    }
+    const isReachable = this.#reachable;
+    const isReport = message.topic === "keyspace" && message.payload[0] === "";
+    const isRoutine = message.topic === "discovery" || message.topic === "tracking" || isReport;
+    this.#matters ||= message !== PROBE && !isRoutine;
+    if (this.#backlog.bytes > (isReachable ? this.#parts.bytesMax : SILENT_BYTES_MAX)) {
+      this.#warn("too many messages are waiting for it");
+      return false;
+    }
+    this.#backlog.add(message);
+    if (this.#link !== undefined) this.#link.flushSoon();
+    else if (this.#cancelRetry === undefined) this.#dial();
+    if (onAnswer !== undefined && isReachable) this.#questions.set(message.question, onAnswer);
+    return isReachable;
+  }
+
+  forget(question: number): void {
+    this.#questions.delete(question);
+  }
+
+  /** Called when this process has opened a link from the address, which is therefore not silent. */
+  dialedBy(instance: string): void {
+    const linked = this.instance;
+    // A dialer puts a mark before its instance.
+    if (linked !== undefined && instance.endsWith(linked)) return;
+    this.#silent = false;
+    if (linked !== undefined) this.#link?.close("the node has restarted");
+  }
+
+  stop(reason: string): void {
+    this.#stopped = true;
+    this.#cancelRetry?.();
+    this.#link?.close(reason);
+  }
+
+  #dial(): void {
+    const dialedAtMs = this.#parts.clock.nowMs();
+    const waiting = this.#backlog.length;
+    this.#link = new OutgoingLink(this.#address, this.#parts, {
+      next: () => this.#next(),
+      answered: ({ question, payload }) => {
+        this.#questions.get(question)?.(payload);
+        this.#questions.delete(question);
+      },
+      responds: (responds) => {
+        this.#silent = !responds;
+        if (responds) this.#parts.heard(this.#address);
+        else this.#giveUp();
+      },
+      closed: (reason) => this.#closed(reason, dialedAtMs, waiting),
+    });
+  }
+
+  #next(): Message | undefined {
+    const wasCongested = this.congested;
+    const message = this.#backlog.take();
+    if (wasCongested && !this.congested) this.#parts.relieved();
+    return message;
+  }
+
+  /** `waiting` is the number of messages that were waiting when the link was dialed. */
+  #closed(reason: string, dialedAtMs: number, waiting: number): void {
+    const { clock } = this.#parts;
+    const { instance, confirmed } = this.#link as OutgoingLink;
+    this.#link = undefined;
+    if (!this.#stopped && !confirmed) {
+      this.#warn(reason);
+      const isRefused = clock.nowMs() - dialedAtMs <= REFUSED_WITHIN_MS;
+      if (instance === undefined) this.#silent = !isRefused;
+      // A node that has only just started must get the messages that were sent since the attempt.
+      const dropped = this.#silent ? this.#backlog.length : instance === undefined ? waiting : 0;
+      for (let left = dropped; left > 0; left--) this.#backlog.take();
+      this.#cancelRetry = clock.after(RETRY_MS, () => {
+        this.#cancelRetry = undefined;
+        if (this.#backlog.length > 0) this.#dial();
+      });
+    } else if (!this.#stopped && this.#backlog.length > 0) {
+      this.#dial();
+      return;
+    }
+    this.#giveUp();
+  }
+
+  /** Releases everyone who waits for this node. */
+  #giveUp(): void {
+    for (const onAnswer of this.#questions.values()) onAnswer(undefined);
+    this.#questions.clear();
+    this.#parts.relieved();
+  }
+
+  #warn(reason: string): void {
+    const { clock, logger } = this.#parts;
+    if (this.#matters && clock.nowMs() - this.#warnedAtMs >= WARN_EVERY_MS) {
+      this.#warnedAtMs = clock.nowMs();
+      logger.warn("peer.missed", { address: this.#address, reason });
+    }
+  }
+}

@@ -1,0 +1,138 @@
+/** The receiving end of one topic link. It handles messages in order, and answers questions. */
+
+import type { Cancel } from "#base/clock.ts";
+import { type ByteReader, type ByteWriter, FrameError } from "#base/codec.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import type { PeerMessage } from "../../contracts/messages.ts";
+import type { Link, LinkEvents } from "../../links/network.ts";
+import { BatchStream } from "../calls/batch-stream.ts";
+import { SILENCE_MS } from "../calls/incoming-calls.ts";
+import { Backlog } from "./backlog.ts";
+import { admits, type Directory, type Identity } from "./directory.ts";
+import { ANSWER, type Answer, IDENTITY, MESSAGE, type Message } from "./records.ts";
+
+export interface IncomingLinkOptions {
+  readonly link: Link;
+  /** The `instance` in the sender's `hello`. */
+  readonly instance: string;
+  readonly identity: Identity;
+  readonly directory: Directory;
+  readonly clock: ProcessClock;
+  /** The limit on each backlog. */
+  readonly bytesMax: number;
+  /** Called when the sender has been accepted, before its first message. */
+  admitted(): void;
+  handle(message: Message): Answer["payload"];
+  /** Called when a piece of a large batch has arrived. */
+  held(): void;
+  closed(): void;
+}
+
+export class IncomingLink implements LinkEvents {
+  readonly instance: string;
+  readonly #options: IncomingLinkOptions;
+  readonly #stream: BatchStream;
+  /** The messages that wait for a time slice. One may go to thousands of subscribers. */
+  readonly #unhandled = new Backlog<Message>();
+  readonly #answers = new Backlog<Answer>();
+  readonly #cancelCheck: Cancel;
+  #sender: Identity | undefined;
+  #identified = false;
+  /** Whether anything has arrived since the last check for silence. */
+  #active = true;
+  #behind = false;
+  #closed = false;
+
+  constructor(options: IncomingLinkOptions) {
+    const { link, clock } = options;
+    this.instance = options.instance;
+    this.#options = options;
+    this.#stream = new BatchStream(link, clock, {
+      write: (to) => this.#write(to),
+      read: (from) => this.#read(from),
+    });
+    this.#stream.flushSoon();
+    this.#cancelCheck = clock.every(SILENCE_MS, () => {
+      if (!this.#active) this.close(`silent for more than ${SILENCE_MS} ms`);
+      this.#active = false;
+    });
+  }
+
+  get heldBytes(): number {
+    return this.#stream.heldBytes;
+  }
+
+  get backlogBytes(): number {
+    return this.#unhandled.bytes + this.#answers.bytes;
+  }
+
+  message(message: PeerMessage): void {
+    const { link, directory, held } = this.#options;
+    this.#active = true;
+    if (this.#sender !== undefined && !admits(directory, this.#sender)) {
+      this.close("the sender is no longer a member");
+    } else if (message.type === "calls") {
+      this.#stream.receive(message);
+      if (!message.last) held();
+      else if (!this.#behind) this.#handleSome();
+    } else if (message.type === "ping") {
+      link.send({ type: "pong", receivedBytes: link.receivedBytes });
+    } else {
+      this.close(`unexpected ${message.type}`);
+    }
+  }
+
+  close(reason: string): void {
+    this.#options.link.close(reason);
+  }
+
+  closed(): void {
+    this.#closed = true;
+    this.#cancelCheck();
+    this.#options.closed();
+  }
+
+  #read(from: ByteReader): void {
+    const { directory, admitted } = this.#options;
+    if (this.#sender === undefined) {
+      const sender = IDENTITY.read(from);
+      if (!admits(directory, sender)) throw new FrameError("the sender is not a member");
+      this.#sender = sender;
+      admitted();
+      return;
+    }
+    if (this.#unhandled.bytes > this.#options.bytesMax) throw new FrameError("too many messages");
+    this.#unhandled.add(MESSAGE.read(from));
+  }
+
+  readonly #handleSome = (): void => {
+    const { clock } = this.#options;
+    const slice = clock.scheduler.slice();
+    while (!this.#closed && this.#unhandled.length > 0) {
+      this.#handle(this.#unhandled.take() as Message);
+      if (slice.over) break;
+    }
+    this.#behind = !this.#closed && this.#unhandled.length > 0;
+    this.#stream.setPaused(this.#behind);
+    if (this.#behind) clock.scheduler.inOwnTurn(this.#handleSome);
+  };
+
+  #handle(message: Message): void {
+    const payload = this.#options.handle(message);
+    if (message.question === 0) return;
+    if (this.#answers.bytes > this.#options.bytesMax) this.close("too many questions");
+    this.#answers.add({ question: message.question, payload });
+    this.#stream.flushSoon();
+  }
+
+  #write(to: ByteWriter): boolean {
+    if (!this.#identified) {
+      this.#identified = true;
+      IDENTITY.write(to, this.#options.identity);
+      return true;
+    }
+    const answer = this.#answers.take();
+    if (answer !== undefined) ANSWER.write(to, answer);
+    return answer !== undefined;
+  }
+}

@@ -1,0 +1,241 @@
+/** Implements Peers with a topic link to each other node, dialed when it is first needed. */
+
+import { maxOf } from "#base/arrays.ts";
+import { InvariantError } from "#base/invariant.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { peerBytesOf } from "#base/memory/shares.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import type { HelloMessage } from "../../contracts/messages.ts";
+import type { AskOptions, Isolation, Peers, Topic, TopicHandler } from "../../contracts/peers.ts";
+import { helloFor } from "../../links/builds.ts";
+import type { Link, LinkEvents, Network } from "../../links/network.ts";
+import type { Node } from "../../replication/node.ts";
+import { holdTooMuch, LINKS_MAX } from "../calls/callee.ts";
+import { Destination, type DestinationParts, SILENT_BYTES_MAX } from "./destination.ts";
+import type { Directory } from "./directory.ts";
+import { IncomingLink } from "./incoming-link.ts";
+import { type Answer, type Message, PROBE } from "./records.ts";
+
+/** Probes are counted instead of seconds, so that a pause of this node does not cut it off. */
+const UNANSWERED_PROBES_MAX = 3;
+
+export interface MeshOptions {
+  readonly node: Pick<Node, "hello" | "featureLevel" | "settings" | "acceptors" | "builds">;
+  readonly directory: Directory;
+  readonly network: Network;
+  readonly clock: ProcessClock;
+  readonly logger: Logger;
+}
+
+export class Mesh implements Peers {
+  readonly #options: MeshOptions;
+  readonly #parts: DestinationParts;
+  readonly #handlers = new Map<Topic, TopicHandler>();
+  readonly #destinations = new Map<string, Destination>();
+  readonly #incoming = new Set<IncomingLink>();
+  /** Whether `#destinations` has been compared with the directory in this turn. */
+  #isCurrent = false;
+  #lastQuestion = 0;
+  #unansweredProbes = 0;
+  /** The address of the node that responded last. */
+  #lastHeard = "";
+  #room: PromiseWithResolvers<void> | undefined;
+  #closed = false;
+
+  constructor(options: MeshOptions) {
+    const { node } = options;
+    this.#options = options;
+    this.#parts = {
+      ...options,
+      hello: helloFor("topics", node.hello),
+      timeoutMs: node.settings.replicationTimeoutMs,
+      bytesMax: peerBytesOf(node.settings),
+      isReached: (instance) =>
+        instance === node.hello.instance ||
+        this.#destinations.values().some((other) => other.instance === instance),
+      relieved: () => this.#relieved(),
+      heard: (address) => {
+        this.#lastHeard = address;
+        this.#unansweredProbes = 0;
+      },
+    };
+    node.acceptors.topics = (link, from) => this.#accept(link, from);
+  }
+
+  get featureLevel(): number {
+    return this.#options.node.featureLevel;
+  }
+
+  get isLevelPending(): boolean {
+    const { node, clock } = this.#options;
+    return node.builds.isLevelPending(clock);
+  }
+
+  /** How many links other nodes have open to this one. */
+  get links(): number {
+    return this.#incoming.size;
+  }
+
+  /**
+   * The memory of waiting messages. Destinations share theirs, and any beyond those for a silent
+   * node still count as the input of their publishers, who wait for `room`.
+   */
+  get backlogBytes(): number {
+    const unsent = Array.from(this.#destinations.values(), ({ backlogBytes }) => backlogBytes);
+    const unhandled = this.#incoming.values().reduce((sum, link) => sum + link.backlogBytes, 0);
+    return Math.min(maxOf(unsent, 0), SILENT_BYTES_MAX) + unhandled;
+  }
+
+  get count(): number {
+    return this.#options.directory.addresses().length;
+  }
+
+  get isolation(): Isolation | undefined {
+    const { directory } = this.#options;
+    if (directory.isRemoved?.()) return "removed";
+    const isUnanswered = this.#unansweredProbes > UNANSWERED_PROBES_MAX;
+    return isUnanswered && !directory.isInContact?.() ? "cut-off" : undefined;
+  }
+
+  /** Keeps `isolation` current if it is called every second. One node that responds is enough. */
+  probe(): void {
+    const { directory, clock } = this.#options;
+    const isInContact = directory.isInContact?.() || clock.longWork.isAnyPeerWorking;
+    const others = isInContact ? [] : [...this.#others()];
+    const last = this.#destinations.get(this.#lastHeard);
+    this.#unansweredProbes = others.length === 0 ? 0 : this.#unansweredProbes + 1;
+    for (const other of last && this.#unansweredProbes === 1 ? [last] : others) other.send(PROBE);
+  }
+
+  broadcast(topic: Topic, payload: readonly string[]): void {
+    const message = { topic, question: 0, payload };
+    for (const destination of this.#others()) destination.send(message);
+  }
+
+  async ask(
+    topic: Topic,
+    payload: readonly string[],
+    options: AskOptions = {},
+  ): Promise<(readonly string[])[]> {
+    const message = { topic, question: ++this.#lastQuestion, payload };
+    const answers: (readonly string[])[] = [];
+    const { promise, resolve } = Promise.withResolvers<void>();
+    let replied = 0;
+    const onAnswer = (answer: Answer["payload"]) => {
+      if (answer !== undefined) {
+        answers.push(answer);
+        options.onAnswer?.(answer);
+      }
+      if (++replied === asked.length) resolve();
+    };
+    const asked = [...this.#others()].filter((other) => other.send(message, onAnswer));
+    if (asked.length === 0) return answers;
+    // A caller with a timeout of its own prefers a partial result to a late one.
+    const { sharedClock, ownClock } = this.#options.clock.longWork;
+    const cancel = (options.timeoutMs === undefined ? sharedClock : ownClock).after(
+      options.timeoutMs ?? this.#parts.timeoutMs,
+      resolve,
+    );
+    await promise;
+    cancel();
+    for (const destination of asked) destination.forget(message.question);
+    return answers;
+  }
+
+  serve(topic: Topic, handler: TopicHandler): void {
+    this.#handlers.set(topic, handler);
+  }
+
+  room(): Promise<void> | undefined {
+    if (!this.#isCongested()) return undefined;
+    this.#room ??= Promise.withResolvers();
+    return this.#room.promise;
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#keepOnly([]);
+    for (const link of this.#incoming) link.close("this node is stopping");
+  }
+
+  #others(): Iterable<Destination> {
+    if (!this.#isCurrent && !this.#closed) {
+      const { directory, clock } = this.#options;
+      this.#isCurrent = true;
+      clock.endOfTurn(() => {
+        this.#isCurrent = false;
+      });
+      // At level 0, an address may belong to a node of release 0.1 or 0.2.
+      const maySend = this.featureLevel >= 1 && directory.identity() !== undefined;
+      this.#keepOnly(maySend ? directory.addresses() : []);
+    }
+    return this.#destinations.values();
+  }
+
+  #keepOnly(addresses: readonly string[]): void {
+    const destinations = this.#destinations;
+    const wanted = new Set(addresses);
+    for (const [address, destination] of destinations) {
+      if (wanted.delete(address)) continue;
+      destinations.delete(address);
+      destination.stop("no longer needed");
+    }
+    for (const address of wanted) destinations.set(address, new Destination(address, this.#parts));
+  }
+
+  #isCongested(): boolean {
+    for (const { congested } of this.#destinations.values()) if (congested) return true;
+    return false;
+  }
+
+  #relieved(): void {
+    if (this.#room === undefined || this.#isCongested()) return;
+    this.#room.resolve();
+    this.#room = undefined;
+  }
+
+  #accept(link: Link, { instance, address }: HelloMessage): LinkEvents | undefined {
+    const { directory, clock } = this.#options;
+    const identity = directory.identity();
+    if (identity === undefined || this.#closed || this.links >= LINKS_MAX) return undefined;
+    const incoming: IncomingLink = new IncomingLink({
+      link,
+      instance,
+      identity,
+      directory,
+      clock,
+      bytesMax: this.#parts.bytesMax,
+      admitted: () => {
+        this.#supersede(incoming);
+        this.#destinations.get(address)?.dialedBy(instance);
+      },
+      handle: (message) => this.#handle(message, instance),
+      held: () => {
+        const isFull = holdTooMuch(this.#incoming, this.#parts.bytesMax);
+        if (isFull) incoming.close("too many large messages are arriving at once");
+      },
+      closed: () => this.#incoming.delete(incoming),
+    });
+    this.#incoming.add(incoming);
+    return incoming;
+  }
+
+  /** Messages that are delayed on a sender's earlier link must not arrive after newer ones. */
+  #supersede(newest: IncomingLink): void {
+    for (const link of this.#incoming) {
+      if (link !== newest && link.instance === newest.instance) link.close("replaced");
+    }
+  }
+
+  /** A bug in a handler fails only its message, unless it has violated an invariant. */
+  #handle({ topic, payload }: Message, from: string): Answer["payload"] {
+    try {
+      return this.#handlers.get(topic)?.(payload, from);
+    } catch (error) {
+      if (error instanceof InvariantError) throw error;
+      const stack = error instanceof Error ? error.stack : String(error);
+      this.#options.logger.error("call.failed", { method: topic, stack });
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,29 @@
+/**
+ * Encodes the records of a topic link. Each end first sends its identity. Then the dialer sends
+ * messages, and the other end sends answers.
+ */
+
+import { BYTE_STRING, COUNT, fields, list, NAME, oneOf, optional, UINT32 } from "#base/codec.ts";
+import { TOPICS, type Topic } from "../../contracts/peers.ts";
+import type { Identity } from "./directory.ts";
+
+export interface Message {
+  readonly topic: Topic;
+  /** Identifies the question, or is 0 if no answer is wanted. */
+  readonly question: number;
+  readonly payload: readonly string[];
+}
+
+export interface Answer {
+  readonly question: number;
+  readonly payload: readonly string[] | undefined;
+}
+
+/** Only makes a link ping its peer. Every release that has topic links ignores it. */
+export const PROBE: Message = { topic: "subscriptions", question: 0, payload: [] };
+
+const PAYLOAD = list(BYTE_STRING, 4);
+
+export const IDENTITY = fields<Identity>({ id: NAME, slot: UINT32 });
+export const MESSAGE = fields<Message>({ topic: oneOf(TOPICS), question: COUNT, payload: PAYLOAD });
+export const ANSWER = fields<Answer>({ question: COUNT, payload: optional(PAYLOAD) });

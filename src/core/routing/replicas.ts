@@ -1,0 +1,89 @@
+/** Totals and scans over all of a node's replicas. */
+
+import {
+  BACKUP_FORMAT,
+  COLLECTIONS_BACKUP_FORMAT,
+  FIRST_BACKUP_FORMAT,
+} from "../contracts/backup.ts";
+import type { KeysDigest, ListPage, NodeCounters } from "../contracts/service.ts";
+import type { DatabaseStats } from "../entries/database-counts.ts";
+import { ALL_DATABASES } from "../entries/databases.ts";
+import { Digest } from "../entries/digest.ts";
+import type { ReadEntry, ReadScope } from "../entries/reading.ts";
+import type { Group } from "../replication/group.ts";
+import type { Node } from "../replication/node.ts";
+import { listPage } from "./list-page.ts";
+
+export function sumOver({ groups }: Node, count: (group: Group) => number): number {
+  return groups.values().reduce((sum, group) => sum + count(group), 0);
+}
+
+export function countersOf(node: Node): NodeCounters {
+  return {
+    elections: sumOver(node, ({ counters }) => counters.elections),
+    fenced: sumOver(node, ({ counters }) => counters.fenced),
+    pendingWrites: sumOver(node, ({ counters }) => counters.pendingWrites),
+    pendingBytes: sumOver(node, ({ counters }) => counters.pendingBytes),
+    pendingLosses: sumOver(node, ({ counters }) => counters.pendingLosses),
+  };
+}
+
+/** See KvService.databaseStats. */
+export function databaseStatsOf({ groups }: Node, database: number): DatabaseStats {
+  const total = { keys: 0, expiring: 0, totalTtlMs: 0 };
+  for (const group of groups.values()) {
+    const { keys, expiring, totalTtlMs } = group.databaseStats(database);
+    total.keys += keys;
+    total.expiring += expiring;
+    total.totalTtlMs += totalTtlMs;
+  }
+  return total;
+}
+
+/** See KvService.backupFormat. */
+export function backupFormatOf({ groups }: Pick<Node, "groups">): number {
+  const isPlain = (group: Group) =>
+    group.replica.collections.keys === 0 &&
+    ALL_DATABASES.every((database) => database === 0 || group.databaseStats(database).keys === 0);
+  if (groups.values().some(({ replica }) => replica.hasExpiringFields)) return BACKUP_FORMAT;
+  return groups.values().every(isPlain) ? FIRST_BACKUP_FORMAT : COLLECTIONS_BACKUP_FORMAT;
+}
+
+/** See KvService.digest. */
+export function* digestOf(node: Node): Generator<undefined, KeysDigest> {
+  const digest = new Digest();
+  for (const { replica } of node.groups.values()) digest.addAll(yield* replica.digesting());
+  return keysDigestOf(digest, [...node.groups.values()]);
+}
+
+export function keysDigestOf(digest: Digest, groups: readonly Group[]): KeysDigest {
+  const otherDatabases = ALL_DATABASES.filter(
+    (database) => database > 0 && groups.some((group) => group.databaseStats(database).keys > 0),
+  );
+  const others = otherDatabases.length > 0 && { otherDatabases };
+  return { keys: digest.keys, digest: digest.toHex(), ...others };
+}
+
+/** See KvService.entries. */
+export function* entriesOf({ groups }: Node, scope?: ReadScope): Generator<ReadEntry | undefined> {
+  for (const group of groups.values()) {
+    if (!group.rolledBack) yield* group.entries(scope);
+  }
+}
+
+/** How many keys are read at once. The replicas may change between pages. */
+const PAGE_KEYS = 1_000;
+
+/** See PartitionedService.keys. */
+export function* keysOf({ groups, clock }: Node): Generator<string | undefined> {
+  let after: string | null = null;
+  do {
+    const page = { prefix: "", after, limit: PAGE_KEYS, values: false };
+    const copies = [...groups.values()].filter(({ rolledBack }) => !rolledBack);
+    const walks = copies.map((group) => group.walk.bind(group));
+    const { items, next }: ListPage = listPage(walks, page, clock);
+    if (items.length === 0 && next !== null) yield undefined;
+    for (const { key } of items) yield key;
+    after = next;
+  } while (after !== null);
+}

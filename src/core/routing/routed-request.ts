@@ -1,0 +1,327 @@
+/**
+ * One request on its way to its partition's leader, which is this node or one hop away.
+ *
+ * If there is briefly no leader (during an election or handover, or while a node is down), the
+ * request waits and is retried, so the client sees a slow response instead of an error. A write is
+ * retried if it was definitely not applied, or if it has a slot that records its outcome. After
+ * an outage, a write is attempted only while its client is still there.
+ */
+
+import { KvError } from "#base/errors.ts";
+import type { Recovery } from "../contracts/engine.ts";
+import {
+  FORWARD_MARGIN_MS,
+  type ForwardPort,
+  type Sender,
+  type Sent,
+} from "../contracts/forward-port.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { SlotAttempt, SlotUse } from "../contracts/slot.ts";
+import type { Timing } from "../contracts/timing.ts";
+import type { GroupLeader } from "../replication/leader/group-leader.ts";
+import { requestTimeoutOf } from "../replication/options.ts";
+import { outcomeOf } from "./attempt-outcome.ts";
+import type { WriteAttempt } from "./outages.ts";
+import { ABANDONED, readLost, writeLost } from "./refusals.ts";
+import type { Router } from "./router.ts";
+import type { Route } from "./topology.ts";
+
+/** The pause between attempts starts here and doubles. */
+const FIRST_PAUSE_MS = 4;
+const PAUSE_MS_MAX = 100;
+
+/** A smaller reply stays recorded until its slot is used again, which saves a receipt. */
+const RELEASED_ABOVE_BYTES = 1_024;
+const LOST = { kind: "lost" } as const;
+
+/** A kind of request that a partition's leader must serve. One object serves all its requests. */
+export interface LeaderCall<Request, Answer> {
+  readonly writes: boolean;
+  /** Set if a leader can record its outcome, so that it may be sent again after it was lost. */
+  readonly repeats?: {
+    /** Such a request needs no record. */
+    onlyReads(request: Request): boolean;
+    withAttempt(request: Request, attempt: SlotAttempt): Request;
+    sizeOf(answer: Answer): number;
+  };
+  /** Set if `here` passes its rejections to `recovery` itself, which saves a promise. */
+  readonly recovers?: true;
+  /** Serves the request when this node is the leader. It may throw synchronously. */
+  here(
+    leader: GroupLeader,
+    request: Request,
+    timing?: Timing,
+    recovery?: Recovery<Answer>,
+  ): Promise<Answer>;
+  /** Forwards the request to the leader at this URL. */
+  there(port: ForwardPort, to: string, request: Request, sender: Sender): Promise<Sent<Answer>>;
+}
+
+export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender {
+  readonly #router: Router;
+  readonly #partition: number;
+  readonly #call: LeaderCall<Request, Answer>;
+  readonly #request: Request;
+  readonly #deadlineMs: number;
+  #timing: Timing | undefined;
+  #retries = 0;
+  /** Created when the request leaves the fast path of a local leader. */
+  #outcome: PromiseWithResolvers<Answer> | undefined;
+  #use: SlotUse | undefined;
+  /** When the latest attempt began, or the request. */
+  #sentAtMs: number;
+  /** Set once an attempt may have been applied. Only a recorded outcome replaces its error. */
+  #doubt: { readonly sinceMs: number; readonly error: KvError } | undefined;
+
+  constructor(
+    router: Router,
+    partition: number,
+    call: LeaderCall<Request, Answer>,
+    request: Request,
+  ) {
+    const { clock, node } = router.parts;
+    this.#router = router;
+    this.#partition = partition;
+    this.#call = call;
+    this.#request = request;
+    this.#sentAtMs = clock.nowMs();
+    this.#deadlineMs =
+      clock.longWork.sharedClock.at(this.#sentAtMs) + requestTimeoutOf(node.settings);
+  }
+
+  /** Resolves to the leader's response, or rejects with a KvError, at the latest on timeout. */
+  start(timing?: Timing): Promise<Answer> {
+    this.#timing = timing;
+    const leader = this.#router.parts.node.groups.get(this.#partition)?.leader;
+    if (leader === undefined || this.#mayBeAbandoned(leader, this.#sentAtMs)) {
+      this.#outcome = Promise.withResolvers();
+      this.#attempt(this.#sentAtMs);
+      return this.#outcome.promise;
+    }
+    try {
+      const answer = this.#call.here(leader, this.#request, timing, this);
+      return this.#call.recovers ? answer : answer.catch(this.recover.bind(this));
+    } catch (error) {
+      return this.recover(error);
+    }
+  }
+
+  /** Starts a write without an attempt, so that it can be shared, unless an outage affects it. */
+  hold(timing: Timing | undefined): Promise<Answer> | undefined {
+    this.#timing = timing;
+    if (this.#mayBeAbandoned(undefined, this.#sentAtMs)) return undefined;
+    timing?.start("leader", this.#sentAtMs);
+    this.#outcome = Promise.withResolvers();
+    return this.#outcome.promise;
+  }
+
+  /** Ends the wait of a held write, and lets the caller settle it. */
+  release(): PromiseWithResolvers<Answer> {
+    this.#timing?.stop(this.#router.parts.clock.nowMs());
+    return this.#outcome as PromiseWithResolvers<Answer>;
+  }
+
+  /** Sends a held write, after this many shared attempts that certainly have no effect. */
+  sendAlone(retries: number): void {
+    this.release();
+    this.#retries = retries;
+    this.#attempt(this.#router.parts.clock.nowMs());
+  }
+
+  /** Retries after this error of the first attempt if that is safe, or else rejects with it. */
+  recover(error: unknown): Promise<Answer> {
+    this.#outcome = Promise.withResolvers();
+    this.#failed(error);
+    return this.#outcome.promise;
+  }
+
+  withdraws(): boolean {
+    const attempt = this.#writeAttempt(undefined);
+    return !!attempt && this.#router.outages.holdsBack(attempt, this.#sentAtMs) && this.#writes;
+  }
+
+  isUnwanted(nowMs: number): boolean {
+    return this.#timing?.isUnwanted(nowMs) === true;
+  }
+
+  get #writes(): boolean {
+    return this.#call.writes && !this.#call.repeats?.onlyReads(this.#request);
+  }
+
+  #writeAttempt(leader: GroupLeader | undefined): WriteAttempt | undefined {
+    const origin = this.#timing?.origin;
+    const isRetry = this.#retries > 0;
+    return origin && { origin, partition: this.#partition, epoch: leader?.epoch, isRetry };
+  }
+
+  #mayBeAbandoned(leader: GroupLeader | undefined, nowMs: number): boolean {
+    const attempt = this.#writeAttempt(leader);
+    return !!attempt && this.#router.outages.affects(attempt, nowMs) && this.#writes;
+  }
+
+  /** This node's leader, if the next attempt goes there. */
+  #localLeader(): GroupLeader | undefined {
+    const leader = this.#router.parts.node.groups.get(this.#partition)?.leader;
+    // An isolated local leader may have been replaced, so alternate with the newer one.
+    const isSkipped =
+      this.#retries % 2 === 1 && leader && this.#router.isReplaced(this.#partition, leader);
+    return isSkipped ? undefined : leader;
+  }
+
+  #attempt(nowMs: number): void {
+    const leader = this.#localLeader();
+    if (!this.#mayBeAbandoned(leader, nowMs)) {
+      this.#send(leader);
+      return;
+    }
+    this.#router.outages
+      .isWanted(this.#writeAttempt(leader) as WriteAttempt)
+      .then((isWanted) => {
+        if (isWanted) this.#send(this.#localLeader());
+        else this.#reject(this.#doubt?.error ?? ABANDONED);
+      })
+      .catch((error) => this.#reject(error));
+  }
+
+  #send(leader: GroupLeader | undefined): void {
+    if (leader === undefined) {
+      this.#forward();
+      return;
+    }
+    Promise.try(() => this.#call.here(leader, this.#nextRequest(), this.#timing)).then(
+      (answer) => this.#resolve(answer),
+      (error) => this.#failed(error),
+    );
+  }
+
+  /** Returns what the attempt that starts now sends. */
+  #nextRequest(): Request {
+    const { node, clock } = this.#router.parts;
+    const { repeats } = this.#call;
+    this.#sentAtMs = clock.nowMs();
+    if (repeats === undefined || node.featureLevel < 2 || !this.#writes) return this.#request;
+    this.#use ??= this.#router.inFlight(this.#partition).slots.take();
+    const { slot, serial } = this.#use;
+    const doubtMs = this.#doubt && this.#sentAtMs - this.#doubt.sinceMs;
+    return repeats.withAttempt(this.#request, { slot, serial, doubtMs });
+  }
+
+  #forward(): void {
+    const { node, topology, forward, clock } = this.#router.parts;
+    const where = this.#router.route(this.#partition);
+    const to = where.primary;
+    if (to === undefined || to === node.settings.address) {
+      this.#retry(topology.noLeader(where));
+      return;
+    }
+    this.#router.sentOn += 1;
+    const sending = this.#call.there(forward, to, this.#nextRequest(), this);
+    this.#timing?.start("leader", this.#sentAtMs);
+    // A write that can't be repeated waits for its reply, which a deposed leader may still send.
+    if (this.#use === undefined && this.#writes) {
+      void sending.then((sent) => this.#onSent(sent, to, where));
+      return;
+    }
+    const inFlight = this.#router.inFlight(this.#partition);
+    const end = (sent: Sent<Answer> = LOST) => {
+      cancelTimer?.();
+      if (inFlight.remove(flight)) this.#onSent(sent, to, where);
+    };
+    const flight = { to, index: 0, abandon: end };
+    // The call's own timeout could take a late attempt far beyond the deadline.
+    const timeouts = clock.longWork.sharedClock;
+    const leftMs = this.#deadlineMs + FORWARD_MARGIN_MS - timeouts.at(this.#sentAtMs);
+    const endsEarly = this.#retries > 0 && node.settings.requestTimeoutMs !== undefined;
+    const cancelTimer = endsEarly ? timeouts.after(leftMs, end) : undefined;
+    inFlight.add(flight);
+    void sending.then(end);
+  }
+
+  #onSent(sent: Sent<Answer>, to: string, where: Route): void {
+    const { topology, clock } = this.#router.parts;
+    this.#timing?.stop(clock.nowMs());
+    switch (sent.kind) {
+      case "answer":
+        this.#resolve(sent.answer);
+        break;
+      case "unsent":
+        this.#retry(topology.noLeader(where));
+        break;
+      case "error":
+        this.#router.learn(this.#partition, sent.error);
+        this.#failed(sent.error);
+        break;
+      case "lost":
+        if (this.#writes) this.#mayBeApplied(writeLost(to, topology.leaderFields(where)));
+        else this.#retry(readLost(to, topology.leaderFields(where)));
+        break;
+    }
+  }
+
+  #failed(error: unknown): void {
+    if (!(error instanceof KvError)) {
+      this.#reject(error);
+      return;
+    }
+    const outcome = outcomeOf(error, this.#writes);
+    // Only a leader that can write a record ends a doubt.
+    const awaitsRecord = outcome === "unavailable" && this.#doubt !== undefined;
+    if (outcome === "final") this.#reject(error);
+    else if (outcome === "indeterminate") this.#mayBeApplied(error);
+    else if (outcome === "retryable" || awaitsRecord) this.#retry(error);
+    else this.#reject(this.#doubt?.error ?? error);
+  }
+
+  #mayBeApplied(error: KvError): void {
+    if (INJECTED_BUG === "slot-freed-in-doubt" && this.#use && !this.#doubt) this.#giveBack(false);
+    const earlier = this.#doubt;
+    this.#doubt = earlier
+      ? { ...earlier, error: withoutVersion(earlier.error) }
+      : { sinceMs: this.#sentAtMs, error };
+    if (this.#use === undefined) this.#reject(error);
+    else this.#retry(error);
+  }
+
+  /** Fails if there is no time for another attempt. */
+  #retry(last: KvError): void {
+    const { clock, topology } = this.#router.parts;
+    this.#router.outages.failed(this.#partition, this.#sentAtMs);
+    const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** this.#retries, PAUSE_MS_MAX);
+    if (clock.longWork.sharedClock.nowMs() + pauseMs > this.#deadlineMs) {
+      // A refusal says nothing about a lost attempt, and a library would send the write again.
+      this.#reject(INJECTED_BUG === "refused-in-doubt" ? last : (this.#doubt?.error ?? last));
+      return;
+    }
+    topology.outdated();
+    this.#timing?.start("queue", clock.nowMs());
+    const again = () => {
+      this.#timing?.stop(clock.nowMs());
+      this.#retries += 1;
+      this.#attempt(clock.nowMs());
+    };
+    this.#router
+      .pause(this.#partition, pauseMs)
+      .then(again)
+      .catch((error) => this.#reject(error));
+  }
+
+  #resolve(answer: Answer): void {
+    this.#router.outages.succeeded(this.#partition);
+    if (this.#use) this.#giveBack((this.#call.repeats?.sizeOf(answer) ?? 0) > RELEASED_ABOVE_BYTES);
+    this.#outcome?.resolve(answer);
+  }
+
+  #reject(error: unknown): void {
+    if (this.#use) this.#giveBack(this.#doubt !== undefined);
+    this.#outcome?.reject(error);
+  }
+
+  #giveBack(releases: boolean): void {
+    this.#router.inFlight(this.#partition).slots.giveBack(this.#use as SlotUse, releases);
+  }
+}
+
+/** If several attempts may have been applied, the version of one does not identify the write. */
+function withoutVersion({ code, message, details: { version: _, ...details } }: KvError): KvError {
+  return new KvError({ code, message, outcome: "indeterminate", details });
+}

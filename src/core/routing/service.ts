@@ -1,0 +1,290 @@
+/**
+ * The service of every node that stores keys: it finds a request's partition, and serves the
+ * request here or forwards it to the partition's leader. A group is a cluster with one partition.
+ */
+import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../contracts/prefixes.ts";
+import type { ReadSource } from "../contracts/proposer.ts";
+import { LEVEL_PENDING } from "../contracts/protocol.ts";
+import type { FoundEntry, KvService } from "../contracts/service.ts";
+import { sizeOfResults } from "../contracts/slot.ts";
+import { Timing } from "../contracts/timing.ts";
+import {
+  type InDoubtRequest,
+  keysIn,
+  type Settled,
+  type Transaction,
+  type TransactionAnswer,
+  transactionOf,
+} from "../contracts/transaction.ts";
+import type { Wait, Waiting } from "../contracts/wait.ts";
+import { checkOldKeys, refusalBelowLevel4 } from "../engine/legacy/old-features.ts";
+import { mayWrite } from "../engine/operations/table.ts";
+import type { BodyBytes } from "../entries/body.ts";
+import { INCOMPLETE } from "../entries/chunks.ts";
+import type { DatabaseStats } from "../entries/database-counts.ts";
+import type { ReadEntry, ReadScope } from "../entries/reading.ts";
+import type { Version } from "../entries/version.ts";
+import type { Node } from "../replication/node.ts";
+import { requestTimeoutOf } from "../replication/options.ts";
+import { blockHere } from "./blocking/routed-wait.ts";
+import { RoutedWaits } from "./blocking/routed-waits.ts";
+import { PartitionKeys, withOldLoads } from "./legacy/level-2.ts";
+import { executeWidened } from "./legacy/widened.ts";
+import { deleteBatch } from "./prefixes/delete-batch.ts";
+import { deletePrefix } from "./prefixes/delete-prefix.ts";
+import { behind, manyPartitions, PAUSED } from "./refusals.ts";
+import { backupFormatOf, databaseStatsOf, entriesOf, sumOver } from "./replicas.ts";
+import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
+import type { Router } from "./router.ts";
+import { SharedWrites } from "./shared-writes.ts";
+import type { Topology } from "./topology.ts";
+
+/** The requests for a range of keys, which may span partitions. */
+export type Ranges = Pick<KvService, "list" | "usage" | "watch" | "moment">;
+
+/** The requests about the node itself. */
+export type Admin = Required<Omit<KvService, keyof Service | keyof Ranges | Optional>>;
+type Optional =
+  | "watchOutages"
+  | "here"
+  | "copies"
+  | "partitioned"
+  | "readBarrier"
+  | "traceWrite"
+  | "members";
+
+const READ_LINEARIZABLE: LeaderCall<string, FoundEntry | undefined> = {
+  writes: false,
+  here: (leader, key, timing) => leader.engine.read(key, timing),
+  there: (port, to, key) => port.read(to, key, "linearizable"),
+};
+
+const REPEATS: Required<LeaderCall<Transaction, TransactionAnswer>>["repeats"] = {
+  onlyReads: ({ operations, once }) => once === undefined && !operations.some(mayWrite),
+  // Unlike a spread, this gives all forwarded transactions one shape.
+  withAttempt: (it, attempt): Required<Omit<Transaction, "silent">> => ({
+    conditions: it.conditions,
+    operations: it.operations,
+    once: it.once,
+    unversioned: it.unversioned,
+    valuesOnly: it.valuesOnly,
+    bytesMax: it.bytesMax,
+    holdersOf: it.holdersOf,
+    partition: it.partition,
+    shared: it.shared,
+    client: it.client,
+    attempt,
+  }),
+  sizeOf: ({ results }) => sizeOfResults(results),
+};
+
+/** Serves the requests that belong to one partition. With Ranges and Admin, it is a KvService. */
+export class Service {
+  readonly nodeId: string;
+  readonly readLevel: KvService["readLevel"];
+  readonly #node: Node;
+  readonly #topology: Topology;
+  readonly #router: Router | undefined;
+  readonly #waits: RoutedWaits | undefined;
+  readonly #shared: SharedWrites | undefined;
+  readonly #partitionKeys: PartitionKeys;
+
+  /** Without a router, it never forwards or waits: it refuses requests for another leader. */
+  constructor(node: Node, topology: Topology, router?: Router) {
+    this.nodeId = node.settings.nodeId;
+    this.readLevel = node.settings.readLevel;
+    this.#node = node;
+    this.#topology = topology;
+    this.#router = router;
+    this.#waits = router && new RoutedWaits(router);
+    this.#shared = router && new SharedWrites(router, this.#execute);
+    this.#partitionKeys = new PartitionKeys(topology);
+  }
+
+  get warning(): string | undefined {
+    return this.#node.warning;
+  }
+
+  execute(transaction: Transaction, timing?: Timing): Promise<TransactionAnswer> {
+    if (timing !== undefined) timing.transaction = transaction;
+    const partition = this.#partitionOfAll(transaction);
+    const shared = this.#shared?.add(partition, transaction, timing);
+    return shared ?? this.#atLeader(partition, this.#execute, transaction, timing);
+  }
+
+  readonly #execute: LeaderCall<Transaction, TransactionAnswer> = {
+    writes: true,
+    recovers: true,
+    repeats: REPEATS,
+    here: (leader, transaction, timing, recovery) => {
+      const paused = this.#topology.admitWrite();
+      if (paused === undefined) return leader.engine.execute(transaction, timing, recovery);
+      // Routing it again would give it a second slot.
+      if (this.#router && transaction.attempt) return paused.then(() => Promise.reject(PAUSED));
+      // The leader may change during the pause, so the request is routed again.
+      return this.#after(paused, this.execute.bind(this, transaction, timing), timing);
+    },
+    there: (port, to, transaction, sender) => {
+      const { featureLevel, builds, clock } = this.#node;
+      const tooOld = featureLevel < 4 && refusalBelowLevel4(transaction);
+      if (tooOld) {
+        const error = builds.isLevelPending(clock) ? LEVEL_PENDING : tooOld;
+        return Promise.resolve({ kind: "error", error });
+      }
+      if (featureLevel >= 3) return port.execute(to, transaction, sender);
+      const keyed = this.#partitionKeys.withKey(transaction);
+      const execute = (older: Transaction) => port.execute(to, withOldLoads(older), sender);
+      if (featureLevel === 2) return execute(keyed);
+      return executeWidened(execute, keyed, builds.isLevelPending(clock));
+    },
+  };
+
+  block(wait: Wait): Waiting {
+    if (this.#node.featureLevel < 2) checkOldKeys(wait.call.keys);
+    const partition = this.#partitionOfAll(transactionOf(wait.call));
+    if (this.#waits !== undefined) return this.#waits.start(partition, wait);
+    const leader = this.#node.groups.get(partition)?.leader;
+    if (leader === undefined) throw this.#topology.notLeader(partition);
+    return blockHere(leader, wait, this.#topology);
+  }
+
+  settle(request: InDoubtRequest, timing?: Timing): Promise<Settled> {
+    return this.#atLeader(
+      this.#topology.partitionToWrite(request.key),
+      this.#settle,
+      request,
+      timing,
+    );
+  }
+
+  readonly #settle: LeaderCall<InDoubtRequest, Settled> = {
+    writes: true,
+    here: (leader, request, timing) => {
+      const paused = this.#topology.admitWrite();
+      if (paused === undefined) return leader.engine.settle(request, timing);
+      return this.#after(paused, this.settle.bind(this, request, timing), timing);
+    },
+    there: (port, to, request) => port.settle(to, request),
+  };
+
+  async deletePrefix(options: DeletePrefixOptions): Promise<number> {
+    const { clock } = this.#node;
+    const partitions = this.#topology.partitionsWith(options.prefix);
+    const deleteBatch = (step: DeleteStep) => this.deleteBatch(step, new Timing(options.origin));
+    return deletePrefix({ clock, partitions, deleteBatch }, options);
+  }
+
+  deleteBatch(step: DeleteStep, timing?: Timing): Promise<DeletedBatch> {
+    return this.#atLeader(step.partition, this.#deleteBatch, step, timing);
+  }
+
+  readonly #deleteBatch: LeaderCall<DeleteStep, DeletedBatch> = {
+    writes: true,
+    here: (leader, step, timing) =>
+      this.#topology.admitWrite()?.then(() => this.deleteBatch(step, timing)) ??
+      deleteBatch(leader, step),
+    there: (port, to, step) => port.deleteBatch(to, step),
+  };
+
+  readLinearizable(key: string, timing?: Timing): Promise<FoundEntry | undefined> {
+    return this.#atLeader(this.#topology.partitionOf(key), READ_LINEARIZABLE, key, timing);
+  }
+
+  readLocal(
+    key: string,
+    timing?: Timing,
+  ): FoundEntry | undefined | Promise<FoundEntry | undefined> {
+    const partition = this.#topology.partitionOf(key);
+    const group = this.#topology.replicaOf(partition);
+    if (group === undefined) return this.#atLeader(partition, this.#readLocal, key, timing);
+    this.#topology.checkReadable();
+    try {
+      return group.read(key);
+    } catch (error) {
+      if (error !== INCOMPLETE || this.#router === undefined) throw error;
+      return this.#atLeader(partition, this.#readLocal, key, timing);
+    }
+  }
+
+  readonly #readLocal: LeaderCall<string, FoundEntry | undefined> = {
+    writes: false,
+    here: async (_leader, key) => this.#node.groups.get(this.#topology.partitionOf(key))?.read(key),
+    there: (port, to, key) => port.read(to, key, "local"),
+  };
+
+  peekLocal(key: string): BodyBytes | undefined {
+    this.#topology.checkReadable();
+    return this.#topology.replicaOf(this.#topology.partitionOf(key))?.peek(key);
+  }
+
+  readSource([key = ""]: readonly string[]): ReadSource | undefined {
+    this.#topology.checkReadable();
+    return this.#topology.replicaOf(this.#topology.partitionOf(key))?.readSource();
+  }
+
+  async holds(key: string, version: Version): Promise<void> {
+    const timeoutMs = requestTimeoutOf(this.#node.settings);
+    const group = this.#topology.replicaOf(this.#topology.partitionOf(key));
+    // Without a local replica, the read goes to the leader, which has all its writes.
+    if (group !== undefined && !(await group.holds(version, timeoutMs))) {
+      throw behind(version, timeoutMs);
+    }
+  }
+
+  entries(scope?: ReadScope): Iterable<ReadEntry | undefined> {
+    this.#topology.checkReadable();
+    return entriesOf(this.#node, scope);
+  }
+
+  backupFormat(): number {
+    return backupFormatOf(this.#node);
+  }
+
+  backupLines(): number {
+    const lines = sumOver(this.#node, ({ replica: { keys, collections } }) => {
+      return keys + collections.members - collections.chunks;
+    });
+    return (lines * this.#topology.partitionsWith("").length) / Math.max(1, this.#node.groups.size);
+  }
+
+  databaseStats(database: number): DatabaseStats {
+    return databaseStatsOf(this.#node, database);
+  }
+
+  #atLeader<R, A>(
+    partition: number,
+    call: LeaderCall<R, A>,
+    request: R,
+    timing?: Timing,
+  ): Promise<A> {
+    const router = this.#router;
+    if (router) return new RoutedRequest(router, partition, call, request).start(timing);
+    const leader = this.#node.groups.get(partition)?.leader;
+    if (leader === undefined) throw this.#topology.notLeader(partition);
+    return call.here(leader, request, timing);
+  }
+
+  #after<A>(paused: Promise<void>, again: () => Promise<A>, timing?: Timing): Promise<A> {
+    const { clock } = this.#node;
+    timing?.start("queue", clock.nowMs());
+    return paused.then(() => {
+      timing?.stop(clock.nowMs());
+      return again();
+    });
+  }
+
+  /** Throws `many_partitions` unless all keys of the transaction are in one partition. */
+  #partitionOfAll(transaction: Transaction): number {
+    const only = transaction.operations.length === 1 ? transaction.operations[0] : undefined;
+    if (only !== undefined && only.do !== "call" && transaction.conditions.length === 0) {
+      return this.#topology.partitionToWrite(only.key);
+    }
+    const [first = "", ...others] = keysIn(transaction);
+    const partition = this.#topology.partitionToWrite(first);
+    if (first === "" && others.length === 0) return transaction.partition ?? partition;
+    for (const key of others) {
+      if (this.#topology.partitionOf(key) !== partition) throw manyPartitions(first, key);
+    }
+    return partition;
+  }
+}

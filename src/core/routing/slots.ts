@@ -1,0 +1,58 @@
+/**
+ * Names the requests that this node may send several times, and tells their leaders when it has the
+ * replies. A slot is reused, so that a node has as many records as it had such requests at a time.
+ */
+import type { ForwardPort } from "../contracts/forward-port.ts";
+import type { SlotUse } from "../contracts/slot.ts";
+import type { GroupLeader } from "../replication/leader/group-leader.ts";
+import type { Node } from "../replication/node.ts";
+
+export interface SlotRouter {
+  readonly parts: { readonly node: Node; readonly forward: Pick<ForwardPort, "confirm"> };
+  target(partition: number): GroupLeader | string | undefined;
+}
+
+export class Slots {
+  readonly #router: SlotRouter;
+  readonly #partition: number;
+  readonly #prefix: string;
+  readonly #free: string[] = [];
+  /** The last receipt of each slot. */
+  readonly #receipts = new Map<string, SlotUse>();
+  #count = 0;
+  #serial = 0;
+
+  /** Waits and writes have separate slots, because an abandoned wait may still write its record. */
+  constructor(router: SlotRouter, partition: number, of: "waits" | "writes") {
+    this.#router = router;
+    this.#partition = partition;
+    // Every record has this name, so it leaves out the marks that follow the random ID.
+    this.#prefix = router.parts.node.hello.instance.split("~")[0] + (of === "waits" ? "/" : ":");
+  }
+
+  take(): SlotUse {
+    return { slot: this.#free.pop() ?? this.#prefix + this.#count++, serial: ++this.#serial };
+  }
+
+  /** The request is never sent again. With `releases`, its leader may drop the recorded reply. */
+  giveBack(use: SlotUse, releases: boolean): void {
+    this.#free.push(use.slot);
+    if (!releases) return;
+    this.#receipts.set(use.slot, use);
+    this.#confirm(use);
+  }
+
+  /** Called when the partition has a new leader, because the old one may not have acted on them. */
+  confirmAgain(): void {
+    for (const use of this.#receipts.values()) this.#confirm(use);
+  }
+
+  /** A receipt that gets lost only leaves the reply stored until its record expires. */
+  #confirm(use: SlotUse): void {
+    const partition = this.#partition;
+    const { node, forward } = this.#router.parts;
+    const target = node.featureLevel >= 2 ? this.#router.target(partition) : undefined;
+    if (typeof target !== "string") target?.engine.received(use);
+    else forward.confirm(target, { partition, ...use });
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Creates and locks the data directory, and checks that it is either new or has a usable database.
+ * A missing, empty or foreign file aborts startup, because starting empty would silently lose data
+ * that the operator believes is stored.
+ */
+
+import { Database } from "bun:sqlite";
+import { close, existsSync, mkdirSync, openSync, renameSync, rmSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { attempt } from "#base/attempt.ts";
+import { StorageError } from "../contracts/storage.ts";
+import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
+import { toOpeningError } from "./disk-error.ts";
+import { syncPath } from "./drive.ts";
+import { checkAccess, withAdvice } from "./refused-access.ts";
+import { migrate, NODE_SCHEMA, type Schema } from "./schema.ts";
+import { removeWal } from "./wal.ts";
+
+export const DATABASE_FILE = "kvnode.db";
+
+/** The paths of a database's commit log files (see commit-log.ts). */
+export function logPathsOf(databasePath: string): string[] {
+  return [0, 1].map((half) => databasePath.replace(/\.db$/, `.log-${half}`));
+}
+
+export function imagePathOf(databasePath: string): string {
+  return databasePath.replace(/\.db$/, ".image");
+}
+
+/** A failure costs only disk space, because no image matches a database that has changed. */
+export function removeImage(databasePath: string): void {
+  const path = imagePathOf(databasePath);
+  attempt(() => freeingInBackground(path, () => rmSync(path)));
+}
+
+/** The size of the database with its WAL and log. Files that can't be read count as empty. */
+export function storedBytes(directory: string): number {
+  const path = join(directory, DATABASE_FILE);
+  return [path, `${path}-wal`, ...logPathsOf(path)].reduce((sum, file) => {
+    return sum + (existsSync(file) ? statSync(file).size : 0);
+  }, 0);
+}
+
+/** Creates and locks the directory, and ensures that it contains a database with this schema. */
+export function openDataDirectory(
+  directory: string,
+  nodeId: string,
+  schema = NODE_SCHEMA,
+): { readonly lock: DirectoryLock; readonly path: string } {
+  const run = <T>(what: string, step: () => T) => withAdvice(step, { directory, what });
+  run(`The directory ${directory} can't be created`, () => makeDirectory(directory));
+  checkAccess(directory);
+  const lock = lockDirectory(directory, nodeId);
+  try {
+    const path = join(directory, DATABASE_FILE);
+    if (existsSync(path)) {
+      run(`${path} can't be read`, () => checkFile(path, schema));
+      // A crash may have left a part of a rewrite.
+      run(`${unfinishedPathOf(path)} can't be removed`, () => removeUnfinished(path));
+    } else {
+      checkNoRemains(path, schema);
+      run(`${path} can't be created`, () => createDatabase(path, schema));
+    }
+    return { lock, path };
+  } catch (error) {
+    lock.release();
+    throw error;
+  }
+}
+
+function makeDirectory(directory: string): void {
+  const first = mkdirSync(directory, { recursive: true });
+  if (first === undefined) return;
+  // A new directory survives a power failure only if its parent has been synced.
+  for (let made = directory; made.length >= first.length; made = dirname(made)) {
+    syncPath(dirname(made));
+  }
+}
+
+function checkFile(path: string, schema: Schema): void {
+  const found = statSync(path);
+  if (!found.isFile()) {
+    throw new StorageError(`${path} is not a file; move it away, or choose another DATA_DIR.`);
+  }
+  if (found.size > 0) return;
+  throw new StorageError(
+    `${path} is empty, so it was truncated or replaced; ${schema.recoveryAdvice}.`,
+  );
+}
+
+/** A WAL or log without a database means that the database was lost. They are useless alone. */
+function checkNoRemains(path: string, schema: Schema): void {
+  const candidates = [`${path}-wal`, `${path}-journal`, ...logPathsOf(path)];
+  const remains = candidates.find((file) => existsSync(file));
+  if (remains === undefined) return;
+  throw new StorageError(`${remains} exists, but ${path} is missing; ${schema.recoveryAdvice}.`);
+}
+
+/**
+ * Builds the database under a temporary name, so that a crash can't leave a file that looks like a
+ * database that lost its data. The directory lock rules out concurrent attempts.
+ */
+function createDatabase(path: string, schema: Schema): void {
+  const unfinished = unfinishedPathOf(path);
+  try {
+    removeUnfinished(path);
+    const database = new Database(unfinished, { create: true, readwrite: true });
+    try {
+      migrate(database, schema);
+    } finally {
+      database.close(true);
+    }
+    renameSync(unfinished, path);
+    syncPath(dirname(path));
+  } catch (error) {
+    throw toOpeningError(error, path, schema.recoveryAdvice);
+  }
+}
+
+/** Where a new database is built before it gets its name. */
+export function unfinishedPathOf(path: string): string {
+  return `${path}.new`;
+}
+
+export function removeUnfinished(path: string): void {
+  for (const suffix of ["", "-journal", "-wal"]) {
+    const file = `${unfinishedPathOf(path)}${suffix}`;
+    if (existsSync(file)) freeingInBackground(file, () => rmSync(file));
+  }
+}
+
+/**
+ * Replaces a closed database, whose WAL was emptied, with the finished new one. The two must have
+ * the same contents, because a power failure may undo this until the directory is next synced.
+ */
+export function replaceDatabase(path: string): void {
+  removeWal(path);
+  // The old WAL must never reappear beside the new file.
+  syncPath(dirname(path));
+  freeingInBackground(path, () => renameSync(unfinishedPathOf(path), path));
+}
+
+/**
+ * Runs `unlink` while the file is open, and closes it on another thread. The system frees the
+ * blocks at the last close, which can take seconds for a large file.
+ */
+function freeingInBackground(path: string, unlink: () => void): void {
+  // Windows can't replace an open file.
+  const handle = process.platform === "win32" ? undefined : openSync(path, "r");
+  try {
+    unlink();
+  } finally {
+    if (handle !== undefined) close(handle, () => {});
+  }
+}

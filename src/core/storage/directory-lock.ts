@@ -1,0 +1,58 @@
+/**
+ * Ensures that only one node uses a directory. The lock is an open SQLite transaction on a small
+ * separate file. The system releases it when the process exits, even on kill -9, and a node that is
+ * locked out can still read the holder's name from the file.
+ */
+import { Database, SQLiteError } from "bun:sqlite";
+import { dirname, join } from "node:path";
+import { attempt } from "#base/attempt.ts";
+import { StorageError } from "../contracts/storage.ts";
+import { toOpeningError } from "./disk-error.ts";
+
+const LOCK_FILE = "kvnode.lock";
+
+export interface DirectoryLock {
+  release(): void;
+}
+
+/** Locks the directory for this node, or throws a StorageError that names the holder if known. */
+export function lockDirectory(directory: string, nodeId: string): DirectoryLock {
+  const path = join(directory, LOCK_FILE);
+  let database: Database | undefined;
+  try {
+    database = new Database(path, { create: true, readwrite: true });
+    database.run("BEGIN IMMEDIATE");
+    database.run("CREATE TABLE IF NOT EXISTS holder (node TEXT, process INTEGER)");
+    database.run("DELETE FROM holder");
+    database.run("INSERT INTO holder VALUES (?1, ?2)", [nodeId, process.pid]);
+    database.run("COMMIT");
+    // Another node may get in between these two statements. It then wins, and this one fails.
+    database.run("BEGIN IMMEDIATE");
+  } catch (error) {
+    const refusal = refusalOf(error, path, database);
+    database?.close(true);
+    throw refusal;
+  }
+  const held = database;
+  return { release: () => held.close(true) };
+}
+
+function refusalOf(error: unknown, path: string, database: Database | undefined): unknown {
+  const code = (error instanceof SQLiteError && error.code) || "";
+  if (code.startsWith("SQLITE_BUSY")) {
+    return new StorageError(
+      `The directory ${dirname(path)} is in use${holderIn(database)}; stop that node, or give ` +
+        "this one its own DATA_DIR.",
+    );
+  }
+  if (code === "SQLITE_NOTADB" || code.startsWith("SQLITE_CORRUPT")) {
+    return new StorageError(`${path} is not a kvnode lock file; remove it.`, { cause: error });
+  }
+  return toOpeningError(error, path);
+}
+
+/** Returns nothing if the holder is still writing its name. */
+function holderIn(database: Database | undefined): string {
+  const holder = attempt(() => database?.prepare("SELECT node, process FROM holder").values()[0]);
+  return holder === undefined ? "" : ` by the node ${holder[0]} (process ${holder[1]})`;
+}

@@ -1,0 +1,96 @@
+/** Translates SQLite and system errors into messages that tell the operator what to do. */
+import { SQLiteError } from "bun:sqlite";
+import { dirname } from "node:path";
+import { StorageError } from "../contracts/storage.ts";
+import { adviceFor } from "./refused-access.ts";
+
+/** The advice for a node's file that can't be trusted. */
+export const RECOVERY_ADVICE =
+  "move the directory away: the node then starts empty and gets its data from the rest of " +
+  "its group (restore a copy of the directory only if no other member has the data)";
+
+/** A row whose checksum does not match its contents. `message` identifies the row. */
+export class DamagedRow extends Error {}
+
+/** Whether the file is at fault, so that trying again would not help. */
+export function isDamage(error: unknown): boolean {
+  const code = (error instanceof SQLiteError && error.code) || "";
+  return error instanceof DamagedRow || code.startsWith("SQLITE_CORRUPT");
+}
+
+/**
+ * Converts a disk error to a StorageError that mentions `path`. Any other error is a bug and is
+ * returned unchanged.
+ */
+export function toStorageError(
+  error: unknown,
+  path: string,
+  recoveryAdvice = RECOVERY_ADVICE,
+): unknown {
+  const message = messageOf(error, path, recoveryAdvice);
+  return message === undefined ? error : new StorageError(message, { cause: error });
+}
+
+/** Like `toStorageError`, but while opening a file, any unknown SQLite error means damage. */
+export function toOpeningError(
+  error: unknown,
+  path: string,
+  recoveryAdvice = RECOVERY_ADVICE,
+): unknown {
+  if (!(error instanceof SQLiteError)) return toStorageError(error, path, recoveryAdvice);
+  const damaged = `${path} is damaged (${oneLine(error.message)}); ${recoveryAdvice}.`;
+  return new StorageError(messageOf(error, path, recoveryAdvice) ?? damaged, { cause: error });
+}
+
+function messageOf(error: unknown, path: string, recoveryAdvice: string): string | undefined {
+  if (error instanceof DamagedRow) {
+    return `${path} is damaged (${error.message} failed verification); ${recoveryAdvice}.`;
+  }
+  if (!(error instanceof SQLiteError)) return systemMessageOf(error, path);
+  const code = error.code ?? "";
+  const detail = `${code}: ${oneLine(error.message)}`;
+  if (code === "SQLITE_FULL") {
+    return `The disk that holds ${path} is full (${detail}); free some space.`;
+  }
+  if (code.startsWith("SQLITE_IOERR")) {
+    return `The disk that holds ${path} is failing (${detail}); check its health and quotas.`;
+  }
+  if (code.startsWith("SQLITE_READONLY") || code === "SQLITE_PERM" || code === "SQLITE_AUTH") {
+    return `${path} can't be written (${detail}); check its owner and mount options.`;
+  }
+  if (code.startsWith("SQLITE_CANTOPEN")) {
+    return (
+      `${path} can't be opened (${detail}); check its owner and file type, and that its ` +
+      "disk has free space and inodes."
+    );
+  }
+  if (code === "SQLITE_NOMEM") {
+    return `There is not enough memory to use ${path} (${detail}); free some, or raise the limit.`;
+  }
+  if (code.startsWith("SQLITE_BUSY") || code.startsWith("SQLITE_LOCKED")) {
+    return `${path} is locked by another program (${detail}); stop that program.`;
+  }
+  if (code.startsWith("SQLITE_CORRUPT")) {
+    return `${path} is damaged (${detail}); ${recoveryAdvice}.`;
+  }
+  if (code === "SQLITE_NOTADB") {
+    return `${path} is not a kvnode database, or its header is damaged; ${recoveryAdvice}.`;
+  }
+  return undefined;
+}
+
+/** The message for a failed system call that kvnode made directly, not through SQLite. */
+function systemMessageOf(error: unknown, path: string): string | undefined {
+  const { code, syscall } = (error ?? {}) as { code?: unknown; syscall?: unknown };
+  if (typeof code !== "string" || typeof syscall !== "string") return undefined;
+  if (code === "ENOSPC" || code === "EDQUOT") {
+    return `The disk that holds ${path} is full (${code}); free some space.`;
+  }
+  const advice = adviceFor(code, dirname(path)) ?? "check its health and quotas";
+  return `The disk that holds ${path} is failing (${code}); ${advice}.`;
+}
+
+/** Fits an SQLite message, which may quote bytes from a damaged file, on one printable line. */
+export function oneLine(text: string): string {
+  return text.replace(/[\s\p{C}]+/gu, " ").trim();
+}

@@ -1,0 +1,237 @@
+/**
+ * Encodes one commit as a log record: the entries it puts, the keys it removes and the group
+ * records it stores. All changes are absolute (this side, key and value), so replay is idempotent.
+ *
+ *   crc32 of the rest · record length · salt · span · number · changes, padded to a block
+ *
+ * The salt identifies the log, and the span its part of the log. Record numbers are consecutive.
+ * An entry is its key, its body, its epoch and its sequence. Before node file 4, a sealed value
+ * took the place of the body. A log may have records of both kinds; see HAS_BODIES.
+ */
+import { crc32 } from "node:zlib";
+import { readKey, writeKey } from "#base/packed-keys.ts";
+import { madeProgress } from "#base/progress.ts";
+import type { TextBytes } from "#base/utf8.ts";
+import type { Entry } from "../entries/entry.ts";
+import { fromSealed, sealedValueOf } from "../entries/legacy/sealed-value.ts";
+import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../entries/packed-entry.ts";
+import { allocateAligned, BLOCK_BYTES } from "./direct-file.ts";
+
+/** What a commit changes on one group's current side. The fields apply in this order. */
+export interface LoggedChange {
+  readonly group: number;
+  /** The group's current side, or 0 if it has none yet. */
+  readonly side: number;
+  readonly forgotten: readonly string[];
+  readonly entries: readonly Entry[];
+  /** The group's record as JSON, if it has changed. */
+  readonly record: string | undefined;
+}
+
+/** Identifies one span of one log. Both numbers range from 0 to 2^32 − 1. */
+export interface SpanId {
+  readonly salt: number;
+  readonly span: number;
+}
+
+/** The start of the part of the log that is not yet checkpointed. */
+export interface LogStart extends SpanId {
+  /** The number of its first record. */
+  readonly number: number;
+}
+
+export interface RecordHeader {
+  readonly salt: number;
+  readonly number: number;
+  /** Whether to write the encoding of node files 2 and 3. */
+  readonly sealed: boolean;
+}
+
+const HEADER_BYTES = 24;
+/** The length that encodes an absent string. */
+const NONE = 0xffffffff;
+/** Added to the number of changes in a record whose entries have bodies. */
+const HAS_BODIES = 2 ** 31;
+const FIRST_BYTES = 64 * 1024;
+/** A buffer that a huge commit has grown beyond this size is released afterward. */
+const KEPT_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Encodes records into one reused buffer. */
+export class RecordWriter {
+  #buffer = allocateAligned(FIRST_BYTES);
+  #length = HEADER_BYTES;
+
+  /** Returns a record for `finishRecord`, which is valid until the next call. */
+  write(changes: readonly LoggedChange[], { salt, number, sealed }: RecordHeader): Buffer {
+    if (this.#buffer.length > KEPT_BYTES_MAX) this.#buffer = allocateAligned(FIRST_BYTES);
+    this.#length = HEADER_BYTES;
+    this.#uint32(changes.length + (sealed ? 0 : HAS_BODIES));
+    for (const change of changes) this.#change(change, sealed);
+    this.#reserve(BLOCK_BYTES);
+    const length = Math.ceil(this.#length / BLOCK_BYTES) * BLOCK_BYTES;
+    const buffer = this.#buffer;
+    buffer.fill(0, this.#length, length);
+    buffer.writeUInt32LE(length, 4);
+    buffer.writeUInt32LE(salt, 8);
+    buffer.writeDoubleLE(number, 16);
+    return buffer.subarray(0, length);
+  }
+
+  #change({ group, side, forgotten, entries, record }: LoggedChange, sealed: boolean): void {
+    this.#double(group);
+    this.#double(side);
+    this.#uint32(forgotten.length);
+    for (const key of forgotten) this.#text(key);
+    this.#uint32(entries.length);
+    for (const entry of entries) {
+      madeProgress();
+      this.#key(entry);
+      if (sealed) this.#text(sealedValueOf(entry));
+      else this.#body(entry);
+      this.#double(entry.epoch);
+      this.#double(entry.sequence);
+    }
+    this.#text(record);
+  }
+
+  #key(entry: Entry): void {
+    if (!(entry instanceof PackedEntry)) {
+      this.#text(entry.key);
+      return;
+    }
+    const { bytes, keyStart, keyLength } = entry;
+    this.#uint32(keyLength);
+    this.#reserve(keyLength);
+    this.#length += bytes.copy(this.#buffer, this.#length, keyStart, keyStart + keyLength);
+  }
+
+  #body(entry: Entry): void {
+    this.#reserve(4 + bodyLengthMaxOf(entry));
+    const start = this.#length + 4;
+    const end = writeBodyOf(entry, this.#buffer as TextBytes, start);
+    this.#buffer.writeUInt32LE(end - start, this.#length);
+    this.#length = end;
+  }
+
+  /** Writes a key, or any other text, which that encoding leaves as UTF-8. */
+  #text(text: string | undefined): void {
+    if (text === undefined) {
+      this.#uint32(NONE);
+      return;
+    }
+    // A UTF-16 unit takes at most three bytes.
+    this.#reserve(4 + 3 * text.length);
+    const written = writeKey(text, this.#buffer as TextBytes, this.#length + 4);
+    this.#buffer.writeUInt32LE(written, this.#length);
+    this.#length += 4 + written;
+  }
+
+  #uint32(value: number): void {
+    this.#reserve(4);
+    this.#length = this.#buffer.writeUInt32LE(value, this.#length);
+  }
+
+  #double(value: number): void {
+    this.#reserve(8);
+    this.#length = this.#buffer.writeDoubleLE(value, this.#length);
+  }
+
+  #reserve(bytes: number): void {
+    const needed = this.#length + bytes;
+    if (needed <= this.#buffer.length) return;
+    const larger = allocateAligned(Math.max(needed, 2 * this.#buffer.length));
+    this.#buffer.copy(larger, 0, 0, this.#length);
+    this.#buffer = larger;
+  }
+}
+
+/** Fills in the span, which depends on the record's length, and the checksum. */
+export function finishRecord(record: Buffer, span: number): void {
+  record.writeUInt32LE(span, 12);
+  record.writeUInt32LE(crc32(record.subarray(4)), 0);
+}
+
+/** Reads the salt and span at this offset, unverified. Undefined if no header fits there. */
+export function spanIdAt(bytes: Buffer, at: number): SpanId | undefined {
+  if (at + HEADER_BYTES > bytes.length) return undefined;
+  return { salt: bytes.readUInt32LE(at + 8), span: bytes.readUInt32LE(at + 12) };
+}
+
+/** Returns the number and end of the record at this offset, if it is intact and in this span. */
+export function findRecord(
+  bytes: Buffer,
+  at: number,
+  { salt, span }: SpanId,
+): { readonly number: number; readonly end: number } | undefined {
+  const found = spanIdAt(bytes, at);
+  if (found?.salt !== salt || found.span !== span) return undefined;
+  const end = at + bytes.readUInt32LE(at + 4);
+  if (end < at + HEADER_BYTES || end > bytes.length) return undefined;
+  if (crc32(bytes.subarray(at + 4, end)) !== bytes.readUInt32LE(at)) return undefined;
+  return { number: bytes.readDoubleLE(at + 16), end };
+}
+
+/** Decodes the changes of a record that `findRecord` has verified. */
+export function readChanges(bytes: Buffer, at: number): LoggedChange[] {
+  const reader = new RecordReader(bytes, at + HEADER_BYTES);
+  const count = reader.uint32();
+  const entry = count >= HAS_BODIES ? () => reader.entry() : () => reader.sealedEntry();
+  return Array.from({ length: count % HAS_BODIES }, () => ({
+    group: reader.double(),
+    side: reader.double(),
+    forgotten: reader.list(() => reader.text() ?? ""),
+    entries: reader.list(entry),
+    record: reader.text(),
+  }));
+}
+
+class RecordReader {
+  readonly #bytes: Buffer;
+  #at: number;
+
+  constructor(bytes: Buffer, at: number) {
+    this.#bytes = bytes;
+    this.#at = at;
+  }
+
+  list<Item>(read: () => Item): Item[] {
+    return Array.from({ length: this.uint32() }, read);
+  }
+
+  entry(): Entry {
+    const keyLength = this.uint32();
+    const keyStart = this.#at;
+    this.#at += keyLength;
+    const bodyLength = this.uint32();
+    const bodyStart = this.#at;
+    this.#at += bodyLength;
+    const bytes = this.#bytes as TextBytes;
+    const packed = { bytes, keyStart, keyLength, bodyStart, bodyEnd: this.#at };
+    return new PackedEntry(packed, this.double(), this.double());
+  }
+
+  sealedEntry(): Entry {
+    const key = this.text() ?? "";
+    return fromSealed({ key, value: this.text(), epoch: this.double(), sequence: this.double() });
+  }
+
+  text(): string | undefined {
+    const length = this.uint32();
+    if (length === NONE) return undefined;
+    const start = this.#at;
+    this.#at += length;
+    return readKey(this.#bytes as TextBytes, start, this.#at);
+  }
+
+  double(): number {
+    const value = this.#bytes.readDoubleLE(this.#at);
+    this.#at += 8;
+    return value;
+  }
+
+  uint32(): number {
+    const value = this.#bytes.readUInt32LE(this.#at);
+    this.#at += 4;
+    return value;
+  }
+}

@@ -1,0 +1,94 @@
+/** Stores a controller's records in one SQLite file in its data directory. */
+
+import type { Database } from "bun:sqlite";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { crc32 } from "node:zlib";
+import type {
+  ControllerStore,
+  RecordChange,
+  RecordKind,
+  StoredRecord,
+} from "../contracts/controller-store.ts";
+import { DATABASE_FILE, openDataDirectory } from "./data-directory.ts";
+import { type DirectoryOptions, openDatabase } from "./database.ts";
+import { DamagedRow, toOpeningError, toStorageError } from "./disk-error.ts";
+import { CONTROLLER_SCHEMA, raise, versionOf } from "./schema.ts";
+import { Reconnecting, Transactions } from "./transactions.ts";
+
+const { recoveryAdvice: RECOVERY_ADVICE } = CONTROLLER_SCHEMA;
+
+interface Connected {
+  readonly database: Database;
+  readonly transactions: Transactions;
+}
+
+/** Like `openSqliteStorage`, for a controller's file. */
+export function openControllerStore(options: DirectoryOptions): ControllerStore {
+  const { lock, path } = openDataDirectory(options.directory, options.nodeId, CONTROLLER_SCHEMA);
+  let connection: Reconnecting<Connected>;
+  try {
+    connection = new Reconnecting((before) => {
+      const checked = before !== undefined;
+      const database = openDatabase(path, { ...options, schema: CONTROLLER_SCHEMA, checked });
+      return { database, transactions: new Transactions(database, options.checkpointPages) };
+    });
+  } catch (error) {
+    lock.release();
+    throw toOpeningError(error, path, RECOVERY_ADVICE);
+  }
+  const attempt = <T>(work: (connected: Connected) => T): T => {
+    try {
+      return work(connection.get());
+    } catch (error) {
+      throw toStorageError(error, path, RECOVERY_ADVICE);
+    }
+  };
+  return {
+    load: () => attempt(({ database }) => readAll(database)),
+    commit: (changes) =>
+      attempt(({ database, transactions }) => {
+        transactions.run(() => write(database, changes), { synced: true });
+      }),
+    close() {
+      try {
+        connection.close();
+      } finally {
+        lock.release();
+      }
+    },
+  };
+}
+
+/** Whether the directory has a database, so that opening it creates none. */
+export function hasControllerStore(directory: string): boolean {
+  return existsSync(join(directory, DATABASE_FILE));
+}
+
+function readAll(database: Database): StoredRecord[] {
+  const rows = database.query("SELECT kind, id, value, checksum FROM records").values();
+  return (rows as [RecordKind, string, string, number][]).map(([kind, id, text, checksum]) => {
+    if (checksumOf(kind, id, text) !== checksum) throw new DamagedRow(`the ${kind} ${id}`);
+    return { kind, id, value: JSON.parse(text) as unknown };
+  });
+}
+
+function write(database: Database, changes: readonly RecordChange[]): void {
+  const put = database.query(
+    "REPLACE INTO records (kind, id, value, checksum) VALUES (?, ?, ?, ?)",
+  );
+  const remove = database.query("DELETE FROM records WHERE kind = ? AND id = ?");
+  for (const { kind, id, value, since = 0 } of changes) {
+    if (since > versionOf(database)) raise(database, CONTROLLER_SCHEMA, since);
+    if (value === undefined) {
+      remove.run(kind, id);
+    } else {
+      const text = JSON.stringify(value);
+      put.run(kind, id, text, checksumOf(kind, id, text));
+    }
+  }
+}
+
+function checksumOf(kind: string, id: string, value: string): number {
+  return crc32(value, crc32(`${kind} ${id} `));
+}

@@ -1,0 +1,357 @@
+/**
+ * Durable storage: one SQLite file in the node's data directory, plus a commit log of the changes
+ * that are not in it yet. When `commit` returns, the changes are synced to disk.
+ */
+
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import {
+  type Compacting,
+  type GroupChange,
+  LEVEL_GROUP,
+  type Storage,
+  StorageError,
+  type StoredGroup,
+} from "../contracts/storage.ts";
+import type { Entry } from "../entries/entry.ts";
+import { passesCheck } from "./check-thread.ts";
+import { Compaction, type CompactionLimits } from "./compaction.ts";
+import { openDataDirectory, removeImage, replaceDatabase } from "./data-directory.ts";
+import { type DirectoryOptions, openDatabase } from "./database.ts";
+import type { DirectoryLock } from "./directory-lock.ts";
+import { DamagedRow, isDamage, toOpeningError, toStorageError } from "./disk-error.ts";
+import { FLUSHES_DRIVE } from "./drive.ts";
+import { BATCH_VERSION, needsBatchFormat } from "./legacy/batch-format.ts";
+import type { LoggedChange } from "./log-record.ts";
+import { LoggedCommits, spanBytesFor } from "./logged-commits.ts";
+import { recordFromJson, recordToJson } from "./record-json.ts";
+import { fileVersionOf } from "./schema.ts";
+import { Sides } from "./sides.ts";
+import { Tables } from "./tables.ts";
+import { Reconnecting, type Transactions } from "./transactions.ts";
+
+/** A step takes about a millisecond. */
+const VERIFIED_BYTES = 64 * 1024;
+
+export interface DiskStorage extends Required<Storage> {
+  /**
+   * Reads the rows of a group that had this many entries at startup, and yields the bytes of each
+   * step. Commits may run in between. Throws StorageError; after damage, so does every commit.
+   */
+  verifying(group: number, entries: number): Generator<number>;
+  /** `whileLocked` runs once the database is closed, and learns whether that is free of faults. */
+  close(whileLocked?: (isIntact: boolean) => void): void;
+}
+
+export interface SqliteOptions extends DirectoryOptions {
+  /** The size at which a span of the log is full, for tests. 0 disables the log. */
+  readonly spanBytesMax?: number;
+  /** MAX_MEMORY, which lowers the default of `spanBytesMax`. */
+  readonly maxMemoryBytes?: number;
+  /** Lets tests compact small files. */
+  readonly compactionLimits?: CompactionLimits;
+}
+
+/**
+ * Opens the directory's storage, or creates it if there is none. Throws a StorageError that says
+ * what to do if the directory is locked, or if its file is damaged, foreign or too new. It never
+ * replaces such a file with an empty one.
+ */
+export function openSqliteStorage({ directory, nodeId, ...options }: SqliteOptions): DiskStorage {
+  const { lock, path } = openDataDirectory(directory, nodeId);
+  let storage: SqliteStorage | undefined;
+  try {
+    storage = new SqliteStorage({ path, lock, options });
+    runAtOnce(storage.replay());
+    return storage;
+  } catch (error) {
+    if (storage === undefined) lock.release();
+    else storage.close();
+    throw toOpeningError(error, path);
+  }
+}
+
+/** Controls the slow parts of opening a storage. */
+export interface Opening {
+  /** Ends the integrity check. */
+  readonly signal: AbortSignal;
+  /** Runs under the lock, before the database is opened. Resolves to true if it used an image. */
+  loadImage?(): Promise<boolean>;
+  /** Runs the steps that replay the log. If it rejects, the storage is closed. */
+  replay(steps: Iterable<unknown>): Promise<void>;
+}
+
+/** Like `openSqliteStorage`, without blocking the event loop for long. */
+export async function openSqliteStorageInSteps(
+  { directory, nodeId, ...options }: SqliteOptions,
+  opening: Opening,
+): Promise<DiskStorage> {
+  const { lock, path } = openDataDirectory(directory, nodeId);
+  let storage: SqliteStorage | undefined;
+  try {
+    const hasImage = await opening.loadImage?.();
+    const checked = hasImage || (await passesCheck(path, opening.signal));
+    storage = new SqliteStorage({ path, lock, options: { ...options, checked } });
+    await opening.replay(storage.replay());
+    return storage;
+  } catch (error) {
+    if (storage === undefined) lock.release();
+    else storage.close();
+    throw toOpeningError(error, path);
+  }
+}
+
+interface Opened {
+  readonly path: string;
+  readonly lock: DirectoryLock;
+  readonly options: Omit<SqliteOptions, "directory" | "nodeId">;
+}
+
+/** The objects that use one database connection. */
+interface NodeTables {
+  readonly transactions: Transactions;
+  readonly sides: Sides;
+  readonly tables: Tables;
+}
+
+class SqliteStorage implements DiskStorage {
+  readonly durable = true;
+  readonly #opened: Opened;
+  readonly #connection: Reconnecting<NodeTables>;
+  readonly #logged: LoggedCommits;
+  readonly #compaction: Compaction;
+  #closed = false;
+  #damage: unknown;
+  /** By group, an upper bound on the rows that were removed since startup. */
+  readonly #removed = new Map<number, number>();
+
+  constructor(opened: Opened) {
+    const { path: databasePath, options } = opened;
+    const { spanBytesMax = FLUSHES_DRIVE ? 0 : spanBytesFor(options.maxMemoryBytes) } = options;
+    this.#opened = opened;
+    removeImage(databasePath);
+    this.#connection = new Reconnecting((before) => connect(opened, before));
+    const { tables } = this.#connection.get();
+    this.#logged = new LoggedCommits(tables, databasePath, spanBytesMax);
+    this.#compaction = new Compaction({
+      path: databasePath,
+      logged: this.#logged,
+      limits: options.compactionLimits,
+      connected: () => this.#connected(),
+      replaceFile: () => this.#replaceFile(),
+    });
+  }
+
+  /** Must run to its end before any other call. */
+  replay(): Generator<undefined> {
+    return this.#logged.replay();
+  }
+
+  *load(): Generator<StoredGroup> {
+    try {
+      const connected = this.#connected();
+      if (!this.#logged.checkpointed) this.#commitToTables(connected, []);
+      const { tables } = connected;
+      for (const { group, text } of tables.records()) {
+        const record = recordFromJson(text);
+        yield { group, record, entries: this.#entriesOf(group) };
+      }
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  commit(changes: readonly GroupChange[]): void {
+    try {
+      if (this.#damage) throw this.#damage;
+      const connected = this.#connected();
+      const { tables, sides } = connected;
+      for (const { group, record, adopt, forgotten } of changes) {
+        const removed = adopt ? Number.POSITIVE_INFINITY : forgotten?.length;
+        if (removed) this.#removed.set(group, removed + (this.#removed.get(group) ?? 0));
+        const needed = group === LEVEL_GROUP ? fileVersionOf(record?.featureLevel ?? 1) : 0;
+        if (tables.version < needed) this.#logged.migrate(needed);
+      }
+      const raises = tables.version < BATCH_VERSION && needsBatchFormat(changes);
+      const logged = raises ? undefined : toLogged(changes, sides);
+      const isUrgent = changes.some(({ urgent }) => urgent);
+      if (logged === undefined || !this.#logged.append(logged, isUrgent)) {
+        this.#commitToTables(connected, changes, raises ? BATCH_VERSION : undefined);
+      }
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  *staged(group: number): Generator<Entry> {
+    try {
+      for (let isDone = false; !isDone; ) {
+        const connected = this.#connected();
+        isDone = true;
+        for (const entry of connected.tables.rows.entries(connected.sides.knownIncoming(group))) {
+          yield entry;
+          // A failed commit has closed the connection and its statements, so start again.
+          isDone = this.#connected() === connected;
+          if (!isDone) break;
+        }
+      }
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  *verifying(group: number, entries: number): Generator<number> {
+    try {
+      let found = 0;
+      for (let after: string | null | undefined = null; after !== undefined; ) {
+        const { sides, tables } = this.#connected();
+        const side = sides.knownCurrent(group) ?? -1;
+        const page = tables.rows.page(side, after, VERIFIED_BYTES);
+        found += page.length;
+        after = page.at(-1)?.key;
+        yield VERIFIED_BYTES;
+      }
+      if (found + (this.#removed.get(group) ?? 0) < entries) {
+        throw new DamagedRow(`the number of entries of group ${group}`);
+      }
+    } catch (error) {
+      if (isDamage(error)) this.#damage = error;
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  *compacting(liveBytes: number | undefined): Compacting {
+    // A rewrite would hide that rows are missing.
+    if (this.#damage) return undefined;
+    try {
+      const connected = this.#connected();
+      // On an idle node, no commit would make up for an earlier failure.
+      if (this.#logged.failed) this.#commitToTables(connected, []);
+      return yield* this.#compaction.pass(liveBytes);
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  /** If this fails, the next call reconnects to whichever file has the database's name. */
+  #replaceFile(): void {
+    this.#connection.get().transactions.emptyWal();
+    this.#connection.close();
+    replaceDatabase(this.#opened.path);
+    this.#logged.continueWith(this.#connection.get().tables);
+  }
+
+  close(whileLocked?: (isIntact: boolean) => void): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    try {
+      const succeeded = [
+        this.#quietly(() => this.#connection.get().tables.mirror?.cancel()),
+        this.#quietly(() => this.#connected()),
+        this.#quietly(() => this.#logged.close()),
+        this.#quietly(() => this.#connection.close()),
+      ];
+      whileLocked?.(!this.#damage && !succeeded.includes(false));
+    } finally {
+      this.#opened.lock.release();
+    }
+  }
+
+  /** Ignores disk errors at shutdown, because the next start recovers from the WAL and the log. */
+  #quietly(end: () => void): boolean {
+    try {
+      end();
+      return true;
+    } catch (error) {
+      if (!(toStorageError(error, this.#opened.path) instanceof StorageError)) throw error;
+      return false;
+    }
+  }
+
+  /**
+   * Returns the connection, reopened if the disk failed. Whatever the old one had not synced is
+   * still in the log, and goes into the tables with the next commit.
+   */
+  #connected(): NodeTables {
+    const connected = this.#connection.get();
+    this.#logged.switchTables(connected.tables);
+    return connected;
+  }
+
+  /** If `version` is given, the same transaction raises the file to it. */
+  #commitToTables(connected: NodeTables, changes: readonly GroupChange[], version?: number): void {
+    const { sides, tables } = connected;
+    try {
+      this.#logged.transaction(() => {
+        if (version !== undefined) tables.raise(version);
+        for (const change of changes) apply(change, connected);
+      });
+    } catch (error) {
+      sides.forget();
+      throw error;
+    }
+  }
+
+  *#entriesOf(group: number): Generator<Entry> {
+    try {
+      // A worker may open a stored group later, after the connection has been replaced.
+      const { sides, tables } = this.#connected();
+      const side = sides.knownCurrent(group);
+      if (side !== undefined) yield* tables.rows.entries(side);
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+}
+
+/** `before` holds the objects of the failed connection, if this is a reconnect. */
+function connect({ path, options }: Opened, before?: NodeTables): NodeTables {
+  const checked = options.checked === true || before !== undefined;
+  const database = openDatabase(path, { ...options, checked });
+  try {
+    const tables = new Tables(database, options.checkpointPages);
+    const sides = new Sides(database, tables, before?.sides);
+    return { sides, tables, transactions: tables.transactions };
+  } catch (error) {
+    database.close(true);
+    throw error;
+  }
+}
+
+/** Returns undefined if a side must be created, staged or adopted, which needs the tables. */
+function toLogged(changes: readonly GroupChange[], sides: Sides): LoggedChange[] | undefined {
+  const logged: LoggedChange[] = [];
+  for (const { group, clearIncoming, incoming, adopt, forgotten, entries, record } of changes) {
+    if (clearIncoming || adopt || (incoming !== undefined && incoming.length > 0)) {
+      return undefined;
+    }
+    const side = sides.knownCurrent(group);
+    if (side === undefined && (entries?.length || forgotten?.length)) return undefined;
+    logged.push({
+      group,
+      side: side ?? 0,
+      forgotten: forgotten ?? [],
+      entries: entries ?? [],
+      record: record && recordToJson(record),
+    });
+  }
+  return logged;
+}
+
+function apply(change: GroupChange, { sides, tables }: NodeTables): void {
+  const { group, incoming = [], forgotten = [], entries = [], record } = change;
+  if (change.clearIncoming) sides.clearIncoming(group);
+  if (incoming.length > 0) {
+    const side = sides.incoming(group);
+    for (const entry of incoming) tables.writer.putUnlessNewer(side, entry.key, entry);
+  }
+  if (change.adopt) sides.adopt(group);
+  if (forgotten.length > 0) {
+    const side = sides.current(group);
+    for (const key of forgotten) tables.writer.remove(side, key);
+  }
+  if (entries.length > 0) {
+    const side = sides.current(group);
+    for (const entry of entries) tables.writer.put(side, entry.key, entry);
+  }
+  if (record) tables.putRecord(group, recordToJson(record));
+}

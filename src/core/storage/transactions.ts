@@ -1,0 +1,171 @@
+/**
+ * Runs the transactions of one database connection, and tracks how much of its WAL is durable.
+ *
+ * A failed sync can't be retried. The kernel marks the unwritten pages clean, so reads still see
+ * them while they are cached, but the disk does not have them and no later sync reports it (Rebello
+ * et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020). So after such a
+ * failure the connection accepts no more work. `close` truncates the WAL to the last successful
+ * sync, and the caller rewrites the rest after it reopens the database.
+ */
+import { type Database, SQLiteError, type Statement } from "bun:sqlite";
+import { invariant } from "#base/invariant.ts";
+import { FLUSHES_DRIVE } from "./drive.ts";
+import { readPragma } from "./schema.ts";
+import { cutWal, syncWal } from "./wal.ts";
+
+/**
+ * The WAL is checkpointed into the database when it reaches this many 4 KiB pages, and the commit
+ * that triggers it waits. With a million random keys, on a disk that writes a page in 10 µs, that
+ * takes 25 ms. It takes 45 ms at 4,000 pages, and 15 ms, but twice as often, at 1,000.
+ */
+export const CHECKPOINT_PAGES = 2_000;
+
+/** How many frames the WAL has, and how many of them are in the database file. */
+type CheckpointColumns = [busy: number, frames: number, moved: number];
+
+export class Transactions {
+  readonly #database: Database;
+  readonly #begin: Statement<void, []>;
+  readonly #commit: Statement<void, []>;
+  /** Only counts WAL frames. Unset on macOS, whose SQLite would checkpoint; all is synced there. */
+  readonly #count: Statement<unknown, []> | undefined;
+  readonly #pageBytes: number;
+  readonly #checkpointPages: number;
+  #synced = true;
+  #frames = 0;
+  /** How many frames are known to be synced. 0 if the database file has all of them. */
+  #confirmed = 0;
+  #failure: unknown;
+
+  constructor(database: Database, checkpointPages = CHECKPOINT_PAGES) {
+    this.#database = database;
+    this.#checkpointPages = checkpointPages;
+    // Created with `query`, so that closing the database finalizes them.
+    this.#begin = database.query("BEGIN IMMEDIATE");
+    this.#commit = database.query("COMMIT");
+    this.#count = FLUSHES_DRIVE ? undefined : database.query("PRAGMA wal_checkpoint(NOOP)");
+    this.#pageBytes = Number(readPragma(database, "page_size"));
+    this.#note(true);
+  }
+
+  /** Whether the disk failed. If so, the connection accepts no work and must be reopened. */
+  get failed(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  /**
+   * Runs `work` atomically. If `synced`, it is durable on return. Otherwise it becomes durable with
+   * the next synced transaction, and until then a power or disk failure may undo it.
+   */
+  run(work: () => void, { synced }: { synced: boolean }): void {
+    if (this.#failure !== undefined) throw this.#failure;
+    try {
+      // A transaction is still open if even its rollback failed.
+      if (this.#database.inTransaction) this.#database.run("ROLLBACK");
+      // Checkpoint first, so that a failure hits a commit that has not been acknowledged.
+      if (this.#frames >= this.#checkpointPages) this.#checkpoint("PASSIVE");
+      this.#sync(synced);
+      this.#begin.run();
+      work();
+      this.#commit.run();
+      if (synced && FLUSHES_DRIVE) syncWal(this.#database.filename);
+      this.#note(synced);
+    } catch (error) {
+      if (mayHaveFailedSync(error)) this.#failure = error;
+      this.#undo();
+      throw error;
+    }
+  }
+
+  /** Moves the whole WAL into the database file, makes that durable, and truncates the WAL. */
+  emptyWal(): void {
+    if (this.#failure !== undefined) throw this.#failure;
+    try {
+      this.#checkpoint("TRUNCATE");
+    } catch (error) {
+      if (mayHaveFailedSync(error)) this.#failure = error;
+      throw error;
+    }
+  }
+
+  /** Closes the connection. After a failure, unsynced frames are kept out of the database file. */
+  close(): void {
+    if (this.failed && this.#count !== undefined) {
+      cutWal(this.#database.filename, this.#confirmed, this.#pageBytes);
+    }
+    this.#database.close(true);
+  }
+
+  /**
+   * Copies the WAL into the database file; SQLite's automatic checkpoint would hide a failure. The
+   * WAL is synced first, because frames that are partly copied must never be truncated.
+   */
+  #checkpoint(mode: "PASSIVE" | "TRUNCATE"): void {
+    syncWal(this.#database.filename);
+    this.#confirmed = this.#frames;
+    const statement = this.#database.query(`PRAGMA wal_checkpoint(${mode})`);
+    const [[, frames, moved]] = statement.values() as [CheckpointColumns];
+    this.#frames = moved === frames ? 0 : frames;
+    this.#confirmed = this.#frames;
+    invariant(mode === "PASSIVE" || this.#frames === 0, "no reader holds up a WAL checkpoint");
+  }
+
+  #note(synced: boolean): void {
+    if (this.#count === undefined) return;
+    const [[, frames]] = this.#count.values() as [CheckpointColumns];
+    this.#frames = frames;
+    if (synced) this.#confirmed = frames;
+  }
+
+  #sync(synced: boolean): void {
+    if (synced === this.#synced) return;
+    this.#database.run(`PRAGMA synchronous = ${synced ? "FULL" : "NORMAL"}`);
+    this.#synced = synced;
+  }
+
+  #undo(): void {
+    try {
+      if (this.#database.inTransaction) this.#database.run("ROLLBACK");
+    } catch {
+      // The rollback failed too. The next transaction retries it and reports the error.
+    }
+  }
+}
+
+/** Whether a sync may have failed. A full disk rejects a write, but does not lose earlier ones. */
+function mayHaveFailedSync(error: unknown): boolean {
+  if (error instanceof SQLiteError) return error.code !== "SQLITE_FULL";
+  return (error as { syscall?: unknown } | null)?.syscall !== undefined;
+}
+
+/** Holds the objects that use a connection, and replaces them after a disk failure. */
+export class Reconnecting<Users extends { readonly transactions: Transactions }> {
+  readonly #connect: (before: Users | undefined) => Users;
+  #last: Users;
+  #isOpen = true;
+
+  /** `connect` receives the objects that used the previous connection, which is closed by then. */
+  constructor(connect: (before: Users | undefined) => Users) {
+    this.#connect = connect;
+    this.#last = connect(undefined);
+  }
+
+  /**
+   * Returns the objects of a healthy connection. If reconnecting fails, it throws the disk's error
+   * and tries again on the next call.
+   */
+  get(): Users {
+    if (this.#last.transactions.failed) this.close();
+    if (!this.#isOpen) {
+      this.#last = this.#connect(this.#last);
+      this.#isOpen = true;
+    }
+    return this.#last;
+  }
+
+  close(): void {
+    if (!this.#isOpen) return;
+    this.#last.transactions.close();
+    this.#isOpen = false;
+  }
+}

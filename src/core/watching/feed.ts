@@ -1,0 +1,299 @@
+/**
+ * Delivers a group's committed writes to watchers on any member. Each write is delivered once,
+ * whole and in order.
+ *
+ * A watcher first *scans*: it receives the entries above its position, one page at a time, oldest
+ * first. Once it has everything that is committed it is *live* and receives each write as it
+ * commits. A watcher that reads too slowly goes back to scanning, so no backlog is kept for it.
+ * All scans of a process share one time slice in each turn, and continue in later turns.
+ *
+ * When the replica switches to another leader's state, every watcher scans from its position.
+ * Committed writes are also in the new state, at the same or a higher sequence number.
+ *
+ * Elections and catch-up keep only the newest entry of each key, so they deliver batches with
+ * entries missing. The feed never reports a position inside such a range. It waits until the whole
+ * range is committed, and watchers scan across it.
+ */
+
+import type { Scheduler } from "#base/scheduling/scheduler.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { WatchOptions } from "../contracts/watch.ts";
+import { isChunkKey, joined } from "../entries/chunks.ts";
+import { idOfMember, isMemberKey } from "../entries/collections/member-entry.ts";
+import { parseMetadata } from "../entries/collections/metadata.ts";
+import type { Entry } from "../entries/entry.ts";
+import { covers, EVERY_DATABASE } from "../entries/internal-keys.ts";
+import type { ReadEntry } from "../entries/reading.ts";
+import { Recent } from "../entries/recent.ts";
+import type { Replica } from "../entries/replica.ts";
+import { isCollection } from "../entries/value.ts";
+import { GroupWatch, type Page, type Scanner, type Feed as WatchedFeed } from "./group-watch.ts";
+import { formatToken } from "./token.ts";
+import type { UnreadEvents } from "./unread-events.ts";
+import { Watches } from "./watches.ts";
+
+export interface FeedSource {
+  /** The state that serves reads. The object changes when the state is replaced. */
+  readonly replica: Replica;
+  /** The epoch of the leader that the state comes from; 0 if it must not be shown to watchers. */
+  readonly epoch: number;
+  /** Everything up to this sequence number is present and committed. */
+  readonly committed: number;
+  /** Writes up to this sequence number may have arrived with entries missing. */
+  readonly compactedTo: number;
+  /** Changes when the group may have lost committed writes or is replaced by another group. */
+  readonly historyId: string;
+  read(entries: Iterable<Entry>): ReadEntry[];
+}
+
+/** Approximate size of one page of a scan, in UTF-16 code units. */
+const PAGE_BUDGET = 64 * 1024;
+/** The same for a backup that must gain on writes. */
+const PAGE_BUDGET_MAX = 4 * 1024 * 1024;
+
+export class Feed implements WatchedFeed {
+  /** Live watchers have received everything up to this sequence number. */
+  position = 0;
+  readonly unread = new Set<UnreadEvents>();
+  readonly #source: FeedSource;
+  readonly #scheduler: Scheduler;
+  readonly #watches = new Watches();
+  #replica: Replica | undefined;
+  #epoch = 0;
+  #compactedTo = 0;
+  #recent = new Recent(0);
+  /**
+   * Until this sequence number is committed, the values that earlier writes replaced are unknown.
+   */
+  #knownFrom = 0;
+  #started = false;
+  /** Set if a watcher is ahead of this node and is waiting for it to catch up. */
+  #awaited = false;
+
+  /** All scans of a process share `slice`. */
+  constructor(source: FeedSource, scheduler: Scheduler) {
+    this.#source = source;
+    this.#scheduler = scheduler;
+  }
+
+  get idle(): boolean {
+    return this.#watches.size === 0;
+  }
+
+  get started(): boolean {
+    // The replica changes before `turn` is called, which a failing disk can delay.
+    return this.#started && !this.#isOutdated();
+  }
+
+  watch(options: WatchOptions): GroupWatch {
+    const watch = new GroupWatch(this, options);
+    this.#watches.add(watch);
+    this.turn();
+    return watch;
+  }
+
+  /** Closes all watches because this replica is shutting down. */
+  end(): void {
+    this.#watches.each((watch) => watch.close());
+  }
+
+  /** Closes the watches that require a leader. */
+  cutOff(): void {
+    this.#watches.each((watch) => watch.requireLeader && watch.close());
+  }
+
+  leave(watch: GroupWatch): void {
+    this.#watches.delete(watch);
+    if (this.idle) {
+      this.#replica?.record(undefined);
+      this.#replica = undefined;
+    }
+  }
+
+  get historyId(): string {
+    return this.#source.historyId;
+  }
+
+  token(sequence: number): string {
+    return formatToken({ historyId: this.#source.historyId, sequence });
+  }
+
+  /** Called when something may have been written or committed. */
+  turn(): void {
+    const { epoch, committed, compactedTo } = this.#source;
+    if (this.idle) {
+      return;
+    }
+    if (epoch === 0 || committed < compactedTo) {
+      this.#pause();
+      return;
+    }
+    if (this.#isOutdated()) {
+      this.#begin();
+    }
+    if (!this.#started && committed >= this.#knownFrom) {
+      this.#started = true;
+      this.#moveTo(committed);
+      this.#watches.each((watch) => watch.wake());
+    } else if (this.#started && committed > this.position) {
+      this.#notifyUpTo(committed);
+    }
+    if (this.#awaited) {
+      this.#awaited = false;
+      this.#watches.each((watch) => watch.wake());
+    }
+  }
+
+  committedAt(key: string, sequence = this.position): Entry | undefined {
+    const current = this.#source.replica.get(key);
+    const isUnchanged = current !== undefined && current.sequence <= sequence;
+    return isUnchanged ? current : this.#recent.at(key, sequence, current);
+  }
+
+  /** Returns the next page for a watcher at this position, or undefined if it must wait. */
+  scan(position: number, scanner: Scanner): Page | undefined {
+    const { prefix, wake: retry, dropped } = scanner;
+    const replica = this.#replica;
+    if (replica === undefined || !this.started) {
+      return undefined;
+    }
+    const upTo = this.position;
+    if (position > upTo) {
+      this.#awaited = true;
+      return undefined;
+    }
+    if (position < upTo && !this.#scheduler.admits(retry)) {
+      return undefined;
+    }
+    const quota = { entries: scanner.quotaIn(replica), budget: PAGE_BUDGET_MAX };
+    const page = replica.above(position, upTo, PAGE_BUDGET, quota);
+    const last = page[page.length - 1]?.sequence ?? upTo;
+    const live = replica.firstAbove(last, upTo) === undefined;
+    const end = live ? upTo : last;
+    // Entries that an uncommitted write has replaced exist only in `#recent`.
+    const hidden = this.#recent.changedSince(upTo);
+    const replaced = hidden.filter(({ sequence }) => sequence > position && sequence <= end);
+    const removed =
+      dropped?.take(upTo) ?? (position === 0 ? [] : replica.removals.keys.between(position, end));
+    const isShown = this.#visibility();
+    const entries = [...page, ...replaced, ...removed]
+      .filter(({ key }) => isShown(prefix, key))
+      .sort((one, other) => one.sequence - other.sequence);
+    return { entries, position: end, live };
+  }
+
+  droppedAfter(position: number): Entry[] | undefined {
+    const replica = this.#source.replica;
+    if (position === 0) return [];
+    if (position < replica.removals.floor) return undefined;
+    return replica.removals.between(position, Number.POSITIVE_INFINITY);
+  }
+
+  /**
+   * Returns a test of whether a prefix covers a key, which is valid until the next write. A backup
+   * also gets members, unless the removal of their collection is committed, but no chunks.
+   */
+  #visibility(): (prefix: string, key: string) => boolean {
+    let replacedIds: ReadonlySet<string> | undefined;
+    return (prefix, key) => {
+      if (prefix !== EVERY_DATABASE || !isMemberKey(key)) return covers(prefix, key);
+      if (isChunkKey(key)) return false;
+      const id = idOfMember(key);
+      if (this.#source.replica.collections.isOwned(id)) return true;
+      replacedIds ??= new Set(
+        this.#recent
+          .changedSince(this.position)
+          .filter(({ type }) => isCollection(type))
+          .map(({ value = "" }) => parseMetadata(value).id),
+      );
+      return replacedIds.has(id);
+    };
+  }
+
+  get forgotten(): number {
+    return this.#replica?.removals.keys.floor ?? 0;
+  }
+
+  read(entries: Iterable<Entry>): ReadEntry[] {
+    return this.#source.read(entries);
+  }
+
+  /** Pauses the feed because its state is no longer valid and the next one is not ready. */
+  #pause(): void {
+    if (this.#replica !== undefined) {
+      this.#replica.record(undefined);
+      this.#replica = undefined;
+      this.#started = false;
+      this.#watches.each((watch) => watch.scanAgain());
+    }
+  }
+
+  #isOutdated(): boolean {
+    const { replica, epoch, compactedTo } = this.#source;
+    const isReplaced = replica !== this.#replica || epoch !== this.#epoch;
+    return isReplaced || compactedTo !== this.#compactedTo || this.#recent.incomplete;
+  }
+
+  #begin(): void {
+    const { replica, epoch, compactedTo } = this.#source;
+    this.#compactedTo = compactedTo;
+    this.#replica?.record(undefined);
+    this.#replica = replica;
+    this.#epoch = epoch;
+    this.#knownFrom = newestIn(replica, this.#source.committed);
+    this.#recent = new Recent(this.#knownFrom);
+    this.#recent.onDropped = (tombstone) => {
+      for (const watch of this.#watches.backups) watch.noteDropped(tombstone);
+    };
+    this.#started = false;
+    replica.record(this.#recent);
+    this.#watches.each((watch) => watch.scanAgain());
+  }
+
+  #moveTo(committed: number): void {
+    for (const unread of this.unread) {
+      for (const entry of this.#recent.changedSince(this.position)) unread.keep(entry);
+    }
+    this.position = committed;
+    this.#recent.raise(committed);
+  }
+
+  /** Sends each write up to this sequence number to the live watchers. */
+  #notifyUpTo(committed: number): void {
+    const isShown = this.#visibility();
+    for (let sequence = this.position + 1; sequence <= committed; sequence++) {
+      const write = this.#recent.write(sequence);
+      if (write === undefined) {
+        // No entry has this sequence number, for example after an election. Live watchers scan
+        // across it.
+        this.#begin();
+        this.turn();
+        return;
+      }
+      this.#watches.notify(this.#shown(write), isShown, (entries) => {
+        const chunks = { get: (key: string) => this.committedAt(key, sequence) };
+        const whole = entries.map((entry) => joined(entry, chunks));
+        return { type: "changes", token: this.token(sequence), entries: this.read(whole) };
+      });
+    }
+    this.#moveTo(committed);
+  }
+
+  #shown(write: readonly Entry[]): readonly Entry[] {
+    return INJECTED_BUG === "watch-overtaken"
+      ? write.filter(({ key, sequence }) => this.#replica?.get(key)?.sequence === sequence)
+      : write;
+  }
+}
+
+/**
+ * Returns the highest sequence number in the replica, at least `committed`. The highest number it
+ * has ever seen may belong to a write that an election discarded, which will never commit.
+ */
+function newestIn(replica: Replica, committed: number): number {
+  for (let newest = committed; ; ) {
+    const next = replica.firstAbove(newest);
+    if (next === undefined) return newest;
+    newest = next;
+  }
+}

@@ -1,0 +1,403 @@
+/**
+ * One watcher of a group: its position and its unread events. The buffer is limited, so a watcher
+ * that reads too slowly later receives only the net changes.
+ */
+
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import { NOW, type Watch, type WatchEvent, type WatchOptions } from "../contracts/watch.ts";
+import { chunkedBytes } from "../entries/chunks.ts";
+import type { Entry } from "../entries/entry.ts";
+import { EVERY_DATABASE } from "../entries/internal-keys.ts";
+import { Quota } from "../entries/quota.ts";
+import { asInitial, type ReadEntry } from "../entries/reading.ts";
+import type { Replica } from "../entries/replica.ts";
+import { DroppedDeletes } from "./dropped-deletes.ts";
+import { EventWaiter } from "./event-waiter.ts";
+import { BEGUN, readToken, shorten } from "./token.ts";
+import { hasChunks, UnreadEvents } from "./unread-events.ts";
+
+/**
+ * Limits on unread live events: the number of entries, and their values' size in UTF-16 code units.
+ */
+const WAITING_MAX = { entries: 1_000, units: 1024 * 1024 };
+/**
+ * Limits on the merged event after a gap. If more has changed, the watcher gets a reset and all
+ * keys.
+ */
+const GATHERED_MAX = { entries: 10_000, units: 8 * 1024 * 1024 };
+/** Only a write to many strings in chunks can be larger. Its watchers scan instead. */
+const EVENT_UNITS_MAX = 128 * 1024 * 1024;
+
+/** One page of the entries above a position. */
+export interface Page {
+  readonly entries: readonly Entry[];
+  /** Everything committed up to this sequence number has been returned. */
+  readonly position: number;
+  /** Whether this is the last page, after which the watcher receives each write. */
+  readonly live: boolean;
+}
+
+export type Scanner = Pick<GroupWatch, "prefix" | "wake" | "dropped" | "quotaIn">;
+
+export interface Feed {
+  /** Live watchers have received everything up to this sequence number. */
+  readonly position: number;
+  /** Whether the feed knows the committed state, so that watchers may scan. */
+  readonly started: boolean;
+  /** Tombstones up to this sequence number may have been dropped. */
+  readonly forgotten: number;
+  /** When this changes, committed writes may have been lost and their sequence numbers reused. */
+  readonly historyId: string;
+  /** The feed gives these the committed entries that later commits replace. */
+  readonly unread: Set<UnreadEvents>;
+  token(sequence: number): string;
+  read(entries: Iterable<Entry>): ReadEntry[];
+  committedAt(key: string): Entry | undefined;
+  /** Returns undefined if the watcher must wait until it is woken. */
+  scan(position: number, scanner: Scanner): Page | undefined;
+  /** The dropped deletes of keys and members after this position; undefined if any is unknown. */
+  droppedAfter(position: number): Entry[] | undefined;
+  leave(watch: GroupWatch): void;
+}
+
+export interface Size {
+  readonly entries: number;
+  readonly units: number;
+}
+
+const NOTHING: Size = { entries: 0, units: 0 };
+
+export class GroupWatch implements Watch {
+  readonly prefix: string;
+  readonly requireLeader: boolean;
+  /** Set for a backup. */
+  readonly dropped: DroppedDeletes | undefined;
+  readonly #waiter = new EventWaiter<WatchEvent>();
+  /** Called when more events may be available, or when the watch has closed. */
+  onWake = this.#waiter.wake;
+  readonly #feed: Feed;
+  /** Everything committed up to this sequence number has been read. */
+  #position: number;
+  /** Keys deleted up to this sequence number were already gone when the initial scan started. */
+  #begunAt = 0;
+  /** Whether the client has a complete state, which must not be mixed with part of a later one. */
+  #whole: boolean;
+  #live = false;
+  /** Set if a gap has started and the client has not been notified yet. */
+  #owesGap: boolean;
+  #waiting: WatchEvent[] = [];
+  #waitingSize = NOTHING;
+  /** They come before all others. */
+  #unread: UnreadEvents | undefined;
+  /**
+   * The changes that a scan has collected for a client with a complete state, oldest first. A key
+   * that changes again during the scan keeps only its later entry.
+   */
+  readonly #gathered = new Map<string, Entry>();
+  /** The client's own position while a scan collects changes for it. */
+  #gatheredFrom: number | undefined;
+  #gatheredSize = NOTHING;
+  #historyId: string;
+  readonly #waitingMax: Size;
+  readonly #exact: boolean;
+  /** Set to start at the feed's position at the time of the first read. */
+  #fromNow: boolean;
+  readonly #quota = new Quota();
+  /** The feed's position at the first scan. What lies beyond it was written since. */
+  #firstEnd: number | undefined;
+  /** A backup that began with nothing gets only one state of each key up to this position. */
+  #initialUpTo = 0;
+
+  /** Throws `invalid_request` for a malformed token. */
+  constructor(feed: Feed, options: WatchOptions) {
+    const { after, prefix, exact = false, requireLeader = false, watches = 1 } = options;
+    const asked = after === undefined || after === NOW ? undefined : readToken(after);
+    const isKnown = asked?.historyId === shorten(feed.historyId);
+    this.#exact = exact;
+    this.#fromNow = after === NOW || exact;
+    this.#feed = feed;
+    this.#historyId = feed.historyId;
+    this.#waitingMax = {
+      entries: WAITING_MAX.entries / watches,
+      units: WAITING_MAX.units / watches,
+    };
+    this.prefix = prefix;
+    this.dropped = prefix === EVERY_DATABASE ? new DroppedDeletes() : undefined;
+    this.#position = isKnown ? asked.sequence : 0;
+    this.#whole = isKnown;
+    this.#owesGap = asked !== undefined;
+    this.requireLeader = requireLeader;
+    if (asked !== undefined && !isKnown) {
+      // The client's state belongs to another history.
+      this.#waiting.push({ type: "reset", token: feed.token(0) });
+    }
+  }
+
+  next(): Promise<readonly WatchEvent[]> {
+    return this.#waiter.next(() => this.take());
+  }
+
+  get closed(): boolean {
+    return this.#waiter.closed;
+  }
+
+  /** Returns the events that are available now. No more arrive until `onWake` is called. */
+  take(): readonly WatchEvent[] {
+    if (this.#unread !== undefined) return this.#takeUnread(this.#unread);
+    const opensGap = this.#owesGap && INJECTED_BUG !== "gap-unannounced";
+    this.#owesGap = false;
+    const taken = this.#takeEvents();
+    const events: readonly WatchEvent[] = opensGap ? [{ type: "catching-up" }, ...taken] : taken;
+    if (!events.some(hasChunks)) return events;
+    this.#unread = new UnreadEvents(events, (key) => this.#feed.committedAt(key));
+    this.#feed.unread.add(this.#unread);
+    return this.#takeUnread(this.#unread);
+  }
+
+  #takeUnread(unread: UnreadEvents): readonly WatchEvent[] {
+    // The replica has changed, and `scanAgain` will follow.
+    if (!this.#feed.started) return [];
+    const events = unread.take();
+    if (unread.isEmpty) this.#dropUnread();
+    return events;
+  }
+
+  #dropUnread(): void {
+    if (this.#unread !== undefined) this.#feed.unread.delete(this.#unread);
+    this.#unread = undefined;
+  }
+
+  #takeEvents(): readonly WatchEvent[] {
+    for (;;) {
+      const from = this.#position;
+      const events = this.#waiting.length > 0 || this.#live ? this.#takeWaiting() : this.#scan();
+      // Keep scanning after a page without matching keys, because nothing would wake the watch for
+      // the next.
+      const continues = !this.#live && this.#position > from;
+      if (events.length > 0 || !continues) {
+        return events;
+      }
+    }
+  }
+
+  close(): void {
+    if (this.#waiter.close()) {
+      this.#dropUnread();
+      this.#feed.leave(this);
+      this.onWake();
+    }
+  }
+
+  /** Signals that the feed has advanced, so a scan can continue. */
+  readonly wake = (): void => this.onWake();
+
+  /** Queues a committed write whose entries match this watch's prefix. */
+  notify(entries: readonly Entry[], size: Size, eventOf: () => WatchEvent): void {
+    if (!this.#live || (this.#exact && !entries.some(({ key }) => key === this.prefix))) {
+      return;
+    }
+    this.#waitingSize = sum(this.#waitingSize, size);
+    const isFull = isAbove(this.#waitingSize, this.#waitingMax) && this.#waiting.length > 0;
+    if (isFull || size.units > EVENT_UNITS_MAX) this.#leaveLive();
+    else this.#waiting.push(eventOf());
+    this.onWake();
+  }
+
+  /** How many entries the next page needs, so that a backup gains on the writes that follow it. */
+  quotaIn(replica: Replica): number {
+    if (this.dropped === undefined) return 0;
+    this.#firstEnd ??= this.#feed.position;
+    const quota = this.#quota.take(replica);
+    return this.#position < this.#firstEnd ? 0 : quota;
+  }
+
+  noteDropped(tombstone: Entry): void {
+    if (tombstone.sequence > this.#position) this.dropped?.add(tombstone);
+  }
+
+  /** Switches back to scanning, because the feed was interrupted. */
+  scanAgain(): void {
+    this.dropped?.abandon();
+    this.#initialUpTo = 0;
+    this.#leaveLive();
+    // The chunks that its unread events need may be gone.
+    if (this.#unread !== undefined) this.#waiting = [this.#reset()];
+    this.#dropUnread();
+  }
+
+  /** The scan finds what has changed since the last read. */
+  #leaveLive(): void {
+    if (this.#live) {
+      this.#position = this.#readUpTo();
+      this.#live = false;
+      this.#owesGap = true;
+      this.#waiting = [];
+      this.#waitingSize = NOTHING;
+    }
+    this.#position = this.#gatheredFrom ?? this.#position;
+    this.#gather(undefined);
+    if (this.#historyId !== this.#feed.historyId) {
+      this.#historyId = this.#feed.historyId;
+      // A client that has received nothing yet needs no reset.
+      this.#waiting = this.#position > 0 ? [this.#reset()] : this.#waiting;
+    }
+    this.onWake();
+  }
+
+  /** If no events are queued, the client has read everything that the feed has sent. */
+  #readUpTo(): number {
+    return this.#waiting.length > 0
+      ? this.#position
+      : Math.max(this.#position, this.#feed.position);
+  }
+
+  #takeWaiting(): readonly WatchEvent[] {
+    const events = this.#waiting;
+    this.#waiting = [];
+    this.#waitingSize = NOTHING;
+    if (this.#live) {
+      this.#position = this.#feed.position;
+      this.dropped?.take(this.#position);
+    }
+    return events;
+  }
+
+  #scan(): readonly WatchEvent[] {
+    const feed = this.#feed;
+    if (this.#fromNow) {
+      return feed.started ? this.#begin() : [];
+    }
+    if (feed.started && !this.#knowsDeletes()) {
+      return [this.#reset()];
+    }
+    const isFirst = this.#position === 0;
+    if (isFirst) {
+      this.#begunAt = feed.forgotten;
+      if (this.dropped !== undefined) this.#initialUpTo = feed.position;
+    }
+    const page = feed.scan(this.#position, this);
+    if (page === undefined) {
+      return [];
+    }
+    const { position } = page;
+    const token = feed.token(position);
+    // A client that starts from nothing does not need deletions.
+    const living = isFirst ? page.entries.filter(({ value }) => value !== undefined) : page.entries;
+    if (this.#whole) {
+      return this.#gatherPage({ ...page, entries: living }, token);
+    }
+    const begin = isFirst ? BEGUN : feed.token(this.#position);
+    this.#position = position;
+    return this.#separately({ ...page, entries: living }, begin, token);
+  }
+
+  /** One event for each entry. A client that disconnects among them resumes at `begin`. */
+  #separately({ entries, live }: Page, begin: string, token: string): readonly WatchEvent[] {
+    const each = entries.map((entry) => [entry]);
+    const events = live ? this.#caughtUp(token, each) : this.#eventsOf(token, each);
+    return events.map((event, index) =>
+      event.type === "changes" && index < events.length - 1 ? { ...event, token: begin } : event,
+    );
+  }
+
+  /** Whether no delete after the position has been forgotten. */
+  #knowsDeletes(): boolean {
+    const { dropped } = this;
+    if (dropped === undefined) {
+      const knownTo = Math.max(this.#position, this.#begunAt);
+      return this.#position === 0 || knownTo >= this.#feed.forgotten;
+    }
+    const earlier = dropped.isComplete ? undefined : this.#feed.droppedAfter(this.#position);
+    if (earlier !== undefined) dropped.begin(earlier);
+    return dropped.isComplete;
+  }
+
+  #gatherPage({ entries, position, live }: Page, token: string): readonly WatchEvent[] {
+    this.#gather(entries);
+    const isFull = isAbove(this.#gatheredSize, GATHERED_MAX);
+    if (isFull && this.dropped === undefined) {
+      return [this.#reset()];
+    }
+    this.#position = position;
+    if (!isFull) {
+      return live ? this.#caughtUp(token, [[...this.#gathered.values()]]) : [];
+    }
+    // A backup needs a complete state only at its end, so it does not have to start again. A string
+    // that has changed since it was gathered no longer has those chunks, and is on a later page.
+    const current = [...this.#gathered.values()].filter(
+      ({ key, type, sequence }) =>
+        type !== "chunks" || this.#feed.committedAt(key)?.sequence === sequence,
+    );
+    const begin = this.#feed.token(this.#gatheredFrom as number);
+    this.#gather(undefined);
+    return this.#separately({ entries: current, position, live }, begin, token);
+  }
+
+  /** Collects these changes. With undefined, discards all collected changes. */
+  #gather(entries: readonly Entry[] | undefined): void {
+    if (entries === undefined) {
+      this.#gathered.clear();
+      this.#gatheredFrom = undefined;
+      this.#gatheredSize = NOTHING;
+    } else {
+      this.#gatheredFrom ??= this.#position;
+      for (const entry of entries) {
+        this.#gathered.delete(entry.key);
+        this.#gathered.set(entry.key, entry);
+      }
+      this.#gatheredSize = sum(this.#gatheredSize, sizeOfEntries(entries));
+    }
+  }
+
+  #begin(): readonly WatchEvent[] {
+    const feed = this.#feed;
+    this.#fromNow = false;
+    this.#position = feed.position;
+    const current = this.#exact ? feed.committedAt(this.prefix) : undefined;
+    return this.#caughtUp(feed.token(feed.position), current === undefined ? [] : [[current]]);
+  }
+
+  #caughtUp(token: string, changes: readonly (readonly Entry[])[]): readonly WatchEvent[] {
+    const events = this.#eventsOf(token, changes);
+    this.#gather(undefined);
+    this.#whole = true;
+    this.#live = true;
+    return [...events, { type: "caught-up", token }];
+  }
+
+  #eventsOf(token: string, changes: readonly (readonly Entry[])[]): WatchEvent[] {
+    return changes
+      .filter((entries) => entries.length > 0)
+      .map((entries) => ({ type: "changes", token, entries: this.#read(entries) }));
+  }
+
+  #read(entries: readonly Entry[]): ReadEntry[] {
+    const read = this.#feed.read(entries);
+    const isInitial = entries.every(({ sequence }) => sequence <= this.#initialUpTo);
+    return isInitial ? read.map(asInitial) : read;
+  }
+
+  #reset(): WatchEvent {
+    this.#position = 0;
+    this.#whole = false;
+    this.#gather(undefined);
+    return { type: "reset", token: this.#feed.token(0) };
+  }
+}
+
+/** How much of a watcher's buffer these entries take. */
+export function sizeOfEntries(entries: readonly Entry[]): Size {
+  const units = entries.reduce(
+    (total, entry) => total + (entry.value?.length ?? 0) + chunkedBytes(entry),
+    0,
+  );
+  return { entries: entries.length, units };
+}
+
+function sum(one: Size, other: Size): Size {
+  return { entries: one.entries + other.entries, units: one.units + other.units };
+}
+
+function isAbove(size: Size, max: Size): boolean {
+  return size.entries > max.entries || size.units > max.units;
+}

@@ -1,0 +1,100 @@
+/**
+ * Indexes watches by prefix. The cost of a write depends on the number of distinct prefix lengths
+ * and on the watchers of its own keys, but not on the watchers of other keys.
+ */
+
+import { madeProgress } from "#base/progress.ts";
+import type { WatchEvent } from "../contracts/watch.ts";
+import type { Entry } from "../entries/entry.ts";
+import { EVERY_DATABASE } from "../entries/internal-keys.ts";
+import { type GroupWatch, sizeOfEntries } from "./group-watch.ts";
+
+/** Stands for the length of EVERY_DATABASE, which no key starts with. */
+const ANY_LENGTH = -1;
+
+export class Watches {
+  readonly #byPrefix = new Map<string, Set<GroupWatch>>();
+  /** How many of the watched prefixes have each length. */
+  readonly #lengths = new Map<number, number>();
+
+  get size(): number {
+    return this.#byPrefix.size;
+  }
+
+  get backups(): Iterable<GroupWatch> {
+    return this.#byPrefix.get(EVERY_DATABASE) ?? [];
+  }
+
+  add(watch: GroupWatch): void {
+    const { prefix } = watch;
+    const others = this.#byPrefix.get(prefix);
+    if (others === undefined) {
+      this.#byPrefix.set(prefix, new Set([watch]));
+      this.#count(prefix, 1);
+    } else {
+      others.add(watch);
+    }
+  }
+
+  delete(watch: GroupWatch): void {
+    const watches = this.#byPrefix.get(watch.prefix);
+    watches?.delete(watch);
+    if (watches?.size === 0) {
+      this.#byPrefix.delete(watch.prefix);
+      this.#count(watch.prefix, -1);
+    }
+  }
+
+  /** Sends a write's entries to the watchers of their keys. `make` builds the event. */
+  notify(
+    write: readonly Entry[],
+    isShown: (prefix: string, key: string) => boolean,
+    make: (entries: readonly Entry[]) => WatchEvent,
+  ): void {
+    // Most writes have no watcher, so allocate nothing for them.
+    let wanted: Map<string, Entry[]> | undefined;
+    for (const entry of write) {
+      madeProgress();
+      const { key } = entry;
+      for (const length of this.#lengths.keys()) {
+        const prefix = length === ANY_LENGTH ? EVERY_DATABASE : key.slice(0, length);
+        if (length <= key.length && this.#byPrefix.has(prefix) && isShown(prefix, key)) {
+          wanted ??= new Map();
+          const entries = wanted.get(prefix);
+          if (entries === undefined) {
+            wanted.set(prefix, [entry]);
+          } else {
+            entries.push(entry);
+          }
+        }
+      }
+    }
+    for (const [prefix, entries] of wanted ?? []) {
+      // Joining the chunks of a large string is wasted on a watcher that has fallen behind.
+      let event: WatchEvent | undefined;
+      const eventOf = () => (event ??= make(entries));
+      const size = sizeOfEntries(entries);
+      for (const watch of this.#byPrefix.get(prefix) ?? []) {
+        watch.notify(entries, size, eventOf);
+      }
+    }
+  }
+
+  each(call: (watch: GroupWatch) => void): void {
+    for (const watches of this.#byPrefix.values()) {
+      for (const watch of watches) {
+        call(watch);
+      }
+    }
+  }
+
+  #count(prefix: string, change: 1 | -1): void {
+    const length = prefix === EVERY_DATABASE ? ANY_LENGTH : prefix.length;
+    const prefixes = (this.#lengths.get(length) ?? 0) + change;
+    if (prefixes === 0) {
+      this.#lengths.delete(length);
+    } else {
+      this.#lengths.set(length, prefixes);
+    }
+  }
+}

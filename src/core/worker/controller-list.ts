@@ -1,0 +1,93 @@
+/**
+ * A worker's client for several controllers. Heartbeats go to one at a time, preferably the leader,
+ * so that their reports arrive in order. Every other controller gets a *presence* each interval,
+ * which tells it that this worker is alive, and tells the worker whether it has become the leader.
+ */
+
+import type { Cancel, Clock } from "#base/clock.ts";
+import { KvError } from "#base/errors.ts";
+import type {
+  ControllerPort,
+  Heartbeat,
+  HeartbeatAnswer,
+  ListedController,
+  Presence,
+} from "../contracts/heartbeat.ts";
+
+export interface ControllerListOptions {
+  /** At least one. */
+  readonly controllers: readonly ListedController[];
+  readonly clock: Clock;
+  readonly intervalMs: number;
+  readonly presence: Presence;
+  /** Called when another controller turns out to lead. */
+  onNewLeader(): void;
+}
+
+export class ControllerList implements ControllerPort {
+  readonly #options: ControllerListOptions;
+  #current: ListedController;
+  /** The controllers that answered their last presence. */
+  readonly #responsive = new Set<ListedController>();
+  readonly #inFlight = new Set<ListedController>();
+  #cancel: Cancel = () => {};
+
+  constructor(options: ControllerListOptions) {
+    this.#options = options;
+    this.#current = options.controllers[0] as ListedController;
+  }
+
+  get address(): string {
+    return this.#current.address;
+  }
+
+  start(): void {
+    const { clock, intervalMs, controllers } = this.#options;
+    if (controllers.length === 1) return;
+    this.#cancel = clock.every(intervalMs, () => this.#announce());
+    this.#announce();
+  }
+
+  stop(): void {
+    this.#cancel();
+  }
+
+  async heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer> {
+    const controller = this.#current;
+    try {
+      return await controller.heartbeat(heartbeat);
+    } catch (error) {
+      // A refusal comes from the leader, so any other controller would repeat it.
+      if (!(error instanceof KvError) && controller === this.#current) this.#useAnother();
+      throw error;
+    }
+  }
+
+  /** A standby forwards heartbeats, and may reach a leader that this worker can't. */
+  #useAnother(): void {
+    this.#responsive.delete(this.#current);
+    const [another] = this.#responsive;
+    this.#current = another ?? this.#current;
+  }
+
+  #announce(): void {
+    for (const controller of this.#options.controllers) {
+      if (controller !== this.#current && !this.#inFlight.has(controller)) {
+        void this.#announceTo(controller);
+      }
+    }
+  }
+
+  async #announceTo(controller: ListedController): Promise<void> {
+    const { presence, onNewLeader } = this.#options;
+    this.#inFlight.add(controller);
+    const leads = await controller.announce(presence).catch(() => undefined);
+    this.#inFlight.delete(controller);
+    if (leads === undefined) this.#responsive.delete(controller);
+    else this.#responsive.add(controller);
+    if (leads === true && controller !== this.#current) {
+      this.#current = controller;
+      onNewLeader();
+    }
+  }
+}

@@ -1,0 +1,62 @@
+/** Pauses or resumes writes to the partitions that this worker leads. */
+
+import { type Clock, poll } from "#base/clock.ts";
+import { KvError } from "#base/errors.ts";
+import { FIRST_BACKUP_FORMAT } from "../contracts/backup.ts";
+import type { Held, HoldCall } from "../contracts/hold.ts";
+import type { PartitionGeneration } from "../contracts/status.ts";
+import { generationOf } from "../entries/epoch.ts";
+import type { GroupLeader } from "../replication/leader/group-leader.ts";
+import type { Node } from "../replication/node.ts";
+import { backupFormatOf } from "../routing/replicas.ts";
+import type { WriteGate } from "./write-gate.ts";
+
+const POLL_INTERVAL_MS = 1;
+
+export interface HoldOptions {
+  readonly node: Pick<Node, "groups">;
+  readonly gate: WriteGate;
+  readonly clock: Clock;
+}
+
+/** A hold waits for pending writes to finish, but no longer than the hold itself lasts. */
+export async function holdHere(options: HoldOptions, { id, does }: HoldCall): Promise<Held> {
+  const { gate, clock } = options;
+  const led = leadersOf(options);
+  if (does === "hold") {
+    gate.hold(id);
+    const isIdle = () => led.every(([, { pendingCount }]) => pendingCount === 0);
+    await poll(clock, () => gate.closed === undefined || isIdle(), { everyMs: POLL_INTERVAL_MS });
+    return { held: true, partitions: led.map(generationFor) };
+  }
+  // If this worker still leads a partition, no other worker has led it since the hold.
+  const confirmed = await Promise.all(led.map(isConfirmed));
+  const held = gate.release(id);
+  const partitions = led.filter((_, index) => confirmed[index]).map(generationFor);
+  const format = backupFormatOf(options.node);
+  return { held, partitions, ...(format > FIRST_BACKUP_FORMAT && { format }) };
+}
+
+type Led = readonly [partition: number, leader: GroupLeader];
+
+function leadersOf({ node }: HoldOptions): readonly Led[] {
+  return [...node.groups].flatMap(([partition, { leader }]) =>
+    leader === undefined ? [] : [[partition, leader] as const],
+  );
+}
+
+function generationFor([partition, leader]: Led): PartitionGeneration {
+  return { partition, generation: generationOf(leader.epoch) };
+}
+
+async function isConfirmed([, leader]: Led): Promise<boolean> {
+  try {
+    await leader.engine.read("");
+    return true;
+  } catch (error) {
+    if (error instanceof KvError) {
+      return false;
+    }
+    throw error;
+  }
+}

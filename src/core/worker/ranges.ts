@@ -1,0 +1,170 @@
+/** A worker's listings, usage, watches and backups, which span partitions. */
+
+import { refusal } from "#base/errors.ts";
+import type { ForwardPort } from "../contracts/forward-port.ts";
+import type { Held, HoldCall } from "../contracts/hold.ts";
+import type { UsageOptions, UsageStep } from "../contracts/prefixes.ts";
+import type {
+  Moment,
+  ReplicasWatch,
+  ReplicasWatchOptions,
+  Watch,
+  WatchOptions,
+} from "../contracts/watch.ts";
+import { EVERY_DATABASE } from "../entries/internal-keys.ts";
+import type { ListOptions } from "../entries/replica.ts";
+import { cutOffError } from "../replication/contact.ts";
+import type { Node } from "../replication/node.ts";
+import { requestTimeoutOf } from "../replication/options.ts";
+import { measureUsage } from "../routing/prefixes/usage.ts";
+import { backupFormatOf } from "../routing/replicas.ts";
+import type { Router } from "../routing/router.ts";
+import type { Ranges } from "../routing/service.ts";
+import { holdHere } from "./hold-here.ts";
+import { probePrimaries } from "./legacy/old-primaries.ts";
+import { listEverywhere, listLed } from "./listing.ts";
+import { notMember } from "./refusals.ts";
+import type { TopologyParts, WorkerTopology } from "./topology.ts";
+import { readUsage, usageOfLed } from "./usage.ts";
+import { ClusterMoment } from "./watching/cluster-moment.ts";
+import { ClusterWatch } from "./watching/cluster-watch.ts";
+import { OwnReplicas } from "./watching/own-replicas.ts";
+
+/** For forwarded requests: lists the partitions that this worker leads, and watches one replica. */
+export function ownRanges(node: Node, topology: WorkerTopology): Ranges {
+  return {
+    list(page) {
+      topology.checkReadable();
+      return listLed(node, page);
+    },
+    watch(options) {
+      const partition = topology.partitionOf(options.prefix);
+      const group = topology.readable(partition);
+      if (group === undefined) throw notMember(partition);
+      return group.watch(options);
+    },
+    usage: () => Promise.reject(notForwardable("usage")),
+    moment: () => Promise.reject(notForwardable("backup")),
+  };
+}
+
+function notForwardable(what: string) {
+  return refusal(
+    "invalid_request",
+    `A ${what} request can't be forwarded; send it without the x-kvnode-forwarded header.`,
+  );
+}
+
+export interface RangeParts extends TopologyParts {
+  readonly forward: ForwardPort;
+  readonly topology: WorkerTopology;
+  readonly router: Router;
+  readonly own: Ranges;
+}
+
+/** The listings and the usage of the whole cluster. */
+function clusterScans({ node, map, clock, forward, topology, router, own }: RangeParts) {
+  const { address } = node.settings;
+  const timeoutMs = requestTimeoutOf(node.settings);
+  const primaryOf = (partition: number) => router.route(partition).primary;
+
+  /** Lists all partitions, each from its primary's current state. */
+  async function list(page: ListOptions) {
+    const here = () => own.list(page);
+    if (map.cluster === undefined) return here();
+    const options = { ...map.cluster, clock, timeoutMs, forward, address, primaryOf, here };
+    return listEverywhere(options, page);
+  }
+
+  async function usage(options: UsageOptions) {
+    const partitions = topology.partitionsWith(options.prefix);
+    const reader = { clock, timeoutMs, forward, address, primaryOf, here: usagePage };
+    return measureUsage({ clock, partitions, read: (step) => readUsage(reader, step) }, options);
+  }
+
+  function usagePage(step: UsageStep) {
+    topology.checkReadable();
+    return usageOfLed(node, step);
+  }
+
+  return { list, usage, usagePage };
+}
+
+/** For clients: covers the whole cluster, by asking the other workers. */
+export function clusterRanges(parts: RangeParts) {
+  const { node, clock, forward, topology, router, outdated } = parts;
+  const { address, nodeId } = node.settings;
+  const watches = new Set<Watch>();
+  let moments = 0;
+  const primaryOf = (partition: number) => router.route(partition).primary;
+  const workersWith = (partition: number) => topology.workersWith(partition);
+  const hold = (call: HoldCall) => holdHere({ node, clock, gate: topology.gate }, call);
+
+  /** Watches the whole cluster, or a single partition if it holds every key with the prefix. */
+  function watch(options: WatchOptions): Watch {
+    const { exact, prefix } = options;
+    const partitions = exact ? [topology.partitionOf(prefix)] : topology.partitionsWith(prefix);
+    if (options.requireLeader && isCutOffFrom(parts, partitions)) throw cutOffError();
+    return watchAt(options, partitions, workersWith);
+  }
+
+  async function moment(): Promise<Moment> {
+    const partitions = topology.partitionsWith("");
+    const primaries = () => new Set(partitions.flatMap((each) => primaryOf(each) ?? []));
+    moments += 1;
+    const id = `${nodeId} ${moments} ${clock.nowMs()}`;
+    const others = [...primaries()].filter((each) => each !== address).sort();
+    const format = Math.max(await probePrimaries(others, forward, id), backupFormatOf(node));
+    const watch = watchAt({ prefix: EVERY_DATABASE, after: undefined }, partitions, (partition) => {
+      const primary = primaryOf(partition);
+      return primary === undefined ? [] : [primary];
+    });
+    const options = { clock, partitions: partitions.length, id, watch, primaries, ask };
+    return { watch: new ClusterMoment(options), format };
+  }
+
+  async function ask(to: string, call: HoldCall): Promise<Held | undefined> {
+    if (to === address) return hold(call);
+    const sent = await forward.hold(to, call);
+    return sent.kind === "answer" ? sent.answer : undefined;
+  }
+
+  function watchAt(
+    options: WatchOptions,
+    partitions: readonly number[],
+    sources: (partition: number) => readonly string[],
+  ): ClusterWatch {
+    const opened: ClusterWatch = new ClusterWatch(
+      {
+        clock,
+        address,
+        outdated,
+        partitions,
+        workersWith: sources,
+        open: (to, asked) => (to === address ? watchReplicas(asked) : forward.watch(to, asked)),
+        closed: () => watches.delete(opened),
+      },
+      options,
+    );
+    watches.add(opened);
+    return opened;
+  }
+
+  function watchReplicas(asked: ReplicasWatchOptions): ReplicasWatch {
+    return new OwnReplicas({ ...asked, groupOf: (partition) => topology.readable(partition) });
+  }
+
+  function stop(): void {
+    for (const each of watches) each.close();
+  }
+
+  return { ...clusterScans(parts), watch, moment, watchReplicas, hold, stop };
+}
+
+/** Whether this worker has replicas of these partitions, and all have lost their primary. */
+function isCutOffFrom({ node, topology }: RangeParts, partitions: readonly number[]): boolean {
+  const groups = partitions
+    .filter((partition) => topology.workersWith(partition).includes(node.settings.address))
+    .flatMap((partition) => node.groups.get(partition) ?? []);
+  return groups.length > 0 && groups.every((group) => group.cutOff && !group.follower.leadership);
+}

@@ -1,0 +1,77 @@
+/** A worker is ready when a controller has accepted it and its replicas are synced. */
+
+import { replicasOf } from "../contracts/assignment.ts";
+import type { Readiness } from "../contracts/service.ts";
+import type { Node } from "../replication/node.ts";
+import { notReady } from "../routing/refusals.ts";
+import type { Contact } from "./heartbeats.ts";
+import { firstFew, notRegistered } from "./refusals.ts";
+import type { WorkerMap } from "./worker-map.ts";
+
+export interface ReadinessOptions {
+  readonly node: Node;
+  readonly map: WorkerMap;
+  /** The controller's URL, for messages. */
+  readonly controller: () => string;
+  readonly contact: () => Contact;
+}
+
+/** Learners count too, so that a rolling restart waits until each worker has fully caught up. */
+export function readinessOf({ node, map, controller, contact }: ReadinessOptions): Readiness {
+  if (node.stopping) {
+    return notReady("This worker is stopping.", "stopping");
+  }
+  if (node.journal.failure !== undefined) {
+    return notReady(node.journal.failure.message, "storage_failed");
+  }
+  const { tooSlow } = node;
+  if (tooSlow !== undefined) return notReady(tooSlow, "overloaded");
+  const how = contact();
+  if (how.state === "refused") {
+    return notReady(how.reason);
+  }
+  if (map.cluster === undefined) {
+    return notReady(notRegistered(controller(), how).message);
+  }
+  const paused = node.groups.values().find(({ pauseReason }) => pauseReason !== undefined);
+  if (paused?.pauseReason !== undefined) {
+    return notReady(paused.pauseReason);
+  }
+  const behind = partitionsBehind(node, map);
+  if (behind.length === 0) {
+    return { ready: true };
+  }
+  const advice = how.reason ?? "Run kvnode status to see what they are waiting for.";
+  const late = `${behind.length} of this worker's replicas are not up to date`;
+  const reason = `${late} (partitions ${firstFew(behind)}). ${advice}`;
+  return notReady(reason);
+}
+
+/** The partitions whose local replica is not up to date. */
+function partitionsBehind(node: Node, map: WorkerMap): number[] {
+  const { nodeId } = node.settings;
+  const behind: number[] = [];
+  for (const [partition, assignment] of map.assignments) {
+    const isWanted = replicasOf(assignment).some(({ worker }) => worker === nodeId);
+    if (isWanted && !isSynced(node, partition, assignment.primary)) {
+      behind.push(partition);
+    }
+  }
+  return behind;
+}
+
+/**
+ * Whether this worker's replica is up to date. A primary needs enough synced followers, counting
+ * data in flight. A follower must be connected to its primary and have everything.
+ */
+export function isSynced(node: Node, partition: number, primary: string): boolean {
+  const group = node.groups.get(partition);
+  if (group === undefined) {
+    return false;
+  }
+  if (group.leader !== undefined) {
+    const refusal = group.leader.refusal?.code;
+    return primary === node.settings.nodeId && (refusal === undefined || refusal === "overloaded");
+  }
+  return group.follower.leadership !== undefined && !group.follower.core.catchingUp;
+}

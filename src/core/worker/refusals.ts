@@ -1,0 +1,57 @@
+/** A worker's errors for requests that belong to another worker or that no worker can serve now. */
+
+import { type KvError, refusal } from "#base/errors.ts";
+import type { Assignment } from "../contracts/assignment.ts";
+import type { Route } from "../routing/topology.ts";
+import type { Contact } from "./heartbeats.ts";
+
+/** The partition's primary according to this assignment. */
+export function routeOf(partition: number, assignment: Assignment | undefined): Route {
+  if (assignment === undefined) {
+    return { partition };
+  }
+  const { generation, primary: worker, members } = assignment;
+  const primary = members.find((member) => member.worker === worker)?.address;
+  return { partition, generation, ...(primary === undefined ? {} : { primary }) };
+}
+
+/** The partition has no primary now, or this worker does not know it. */
+export function noPrimary(where: Route, why: string): KvError {
+  return refusal(
+    "recovering",
+    `Partition ${where.partition} has no available primary (${why}); try again, and run ` +
+      "kvnode status if this persists.",
+    { ...where },
+  );
+}
+
+/** This worker received a request for a partition that it does not lead. */
+export function notPrimary(where: Route): KvError {
+  return refusal(
+    "recovering",
+    `This worker is not the primary of partition ${where.partition}; try again soon.`,
+    { ...where },
+  );
+}
+
+/** No controller has accepted this worker yet. A reason replaces the default message. */
+export function notRegistered(controller: string, { reason }: Contact): KvError {
+  return refusal(
+    "recovering",
+    reason ?? `This worker is waiting to register with its controller at ${controller}; try again.`,
+  );
+}
+
+/** This worker received a request about a replica that it does not have. */
+export function notMember(partition: number): KvError {
+  return refusal(
+    "not_member",
+    `This worker has no replica of partition ${partition}; see the controller's /map for ` +
+      "the workers that do.",
+    { partition },
+  );
+}
+
+export function firstFew(partitions: readonly number[]): string {
+  return partitions.slice(0, 5).join(", ") + (partitions.length > 5 ? ", …" : "");
+}

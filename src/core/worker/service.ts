@@ -1,0 +1,61 @@
+/** Assembles the service of a worker, which accepts requests for any key. */
+import type { ForwardPort } from "../contracts/forward-port.ts";
+import type { PartitionedService } from "../contracts/service.ts";
+import { pull } from "../routing/pull.ts";
+import { keysDigestOf, keysOf } from "../routing/replicas.ts";
+import { Router } from "../routing/router.ts";
+import { Service } from "../routing/service.ts";
+import { workerAdmin } from "./admin.ts";
+import { clusterRanges, ownRanges } from "./ranges.ts";
+import { workerStatusOf } from "./status.ts";
+import { type TopologyParts, WorkerTopology } from "./topology.ts";
+
+export type WorkerService = ReturnType<typeof createWorkerService>;
+
+/** Creates a KvService. Call its `wake` when a partition's leader may have changed. */
+export function createWorkerService(parts: TopologyParts & { readonly forward: ForwardPort }) {
+  const { node } = parts;
+  const topology = new WorkerTopology(parts);
+  const router = new Router({ ...parts, topology });
+  const admin = workerAdmin(parts, topology);
+  const here = Object.assign(new Service(node, topology), ownRanges(node, topology), admin);
+  const { watchReplicas, hold, usagePage, ...ranges } = clusterRanges({
+    ...parts,
+    topology,
+    router,
+    own: here,
+  });
+  const partitioned: PartitionedService = {
+    here,
+    watchReplicas,
+    hold,
+    usagePage,
+    partitionOf: (key) => topology.partitionOf(key),
+    countPartitions: () => topology.partitionsWith("").length,
+    hasReadableCopy: (partition) => topology.readable(partition) !== undefined,
+    workersWith: (partition) => topology.workersWith(partition),
+    assignments: () => [...parts.map.assignments.values()],
+    status: () => workerStatusOf(parts),
+    keys: () => keysOf(node),
+    pull: (asked) => pull({ ...parts, timeoutMs: node.settings.replicationTimeoutMs }, asked),
+    entries(partition, scope) {
+      topology.checkReadable();
+      return topology.copyOf(partition).entries(scope);
+    },
+    *digest(partition) {
+      const group = topology.copyOf(partition);
+      const digest = yield* group.replica.digesting();
+      const { watermark } = group.watermarks;
+      const generation = group.report().synced;
+      return { partition, generation, watermark, ...keysDigestOf(digest, [group]) };
+    },
+  };
+  return Object.assign(new Service(node, topology, router), {
+    ...ranges,
+    ...admin,
+    partitioned,
+    watchOutages: () => router.outages.watch(),
+    counters: () => ({ ...admin.counters(), sentOn: router.sentOn }),
+    wake: (partition: number) => router.wake(partition),
+  });
+}

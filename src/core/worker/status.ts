@@ -1,0 +1,89 @@
+/** The status of a worker and its replicas. */
+import type { Assignment } from "../contracts/assignment.ts";
+import type { ReplicaStatus, ReplicaUpkeep, WorkerStatus } from "../contracts/status.ts";
+import type { Group } from "../replication/group.ts";
+import type { Node } from "../replication/node.ts";
+import { sumOver } from "../routing/replicas.ts";
+import { isSynced, type ReadinessOptions } from "./readiness.ts";
+import { routeOf } from "./refusals.ts";
+
+/** Iterates over the replicas, but never over their keys. */
+export function workerStatusOf({ node, map, controller, contact }: ReadinessOptions): WorkerStatus {
+  const { settings, lab, durable } = node;
+  const how = contact();
+  const groups = [...node.groups].sort(([one], [other]) => one - other);
+  const partitions = groups.map(([partition, group]): ReplicaStatus => {
+    const assignment = map.get(partition);
+    const { leads, blank, synced: generation } = group.report();
+    return {
+      partition,
+      generation: assignment?.generation ?? generation,
+      role: roleOf(group, assignment, settings.nodeId),
+      primary: routeOf(partition, assignment).primary ?? null,
+      synced: isSynced(node, partition, assignment?.primary ?? ""),
+      blank,
+      ...group.watermarks,
+      keys: group.replica.keys,
+      ...group.upkeep,
+      followers: (leads?.followers ?? []).map(({ worker, connected, synced, lagEntries }) => {
+        return { worker, connected, synced, lagEntries, full: isFull(group, worker) };
+      }),
+    };
+  });
+  return {
+    node: settings.nodeId,
+    role: "worker",
+    controller: controller(),
+    controllerState: how.state,
+    controllerReason: how.reason ?? null,
+    cluster: map.cluster ?? null,
+    minDelayMs: lab.minDelayMs,
+    maxDelayMs: lab.maxDelayMs,
+    durable,
+    disk: node.disk.status,
+    keys: partitions.reduce((sum, { keys }) => sum + keys, 0),
+    primaries: partitions.filter(({ role }) => role === "primary").length,
+    partitions,
+    possibleLoss: groups.flatMap(([, { possibleLoss }]) => possibleLoss),
+    ...node.builds.status,
+    memory: node.memory.status,
+    ...upkeepOf(node),
+  };
+}
+
+/** The totals of all replicas. One without a primary is not catching up, but waiting. */
+export function upkeepOf(node: Node): ReplicaUpkeep {
+  const following = [...node.groups.values()].filter(({ follower }) => follower.leadership);
+  return {
+    tombstones: sumOver(node, ({ upkeep }) => upkeep.tombstones),
+    tombstoneBytes: sumOver(node, ({ upkeep }) => upkeep.tombstoneBytes),
+    repairedKeys: sumOver(node, ({ upkeep }) => upkeep.repairedKeys),
+    catchingUp: following.some(({ upkeep }) => upkeep.catchingUp),
+    rebuilding: following.some(({ upkeep }) => upkeep.rebuilding),
+    rolledBack: node.groups.values().some(({ rolledBack }) => rolledBack),
+  };
+}
+
+function isFull({ leader, links }: Group, worker: string): boolean {
+  const index = links?.peers.findLastIndex(({ peer }) => peer?.node === worker) ?? -1;
+  return index >= 0 && leader?.followerView(index).full === true;
+}
+
+function roleOf(
+  group: Group,
+  assignment: Assignment | undefined,
+  worker: string,
+): ReplicaStatus["role"] {
+  if (group.leader !== undefined) {
+    return "primary";
+  }
+  if (group.role === "candidate") {
+    return "candidate";
+  }
+  const isOne = (copies: Assignment["members"] | undefined) =>
+    copies?.some((copy) => copy.worker === worker) === true;
+  if (isOne(assignment?.learners)) {
+    return "learner";
+  }
+  return isOne(assignment?.members) ? "replica" : "away";
+}

@@ -1,0 +1,119 @@
+/**
+ * Takes a consistent snapshot of the whole cluster, although each partition has its own history.
+ *
+ * First, a watch streams every partition from its primary while writes continue. Then all primaries
+ * pause new writes and finish the pending ones, the watch sends the few remaining changes, and
+ * writes resume. The result counts only if every primary stayed paused throughout and still leads
+ * its partitions. Otherwise another worker may have accepted a write, so the pause is repeated.
+ */
+
+import { pushAll } from "#base/arrays.ts";
+import { type Clock, delay } from "#base/clock.ts";
+import type { Held, HoldCall } from "../../contracts/hold.ts";
+import type { Watch, WatchEvent } from "../../contracts/watch.ts";
+import type { ClusterWatch } from "./cluster-watch.ts";
+
+const ATTEMPTS_MAX = 20;
+const PAUSE_MS = { first: 20, most: 1_000 };
+
+export interface ClusterMomentOptions {
+  readonly clock: Clock;
+  readonly partitions: number;
+  /** Identifies this snapshot, uniquely across the cluster. */
+  readonly id: string;
+  /** A watch of every key, served by the primaries. */
+  readonly watch: ClusterWatch;
+  readonly primaries: () => ReadonlySet<string>;
+  /** Resolves to undefined if that worker does not respond. */
+  readonly ask: (to: string, call: HoldCall) => Promise<Held | undefined>;
+}
+
+export class ClusterMoment implements Watch {
+  readonly #options: ClusterMomentOptions;
+  #closed = false;
+
+  constructor(options: ClusterMomentOptions) {
+    this.#options = options;
+  }
+
+  async next(): Promise<readonly WatchEvent[]> {
+    const events = await this.#options.watch.next();
+    if (!events.some(isCaughtUp)) {
+      return events;
+    }
+    return [...events.filter((event) => !isCaughtUp(event)), ...(await this.#finish())];
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#options.watch.close();
+  }
+
+  /** Returns the changes up to a point at which all writes were paused, followed by `caught-up`. */
+  async #finish(): Promise<readonly WatchEvent[]> {
+    const { clock } = this.#options;
+    const collected: WatchEvent[] = [];
+    let pauseMs = PAUSE_MS.first;
+    for (let attempt = 0; attempt < ATTEMPTS_MAX && !this.#closed; attempt++) {
+      const last = await this.#attempt(collected);
+      if (last !== undefined) {
+        return [...collected, last];
+      }
+      await delay(clock, pauseMs);
+      pauseMs = Math.min(2 * pauseMs, PAUSE_MS.most);
+    }
+    this.close();
+    return collected;
+  }
+
+  /**
+   * Appends the watch's events to `collected`. Returns the final event if the result is consistent.
+   */
+  async #attempt(collected: WatchEvent[]): Promise<WatchEvent | undefined> {
+    const primaries = [...this.#options.primaries()];
+    const before = await this.#askAll(primaries, "hold");
+    const last = before === undefined ? undefined : await this.#catchUp(collected);
+    const after = await this.#askAll(primaries, "release");
+    const isSame =
+      before !== undefined &&
+      after !== undefined &&
+      [...before].every(([partition, generation]) => after.get(partition) === generation);
+    return isSame ? last : undefined;
+  }
+
+  /** Returns each partition's generation, or undefined if a response or partition is missing. */
+  async #askAll(
+    primaries: readonly string[],
+    does: HoldCall["does"],
+  ): Promise<ReadonlyMap<number, number> | undefined> {
+    const { ask, id, partitions } = this.#options;
+    const answers = await Promise.all(primaries.map((to) => ask(to, { id, does })));
+    if (!answers.every((answer) => answer?.held)) {
+      return undefined;
+    }
+    const led = answers.flatMap((answer) => answer?.partitions ?? []);
+    const generations = new Map(led.map((one) => [one.partition, one.generation]));
+    return generations.size === partitions && led.length === partitions ? generations : undefined;
+  }
+
+  /** Returns undefined if the watch ended. If this outlasts the hold, the release reports it. */
+  async #catchUp(collected: WatchEvent[]): Promise<WatchEvent | undefined> {
+    const { watch } = this.#options;
+    watch.catchUp();
+    for (;;) {
+      const events = await watch.next();
+      pushAll(
+        collected,
+        events.filter((event) => !isCaughtUp(event)),
+      );
+      const last = events.find(isCaughtUp);
+      if (last !== undefined || events.length === 0) {
+        return last;
+      }
+    }
+  }
+}
+
+function isCaughtUp({ type }: WatchEvent): boolean {
+  return type === "caught-up";
+}

@@ -1,0 +1,128 @@
+/**
+ * Watches many partitions on this worker's own replicas, on behalf of a cluster watch. Replicas
+ * buffer little for a slow watcher (see replication/watching), and only one is read at a time.
+ */
+
+import { pushAll } from "#base/arrays.ts";
+import {
+  ALL,
+  type ReplicaEvent,
+  type ReplicaStart,
+  type ReplicasWatch,
+  type ReplicasWatchOptions,
+  type WatchEvent,
+} from "../../contracts/watch.ts";
+import type { Group } from "../../replication/group.ts";
+import { EventWaiter } from "../../watching/event-waiter.ts";
+import type { GroupWatch } from "../../watching/group-watch.ts";
+import { formatToken, readToken } from "../../watching/token.ts";
+
+/** How many events without values are sent in one batch. */
+const TOGETHER_MAX = 1_000;
+
+export interface OwnReplicasOptions extends ReplicasWatchOptions {
+  /** This worker's replica of the partition, if it is readable. */
+  readonly groupOf: (partition: number) => Group | undefined;
+}
+
+interface Watched {
+  readonly historyId: string;
+  readonly watch: GroupWatch;
+  /** Until the first `caught-up`, the initial `begins` already announces the gap. */
+  caughtUpOnce: boolean;
+}
+
+export class OwnReplicas implements ReplicasWatch {
+  readonly #watched = new Map<number, Watched>();
+  /** The partitions that may have new events. */
+  readonly #woken = new Set<number>();
+  #outgoing: ReplicaEvent[] = [];
+  readonly #waiter = new EventWaiter<ReplicaEvent>();
+
+  constructor(options: OwnReplicasOptions) {
+    for (const [partition, start] of options.after) {
+      this.#begin(partition, start, options);
+    }
+  }
+
+  next(): Promise<readonly ReplicaEvent[]> {
+    return this.#waiter.next(() => this.#take());
+  }
+
+  close(): void {
+    if (this.#waiter.close()) {
+      for (const { watch } of this.#watched.values()) {
+        watch.close();
+      }
+    }
+  }
+
+  #begin(
+    partition: number,
+    start: ReplicaStart,
+    { prefix, exact = false, requireLeader = false, groupOf, after: all }: OwnReplicasOptions,
+  ): void {
+    const group = groupOf(partition);
+    if (group === undefined || (requireLeader && group.cutOff)) {
+      this.#outgoing.push({ partition, type: "gone" });
+      return;
+    }
+    const historyId = group.historyId;
+    const token = typeof start === "number" ? formatToken({ historyId, sequence: start }) : start;
+    const after = token === ALL ? undefined : token;
+    const watch = group.watch({ prefix, exact, requireLeader, after, watches: all.size });
+    watch.onWake = () => {
+      this.#woken.add(partition);
+      this.#waiter.wake();
+    };
+    this.#watched.set(partition, { historyId, watch, caughtUpOnce: false });
+    this.#woken.add(partition);
+    this.#outgoing.push({ partition, type: "begins", life: historyId });
+  }
+
+  /** Takes the next partition's changes, together with other partitions' events without values. */
+  #take(): readonly ReplicaEvent[] {
+    const events = this.#outgoing;
+    this.#outgoing = [];
+    for (const partition of this.#woken) {
+      // If the partition has more events, it is added again at the end of the queue.
+      this.#woken.delete(partition);
+      const watched = this.#watched.get(partition);
+      if (watched === undefined) {
+        continue;
+      }
+      const { watch } = watched;
+      const outgoing = watch.closed ? [] : watch.take();
+      const isLost = outgoing.some(({ type }) => type === "reset");
+      if (watch.closed || isLost) {
+        this.#watched.delete(partition);
+        watch.close();
+        events.push({ partition, type: isLost ? "forgotten" : "gone" });
+        continue;
+      }
+      if (outgoing.length > 0) {
+        this.#woken.add(partition);
+        pushAll(
+          events,
+          outgoing.flatMap((event) => copyEvents(partition, watched, event)),
+        );
+      }
+      if (events.length > TOGETHER_MAX || outgoing.some(({ type }) => type === "changes")) {
+        break;
+      }
+    }
+    return events;
+  }
+}
+
+function copyEvents(partition: number, watched: Watched, event: WatchEvent): ReplicaEvent[] {
+  if (event.type === "catching-up") {
+    return watched.caughtUpOnce ? [{ partition, type: "begins", life: watched.historyId }] : [];
+  }
+  const { sequence: position } = readToken(event.token);
+  if (event.type === "changes") {
+    return [{ partition, type: "changes", position, entries: event.entries }];
+  }
+  watched.caughtUpOnce = true;
+  return [{ partition, type: "caught-up", position }];
+}

@@ -1,0 +1,125 @@
+/**
+ * A worker's copy of the cluster identity and of each partition's latest assignment. It is stored
+ * with the replicas, so that workers can resume after a power failure even without the controller.
+ *
+ * An assignment takes effect when it arrives, before it is durable. That is safe because whatever a
+ * replica does in response is stored in the same transaction.
+ */
+import { type Assignment, type ClusterIdentity, isNewer } from "../contracts/assignment.ts";
+import { blankRecord } from "../contracts/group-record.ts";
+import type { HeartbeatAnswer } from "../contracts/heartbeat.ts";
+import type { GroupChange, StoredGroup } from "../contracts/storage.ts";
+import type { Entry } from "../entries/entry.ts";
+import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
+import type { Journal, Participant } from "../replication/journal.ts";
+
+/** The map is stored in the replicas' file, as a group whose number no partition can have. */
+export const MAP_GROUP = 2 ** 31 - 1;
+
+/** The key of the cluster-wide entry. Each partition's key is its number. */
+const HEAD_KEY = "cluster";
+/**
+ * Replaces HEAD_KEY in a cluster with hash tags. An older kvnode without them rejects a file that
+ * contains such a key (see src/core/storage/batch-format.ts).
+ */
+const TAGGED_HEAD_KEY = `${INTERNAL_PREFIX}${HEAD_KEY}`;
+
+interface Head {
+  readonly cluster: ClusterIdentity | undefined;
+  readonly version: number;
+}
+
+export class WorkerMap implements Participant {
+  readonly #journal: Pick<Journal, "schedule">;
+  readonly #assignments = new Map<number, Assignment>();
+  #head: Head = { cluster: undefined, version: 0 };
+  readonly #unsaved = new Set<number>();
+  #headUnsaved = false;
+  /** Whether the map's group record has been stored. */
+  #recordStored: boolean;
+
+  constructor(stored: StoredGroup | undefined, journal: Pick<Journal, "schedule">) {
+    this.#journal = journal;
+    this.#recordStored = stored !== undefined;
+    for (const { key, value } of stored?.entries ?? []) {
+      if (value === undefined) {
+        continue;
+      }
+      if (key === HEAD_KEY || key === TAGGED_HEAD_KEY) {
+        const { cluster, version } = JSON.parse(value) as Head;
+        this.#head = { cluster, version };
+      } else {
+        const assignment = JSON.parse(value) as Assignment;
+        this.#assignments.set(assignment.partition, assignment);
+      }
+    }
+  }
+
+  /** Undefined until a controller has accepted this worker. */
+  get cluster(): ClusterIdentity | undefined {
+    return this.#head.cluster;
+  }
+
+  /** The version of the last map received from the controller, or 0. */
+  get version(): number {
+    return this.#head.version;
+  }
+
+  get assignments(): ReadonlyMap<number, Assignment> {
+    return this.#assignments;
+  }
+
+  get(partition: number): Assignment | undefined {
+    return this.#assignments.get(partition);
+  }
+
+  /** Stores and returns the assignments that are newer than the known ones. */
+  take({ cluster, mapVersion, assignments }: HeartbeatAnswer): readonly Assignment[] {
+    const updates = assignments.filter((assignment) => this.#isUpdate(assignment));
+    for (const assignment of updates) {
+      this.#assignments.set(assignment.partition, assignment);
+      this.#unsaved.add(assignment.partition);
+    }
+    const isSameCluster = JSON.stringify(cluster) === JSON.stringify(this.#head.cluster);
+    if (mapVersion !== this.#head.version || !isSameCluster) {
+      this.#head = { cluster, version: mapVersion };
+      this.#headUnsaved = true;
+    }
+    if (this.#headUnsaved || updates.length > 0) {
+      this.#journal.schedule(this);
+    }
+    return updates;
+  }
+
+  takeChanges(): readonly GroupChange[] {
+    const entries: Entry[] = [...this.#unsaved].flatMap((partition) => {
+      const assignment = this.#assignments.get(partition);
+      return assignment === undefined ? [] : [entryOf(String(partition), assignment, assignment)];
+    });
+    if (this.#headUnsaved) {
+      const key = this.cluster?.hashTags ? TAGGED_HEAD_KEY : HEAD_KEY;
+      entries.push(entryOf(key, this.#head, { generation: 0, revision: this.version }));
+    }
+    this.#unsaved.clear();
+    this.#headUnsaved = false;
+    if (entries.length === 0) {
+      return [];
+    }
+    const record = this.#recordStored ? {} : { record: blankRecord("") };
+    this.#recordStored = true;
+    return [{ group: MAP_GROUP, entries, ...record }];
+  }
+
+  #isUpdate(assignment: Assignment): boolean {
+    const known = this.#assignments.get(assignment.partition);
+    return known === undefined || isNewer(assignment, known);
+  }
+}
+
+function entryOf(
+  key: string,
+  value: unknown,
+  { generation, revision }: Pick<Assignment, "generation" | "revision">,
+): Entry {
+  return { key, value: JSON.stringify(value), epoch: generation, sequence: revision };
+}

@@ -1,0 +1,303 @@
+/**
+ * A running worker: a node with replicas of many partitions, the map of their assignments, and the
+ * heartbeats that fetch that map. Its clock, randomness, network, storage, controller and
+ * forwarding are injected, so that tests run the same code with substitutes.
+ */
+
+import { delay } from "#base/clock.ts";
+import { KvError } from "#base/errors.ts";
+import { randomId } from "#base/random.ts";
+import {
+  type AssignedReplica,
+  type Assignment,
+  type ClusterIdentity,
+  replicasOf,
+} from "../contracts/assignment.ts";
+import type { CreateEngine } from "../contracts/engine.ts";
+import type { ForwardPort } from "../contracts/forward-port.ts";
+import {
+  type ControllerPort,
+  type Heartbeat,
+  type HeartbeatAnswer,
+  keepsOtherData,
+  type ReplicaReport,
+  WORKER_BUILD,
+} from "../contracts/heartbeat.ts";
+import { PROTOCOL } from "../contracts/protocol.ts";
+import { createEngine } from "../engine/engine.ts";
+import { generationOf } from "../entries/epoch.ts";
+import { CrashProber } from "../links/crash-prober.ts";
+import type { Group } from "../replication/group.ts";
+import { Node, type NodeParts } from "../replication/node.ts";
+import type { NodeSettings } from "../replication/options.ts";
+import { WorkerDirectory } from "./directory.ts";
+import { Heartbeats } from "./heartbeats.ts";
+import { checkCluster } from "./other-cluster.ts";
+import { createWorkerService, type WorkerService } from "./service.ts";
+import { MAP_GROUP, WorkerMap } from "./worker-map.ts";
+
+const POLL_INTERVAL_MS = 10;
+const LINGER_MS = 300;
+const PROBE_TIMEOUT_MS = 1_000;
+
+type OfGroupOnly = "role" | "followers" | "members" | "defaultQuorum" | "failoverMs" | "readLevel";
+
+export interface WorkerSettings extends Omit<NodeSettings, OfGroupOnly> {
+  /** The controller's URL, for messages. */
+  readonly controller: string;
+  readonly partitions: number;
+  /** Whether PARTITIONS was set explicitly. If so, it must match the stored cluster. */
+  readonly partitionsGiven?: boolean;
+  readonly replicas: number;
+  readonly heartbeatIntervalMs: number;
+}
+
+export interface WorkerParts extends Omit<NodeParts, "settings" | "createEngine"> {
+  readonly settings: WorkerSettings;
+  readonly controller: ControllerPort;
+  /** By default, the engines run no scripts. */
+  readonly createEngine?: CreateEngine;
+  forward(node: Node): ForwardPort;
+}
+
+export class Worker {
+  readonly node: Node;
+  readonly map: WorkerMap;
+  readonly directory: WorkerDirectory;
+  readonly service: WorkerService;
+  readonly heartbeats: Readonly<Heartbeats>;
+  readonly #parts: WorkerParts;
+  readonly #forward: ForwardPort;
+  readonly #prober: CrashProber;
+  readonly #instance: string;
+  #leaving = false;
+  /** Whether another worker could replace this one; see HeartbeatAnswer. */
+  #hasSuccessors = true;
+  #settingsCompared = false;
+
+  /** Throws OtherClusterError if the stored cluster does not match the settings. */
+  constructor(parts: WorkerParts) {
+    const { settings, clock, random, controller, logger } = parts;
+    this.#parts = parts;
+    this.#instance = randomId(random);
+    this.node = new Node({
+      ...parts,
+      createEngine: parts.createEngine ?? createEngine,
+      settings: { ...settings, role: "worker", followers: [] },
+    });
+    this.#forward = parts.forward(this.node);
+    this.map = new WorkerMap(this.node.takeStored(MAP_GROUP), this.node.journal);
+    this.directory = new WorkerDirectory(this.map, settings.nodeId);
+    if (this.map.cluster !== undefined) {
+      checkCluster(this.map.cluster, settings);
+    }
+    this.heartbeats = new Heartbeats({
+      controller,
+      clock,
+      logger,
+      intervalMs: settings.heartbeatIntervalMs,
+      describeWorker: () => this.#describeWorker(),
+      reports: () => [...this.node.groups.values()].map((group) => this.#reportOf(group)),
+      orphaned: () => this.#hasOrphan(),
+      onResponse: (answer) => this.#onResponse(answer),
+    });
+    this.#prober = new CrashProber({
+      ...parts,
+      timeoutMs: PROBE_TIMEOUT_MS,
+      awaited: () => this.#missingPrimaries().map(({ address }) => address),
+      crashed: (_, isNews) => isNews && this.heartbeats.sendNow(),
+    });
+    this.node.leaderDisconnected = () => this.heartbeats.sendNow();
+    this.service = createWorkerService({
+      node: this.node,
+      map: this.map,
+      controller: () => controller.address ?? settings.controller,
+      contact: () => this.heartbeats.contact,
+      outdated: () => this.heartbeats.sendSoon(),
+      forward: this.#forward,
+      clock,
+    });
+    this.node.groupChanged = (group) => {
+      this.service.wake(group);
+      this.heartbeats.sendNow();
+    };
+  }
+
+  /** Resumes from the stored map and starts sending heartbeats. */
+  start(): void {
+    this.node.start();
+    this.#reopen();
+    this.heartbeats.start();
+  }
+
+  /**
+   * Reports to the controller that this worker is about to stop. Resolves when no write depends on
+   * it any more, when no worker can replace it, or after `timeoutMs`.
+   */
+  async leave(timeoutMs: number): Promise<void> {
+    const { clock } = this.#parts;
+    this.#leaving = true;
+    this.heartbeats.sendNow();
+    const deadlineMs = clock.nowMs() + timeoutMs;
+    const isConnected = () => this.heartbeats.contact.state === "heard";
+    while (isConnected() && this.#hasSuccessors && clock.nowMs() < deadlineMs) {
+      this.heartbeats.sendSoon();
+      await delay(clock, POLL_INTERVAL_MS);
+    }
+  }
+
+  /**
+   * Stops accepting writes, and waits up to `timeoutMs` for pending requests. It then lingers to
+   * refuse requests that other workers still forward here: a refusal is safe to retry, while a
+   * connection that closes during a write leaves the outcome indeterminate.
+   */
+  async drain(timeoutMs: number): Promise<void> {
+    await this.node.drain(timeoutMs);
+    await delay(this.#parts.clock, LINGER_MS);
+  }
+
+  /** Closes every link and stops writing to storage. */
+  stop(): void {
+    this.heartbeats.stop();
+    this.#prober.stop();
+    this.service.stop();
+    this.node.stop();
+    this.#forward.close();
+  }
+
+  /** A primary whose disk has failed can commit with no follower, so it must be replaced. */
+  #reportOf(group: Group): ReplicaReport {
+    const report = group.report();
+    if (report.leads === undefined || this.node.journal.failure === undefined) return report;
+    const followers = report.leads.followers.map((one) => ({ ...one, connected: false }));
+    return { ...report, leads: { ...report.leads, followers } };
+  }
+
+  /**
+   * Whether this worker is a member that has lost its primary, and may be next, or a primary that
+   * has lost its quorum, and must show the controller that it has not crashed.
+   */
+  #hasOrphan(): boolean {
+    const { nodeId } = this.#parts.settings;
+    return this.node.groups.values().some(({ leader, follower, assignment }) => {
+      const isMember = assignment?.members.some(({ worker }) => worker === nodeId);
+      return isMember && (leader ? !leader.reachesQuorum : follower.leadership === undefined);
+    });
+  }
+
+  /** The assigned primary of each replica that has data and does not follow that primary. */
+  #missingPrimaries(): AssignedReplica[] {
+    const { nodeId } = this.#parts.settings;
+    return [...this.node.groups.values()].flatMap(({ follower, assignment, blank }) => {
+      if (blank || assignment === undefined || assignment.primary === nodeId) return [];
+      const { generation, members, primary } = assignment;
+      const follows = generationOf(follower.leadership?.epoch ?? 0) >= generation;
+      if (follows || !members.some(({ worker }) => worker === nodeId)) return [];
+      return members.filter(({ worker }) => worker === primary);
+    });
+  }
+
+  #describeWorker(): Omit<Heartbeat, "protocol" | "copies" | "complete"> {
+    const { nodeId, address, cluster, partitions, replicas, writeQuorum } = this.#parts.settings;
+    const addresses = this.#prober.check();
+    const crashed = this.#missingPrimaries().filter((primary) => addresses.has(primary.address));
+    const refusing = [...new Set(crashed.map(({ worker }) => worker))];
+    return {
+      build: WORKER_BUILD,
+      peerProtocol: PROTOCOL,
+      featureLevelMax: this.node.builds.featureLevelMax,
+      id: nodeId,
+      address,
+      cluster,
+      instance: this.#instance,
+      clusterId: this.map.cluster?.id,
+      settings: { partitions, replicas, writeQuorum },
+      mapVersion: this.map.version,
+      stopping: this.#leaving,
+      disk: this.node.disk.status,
+      ...(refusing.length > 0 && { refusing }),
+    };
+  }
+
+  /**
+   * Opens the stored replicas under the stored map. One with an outdated copy number starts empty.
+   */
+  #reopen(): void {
+    const { cluster } = this.map;
+    if (cluster === undefined) {
+      return;
+    }
+    for (const [partition, copy] of this.node.storedCopies) {
+      // A discarded replica has copy number 0.
+      if (copy > 0) {
+        this.node.open(partition, copy);
+      }
+    }
+    for (const assignment of this.map.assignments.values()) {
+      this.#assign(assignment, cluster);
+    }
+  }
+
+  #onResponse(answer: HeartbeatAnswer): void {
+    const { cluster } = this.map;
+    if (cluster !== undefined && cluster.id !== answer.cluster.id) {
+      throw new KvError({
+        code: "invalid_request",
+        message: keepsOtherData(
+          { id: this.#parts.settings.nodeId, clusterId: cluster.id },
+          answer.cluster.id,
+        ),
+      });
+    }
+    this.node.builds.raiseLevel(answer.featureLevel ?? (answer.upgraded ? 1 : 0));
+    this.node.builds.joined(this.#parts.clock);
+    this.#hasSuccessors = answer.successors ?? true;
+    const updates = this.map.take(answer);
+    this.directory.update(answer.spares ?? {}, updates.length > 0);
+    this.#compareSettings(answer.cluster);
+    for (const assignment of updates) {
+      const { partition } = assignment;
+      if (!this.#assign(assignment, answer.cluster)) {
+        this.node.discard(partition);
+      }
+      this.service.wake(partition);
+    }
+    if (updates.length > 0) {
+      // Report the result immediately, so that the controller need not wait for the next interval.
+      this.heartbeats.sendNow();
+    }
+  }
+
+  /** Applies an assignment. Returns false if it gives this worker no replica. */
+  #assign(assignment: Assignment, cluster: ClusterIdentity): boolean {
+    const { partition } = assignment;
+    const { nodeId } = this.#parts.settings;
+    const own = replicasOf(assignment).find(({ worker }) => worker === nodeId);
+    if (own === undefined) {
+      return false;
+    }
+    // A controller restored from an old copy may send a lower number, which must not discard data.
+    const held = this.node.groups.get(partition)?.record.copy ?? 0;
+    this.node.open(partition, Math.max(own.copy, held)).assign(assignment, cluster);
+    return true;
+  }
+
+  /** Warns once if this worker's settings differ from the cluster's, which take precedence. */
+  #compareSettings(cluster: ClusterIdentity): void {
+    if (this.#settingsCompared) {
+      return;
+    }
+    this.#settingsCompared = true;
+    const { logger, settings } = this.#parts;
+    for (const [name, own, clusterValue] of [
+      ["PARTITIONS", settings.partitions, cluster.partitions],
+      ["REPLICAS", settings.replicas, cluster.replicas],
+      ["WRITE_QUORUM", settings.writeQuorum, cluster.writeQuorum],
+    ] as const) {
+      if (own !== clusterValue) {
+        const reason = `${name} is ${own} here, but the cluster's value ${clusterValue} applies`;
+        logger.warn("settings.differ", { reason });
+      }
+    }
+  }
+}

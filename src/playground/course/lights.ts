@@ -1,0 +1,267 @@
+/**
+ * The guarantees that the playground checks. A value that several writes could explain, such as an
+ * absent key, gets the most favorable explanation, so a broken light is always a proof.
+ */
+import { compareVersions, type Version } from "#core/entries/version.ts";
+import { checkLinearizable } from "#tools/lab/linearizability/check.ts";
+import { APPENDED, type Applied, type ClientOperation, type History } from "./history.ts";
+import { describeValue } from "./phrasebook.ts";
+import type { SteeredWorld } from "./steered-world.ts";
+
+export const LIGHTS = {
+  kept: ["Acknowledged writes are kept", "A write that got an OK is never lost."],
+  ownWrites: ["Read your writes", "A client sees its own writes."],
+  monotonic: ["Monotonic reads", "A client never sees time go backward."],
+  prefix: ["Consistent prefix", "Writes are seen in their order."],
+  linearizable: ["Linearizability", "All clients seem to share one copy."],
+  converges: ["Convergence", "Nodes that have caught up agree."],
+} as const;
+
+export type LightName = keyof typeof LIGHTS;
+
+export interface Finding {
+  /** `open` is neither kept nor broken yet. */
+  readonly state: "broken" | "open";
+  readonly sentence: string;
+  readonly proof: readonly ClientOperation[];
+  /** Why the history is linearizable nevertheless, although that is the stronger guarantee. */
+  readonly excuse?: string;
+}
+
+/** A guarantee without a finding holds. */
+export type Findings = Readonly<Record<LightName, Finding | undefined>>;
+
+const CHECK_STEPS_MAX = 5_000;
+const APPENDED_ONCE = new RegExp(`^\\d*${APPENDED}$`);
+
+const broken = (sentence: string, ...proof: ClientOperation[]): Finding => ({
+  state: "broken",
+  sentence,
+  proof,
+});
+const open = (sentence: string): Finding => ({ state: "open", sentence, proof: [] });
+const seen = ({ key, value, node }: ClientOperation) => `“${describeValue(key, value)}” at ${node}`;
+const written = ({ key, value }: ClientOperation) => {
+  if (value === APPENDED) return `the append to ${key}`;
+  return value === undefined ? `the delete of ${key}` : describeValue(key, value);
+};
+
+/** `lost` is the first result of `findLostWrite`, because a later write can hide a loss. */
+export function judge(world: SteeredWorld, lost: Finding | undefined): Findings {
+  const { history } = world;
+  const findings: Record<LightName, Finding | undefined> = {
+    kept: lost ?? findErasedWrite(world),
+    ...judgeEachClient(history),
+    linearizable: findNoOrder(history.operations),
+    converges: findDivergence(world),
+  };
+  for (const light of findings.linearizable ? [] : (Object.keys(LIGHTS) as LightName[])) {
+    const finding = findings[light];
+    if (finding?.state !== "broken") continue;
+    findings[light] = { ...finding, excuse: excuseOf(light, finding.proof[1], history) };
+  }
+  return findings;
+}
+
+/**
+ * The other lights know the leaders' order of writes, and the nodes' data. Linearizability knows
+ * only what clients saw, and may place a write anywhere between its request and its OK.
+ */
+function excuseOf(light: LightName, read: ClientOperation | undefined, history: History): string {
+  if (read === undefined) return "it judges only what clients read, and no read proves this yet.";
+  const endOf = (it: ClientOperation) => (it.outcome === "ok" ? it.returnedAt : Number.MAX_VALUE);
+  const writes = history.operations
+    .filter((it) => it.key === read.key && it.kind !== "read" && it.outcome !== "refused")
+    .filter((it) => it.invokedAt < read.returnedAt)
+    .sort((one, other) => endOf(other) - endOf(one));
+  const source = writes.find((it) => it.value === read.value);
+  const missed = writes.find((it) => it.value !== read.value) as ClientOperation;
+  if (source === undefined || (light === "prefix" && endOf(missed) > read.invokedAt)) {
+    return `${written(missed)} had no OK when the read began, so it may count as coming later.`;
+  }
+  return source.outcome === "ok"
+    ? `${written(source)} overlapped another write, so it may count as the later one.`
+    : `${written(source)} has no OK, so it may count as taking effect late.`;
+}
+
+/** Every leader must have the writes that were acknowledged in its epoch and before. */
+export function findLostWrite(world: SteeredWorld): Finding | undefined {
+  const { history } = world;
+  for (const write of latestAcknowledged(history)) {
+    for (const { lane, leader } of world.leadersOf(write.key)) {
+      const value = leader.replica.get(write.key)?.value;
+      if (leader.epoch < (write.version as Version).epoch || keeps(history, write, value)) continue;
+      const has = `the leader ${lane} had ${describeValue(write.key, value)}`;
+      return broken(
+        `Client ${write.client} got an OK for ${written(write)}, but then ${has}.`,
+        write,
+      );
+    }
+  }
+  return undefined;
+}
+
+function findErasedWrite(world: SteeredWorld): Finding | undefined {
+  const { history, lanes } = world;
+  const storedAt = (lane: string, key: string) =>
+    world.nodeAt(lane)?.disk?.read(key, world.partitionOf(key))?.value;
+  const write = latestAcknowledged(history).find((it) =>
+    lanes.every((lane) => !keeps(history, it, storedAt(lane, it.key))),
+  );
+  return (
+    write &&
+    broken(`Client ${write.client} got an OK for ${written(write)}, but no disk has it.`, write)
+  );
+}
+
+/** For each key and leader, the last write that got an OK. It covers the earlier ones. */
+function latestAcknowledged(history: History): ClientOperation[] {
+  const writes = history.succeeded("write", "delete").filter(({ version }) => version);
+  writes.sort((one, other) => compareVersions(one.version as Version, other.version as Version));
+  return [...new Map(writes.map((it) => [`${it.key} ${it.version?.epoch}`, it])).values()];
+}
+
+/** Whether this value comes from the write, or from one that has replaced it. */
+function keeps(history: History, write: ClientOperation, value: string | undefined): boolean {
+  const replaces = (it: Version & { at: number }) =>
+    it.at > write.invokedAt && compareVersions(it, write.version as Version) >= 0;
+  return value === write.value || history.sourcesOf(write.key, value).some(replaces);
+}
+
+/**
+ * The writes that are newer than what was read. Versions alone do not tell: a later write at an old
+ * leader has a lower one, and a delete that finds nothing has none.
+ */
+function missedBy(read: ClientOperation, source: Applied, history: History): Applied[] {
+  const { key, value, returnedAt } = read;
+  const request = history
+    .succeeded("write", "delete")
+    .findLast((it) => it.key === key && it.value === value && it.invokedAt < returnedAt);
+  return history.applied.filter(
+    (it) => it.key === key && compareVersions(it, source) > 0 && it.at > (request?.invokedAt ?? 0),
+  );
+}
+
+function judgeEachClient(history: History): Pick<Findings, "ownWrites" | "monotonic" | "prefix"> {
+  let ownWrites: Finding | undefined;
+  let monotonic: Finding | undefined;
+  let prefix: Finding | undefined;
+  const facts = history.succeeded("read", "write", "delete").map((operation) => {
+    const { key, value, version, returnedAt } = operation;
+    const sources = history.sourcesOf(key, value, returnedAt);
+    const named = history.applied.find(
+      (it) => version && it.key === key && compareVersions(it, version) === 0,
+    );
+    return { operation, oldest: named ?? sources[0], newest: named ?? sources.at(-1) };
+  });
+  const isAcknowledged = (write: Applied, before = Number.POSITIVE_INFINITY) =>
+    facts.some(
+      ({ oldest, operation }) =>
+        oldest === write && operation.kind !== "read" && operation.returnedAt < before,
+    );
+  const precedes = (one: Applied, other: Applied) => {
+    if (one.partition === other.partition) {
+      // A write of an earlier leader counts only if it came first and was acknowledged.
+      const counts = one.epoch === other.epoch || (one.at < other.at && isAcknowledged(one));
+      return counts && compareVersions(one, other) <= 0;
+    }
+    // Partitions share no order, so only an OK before the other's request shows which came first.
+    const request = history.operations.find(
+      (it) => it.kind !== "read" && it.key === other.key && it.value === other.value,
+    );
+    return other.at > 0 && isAcknowledged(one, request?.invokedAt ?? 0);
+  };
+  for (const { operation: read, newest } of facts) {
+    if (read.kind !== "read" || newest === undefined) continue;
+    const who = `Client ${read.client}`;
+    const missed = missedBy(read, newest, history);
+    for (const { operation: before, oldest } of missed.length > 0 ? facts : []) {
+      if (before.client !== read.client || before.returnedAt > read.invokedAt || !oldest) continue;
+      const wentBack = missed.includes(oldest) && before.value !== read.value;
+      if (wentBack && before.kind !== "read") {
+        ownWrites ??= broken(
+          `${who} got an OK for ${written(before)}, and then read ${seen(read)}.`,
+          before,
+          read,
+        );
+      } else if (wentBack) {
+        monotonic ??= broken(
+          `${who} read ${seen(before)}, and then the older ${seen(read)}.`,
+          before,
+          read,
+        );
+      } else if (before.kind === "read" && before.key !== read.key && prefix === undefined) {
+        if (!missed.some((it) => precedes(it, oldest))) continue;
+        const order = `although ${read.key} was written first, or at the same time`;
+        prefix = broken(
+          `${who} read ${seen(before)}, and then ${seen(read)}, ${order}.`,
+          before,
+          read,
+        );
+      }
+    }
+  }
+  return { ownWrites, monotonic, prefix };
+}
+
+/** Local reads count too, although kvnode promises this only for reads that ask for it. */
+export function findNoOrder(operations: readonly ClientOperation[]): Finding | undefined {
+  // An append writes whatever it finds, with one more letter. Only a read tells what that was.
+  const resultOf = ({ key }: ClientOperation) =>
+    operations.find(
+      (it) => it.kind === "read" && it.key === key && APPENDED_ONCE.test(`${it.value}`),
+    );
+  const history = operations.map((it) => ({
+    ...it,
+    value: it.kind === "write" && it.value === APPENDED ? (resultOf(it) ?? it).value : it.value,
+    client: Number(it.client),
+    invokedAtMs: it.invokedAt,
+    returnedAtMs: it.outcome && it.returnedAt,
+    outcome: it.outcome ?? ("unknown" as const),
+  }));
+  const verdict = checkLinearizable(history, { stepsMax: CHECK_STEPS_MAX });
+  if (verdict.linearizable) return undefined;
+  if (verdict.linearizable === undefined) return open("Too many requests overlap to decide this.");
+  const ofKey = operations.filter(({ key, outcome }) => key === verdict.key && outcome === "ok");
+  const read = ofKey.find((it) => it.invokedAt === verdict.culprit.invokedAtMs) as ClientOperation;
+  const witness = ofKey.findLast((it) => it.returnedAt < read.invokedAt && it.value !== read.value);
+  const start = `Client ${read.client} read ${seen(read)}`;
+  if (witness === undefined) return broken(`${start}, which no order of requests explains.`, read);
+  const fact = witness.kind === "read" ? `read ${seen(witness)}` : `an OK for ${written(witness)}`;
+  return broken(`${start} after client ${witness.client} had ${fact}.`, witness, read);
+}
+
+function findDivergence(world: SteeredWorld): Finding | undefined {
+  const { history, states, cluster } = world;
+  let finding: Finding | undefined;
+  for (const key of history.keys) {
+    // Only some workers of a cluster are meant to have the key.
+    const lanes = world.lanes.filter((lane) => !cluster || world.groupAt(lane, key));
+    const valueAt = (lane: string) => states.get(lane)?.values[key];
+    if (new Set(lanes.map(valueAt)).size === 1) continue;
+    finding ??= open(`The nodes still differ on ${key}.`);
+    for (const { lane: leading, leader } of world.leadersOf(key)) {
+      const stray = lanes.find((lane) => {
+        const group = world.groupAt(lane, key);
+        const follows = group?.role === "follower" && group.record.synced === leader.epoch;
+        const hasAll = follows && group.follower.core.view.shownUpTo >= leader.sequence;
+        return (
+          hasAll &&
+          group.watermarks.watermark >= leader.sequence &&
+          valueAt(lane) !== valueAt(leading)
+        );
+      });
+      if (stray === undefined) continue;
+      const has = (lane: string) => `has ${describeValue(key, valueAt(lane))}`;
+      const last = history
+        .succeeded("write", "delete")
+        .filter((it) => it.key === key)
+        .slice(-1);
+      return broken(
+        `${stray} has caught up and ${has(stray)}, but its leader ${has(leading)}.`,
+        ...last,
+      );
+    }
+  }
+  return finding;
+}

@@ -1,0 +1,143 @@
+/** What the page shows of a node. All of it is read from the node's groups. */
+import { KvError } from "#base/errors.ts";
+import type { Entry } from "#core/entries/entry.ts";
+import { generationOf } from "#core/entries/epoch.ts";
+import { compareVersions } from "#core/entries/version.ts";
+import type { Group } from "#core/replication/group.ts";
+import type { History } from "./history.ts";
+import { describeValue } from "./phrasebook.ts";
+import { CONTROLLER, type Happening, type Lane, nameOf } from "./timeline.ts";
+
+/** A node's copy of one partition. */
+export interface ReplicaState {
+  readonly partition: number;
+  readonly role: Group["role"] | "empty";
+  readonly epoch: number;
+  /** Its vote in the highest epoch that it knows, if it has given one. */
+  readonly vote: { readonly candidate: Lane; readonly epoch: number } | undefined;
+  readonly isCatchingUp: boolean;
+  /** What it stores of the clients' keys. An entry without a value is a tombstone. */
+  readonly entries: readonly (Entry & { readonly isUnconfirmed: boolean })[];
+}
+
+/** A crashed node keeps the replicas and values that it had. */
+export interface NodeState {
+  readonly lane: Lane;
+  /** With several partitions, a `worker` has a role in each. */
+  readonly role: ReplicaState["role"] | "worker" | "crashed" | "controller";
+  /** Those that the diagram shows. */
+  readonly replicas: readonly ReplicaState[];
+  /** What a local read returns. */
+  readonly values: Readonly<Record<string, string | undefined>>;
+}
+
+export interface Nodes {
+  readonly history: History;
+  readonly network: { candidateOf(voter: Lane, group: Group): Lane | undefined };
+  readonly isPartitioned: boolean;
+  watches(partition: number): boolean;
+  groupAt(lane: Lane, key: string): Group | undefined;
+  groupsAt(lane: Lane): ReadonlyMap<number, Group>;
+}
+
+export function emptyState(lane: Lane): NodeState {
+  return { lane, role: lane === CONTROLLER ? "controller" : "empty", replicas: [], values: {} };
+}
+
+/** Of a process that is alive. */
+export function nextState(last: NodeState, nodes: Nodes): NodeState {
+  const { lane } = last;
+  const replicas = [...nodes.groupsAt(lane)]
+    .filter(([partition]) => nodes.watches(partition))
+    .map(([partition, group]) => replicaOf(group, partition, lane, nodes))
+    .sort((one, other) => one.partition - other.partition);
+  const values: Record<string, string | undefined> = {};
+  for (const key of nodes.history.keys) {
+    const group = nodes.groupAt(lane, key);
+    try {
+      if (group?.blank === false) values[key] = group.read(key)?.value;
+    } catch (error) {
+      // It refuses reads for now, as in the middle of a catch-up.
+      if (!(error instanceof KvError)) throw error;
+      values[key] = last.values[key];
+    }
+  }
+  const isWorker = nodes.isPartitioned && lane !== CONTROLLER;
+  const role = isWorker ? "worker" : (replicas[0] ?? emptyState(lane)).role;
+  return { lane, role, replicas, values };
+}
+
+function replicaOf(group: Group, partition: number, lane: Lane, nodes: Nodes): ReplicaState {
+  const { promised } = group.record;
+  const { commitWatermark } = group.watermarks;
+  const { catchingUp, rebuilding } = group.upkeep;
+  const candidate = nodes.network.candidateOf(lane, group);
+  return {
+    partition,
+    role: group.blank ? "empty" : group.role,
+    epoch: generationOf(group.leader?.epoch ?? promised),
+    vote: candidate === undefined ? undefined : { candidate, epoch: generationOf(promised) },
+    isCatchingUp: group.role === "follower" && (catchingUp || rebuilding),
+    entries: [...nodes.history.keys].flatMap((key) => {
+      const entry = group.replica.get(key);
+      if (entry === undefined) return [];
+      // A write can get its OK ahead of an earlier one, and so above the watermark.
+      const hasOk = () =>
+        nodes.history.operations.some(
+          (it) =>
+            it.kind !== "read" &&
+            it.node === lane &&
+            it.key === key &&
+            it.version &&
+            compareVersions(it.version, entry) === 0,
+        );
+      return {
+        ...entry,
+        // The client gets its OK after the node's last step.
+        get isUnconfirmed() {
+          return entry.sequence > commitWatermark && !hasOk();
+        },
+      };
+    }),
+  };
+}
+
+export function* changesOf(last: NodeState, next: NodeState): Generator<Happening> {
+  const { lane, role, replicas, values } = next;
+  const [buried, wereBuried] = [tombstonesOf(next), tombstonesOf(last)];
+  const describe = (key: string) =>
+    buried.includes(key) ? `a tombstone for ${key}` : describeValue(key, values[key]);
+  const changed = Object.keys(values).filter((key) => values[key] !== last.values[key]);
+  const marked = buried.filter((key) => !wereBuried.includes(key) && !changed.includes(key));
+  for (const [kind, keys] of [["state", changed] as const, ["detail", marked] as const]) {
+    const text = keys.map(describe).join(", ");
+    if (text) yield { kind, lane, text, tone: "data", sentence: `${lane} now has ${text}.` };
+  }
+  for (const key of wereBuried.filter((it) => !buried.includes(it) && values[it] === undefined)) {
+    const text = `removes the tombstone for ${key}`;
+    yield { kind: "detail", lane, text, tone: "data", sentence: `${lane} ${text}.` };
+  }
+  const { epoch, vote } = replicas[0] ?? {};
+  if (vote && role !== "worker" && vote.epoch !== last.replicas[0]?.vote?.epoch) {
+    const text = `votes for ${vote.candidate === lane ? "itself" : vote.candidate}`;
+    const sentence = `${lane} ${text} in epoch ${vote.epoch}.`;
+    yield { kind: "detail", lane, text, tone: "election", sentence };
+  }
+  if (role !== last.role && role !== "crashed" && role !== "worker") {
+    const [text, what] = {
+      leader: [`★ leader of epoch ${epoch}`, `is now the leader of epoch ${epoch}`],
+      candidate: ["candidate", "is now a candidate"],
+      follower: ["follower", "is now a follower"],
+      empty:
+        replicas.length < last.replicas.length
+          ? ["deletes its copy", "is no longer assigned a copy, and deletes it"]
+          : ["empty", "is now empty"],
+      controller: ["running", "is now running"],
+    }[role] as [string, string];
+    yield { kind: "state", lane, text, tone: "election", sentence: `${nameOf(lane)} ${what}.` };
+  }
+}
+
+function tombstonesOf({ replicas }: NodeState): string[] {
+  return replicas.flatMap(({ entries }) => entries.flatMap((it) => (it.value ? [] : it.key)));
+}

@@ -1,0 +1,112 @@
+/** Settings and moves go in; a timeline, the clients' history and the verdicts come out. */
+import { injectBug } from "#core/contracts/injected-bug.ts";
+import { Trace } from "../simulation/trace.ts";
+import { type Finding, type Findings, findLostWrite, judge } from "./lights.ts";
+import { ImpossibleMove } from "./move-parts.ts";
+import { makeMove, partOfMove } from "./moves.ts";
+import { type Settings, SteeredWorld, TIME_MS_MAX } from "./steered-world.ts";
+import { sentenceOf } from "./timeline.ts";
+
+export const MOVES_MAX = 500;
+/** Bounds the work of a replay, because one move in a cluster can cause hundreds of messages. */
+const CLUSTER_EVENTS_MAX = 25_000;
+
+export class Session {
+  readonly world: SteeredWorld;
+  /** A new session with these moves has the same history, also in the middle of a `play`. */
+  readonly moves: string[] = [];
+  /** Where the events of the last move begin, or of its last step while it runs. */
+  recentFrom = 0;
+  #lost: Finding | undefined;
+
+  constructor(settings: Settings, moves: readonly string[] = []) {
+    this.world = withBug(settings, () => new SteeredWorld(settings));
+    this.world.settled = () => (this.#lost ??= findLostWrite(this.world));
+    for (const move of moves) this.make(move);
+  }
+
+  get findings(): Findings {
+    return judge(this.world, this.#lost);
+  }
+
+  /** Why it takes no more moves, if so. */
+  get limit(): string | undefined {
+    const advice = "Go back in time, or start over.";
+    if (this.moves.length >= MOVES_MAX) return `This is the limit of ${MOVES_MAX} moves. ${advice}`;
+    if (this.world.isPartitioned && this.world.timeline.events.length >= CLUSTER_EVENTS_MAX) {
+      return `This is the limit on the messages of a cluster. ${advice}`;
+    }
+    if (this.world.elapsedMs < TIME_MS_MAX) return undefined;
+    return `This is the limit of ${TIME_MS_MAX / 1_000} simulated seconds. ${advice}`;
+  }
+
+  /** Depends on the order of the visible messages and on what the clients saw, not on wording. */
+  get checksum(): string {
+    const { timeline, history } = this.world;
+    const trace = new Trace(() => 0, false);
+    for (const it of timeline.visible().filter(({ kind }) => kind !== "detail"))
+      trace.log(it.kind + ("message" in it ? it.message.id : ""));
+    for (const { value, outcome } of history.operations) trace.log(`${value?.trim()} ${outcome}`);
+    return trace.hash;
+  }
+
+  /** The whole timeline as text. */
+  get transcript(): string[] {
+    return this.world.timeline.events.map((event) => `${event.atMs} ${sentenceOf(event)}`);
+  }
+
+  make(move: string): void {
+    for (const _ of this.stepsOf(move));
+  }
+
+  /** Makes a move, and yields between its steps. The caller may abandon it there. */
+  *stepsOf(move: string): Generator<void> {
+    if (this.limit !== undefined) return;
+    const { world, moves } = this;
+    const at = moves.length;
+    const steps = this.#run(move);
+    const start = world.timeline.events.length;
+    for (let count = 1; ; count++) {
+      const from = world.timeline.events.length;
+      const { done } = withBug(world.settings, () => steps.next());
+      this.recentFrom = done ? start : from;
+      moves[at] = done ? move : partOfMove(move, count);
+      if (done) return;
+      yield;
+    }
+  }
+
+  *#run(move: string): Generator<void> {
+    const { world } = this;
+    try {
+      yield* makeMove(world, move);
+    } catch (error) {
+      if (!(error instanceof ImpossibleMove)) throw error;
+      const text = `Skipped “${move.split(" ")[0]}”: ${error.message}.`;
+      world.timeline.add({ kind: "skipped", text, tone: "plain" });
+    }
+    world.run(0, () => true);
+    // A frozen or isolated node takes no step that would show its condition.
+    for (const lane of world.lanes) world.showCondition(lane);
+  }
+}
+
+/** Like the constructor, but it yields after each step. */
+export function* playing(settings: Settings, moves: readonly string[]): Generator<void, Session> {
+  const session = new Session(settings);
+  for (const move of moves) {
+    yield;
+    yield* session.stepsOf(move);
+  }
+  return session;
+}
+
+/** The switch is global, and other sessions run in between. */
+function withBug<T>({ bug }: Settings, run: () => T): T {
+  injectBug(bug);
+  try {
+    return run();
+  } finally {
+    injectBug(undefined);
+  }
+}

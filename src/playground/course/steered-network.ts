@@ -1,0 +1,211 @@
+/** The simulator's network, with each packet handed to `Traffic` instead of to a random timer. */
+
+import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { Group } from "#core/replication/group.ts";
+import type { CreateDelayLine } from "#core/replication/options.ts";
+import { createStream } from "../simulation/draw.ts";
+import type { LinkEnd, Packet, Wire } from "../simulation/faulty-link.ts";
+import { FaultyNetwork } from "../simulation/faulty-network.ts";
+import type { Process } from "../simulation/machine.ts";
+import type { VirtualClock } from "../simulation/virtual-clock.ts";
+import { fateOf, lossOf, type Surroundings } from "./fates.ts";
+import type { History } from "./history.ts";
+import { isClientKey, Phrasebook, routine } from "./phrasebook.ts";
+import type { Lane, Words } from "./timeline.ts";
+import type { Flight, Leg, Traffic } from "./traffic.ts";
+
+const LATENCY_MS = 10;
+export const QUIET = {
+  delayMs: LATENCY_MS,
+  spread: 0,
+  gridMs: 0,
+  loss: 0,
+  duplication: 0,
+  reordering: 0,
+};
+
+interface NetworkParts extends Surroundings {
+  readonly clock: VirtualClock;
+  readonly traffic: Traffic;
+  readonly history: History;
+  /** By slot. */
+  readonly lanes: readonly Lane[];
+  /** Records a node's state, so that a change appears before the message that reports it. */
+  look(lane: Lane): void;
+  groupsAt(lane: Lane): ReadonlyMap<number, Group>;
+  readonly isPartitioned: boolean;
+  partitionOf(key: string): number;
+  watches(partition: number): boolean;
+  groupAt(lane: Lane, key: string): Group | undefined;
+}
+
+export class SteeredNetwork extends FaultyNetwork {
+  readonly #parts: NetworkParts;
+  /** By partition. */
+  readonly #phrasebooks: Phrasebook[] = [];
+  /** By route and partition, the wire on which a leader last announced itself, for its writes. */
+  readonly #leading = new Map<string, Wire>();
+  /** The ends of dropped connections. A frozen node closes its end only when it resumes. */
+  readonly #broken = new WeakSet<LinkEnd>();
+  readonly #callers = new WeakSet<LinkEnd>();
+  /** A candidate or a deposed leader repeats itself, and gets the same answers. */
+  readonly #lastPolls = new WeakMap<LinkEnd, string>();
+  /** Who got each vote. A node stores only the epoch, which belongs to one candidate. */
+  readonly #ballots = new Map<string, Lane>();
+  /** The message that is being transmitted. */
+  #message: PeerMessage | undefined;
+  /** The write that is leaving the simulated delay. */
+  #leaving: Flight | undefined;
+
+  constructor(parts: NetworkParts) {
+    const { clock, lanes } = parts;
+    const random = createStream(0, "network");
+    super({ nodes: lanes.length, clock, random, parameters: QUIET, sent() {} });
+    this.#parts = parts;
+    parts.traffic.lossOf = (message) => lossOf(message, parts);
+  }
+
+  /** For whom this replica has voted in the epoch that it has promised. */
+  candidateOf(voter: Lane, { record }: Group): Lane | undefined {
+    return this.#ballots.get(voter + record.incarnation + record.promised);
+  }
+
+  /** A constant, also because powers and logarithms differ between JavaScript engines. */
+  override delayMs(): number {
+    return LATENCY_MS;
+  }
+
+  override transmit(end: LinkEnd, message: PeerMessage): number {
+    this.#message = message;
+    return super.transmit(end, message);
+  }
+
+  protected override travel(wire: Wire, packet: Packet): void {
+    const { traffic } = this.#parts;
+    const [from, to] = [this.#laneOf(wire.from), this.#laneOf(wire.to)];
+    const frame = packet.kind === "frame" ? this.#message : undefined;
+    const leg = this.#legOn(wire, frame);
+    if (frame?.type === "requestVote")
+      this.#ballots.set(from + frame.incarnation + frame.epoch, from);
+    if (frame?.type === "vote")
+      this.#ballots.set(from + frame.voteState.incarnation + frame.epoch, to);
+    if (frame?.type === "lead") this.#leading.set(from + to + frame.group, wire);
+    if (frame?.type === "entries" && this.#leaving !== undefined) {
+      traffic.flights.push(Object.assign(this.#leaving, { leg, frame }));
+      traffic.rush(this.#leaving);
+      this.#leaving = undefined;
+      return;
+    }
+    const other = packet.kind === "close" ? "connection closed" : "connected";
+    const words = frame === undefined ? routine(other) : this.#wordsOf(frame, wire);
+    if (!words.isRoutine) this.#parts.look(from);
+    traffic.send(frame?.type ?? "", { ...words, from, to, frame: frame ?? other, leg });
+  }
+
+  /** Shows each write in this leader's simulated delay as a message that can be held alone. */
+  delayLineOf(process: Process): CreateDelayLine {
+    const { traffic, clock, lanes } = this.#parts;
+    const from = lanes[process.slot] as Lane;
+    return (deliver) => {
+      let isCleared = false;
+      return {
+        clear: () => (isCleared = true),
+        hold: (deadlineMs, write) => {
+          const { entries, lane } = write;
+          const key = entries.find((it) => isClientKey(it.key))?.key ?? "";
+          if (key === "" && this.#parts.isPartitioned) {
+            // Nothing tells which partition a node's own write is in, and nobody will hold it.
+            const leftMs = deadlineMs - process.clock.nowMs();
+            return void process.clock.after(leftMs, () => isCleared || deliver([write]));
+          }
+          const partition = this.#parts.partitionOf(key);
+          const follower = this.#parts.groupAt(from, key)?.links?.peers[lane.follower];
+          const to = follower?.peer?.node.charAt(0) ?? "";
+          const wire = this.#leading.get(from + to + partition);
+          if (wire === undefined) return;
+          const onWire = this.#legOn(wire);
+          const leg: Leg = {
+            ...onWire,
+            queue: write,
+            continues: true,
+            dueMs: clock.nowMs() + Math.round(deadlineMs - process.clock.nowMs()) + LATENCY_MS,
+            obstacle: () => (process.gate.frozen ? `${from} is frozen` : onWire.obstacle()),
+            isLost: () => isCleared || wire.from.closed || onWire.isLost(),
+            land: () => {
+              this.#leaving = flight;
+              process.gate.run(() => deliver([write]));
+              this.#leaving = undefined;
+            },
+          };
+          const words = this.#phrasebookOf(partition).wordsOfWrite(entries, from, to);
+          const frame = { type: "entries", entries };
+          const flight = traffic.send("entries", { ...words, from, to, frame, leg });
+        },
+      };
+    };
+  }
+
+  #phrasebookOf(partition: number): Phrasebook {
+    this.#phrasebooks[partition] ??= new Phrasebook();
+    return this.#phrasebooks[partition];
+  }
+
+  #wordsOf(frame: PeerMessage, { from, to }: Wire): Words {
+    const partition = "group" in frame ? frame.group : 0;
+    if ("group" in frame && !this.#parts.watches(partition)) return routine(frame.type);
+    if (frame.type !== "calls" || frame.bytes.length === 0) {
+      const { history, states } = this.#parts;
+      const mayServe = (node: Lane) =>
+        node === this.#laneOf(from) || states.get(node)?.role !== "leader";
+      const isReading = history.pending.some(
+        (it) => it.level === "linearizable" && mayServe(it.node),
+      );
+      const words = this.#phrasebookOf(partition).wordsOf(
+        frame,
+        this.#laneOf(from),
+        this.#laneOf(to),
+        isReading,
+      );
+      if (!["preVote", "state", "fenced"].includes(frame.type)) return words;
+      const poll = frame.type === "state" && frame.epoch === 0 ? frame.type : words.text;
+      const isRepeated = this.#lastPolls.get(from) === poll;
+      this.#lastPolls.set(from, poll);
+      return isRepeated ? routine(words.text) : words;
+    }
+    // Calls and replies have the same type, but the caller speaks first.
+    if (!this.#callers.has(to)) this.#callers.add(from);
+    if (this.#parts.isPartitioned && this.#parts.history.pending.length === 0) {
+      return routine("for other clients");
+    }
+    return { text: this.#callers.has(from) ? "forwarded request" : "its reply", tone: "plain" };
+  }
+
+  #legOn(wire: Wire, frame?: PeerMessage): Leg {
+    const { from, to } = wire;
+    return {
+      queue: wire,
+      dueMs: this.#parts.clock.nowMs() + LATENCY_MS,
+      obstacle: () => {
+        if (this.cuts.isCut(from.host.slot, to.host.slot)) return "the link is cut";
+        return to.host.gate.frozen ? `${this.#laneOf(to)} is frozen` : undefined;
+      },
+      isLost: () => to.closed || !to.host.gate.alive || this.#broken.has(to),
+      drop: () => {
+        for (const end of [from, to]) {
+          this.#broken.add(end);
+          end.host.gate.run(() => end.gone("connection reset"));
+        }
+      },
+      fate: () => {
+        if (frame === undefined || !("group" in frame) || frame.type === "leave") return undefined;
+        const group = this.#parts.groupsAt(this.#laneOf(to)).get(frame.group);
+        return fateOf(frame, group, this.#parts.settings.bug);
+      },
+      land: () => this.arrive(wire),
+    };
+  }
+
+  #laneOf({ host }: LinkEnd): Lane {
+    return this.#parts.lanes[host.slot] as Lane;
+  }
+}

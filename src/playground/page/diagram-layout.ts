@@ -1,0 +1,94 @@
+/** Places the timeline in the diagram. Rows show the order of events, not their times. */
+import type { SteeredWorld } from "../course/steered-world.ts";
+import {
+  type Conditions,
+  isClient,
+  type Lane,
+  type Message,
+  type TimelineEvent,
+} from "../course/timeline.ts";
+
+const ROW_HEIGHT = 21;
+/** A client's lane, as a share of a node's. */
+const CLIENT_SHARE = 0.7;
+/** A generous average, so that a text never needs more room than it gets. */
+export const LETTER_WIDTH = 7.2;
+
+export interface Label {
+  readonly event: TimelineEvent;
+  readonly top: number;
+  /** How many equal notes in a row it stands for. */
+  times: number;
+}
+
+export interface Arrow {
+  readonly message: Message;
+  readonly startY: number;
+  /** Both are undefined while the message is in flight. */
+  endY?: number;
+  end?: "arrived" | "lost" | "rejected";
+}
+
+/** Unless it is the `reader`, the second client gets a lane with its first request. */
+export function placeLanes({ history, lanes: nodes }: SteeredWorld, width: number, reader?: Lane) {
+  const hasSecond = reader === "2" || history.operations.some(({ client }) => client === "2");
+  const lanes = ["1", ...nodes, ...(hasSecond ? ["2"] : [])];
+  const shares = lanes.map((lane): number => (isClient(lane) ? CLIENT_SHARE : 1));
+  const total = shares.reduce((sum, share) => sum + share);
+  const xOf = (lane: Lane) => {
+    const at = lanes.indexOf(lane);
+    const middle = shares.slice(0, at).reduce((sum, it) => sum + it, (shares[at] ?? 0) / 2);
+    return Math.round((middle * width) / total);
+  };
+  return { lanes, shares, total, xOf };
+}
+
+/** `tops` has the height at which each event begins. */
+export function layOut(events: readonly TimelineEvent[], width: number) {
+  const labels: Label[] = [];
+  const arrows = new Map<Message, Arrow>();
+  let y = 12;
+  const tops = events.map((event, at) => {
+    const [top, last] = [y, labels.at(-1)];
+    const isRepeated = at > 0 && gistOf(event) === gistOf(events[at - 1] as TimelineEvent);
+    const label = (height = ROW_HEIGHT) => {
+      labels.push({ event, top: y + 3, times: 1 });
+      y += height;
+    };
+    if (!("message" in event)) {
+      const lines = Math.ceil((event.text.length * LETTER_WIDTH) / (width - 40));
+      if (isRepeated && last) last.times += 1;
+      else label("lane" in event ? ROW_HEIGHT + 3 : 10 + 18 * lines);
+    } else if (event.kind === "sent") {
+      // One message to several nodes has one label.
+      if (!isRepeated) label();
+      arrows.set(event.message, { message: event.message, startY: y + 1 });
+    } else {
+      const isRejected = (event.fate?.verdict ?? "takes") !== "takes";
+      const end = event.kind === "arrived" && isRejected ? "rejected" : event.kind;
+      y += event.message.request === undefined ? 12 : 7;
+      Object.assign(arrows.get(event.message) ?? {}, { endY: y, end });
+      if (isRejected && !isRepeated) label(ROW_HEIGHT + 6);
+    }
+    return top;
+  });
+  return { labels, arrows: [...arrows.values()], tops, nowY: y + 26 };
+}
+
+/** Events in a row share a label if this is the same. */
+function gistOf(event: TimelineEvent): string {
+  if (!("message" in event)) return "sentence" in event ? event.sentence : event.text;
+  const { from, to, text } = event.message;
+  return event.kind === "sent" ? from + text : to + event.fate?.why;
+}
+
+/** Divides a lane into the stretches in which its node was in one condition. */
+export function stretchesOf(lane: Lane, moments: readonly (readonly [number, Conditions])[]) {
+  const stretches: { condition: string; top: number; bottom: number }[] = [];
+  for (const [bottom, { [lane]: condition = "client" }] of moments) {
+    const last = stretches.at(-1);
+    if (last?.condition === condition) last.bottom = bottom;
+    else stretches.push({ condition, top: last?.bottom ?? 0, bottom });
+  }
+  return stretches;
+}

@@ -1,0 +1,251 @@
+/** The space-time diagram: one lane for each client and node, with time running downward. */
+import { useContext, useLayoutEffect, useState } from "preact/hooks";
+import { useSize } from "#server/console/parts/layout.tsx";
+import type { Session } from "../course/session.ts";
+import { type Lane, type Message, sentenceOf } from "../course/timeline.ts";
+import type { Flight } from "../course/traffic.ts";
+import { ChallengePlayer } from "./challenge-player.ts";
+import {
+  type Arrow,
+  type Label,
+  LETTER_WIDTH,
+  layOut,
+  placeLanes,
+  stretchesOf,
+} from "./diagram-layout.ts";
+import { PlayerContext } from "./move-button.tsx";
+import type { Offers } from "./node-actions.ts";
+import { NodeCard } from "./node-card.tsx";
+import type { Player } from "./player.ts";
+
+/** Only what is this close to the visible part is drawn. */
+const OVERSCAN = 400;
+const NODE_WIDTH_MIN = 84;
+const VERDICTS = { lost: "lost", ignores: "ignored", refuses: "refused", takes: "" };
+
+interface DiagramProps {
+  readonly session: Session;
+  readonly offers: Offers;
+  /** The client requests to highlight. */
+  readonly proof: readonly number[];
+  /** The diagram scrolls to the proof whenever this changes. */
+  readonly seeks: unknown;
+  inspect(message: Message): void;
+}
+
+export function Diagram({ session, offers, proof, seeks, inspect }: DiagramProps) {
+  const { world, recentFrom } = session;
+  const { timeline, traffic } = world;
+  const player = useContext(PlayerContext);
+  const [box, width, height] = useSize();
+  const [scrollTop, setScrollTop] = useState(0);
+  const { lanes, shares, total, xOf } = placeLanes(world, width, player.game.challenge?.reader);
+  const events = timeline.visible();
+  const flights = traffic.flights.filter((flight) => timeline.shows(flight));
+  const { labels, arrows, tops, nowY } = layOut(events, width);
+  const fullHeight = Math.max(nowY + 26, height);
+  const recentY = tops[events.length - timeline.visible(recentFrom).length] ?? nowY;
+  // What the last move has caused appears from top to bottom.
+  const entranceAt = (y: number) =>
+    y > recentY ? { "--turn": (y - recentY) / Math.max(120, nowY - recentY) } : undefined;
+  const moments = events.map(({ before }, at) => [(tops[at] ?? 0) + 12, before] as const);
+  moments.push([fullHeight, timeline.conditions]);
+  const proves = ({ request = 0 }: Message) => proof.includes(request);
+  const isNear = (top: number, bottom = top) =>
+    bottom > scrollTop - OVERSCAN && top < scrollTop + height + OVERSCAN;
+  const scrollTo = (top: number) => {
+    const isFar = Math.abs(top - scrollTop) > OVERSCAN;
+    box.current?.scrollTo({ top, behavior: isFar ? "instant" : "auto" });
+    setScrollTop(box.current?.scrollTop ?? 0);
+  };
+  useLayoutEffect(() => {
+    const first = arrows.find(({ message }) => proves(message));
+    if (first === undefined || seeks === undefined) return;
+    scrollTo(first.startY - 40);
+    box.current?.parentElement?.scrollIntoView({ block: "nearest" });
+  }, [seeks]);
+  const bottom = belowLastReply(player, arrows) ?? fullHeight;
+  useLayoutEffect(() => scrollTo(bottom - height), [bottom, nowY, height]);
+  const columns = shares.map((share) => `minmax(0, ${share * 10}fr)`).join(" ");
+  return (
+    <div class="diagram" style={{ "--least": `${total * NODE_WIDTH_MIN}px` }}>
+      <div class="lanes" style={{ width: `${width}px`, gridTemplateColumns: columns }}>
+        {lanes.map((lane) => (
+          <NodeCard key={lane} {...{ world, lane, offers }} />
+        ))}
+        {scrollTop > 20 && (
+          <button type="button" class="earlier" onClick={() => scrollTo(scrollTop - height / 2)}>
+            ↑ Earlier
+          </button>
+        )}
+      </div>
+      <section
+        class="sheet"
+        ref={box}
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll
+        tabIndex={0}
+        aria-label="What has happened. The left and right arrow keys choose a message."
+        onKeyDown={chooseMessage}
+        onScroll={(event) => setScrollTop(event.currentTarget.scrollTop)}
+      >
+        <div class="recent" style={{ top: `${recentY}px`, height: `${nowY - recentY}px` }} />
+        {lanes.flatMap((lane) =>
+          stretchesOf(lane, moments).map(({ condition, top, bottom }) => (
+            <div
+              key={`${lane} ${top}`}
+              class="lane"
+              data-condition={condition}
+              style={{ left: `${xOf(lane)}px`, top: `${top}px`, height: `${bottom - top}px` }}
+            />
+          )),
+        )}
+        <p class="now" style={{ top: `${nowY}px`, height: `${fullHeight - nowY}px` }}>
+          now, {(world.elapsedMs / 1_000).toFixed(2)} s
+        </p>
+        <svg width={width} height={fullHeight} aria-hidden="true">
+          {arrows
+            .filter(({ startY, endY = nowY }) => isNear(startY, endY))
+            .map((arrow) => (
+              <Line
+                key={arrow.message.id}
+                {...{ arrow, xOf, nowY, flights }}
+                entrance={entranceAt(arrow.startY)}
+                isProof={proves(arrow.message)}
+              />
+            ))}
+        </svg>
+        {labels
+          .filter(({ top }) => isNear(top))
+          .map((label) => (
+            <Text
+              key={label.top}
+              {...{ label, xOf, width, proves, inspect }}
+              entrance={entranceAt(label.top)}
+            />
+          ))}
+        {labels.length === 0 && <p class="blank">What happens appears here. Time runs downward.</p>}
+      </section>
+    </div>
+  );
+}
+
+/** After a repair, a cluster works on long after the reply that shows whether it has helped. */
+function belowLastReply(player: Player, arrows: readonly Arrow[]): number | undefined {
+  const isReplayed = player instanceof ChallengePlayer && player.trial && !player.isPlaying;
+  const last = player.session.world.history.operations.findLast(({ key }) => key.endsWith("x"));
+  const reply = last && arrows.findLast(({ message }) => message.request === last?.request);
+  return isReplayed && player.session.world.cluster && reply ? reply.startY + 80 : undefined;
+}
+
+/** The labels are not tab stops, because there can be hundreds. */
+function chooseMessage({ key, currentTarget }: KeyboardEvent): void {
+  const step = { ArrowLeft: -1, ArrowRight: 1 }[key];
+  const labels: HTMLElement[] = [...(currentTarget as HTMLElement).querySelectorAll("button")];
+  const at = labels.indexOf(document.activeElement as HTMLElement);
+  if (step !== undefined) (at < 0 ? labels.at(-1) : labels[at + step])?.focus();
+}
+
+interface Placed {
+  /** Set if it is new. It delays the animation. */
+  readonly entrance: { "--turn": number } | undefined;
+  xOf(lane: Lane): number;
+}
+
+interface LineProps extends Placed {
+  readonly arrow: Arrow;
+  /** The visible messages in flight, in the order of their numbers. */
+  readonly flights: readonly Flight[];
+  readonly nowY: number;
+  readonly isProof: boolean;
+}
+
+/** It is drawn from its own origin, so that the style sheet can let it grow from there. */
+function Line({ arrow, xOf, nowY, flights, isProof, entrance }: LineProps) {
+  const { message, startY, endY = nowY, end = message.isHeld ? "held" : "flying" } = arrow;
+  const span = xOf(message.to) - xOf(message.from);
+  const at = flights.findIndex(({ id }) => id === message.id);
+  // A message that has not arrived stops short of its lane, behind the others for that lane.
+  const ahead = flights.slice(0, Math.max(0, at)).filter(({ to }) => to === message.to).length;
+  const gap = at >= 0 ? 36 + 22 * ahead : end === "lost" ? 20 : 3;
+  const [x, y] = [Math.sign(span) * Math.max(0, Math.abs(span) - gap), endY - startY];
+  const tone =
+    { arrived: message.tone, flying: message.tone, held: "held" }[end as string] ?? "bad";
+  return (
+    <g
+      class={`arrow is-${end} tone-${tone} ${entrance ? "is-new" : ""}`}
+      style={entrance}
+      transform={`translate(${xOf(message.from)} ${startY})`}
+    >
+      {isProof && <path class="proof" d={`M0 0L${x} ${y}`} />}
+      <circle r={3} />
+      <path class="way" d={`M0 0L${x} ${y}`} />
+      <g class="tip" style={{ "--to": `translate(${x}px, ${y}px)` }}>
+        <circle class="packet" r={10} onPointerUp={() => showControlsOf(message)} />
+        {end === "lost" && <path d="M-5 -5L5 5M-5 5L5 -5" />}
+        {end === "rejected" && <path d="M0 -7V7" />}
+        {end === "arrived" && (
+          <polygon points="1,0 -9,-4.5 -9,4.5" style={{ rotate: `${Math.atan2(y, x)}rad` }} />
+        )}
+        {at >= 0 && <text y={4}>{at + 1}</text>}
+        {(end === "held" || flights[at]?.leg.obstacle()) && (
+          <text class="caption" y={23}>
+            {end === "held" ? end : "blocked"}
+          </text>
+        )}
+      </g>
+    </g>
+  );
+}
+
+function showControlsOf({ id }: Message): void {
+  document.getElementById(id)?.querySelector<HTMLElement>("[data-move]")?.focus();
+}
+
+interface TextProps extends Pick<DiagramProps, "inspect">, Placed {
+  readonly label: Label;
+  readonly width: number;
+  proves(message: Message): boolean;
+}
+
+function Text({ label: { event, top, times }, xOf, width, proves, inspect, entrance }: TextProps) {
+  const style = { top: `${top}px`, ...entrance };
+  const look = (kind: string, tone: string) => `${kind} tone-${tone} ${entrance ? "is-new" : ""}`;
+  const roomFor = (text: string) => Math.min(text.length * LETTER_WIDTH + 12, width);
+  const within = (x: number, text: string) => Math.max(0, Math.min(x, width - roomFor(text)));
+  const onLane = (lane: Lane, text: string, classes: string) => {
+    const left = within(xOf(lane) - roomFor(text) / 2, text) + roomFor(text) / 2;
+    return (
+      <span class={classes} style={{ ...style, left: `${left}px` }}>
+        {text}
+      </span>
+    );
+  };
+  const often = times > 1 ? ` × ${times}` : "";
+  if ("lane" in event) return onLane(event.lane, event.text + often, look("change", event.tone));
+  if (!("message" in event)) {
+    return (
+      <p class={look("event", event.kind === "skipped" ? "held" : event.tone)} style={style}>
+        {times > 1 && event.text.startsWith("One second")
+          ? `${times} seconds pass.`
+          : event.text + often}
+      </p>
+    );
+  }
+  const { message, fate } = event;
+  if (fate) return onLane(message.to, `${VERDICTS[fate.verdict]}: ${fate.why}`, look("why", "bad"));
+  const x = xOf(message.from);
+  const [side, from] = x < xOf(message.to) ? ["left", x] : ["right", width - x];
+  return (
+    <button
+      type="button"
+      tabIndex={-1}
+      class={`${look("says", message.tone)} ${proves(message) ? "proof" : ""}`}
+      style={{ ...style, [side]: `${within(from + 6, message.text)}px` }}
+      aria-label={sentenceOf(event)}
+      title="Show the real message"
+      onClick={() => inspect(message)}
+    >
+      {message.text}
+    </button>
+  );
+}

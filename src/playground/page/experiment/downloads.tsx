@@ -1,0 +1,42 @@
+/** The results as files. Each says that its time is simulated, since it may end up in a report. */
+import { render } from "preact";
+import type { Experiment } from "../../course/experiment.ts";
+import { Curve, HEIGHT } from "./curve.tsx";
+
+const [WIDTH, MARGIN, SCALE] = [720, 20, 2];
+
+export function downloadCsv({ results, delays }: Experiment, guesses: readonly number[]): void {
+  const head =
+    "min_delay_ms,max_delay_ms,quorum,writes,simulated_mean_ms,theory_ms,slow_ms,predicted_ms";
+  const rows = results.map(({ quorum, writes, meanMs, theoryMs }, at) => {
+    const times = [meanMs, theoryMs, delays.slowMs, guesses[at] ?? 0].map((ms) => ms.toFixed(3));
+    return [delays.minDelayMs, delays.maxDelayMs, quorum, writes, ...times].join();
+  });
+  save("csv", `data:text/csv,${encodeURIComponent([head, ...rows, ""].join("\n"))}`);
+}
+
+export async function downloadPng(experiment: Experiment, guesses: readonly number[]) {
+  const holder = document.createElement("div");
+  render(<Curve experiment={experiment} guesses={guesses} width={WIDTH} />, holder);
+  // An image cannot read the page's variables.
+  const color = (name: string) => getComputedStyle(document.body).getPropertyValue(name);
+  const svg = new XMLSerializer()
+    .serializeToString(holder.firstChild as Node)
+    .replace(/var\((.+?)\)/g, (_, name) => color(name));
+  const image = new Image();
+  image.src = `data:image/svg+xml,${encodeURIComponent(svg)}`;
+  await image.decode();
+  const size = { width: (WIDTH + 2 * MARGIN) * SCALE, height: (HEIGHT + 2 * MARGIN) * SCALE };
+  const canvas = Object.assign(document.createElement("canvas"), size);
+  const context = canvas.getContext("2d") as CanvasRenderingContext2D;
+  context.fillStyle = color("--card");
+  context.fillRect(0, 0, size.width, size.height);
+  context.scale(SCALE, SCALE);
+  context.drawImage(image, MARGIN, MARGIN);
+  save("png", canvas.toDataURL());
+}
+
+function save(extension: string, href: string): void {
+  const download = `simulated-latency.${extension}`;
+  Object.assign(document.createElement("a"), { href, download }).click();
+}

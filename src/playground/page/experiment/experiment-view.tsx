@@ -1,0 +1,200 @@
+/** The assignment's experiment: settings, a prediction, the curve, one write, and consistency. */
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { count } from "#base/words.ts";
+import { Waterfall } from "#server/console/lab/quorum/waterfall-chart.tsx";
+import { summaryOf } from "#server/console/lab/quorum/write-trace.ts";
+import { Button, Field } from "#server/console/parts/controls.tsx";
+import { Card, Table, useSize } from "#server/console/parts/layout.tsx";
+import { Answer } from "#server/console/parts/note.tsx";
+import {
+  CLIENTS,
+  DEFAULT_FIELDS,
+  DELAY_MS_MAX,
+  Experiment,
+  type Fields,
+  FOLLOWERS,
+  fieldsOf,
+  parseDelays,
+  ROUNDS,
+  SLOW,
+} from "../../course/experiment.ts";
+import { Curve } from "./curve.tsx";
+import { downloadCsv, downloadPng } from "./downloads.tsx";
+import { Comparison, Explanation, Prediction } from "./prediction.tsx";
+
+const SLICE_MS = 30;
+const DAMAGED = "This link is damaged, so these are the default settings; ask for a new link.";
+const LABELS = [
+  ["from", "Shortest delay (ms)"],
+  ["to", "Longest delay (ms)"],
+  ["slow", `${SLOW} is slower by (ms)`],
+] as const;
+
+export function ExperimentView() {
+  const [given, setFields] = useState(() => fieldsOf(location.hash));
+  const fields = given ?? DEFAULT_FIELDS;
+  const [experiment, problem] = useMemo(() => {
+    const delays = parseDelays(fields);
+    return typeof delays === "string"
+      ? [undefined, delays]
+      : [new Experiment(delays, +fields.seed)];
+  }, [fields]);
+  const change = (changed: Partial<Fields>) => {
+    const next = { ...fields, ...changed };
+    const fragment = `#experiment&${new URLSearchParams(next)}`;
+    if (fieldsOf(fragment)) history.replaceState(null, "", fragment);
+    setFields(next);
+  };
+  const sentence = given ? problem : DAMAGED;
+  return (
+    <div class="experiment">
+      <Card title="What does a larger write quorum cost?" class="wide">
+        <p>
+          Leader A sends each write to its followers B to F, each with its own random delay. It
+          replies when <i>k</i> of them, the <i>write quorum</i>, have confirmed. More copies
+          survive more failures. Each quorum gets {CLIENTS * ROUNDS} writes, {CLIENTS} at a time.
+          The code is real, but the time is simulated: only the delay counts.
+        </p>
+        <div class="pair">
+          {LABELS.map(([name, label]) => (
+            <Field key={name} label={label}>
+              <input
+                value={fields[name]}
+                onChange={(event) => change({ [name]: event.currentTarget.value })}
+              />
+            </Field>
+          ))}
+        </div>
+        <Answer note={sentence ? { tone: "refused", title: "", sentence } : undefined} />
+      </Card>
+      {experiment && <Results experiment={experiment} change={change} />}
+    </div>
+  );
+}
+
+/** Runs the experiment in slices, between which the browser paints and handles input. */
+function useSlices(experiment: Experiment | undefined): void {
+  const [, redraw] = useState({});
+  useEffect(() => {
+    if (experiment === undefined) return;
+    const isStill = matchMedia("(prefers-reduced-motion: reduce)").matches;
+    let timer = setTimeout(function slice() {
+      const endMs = performance.now() + SLICE_MS;
+      while (!experiment.isDone && performance.now() < endMs) experiment.step();
+      if (!experiment.isDone) timer = setTimeout(slice);
+      if (experiment.isDone || !isStill) redraw({});
+    });
+    return () => clearTimeout(timer);
+  }, [experiment]);
+}
+
+interface ResultsProps {
+  readonly experiment: Experiment;
+  change(fields: Partial<Fields>): void;
+}
+
+function Results({ experiment, change }: ResultsProps) {
+  const { delays, longestMs, isDone, seed } = experiment;
+  const [started, start] = useState<Experiment | undefined>(undefined);
+  const hasStarted = started === experiment;
+  useSlices(hasStarted ? experiment : undefined);
+  const [element, width] = useSize();
+  const [index, choose] = useState(0);
+  const [drawn, draw] = useState(FOLLOWERS.map(() => longestMs / 2));
+  const guesses = drawn.map((ms) => Math.min(ms, longestMs));
+  const onGuess = (at: number, ms: number) => hasStarted || draw((last) => last.with(at, ms));
+  const prediction = { experiment, guesses, onGuess };
+  const isSlow = delays.slowMs > 0;
+  const run = () => {
+    // Quorum 3 has followers on both sides of its reply, and quorum 5 waits for the slow one.
+    choose((isSlow ? 4 : 2) * ROUNDS);
+    start(experiment);
+  };
+  const toggle = () => change({ slow: `${isSlow ? 0 : Math.min(2 * longestMs, DELAY_MS_MAX)}` });
+  const again = () => change({ seed: `${(seed + 1) % 1e6}` });
+  const traces = experiment.results.flatMap((result) => result.traces);
+  const chosen = traces[index];
+  // Without the delays, the race omits its own theory, which assumes that all followers are alike.
+  const copies = chosen?.copies.map((it) => (isSlow ? { ...it, delayMs: null } : it)) ?? [];
+  const write = chosen && { ...chosen, copies };
+  const downloads = Object.entries({ CSV: downloadCsv, PNG: downloadPng }).map(([name, save]) => (
+    <Button key={name} small disabled={!isDone} onClick={() => save(experiment, guesses)}>
+      Download {name}
+    </Button>
+  ));
+  return (
+    <>
+      <Card title="Latency by write quorum" actions={<div class="buttons">{downloads}</div>}>
+        <div ref={element} class="curve">
+          <Curve {...prediction} width={width} chosen={chosen} onChoose={choose} />
+        </div>
+        {isDone && (
+          <p class="hint">One write in {CLIENTS} has a dot: click it to see its race below.</p>
+        )}
+      </Card>
+      <Card title={hasStarted ? "Prediction and measurement" : "Predict first"} class="prediction">
+        {hasStarted ? <Comparison {...prediction} /> : <Prediction {...prediction} />}
+        <div role="status">
+          {isDone ? <Explanation {...prediction} /> : hasStarted && "Measuring…"}
+        </div>
+        <div class="buttons">
+          <Button look={hasStarted ? "plain" : "strong"} onClick={hasStarted ? again : run}>
+            {hasStarted ? "Predict again" : "Run the experiment"}
+          </Button>
+          <Button look={isDone && !isSlow ? "strong" : "plain"} onClick={toggle}>
+            Make {SLOW} {isSlow ? "fast again" : "slow"}
+          </Button>
+        </div>
+      </Card>
+      {isDone && write && (
+        <Card title="One write: five confirmations race">
+          <Field label={`Choose a write (this one has quorum ${write.required})`}>
+            <input
+              type="range"
+              max={traces.length - 1}
+              value={index}
+              onInput={(event) => choose(event.currentTarget.valueAsNumber)}
+            />
+          </Field>
+          <p class="trace-summary" role="status">
+            <strong>{summaryOf(write).title}</strong> {summaryOf(write).sentence}
+          </p>
+          <Waterfall key={chosen} write={write} />
+          <p class="hint">
+            The reply did not wait for the darker gray bars.{" "}
+            {isSlow || "The mark on each bar shows where theory expects it to end, on average."}
+          </p>
+        </Card>
+      )}
+      {isDone && <Consistency experiment={experiment} />}
+    </>
+  );
+}
+
+function Consistency({ experiment: { results } }: { readonly experiment: Experiment }) {
+  const headings = ["Quorum", "Stale at the last reply", "Stale at the end"];
+  const stale = (keys: readonly number[]) =>
+    keys.flatMap((it, at) => (it ? `${FOLLOWERS[at]}: ${count(it, "key")}` : [])).join(", ");
+  const verdict = results.some((it) => it.differences?.atEnd.some(Boolean))
+    ? "Some replicas still differ at the end."
+    : "All six replicas match at the end.";
+  return (
+    <Card title="Do the replicas match the leader?">
+      <p>
+        <strong>{verdict}</strong> The check compares every key's value and version with A's. Each
+        write has its own fastest followers, so below quorum 5 any follower can be stale after a
+        reply: that is <i>replication lag</i>. All still get every write, so they are{" "}
+        <i>eventually consistent</i>.
+      </p>
+      <Table label="Results by write quorum" headings={headings}>
+        {results.map(({ quorum, differences }) => (
+          <tr key={quorum}>
+            <th scope="row">{quorum}</th>
+            <td>{differences && (stale(differences.atReply) || "none")}</td>
+            <td>{differences && (stale(differences.atEnd) || "none")}</td>
+          </tr>
+        ))}
+      </Table>
+    </Card>
+  );
+}

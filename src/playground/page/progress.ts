@@ -1,0 +1,29 @@
+/** The learner's solutions, in the browser's storage or, failing that, until the tab closes. */
+import type { Challenge } from "../course/challenges/challenge.ts";
+import { handInOf, readHandIn, type Solutions, type Verdict } from "../course/solutions.ts";
+
+const KEY = "kvnode-playground";
+
+/** The verdicts that this tab has reached, by the link of their solution. */
+export const judged = new Map<string, Verdict>();
+/** What the storage has refused. */
+export const unsaved = new Map<Challenge, string>();
+
+/** It reads the storage each time, because another tab may have added to it. */
+export function loadProgress(): Solutions {
+  try {
+    return new Map([...readHandIn(localStorage.getItem(KEY) ?? "").solutions, ...unsaved]);
+  } catch {
+    return new Map(unsaved);
+  }
+}
+
+export function saveProgress(challenge: Challenge, solution: string): void {
+  unsaved.set(challenge, solution);
+  try {
+    localStorage.setItem(KEY, handInOf(loadProgress()));
+    unsaved.clear();
+  } catch {
+    // The storage is blocked or full, which the list of challenges says.
+  }
+}

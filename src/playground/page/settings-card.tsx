@@ -1,0 +1,99 @@
+/** The settings of free play. */
+import type { InjectedBug } from "#core/contracts/injected-bug.ts";
+import { Field } from "#server/console/parts/controls.tsx";
+import { Card } from "#server/console/parts/layout.tsx";
+import { CLUSTER } from "../course/cluster.ts";
+import { BUGS } from "../course/link.ts";
+import type { Settings } from "../course/steered-world.ts";
+import { INJECTED_BUGS } from "../simulation/injected-bugs.ts";
+import { Choice } from "./moves-card.tsx";
+import type { Player } from "./player.ts";
+
+const GROUP = { spares: 0, cluster: undefined };
+const SHAPES = {
+  3: { ...GROUP, nodes: 3, writeQuorum: 1 },
+  6: { ...GROUP, nodes: 6, writeQuorum: 3 },
+  "Partitioned cluster": { ...CLUSTER, hasFailover: false, bug: undefined },
+};
+
+const BUG_NAMES: Partial<Record<InjectedBug, string>> = {
+  "no-fence": "Nodes obey an old leader",
+  "r-minus-1": "One vote too few wins",
+  "tombstone-at-quorum": "Tombstones go too early",
+  "most-advanced": "A new leader copies only one voter",
+  "merge-all": "Discarded writes come back",
+  "blank-votes": "An erased node may vote",
+  "forget-promise": "A crash erases a vote",
+  "quorum-early": "A lower quorum applies too early",
+  "read-unconfirmed": "A leader reads without checking",
+};
+
+export function SettingsCard({ player }: { readonly player: Player }) {
+  const { settings, timeline, stopsClients } = player.session.world;
+  const { nodes, cluster } = settings;
+  const change = (to: Partial<Settings>) => player.replay(player.session.moves, to);
+  const turn = (name: string) => (isOn: boolean) => player.move(`${name} ${isOn ? "on" : "off"}`);
+  return (
+    <Card title="Settings" class="settings">
+      <Switch text="Show heartbeats" isOn={timeline.showsRoutine} set={turn("heartbeats")} />
+      <Switch text="Steer the clients' messages too" isOn={stopsClients} set={turn("clients")} />
+      <p class="hint">A change below replays your moves.</p>
+      <Choice<keyof typeof SHAPES>
+        name="Nodes"
+        among={[3, 6, "Partitioned cluster"]}
+        chosen={cluster ? "Partitioned cluster" : (nodes as 3 | 6)}
+        choose={(shape) => change(SHAPES[shape])}
+      />
+      {!cluster && <GroupSettings {...settings} change={change} />}
+    </Card>
+  );
+}
+
+function GroupSettings(props: Settings & { change(to: Partial<Settings>): void }) {
+  const { hasDelay, hasFailover, bug, change } = props;
+  return (
+    <>
+      <Switch
+        text="Automatic failover"
+        isOn={hasFailover}
+        set={(isOn) => change({ hasFailover: isOn })}
+      />
+      <Switch
+        text="Delay each write separately, so that it can be held alone"
+        isOn={hasDelay}
+        set={(isOn) => change({ hasDelay: isOn })}
+      />
+      <Field label="Bug in the code">
+        <select
+          value={bug ?? "none"}
+          onChange={(event) => change({ bug: BUGS[event.currentTarget.selectedIndex - 1] })}
+        >
+          <option value="none">None</option>
+          {BUGS.map((name) => (
+            <option key={name} value={name}>
+              {BUG_NAMES[name] ?? INJECTED_BUGS[name]}
+            </option>
+          ))}
+        </select>
+      </Field>
+      {bug && <p class="hint">Now {INJECTED_BUGS[bug]}.</p>}
+    </>
+  );
+}
+
+function Switch({
+  text,
+  isOn = false,
+  set,
+}: {
+  text: string;
+  isOn: boolean | undefined;
+  set(isOn: boolean): void;
+}) {
+  return (
+    <label class="switch">
+      <input type="checkbox" checked={isOn} onChange={() => set(!isOn)} />
+      {text}
+    </label>
+  );
+}

@@ -1,0 +1,61 @@
+/** The center of the page: the diagram, and a line that says what has just happened. */
+import { useContext, useLayoutEffect, useRef } from "preact/hooks";
+import { Button } from "#server/console/parts/controls.tsx";
+import type { Finding } from "../course/lights.ts";
+import type { Session } from "../course/session.ts";
+import { statusOf } from "../course/status.ts";
+import { type Message, nameOf } from "../course/timeline.ts";
+import { ClusterMap } from "./cluster-map.tsx";
+import { Diagram } from "./diagram.tsx";
+import { PlayerContext } from "./move-button.tsx";
+import type { Offers } from "./node-actions.ts";
+
+interface StageProps {
+  readonly session: Session;
+  readonly offers: Offers;
+  /** The violation to highlight. */
+  readonly broken: Finding | undefined;
+  readonly seeks: unknown;
+  inspect(message: Message): void;
+}
+
+export function Stage({ broken, ...rest }: StageProps) {
+  const { isReplaying, game } = useContext(PlayerContext);
+  return (
+    <section class="card stage" aria-label="The simulation" aria-busy={isReplaying}>
+      <ClusterMap
+        world={rest.session.world}
+        hasClients={!game.challenge || /read|write/.test(game.challenge.controls.join())}
+      />
+      <Diagram {...rest} proof={broken?.proof.map(({ request }) => request) ?? []} />
+      <p class="latest" role="status">
+        {isReplaying ? "Replaying your moves…" : (rest.session.limit ?? statusOf(rest.session))}
+        {broken && <span class="alarm tone-bad">✗ {broken.sentence}</span>}
+      </p>
+    </section>
+  );
+}
+
+export function Frame({ message, close }: { readonly message: Message; close(): void }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  const shorten = (key: string, value: unknown) => {
+    if (key === "bytes") return "(binary)";
+    return typeof value === "string" && value.length > 400
+      ? `${value.slice(0, 40).trim()}…`
+      : value;
+  };
+  return (
+    <dialog ref={dialog} onClose={close} aria-labelledby="frame-title">
+      <h2 id="frame-title">“{message.text}”</h2>
+      <p class="question-text">
+        The real message from {nameOf(message.from)} to {nameOf(message.to)}, decoded:
+      </p>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll */}
+      <pre class="value" tabIndex={0}>
+        {JSON.stringify(message.frame, shorten, 2)}
+      </pre>
+      <Button onClick={() => dialog.current?.close()}>Close</Button>
+    </dialog>
+  );
+}

@@ -1,0 +1,75 @@
+/** The controller's machine. It always has a disk. */
+
+import type { ControllerStore, RecordChange } from "#core/contracts/controller-store.ts";
+import { StorageError } from "#core/contracts/storage.ts";
+import { Controller, type ControllerOptions } from "#core/controller/controller.ts";
+import type { Calls } from "./calls.ts";
+import { commitUnder, type DiskConditions, type DiskUser, diskUserOf } from "./disk.ts";
+import { Machine, type MachineWorld, type Process } from "./machine.ts";
+import { MemoryControllerStore } from "./memory-controller-store.ts";
+import { createTraceLogger } from "./trace-logger.ts";
+
+export interface ControllerProcess extends Process {
+  readonly controller: Controller;
+}
+
+export interface ControllerWorld extends MachineWorld {
+  readonly calls: Calls;
+  controllerStepped(process: Process): void;
+  controllerStored?(changes: readonly RecordChange[]): void;
+}
+
+export class ControllerMachine extends Machine<ControllerProcess> {
+  readonly disk: { readonly conditions: DiskConditions } = {
+    conditions: { full: false, syncMs: 0, crash: undefined },
+  };
+  readonly #world: ControllerWorld;
+  readonly #settings: ControllerOptions;
+  readonly #store = new MemoryControllerStore();
+
+  constructor(world: ControllerWorld, slot: number, settings: ControllerOptions) {
+    super(world, slot, settings.nodeId);
+    this.#settings = settings;
+    this.#world = world;
+  }
+
+  start(): void {
+    const world = this.#world;
+    const process = this.createProcess((stepped) => world.controllerStepped(stepped));
+    const { name, gate, clock, random } = process;
+    const controller = new Controller({
+      settings: this.#settings,
+      clock,
+      random,
+      logger: createTraceLogger(world.trace, name),
+      store: this.#openStore(diskUserOf(gate, () => this.kill("process"))),
+    });
+    this.started(Object.assign(process, { controller }));
+    gate.run(() => {
+      try {
+        controller.start();
+      } catch (error) {
+        if (!(error instanceof StorageError)) {
+          throw error;
+        }
+        this.kill("process");
+      }
+    });
+  }
+
+  protected died(process: ControllerProcess): void {
+    this.#world.calls.died(process);
+  }
+
+  #openStore(user: DiskUser): ControllerStore {
+    return {
+      load: () => this.#store.load(),
+      commit: (changes) =>
+        commitUnder(this.disk.conditions, user, () => {
+          this.#store.commit(changes);
+          this.#world.controllerStored?.(changes);
+        }),
+      close() {},
+    };
+  }
+}

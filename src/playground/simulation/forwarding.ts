@@ -1,0 +1,29 @@
+/** Forwarding between the members of a simulated group, over real call links. */
+
+import { type Logger, silentLogger } from "#base/logging/log.ts";
+import type { LeaderForward } from "#core/contracts/forward-port.ts";
+import type { KvService } from "#core/contracts/service.ts";
+import type { Network } from "#core/links/network.ts";
+import type { Node } from "#core/replication/node.ts";
+import { Callee, type CalleeOptions } from "#core/routing/calls/callee.ts";
+import { createForwardingService } from "#core/routing/group/service.ts";
+import { linkedForward } from "./linked-forward.ts";
+
+type Failed = (stack: unknown) => void;
+
+/** Serves the calls to this node, and returns the service that forwards its own writes. */
+export function startForwarding(node: Node, network: Network, failed: Failed): KvService {
+  const { clock, settings } = node;
+  // A call that times out leaves time for a retry.
+  const timeoutMs = settings.replicationTimeoutMs / 2;
+  // Writes need none of the methods that use HTTP.
+  const forward = linkedForward({ node, network, clock, timeoutMs }) as LeaderForward;
+  const service = createForwardingService(node, { forward, clock });
+  serveCalls(node, service.here, failed);
+  return service;
+}
+
+export function serveCalls(node: Node, service: CalleeOptions["service"], failed: Failed): Callee {
+  const logger: Logger = { ...silentLogger, error: (_event, fields) => failed(fields?.stack) };
+  return new Callee({ node, clock: node.clock, service, maxValueBytes: 64 * 1024 * 1024, logger });
+}

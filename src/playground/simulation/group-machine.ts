@@ -1,0 +1,69 @@
+/** A machine that runs a member of a group. */
+
+import type { KvService } from "#core/contracts/service.ts";
+import { Node, type NodeParts } from "#core/replication/node.ts";
+import type { FaultyNetwork } from "./faulty-network.ts";
+import { startForwarding } from "./forwarding.ts";
+import { type GroupService, groupServiceOf } from "./group-service.ts";
+import { type MachineWorld, NodeMachine, type Process } from "./machine.ts";
+
+export interface SimulatedProcess extends Process {
+  readonly node: Node;
+  readonly service: GroupService;
+  readonly forwarding: KvService;
+}
+
+export interface GroupWorld extends MachineWorld {
+  readonly network: FaultyNetwork;
+  /** Called after each step of a process. */
+  stepped(process: SimulatedProcess): void;
+}
+
+/** The parts of a node that do not come from its machine. */
+export type Program = Pick<NodeParts, "settings" | "logger" | "createEngine" | "createDelayLine">;
+
+export abstract class GroupMachine extends NodeMachine<SimulatedProcess> {
+  readonly #world: GroupWorld;
+
+  constructor(world: GroupWorld, slot: number, id: string) {
+    super(world, slot, id);
+    this.#world = world;
+  }
+
+  /** Called for each start, before the process has its node. */
+  protected abstract programOf(process: SimulatedProcess): Program;
+
+  /** The first step of each process. */
+  protected run(node: Node, _parts: NodeParts): void {
+    node.start();
+  }
+
+  start(): void {
+    const world = this.#world;
+    const process = this.createProcess((stepped) => world.stepped(stepped));
+    const { name, gate, clock, random } = process;
+    const network = world.network.endpoint(process);
+    const disk = { storage: this.openStorage(process), createFile: this.disk?.createFile };
+    const parts = { ...this.programOf(process), ...disk, clock, random, network };
+    const node = new Node(parts);
+    const forwarding = startForwarding(node, network, (stack) =>
+      world.unexpectedError(name, stack),
+    );
+    Object.assign(process, { node, forwarding, service: groupServiceOf(node) });
+    this.started(process);
+    world.network.listen(this.address, process, node.accept);
+    gate.run(() => this.run(node, parts));
+  }
+
+  leave(): void {
+    const { process } = this;
+    process?.gate.run(() => {
+      process.node.stop();
+      this.exit(process);
+    });
+  }
+
+  protected died(process: SimulatedProcess): void {
+    this.#world.network.died(process);
+  }
+}

@@ -1,0 +1,173 @@
+/** What each injected bug does. Their hooks in src compare `INJECTED_BUG` with these names. */
+
+/**
+ * Each loses acknowledged writes, revives deleted values, breaks a read guarantee, or disrupts a
+ * stable leader.
+ */
+const GROUP_BUGS = {
+  "r-minus-1": "a candidate wins an election with R − 1 votes",
+  "most-advanced": "a new leader copies the most advanced voter instead of merging all voters",
+  "merge-all":
+    "an election merges voters of every synced epoch, and a returning node merges its old state",
+  "ack-unsynced": "a follower acknowledges before it is synced",
+  "no-fence": "a node accepts messages from an epoch below its vote, and no leader steps down",
+  "blank-votes": "the vote of a node that lost its data counts",
+  "forget-promise": "a vote is sent before it is stored",
+  "tombstone-at-quorum": "a tombstone is removed as soon as a quorum has it, without a horizon",
+  "no-notes": "an empty node is admitted without recording its new incarnation",
+  "notes-ignored": "an election ignores records of a voter's newer incarnation",
+  "again-c-minus-1": "the previous leader is re-elected with C − 1 votes",
+  "quorum-early": "a lowered quorum is used before it is committed",
+  "ack-before-commit": "a follower acknowledges writes before they are on its disk",
+  "jump-early": "the end of catch-up raises the watermark before all live entries have arrived",
+  "by-address": "a node that moves to a new address counts as two nodes",
+  "read-unconfirmed": "a linearizable read does not confirm that the node is still the leader",
+  "stands-unasked": "a node starts an election although other nodes still have a leader",
+  "timer-outlives-term": "a leader counts its time without a quorum from an earlier term",
+  "first-start-stuck": "the empty nodes of an interrupted first start count as having lost data",
+  "busy-unaware": "a node's own slow commands hide a silent leader, and go on during an election",
+  "laggard-leads": "a node that lags far behind campaigns although an up-to-date one could",
+} as const;
+
+/** Bugs in the handling of a member that lacks purged tombstones. */
+const HORIZON_BUGS = {
+  "stale-caught-up": "a stale follower catches up without a snapshot",
+  "stale-merged": "a stale candidate keeps its entries below the horizon",
+  "stale-excluded": "a stale candidate drops its entries above the horizon",
+  "stale-wiped": "a stale follower drops its data before its snapshot is complete",
+  "horizon-forgotten": "a replica that was built from a snapshot does not inherit its horizon",
+} as const;
+
+/** Bugs in membership changes. */
+const MEMBERSHIP_BUGS = {
+  "two-changes": "a change of members starts before the previous one is complete",
+  "joining-counts": "a new member counts toward the quorum before it has caught up",
+  "joint-skipped": "the quorum is computed from the new members alone as soon as they are proposed",
+  "joint-left-early": "a change completes before a quorum of the new voters holds all writes",
+  "removed-gets-votes": "members vote for a node that was removed",
+  "read-by-one-half": "during a change of members, only the new voters confirm a read",
+} as const;
+
+/** Bugs in preconditions, batches, TTLs, idempotency keys and watches. */
+const TRANSACTION_BUGS = {
+  "decided-on-uncommitted": "preconditions and batches are evaluated against uncommitted writes",
+  "read-in-batch": "a batch is answered before the values it read are committed",
+  "batch-split": "a catch-up or election page ends in the middle of a batch",
+  "shown-half-way": "a follower serves reads from an incomplete catch-up",
+  "half-inherited": "a follower votes with the uncommitted entries of an incomplete catch-up",
+  "repair-skipped": "the winner of an election that loses writes does not repair its collections",
+  "tombstones-early": "a follower deletes a chunk during catch-up before its replacement arrives",
+  "lives-anew": "TTLs restart after an election",
+  "once-forgotten": "a new leader forgets uncommitted idempotency keys",
+  "removal-unseen": "a key whose tombstone was removed counts as never written",
+  "watch-uncommitted": "a watcher is sent uncommitted writes",
+  "watch-overtaken": "a watcher is sent a batch without the entries that later writes replaced",
+  "gap-unannounced": "a watcher is sent merged writes or a reset without a catching-up event",
+} as const;
+
+/** Bugs in the read barrier, which make a fresh read at a follower stale. */
+const BARRIER_BUGS = {
+  "barrier-at-commit": "a read barrier is the commit watermark instead of the newest write",
+  "barrier-reused": "a read shares a barrier that was sent before the read arrived",
+  "barrier-unawaited": "a follower serves a read before it has the writes up to its barrier",
+  "barrier-own-clock": "a fresh read judges expiry by the follower's clock",
+} as const;
+
+/** Bugs in shared batches, counters and the replicated clock. */
+const ENGINE_BUGS = {
+  "round-split": "requests that read each other's writes get separate sequence numbers",
+  "version-shared": "a later writer shares the batch of a request that returns its version",
+  "blind-overtakes": "a write that reads nothing overtakes the requests that wait for its key",
+  "answered-in-batch": "a request that only read its batch's writes is answered before they commit",
+  "checked-in-batch": "a precondition is checked against the writes of an open batch",
+  "clock-uncommitted": "a TTL rests on a clock that is not committed yet",
+  "clock-old": "a TTL rests on a clock that was committed long ago",
+  "cutoff-apart": "request records are deleted in a different batch than their cutoff",
+  "evicted-uncommitted": "a key is evicted because of a TTL that is not committed yet",
+  "undeclared-unchecked": "a script uses an undeclared key whose value is not committed yet",
+} as const;
+
+/** Bugs in collections. */
+const COLLECTION_BUGS = {
+  "collection-id-reused": "a new collection gets the ID of a deleted one, and with it its members",
+  "chunk-apart": "a chunk of a list or stream is written in another batch than its key",
+  "cleaned-early": "the members of a collection are deleted before its deletion is committed",
+  "fields-removed-early": "expired fields are removed while their hash has an uncommitted write",
+  "pop-unconfirmed": "a command that removes a member is answered before it is committed",
+  "delivery-unconfirmed": "a blocked XREADGROUP is answered before its delivery is committed",
+  "claim-keeps-owner": "a claimed entry also stays pending for its previous consumer",
+  "receipt-outdated": "the receipt for an earlier pop releases the reply of a later one",
+  "release-overwrites": "the delayed release of a pop's reply replaces the record of a later pop",
+  "release-deletes": "a receipt deletes the record of a pop, so that a late attempt pops again",
+  "read-with-gaps": "a follower reads a collection although it lacks an earlier command",
+  "command-split": "a follower reads a collection between the catch-up pages of one command",
+} as const;
+
+/** Bugs in the retries of forwarded writes. */
+export const FORWARDING_BUGS = {
+  "record-ignored": "a leader runs a retry without looking for the record of an earlier attempt",
+  "record-apart": "a forwarded write and its record are in separate batches",
+  "record-uncommitted": "a retry is answered from a record that is not committed yet",
+  "record-after-conditions": "the preconditions of a retry are checked before its record",
+  "failure-unrecorded": "a retry that fails leaves no record, so a late attempt applies",
+  "no-op-unrecorded": "a retry that writes nothing leaves no record, so a late attempt applies",
+  "serial-outdated": "an attempt runs although its slot has the record of a later request",
+  "refused-in-doubt": "a client gets an unrecorded refusal after an attempt was lost",
+  "slot-freed-in-doubt": "a slot is reused while its request is still being retried",
+  "probe-skipped":
+    "shared writes are sent again alone although their lost attempt may have applied",
+} as const;
+
+/** Bugs that only clients with connections notice. */
+const CONNECTION_BUGS = {
+  "outlives-client": "a node that was frozen, cut off or leaderless runs writes whose client left",
+  "draws-clients": "a node that cannot serve sends Sentinel clients to itself, and keeps them",
+  "invalidation-overtakes": "an invalidation may reach a client before the reply that it outdates",
+  "silence-unflushed": "a node that no longer hears from a leader lets clients keep their caches",
+} as const;
+
+/** Bugs in how the group clock counts the time for which the whole group was down. */
+const DOWNTIME_BUGS = {
+  "one-report": "the group clock advances after a restart although only one node reports the time",
+  "largest-report": "the group clock advances to the largest report instead of the smallest",
+  "stale-report": "a node that missed an election reports the time of an earlier leader's clock",
+  "downtime-shown": "a restarted node shows keys that expired while it was down",
+  "downtime-ages-records": "downtime counts toward the retention of idempotency keys",
+} as const;
+
+/** Bugs in the handling of rolled-back data directories. */
+const ROLLBACK_BUGS = {
+  "rollback-unnoticed": "a node ignores that it had confirmed more than it holds",
+  "rollback-by-watermark": "a node compares what it acknowledged with its stored watermark",
+  "lost-unsaved": "a returning node silently drops committed writes that its group has lost",
+} as const;
+
+/** Bugs that need a cluster with a controller. */
+export const CLUSTER_BUGS = {
+  "earlier-forgotten": "an election asks only the members of the newest generation",
+  "learner-counts": "a learner's acknowledgement counts toward the quorum",
+  "read-by-min": "during a membership change, min(C, R) members confirm a read",
+  "open-too-early": "a primary reports that it is open before its members have its initial state",
+  "old-copy-kept": "data that a worker kept from an earlier replica of a partition counts",
+  "tombstones-not-kept": "tombstones are removed although an offline member may return",
+  "generation-reissued": "the controller responds before it has stored its decision",
+} as const;
+
+export const INJECTED_BUGS = {
+  ...GROUP_BUGS,
+  ...HORIZON_BUGS,
+  ...MEMBERSHIP_BUGS,
+  ...TRANSACTION_BUGS,
+  ...BARRIER_BUGS,
+  ...ENGINE_BUGS,
+  ...COLLECTION_BUGS,
+  ...FORWARDING_BUGS,
+  ...CONNECTION_BUGS,
+  ...DOWNTIME_BUGS,
+  ...ROLLBACK_BUGS,
+  ...CLUSTER_BUGS,
+};
+
+declare module "#core/contracts/injected-bug.ts" {
+  interface InjectedBugs extends Record<keyof typeof INJECTED_BUGS, string> {}
+}

@@ -1,0 +1,108 @@
+/**
+ * Parses paths and secrets. A shell expands `~` and `$HOME` and strips quotes and comments, but an
+ * env file, a systemd unit or a Compose file does not. Without these checks, the data would end up
+ * in a new directory with an unintended name.
+ */
+import { statSync } from "node:fs";
+import { dirname, relative, resolve, sep } from "node:path";
+import { attempt } from "#base/attempt.ts";
+import { trimAll, withoutQuotes } from "./clean-value.ts";
+import { type Environment, NotAllowed } from "./setting.ts";
+
+/** Patterns that are almost certainly a mistake in a new directory's name, each with its advice. */
+const SUSPICIOUS: readonly (readonly [RegExp, string])[] = [
+  [/\s#|(^|\s)[#;/]+\s/, "the comment would become part of the path: remove it"],
+  [/["`“”„«»]|^'|'$/u, "it contains a stray quote: write the path without quotes"],
+  [/^~/, "the ~ can't be expanded: write the full path"],
+  [/\$[\w({]|%\w+%|\{\{/, "it contains a variable that can't be expanded: write the full path"],
+  [/^=|[;,]$|^<.*>$|^\[.*\]$/, "it starts or ends with a stray character: write only the path"],
+  [
+    /[\p{Cc}\u00ad\u200b\u200e\u200f\u202a-\u202e\u2060-\u2069\ufeff]/u,
+    "it contains an invisible character",
+  ],
+];
+
+/** Additional patterns for systems whose only path separator is `/`. */
+const SUSPICIOUS_ON_POSIX: typeof SUSPICIOUS = [
+  [
+    /^[a-z]:([\\/]|$)/i,
+    "it is a Windows path, but this system is not Windows: use a path such as /data",
+  ],
+  [/:\//, "expected a directory path, not a URL or a volume mapping"],
+  [
+    /\\/,
+    "the backslash would become part of the name: separate names with /, and don't escape spaces",
+  ],
+];
+
+const NO_DIRECTORY = /^(none|null|nil|undefined|true|false|memory|:memory:)$/i;
+
+/** Returns the absolute path. Whether the directory is usable is checked when it is opened. */
+export function parseDirectory(text: string, env: Environment): string {
+  if (text.includes("\0")) throw new NotAllowed("expected a directory path");
+  // An existing directory with exactly this name is accepted, however odd: it may hold data.
+  if (text !== "" && isDirectory(text)) return resolve(text);
+  const path = expand(unquote(text), env);
+  if (path === "") throw new NotAllowed("it is empty: give it a value or leave it unset");
+  if (NO_DIRECTORY.test(path)) {
+    throw new NotAllowed(
+      "it would create a directory with that name: leave it unset, or write " +
+        `${resolve(path)} if you want that directory`,
+    );
+  }
+  const made = partToMake(path);
+  const patterns = sep === "/" ? [...SUSPICIOUS_ON_POSIX, ...SUSPICIOUS] : SUSPICIOUS;
+  const suspicious = patterns.find(([pattern]) => pattern.test(made));
+  if (suspicious !== undefined) throw new NotAllowed(suspicious[1]);
+  return resolve(path);
+}
+
+/** Removes enclosing quotes, and a comment after them, which can't be part of the name. */
+function unquote(text: string): string {
+  const quoted = /^((["'])[^"']*\2)\s+#/.exec(text)?.[1];
+  return trimAll(withoutQuotes(quoted ?? text));
+}
+
+/** Expands `~`, `$HOME`, `${HOME}` and `%USERPROFILE%` like a shell. Unknown variables are kept. */
+export function expand(path: string, env: Environment): string {
+  const home = env.HOME || env.USERPROFILE;
+  return path
+    .replace(/^~(?=$|[\\/])/, (tilde) => home || tilde)
+    .replace(/\$(\w+)|\$\{(\w+)\}|%(\w+)%/g, (whole, plain, braced, percent) => {
+      return env[plain ?? braced ?? percent] || whole;
+    });
+}
+
+/** The trailing part of the path that does not exist yet. */
+function partToMake(path: string): string {
+  const whole = resolve(path);
+  let there = whole;
+  while (!isDirectory(there) && dirname(there) !== there) there = dirname(there);
+  return relative(there, whole);
+}
+
+function isDirectory(path: string): boolean {
+  // It also throws if the name is too long, or part of the path is a file.
+  return attempt(() => statSync(path).isDirectory()) ?? false;
+}
+
+/** Parses one secret, or two separated by a comma. An empty one admits nodes without a secret. */
+export function parseSecrets(text: string): readonly string[] {
+  const secrets = withoutQuotes(trimAll(text)).split(",").map(trimAll);
+  const isText = !secrets.some((secret) => /[\p{Cc}\ufffd]/u.test(secret));
+  if (secrets.length <= 2 && isText && secrets.some((secret) => secret !== "")) return secrets;
+  throw new NotAllowed(
+    "expected one line of UTF-8 with a secret, or two secrets separated by a comma",
+  );
+}
+
+/** Returns the absolute path. Whether the file is usable is checked when it is read. */
+export function parseFile(text: string, env: Environment): string {
+  const path = expand(unquote(text), env);
+  if (path.includes("://")) throw new NotAllowed("expected the path of a file, not a URL");
+  // Detects file contents: PEM, base64-encoded PEM, a token, or a line of the tokens file.
+  if (path === "" || /\p{Cc}|-----BEGIN|^LS0tLS1CRUdJT|^kvn_[\w-]{43}$| sha256:/u.test(path)) {
+    throw new NotAllowed("expected the path of a file, not its contents");
+  }
+  return resolve(path);
+}

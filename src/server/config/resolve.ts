@@ -1,0 +1,259 @@
+/** Computes the settings that depend on others, and runs the checks that involve several. */
+
+import { join, resolve } from "node:path";
+import { formatDuration } from "#base/duration.ts";
+import { isLoopback, isSamePlace } from "#base/loopback.ts";
+import { DEFAULT_WRITE_QUORUM, defaultWriteQuorum } from "#core/contracts/default-quorum.ts";
+import { defaultAddress } from "./address.ts";
+import { resolveEtcd } from "./controller-store.ts";
+import { resolveMemory } from "./max-memory.ts";
+import type { Role } from "./row.ts";
+import { resolveSecurity } from "./security.ts";
+import { SettingError } from "./setting.ts";
+import type {
+  CommonSettings,
+  Computed,
+  ControllerSettings,
+  GroupNodeSettings,
+  ReplicaSettings,
+  Resolved,
+  Settings,
+  WorkerSettings,
+} from "./settings.ts";
+import { type Parsed, SETTINGS, type SettingsOf, settingsOf } from "./table.ts";
+
+/** A group's quorum counts followers. A partition's counts replicas, including the primary. */
+const DEFAULT_REPLICA_QUORUM = 2;
+/** Enough for the controller's next check, an election, and a retry at the new leader. */
+const ELECTION_MS = 3_000;
+
+/** A write quorum, and the note that follows it in the startup log line. */
+interface Quorum<T> {
+  readonly value: T;
+  readonly note: string;
+}
+
+/** Builds a node's settings. Throws SettingError if they conflict. */
+export function resolveSettings(parsed: Parsed, terminal: boolean): Resolved<Settings> {
+  const role = parsed.ROLE ?? (parsed.CONTROLLER === undefined ? "leader" : "worker");
+  if (startsFromMembers(role, parsed)) return resolveFromMembers(parsed, terminal);
+  const common = resolveCommon(role, parsed, terminal);
+  if (role === "controller") return resolveController(common, parsed);
+  if (role === "worker") return resolveWorker(common, parsed);
+  return resolveGroupNode(role, common, parsed);
+}
+
+function resolveCommon(role: Role, parsed: Parsed, terminal: boolean): Computed {
+  const { host, port } = settingsOf(role, parsed);
+  return {
+    nodeId: parsed.NODE_ID ?? role,
+    address: parsed.ADDRESS ?? defaultAddress(host, port),
+    logFormat: parsed.LOG_FORMAT ?? (terminal ? "pretty" : "json"),
+    security: resolveSecurity(parsed),
+  };
+}
+
+function resolveGroupNode(
+  role: GroupNodeSettings["role"],
+  common: Computed,
+  parsed: Parsed,
+): Resolved<GroupNodeSettings> {
+  if (parsed.CONTROLLER !== undefined) {
+    throw new SettingError(
+      `CONTROLLER="${parsed.CONTROLLER}" is not allowed: a ${role} has no controller. ` +
+        "Remove it, or make this node a worker (ROLE=worker).",
+    );
+  }
+  const given = { ...settingsOf(role, parsed), ...common };
+  if (role === "leader") refuseItself("FOLLOWERS", role, given.followers, given);
+  const quorum = resolveQuorum(role, given.followers.length, parsed);
+  const { settings, notes } = resolveReplicas(parsed, given.failoverMs && 2 * given.failoverMs);
+  const defaultQuorum = parsed.WRITE_QUORUM === undefined;
+  return {
+    settings: { ...given, ...settings, role, writeQuorum: quorum.value, defaultQuorum },
+    notes: { ...notes, WRITE_QUORUM: quorum.note },
+  };
+}
+
+/**
+ * With automatic failover, all nodes can share one environment: MEMBERS lists them all, and the
+ * first one bootstraps the group. Without it, only FOLLOWERS does that, and a node that has just
+ * MEMBERS must not create a group of its own next to theirs.
+ */
+function startsFromMembers(role: Role, parsed: Parsed): boolean {
+  const { MEMBERS: members, FOLLOWERS: followers = [], FAILOVER_TIMEOUT: failoverMs } = parsed;
+  if (members === undefined || (role !== "leader" && role !== "follower")) return false;
+  if (failoverMs !== undefined) return true;
+  const { address } = resolveCommon(role, parsed, false);
+  const namesOthers = members.some((member) => !isSamePlace(member, address));
+  return role === "leader" && followers.length === 0 && namesOthers;
+}
+
+/** A node that MEMBERS does not list waits as a follower until it is added. */
+function resolveFromMembers(parsed: Parsed, terminal: boolean): Resolved<GroupNodeSettings> {
+  const { MEMBERS: members = [], FAILOVER_TIMEOUT: failoverMs } = parsed;
+  const { address } = resolveCommon("leader", parsed, terminal);
+  const slot = members.findIndex((member) => isSamePlace(member, address));
+  if (slot < 0 && failoverMs !== undefined && isLoopback(address) && !members.some(isLoopback)) {
+    throw new SettingError(
+      `MEMBERS="${members.join(",")}" is not allowed: these nodes can't reach this node's ` +
+        `ADDRESS, ${address}; set ADDRESS to the URL at which they can.`,
+    );
+  }
+  const role = slot === 0 && failoverMs !== undefined ? "leader" : "follower";
+  const named = { NODE_ID: slot < 0 ? nameAfter(address) : `node${slot + 1}`, ...parsed };
+  const common = { ...resolveCommon(role, named, terminal), address: members[slot] ?? address };
+  const others = members.filter((_, at) => at !== slot);
+  const { WRITE_QUORUM: quorum = 0 } = parsed;
+  if (role === "leader" && quorum > others.length) {
+    throw new SettingError(
+      `WRITE_QUORUM="${quorum}" is not allowed: expected a whole number from 0 to ` +
+        `${others.length}, the number of other nodes in MEMBERS. To add this node to a running ` +
+        "group, list one of that group's members first in MEMBERS.",
+    );
+  }
+  return resolveGroupNode(role, common, { ...parsed, FOLLOWERS: others });
+}
+
+/** `http://db4:5000` → `db4-5000`, which differs from the names of other new nodes. */
+function nameAfter(address: string): string {
+  return address
+    .slice("http://".length)
+    .replace(/[^\w.-]+/g, "-")
+    .slice(-64);
+}
+
+/** The cluster parameters apply only if this is the first worker and the controller sets none. */
+function resolveWorker(common: Computed, parsed: Parsed): Resolved<WorkerSettings> {
+  const controllers = parsed.CONTROLLER;
+  if (controllers === undefined) {
+    throw new SettingError(
+      "CONTROLLER is missing: a worker needs its controller's URL, such as http://controller:8000.",
+    );
+  }
+  const given = { ...settingsOf("worker", parsed), ...common };
+  refuseItself("CONTROLLER", "worker", controllers, given);
+  const { settings, notes } = resolveReplicas(parsed, given.heartbeatTimeoutMs);
+  const { value: writeQuorum = DEFAULT_REPLICA_QUORUM, note } = resolveReplicaQuorum(parsed);
+  checkLiveness(given);
+  return {
+    settings: { ...given, ...settings, role: "worker", writeQuorum, controllers },
+    notes: { ...notes, WRITE_QUORUM: note },
+  };
+}
+
+function resolveController(common: Computed, parsed: Parsed): Resolved<ControllerSettings> {
+  const given = { ...settingsOf("controller", parsed), ...common };
+  refuseItself("WORKERS", "controller", given.workers, given);
+  const quorum = resolveReplicaQuorum(parsed);
+  checkLiveness(given);
+  return {
+    settings: {
+      ...given,
+      role: "controller",
+      dataDirectory: parsed.DATA_DIR ?? resolve(join("kvnode-data", common.nodeId)),
+      etcd: resolveEtcd(parsed),
+      partitions: parsed.PARTITIONS,
+      replicas: parsed.REPLICAS,
+      writeQuorum: quorum.value,
+    },
+    notes: { WRITE_QUORUM: quorum.note },
+  };
+}
+
+function refuseItself(
+  variable: string,
+  itself: Role,
+  addresses: readonly string[],
+  { port, address }: CommonSettings,
+): void {
+  const own = addresses.find(
+    (each) => each === address || isSamePlace(each, `http://localhost:${port}`),
+  );
+  if (own === undefined) return;
+  throw new SettingError(
+    `${variable} is not allowed: ${own} is this ${itself}'s own address; remove it, or give ` +
+      "each node its own port.",
+  );
+}
+
+/** An explicit quorum is never lowered. Only the default is capped at the number of followers. */
+function resolveQuorum(
+  role: GroupNodeSettings["role"],
+  followers: number,
+  { WRITE_QUORUM: requested, FAILOVER_TIMEOUT: failoverMs }: Parsed,
+): Quorum<number> {
+  const byDefault =
+    failoverMs === undefined ? DEFAULT_WRITE_QUORUM : defaultWriteQuorum(followers + 1, true);
+  const value = requested ?? byDefault;
+  if (role === "follower" || value <= followers) return { value, note: "" };
+  if (requested !== undefined) {
+    throw new SettingError(
+      `WRITE_QUORUM="${requested}" is not allowed: expected a whole number from 0 to ` +
+        `${followers}, the number of followers in FOLLOWERS.`,
+    );
+  }
+  const note = ` (the default ${DEFAULT_WRITE_QUORUM} exceeds the number of followers)`;
+  return { value: followers, note };
+}
+
+/** `noticedMs` is how long a frozen leader may go unnoticed, if failover is automatic. */
+function resolveReplicas(parsed: Parsed, noticedMs: number | undefined): Resolved<ReplicaSettings> {
+  const given = settingsOf("leader", parsed);
+  if (given.redisPort === given.port) {
+    throw new SettingError(
+      "REDIS_PORT and PORT are the same: choose a different port for one of them.",
+    );
+  }
+  if (parsed.EVICTION_DATABASES !== undefined && parsed.EVICTION === undefined) {
+    throw new SettingError("EVICTION_DATABASES needs a policy: set EVICTION too, such as to lru.");
+  }
+  const delay = resolveDelay(given);
+  const memory = resolveMemory(parsed);
+  const waitsLonger = noticedMs !== undefined && parsed.REPLICATION_TIMEOUT === undefined;
+  const requestTimeoutMs = waitsLonger ? noticedMs + ELECTION_MS : undefined;
+  return {
+    settings: { maxDelayMs: delay.maxMs, requestTimeoutMs, ...memory.settings },
+    notes: { MAX_DELAY: delay.note, ...memory.notes },
+  };
+}
+
+/** A minimum alone means a constant delay. A maximum alone means a delay from 0 up to it. */
+function resolveDelay({ minDelayMs: minMs, maxDelayMs: maxMs }: SettingsOf<"leader">) {
+  if (maxMs === undefined) return { maxMs: minMs, note: minMs ? " (defaults to MIN_DELAY)" : "" };
+  if (minMs <= maxMs) return { maxMs, note: "" };
+  throw new SettingError(
+    `MIN_DELAY="${formatDuration(minMs)}" is not allowed: it must not exceed ` +
+      `MAX_DELAY, which is ${formatDuration(maxMs)}.`,
+  );
+}
+
+/** Both roles check this: with a timeout within the interval, every worker would appear down. */
+function checkLiveness(given: SettingsOf<"worker" | "controller">): void {
+  const { heartbeatIntervalMs, heartbeatTimeoutMs } = given;
+  if (heartbeatTimeoutMs > heartbeatIntervalMs) return;
+  throw new SettingError(
+    `HEARTBEAT_TIMEOUT="${formatDuration(heartbeatTimeoutMs)}" is not allowed: it must be ` +
+      `longer than HEARTBEAT_INTERVAL, which is ${formatDuration(heartbeatIntervalMs)} (use ` +
+      "the same values on the controller and the workers).",
+  );
+}
+
+/**
+ * The value is undefined if WRITE_QUORUM is unset and the default fits. An explicit quorum is never
+ * lowered; the default is capped at the number of replicas.
+ */
+function resolveReplicaQuorum(parsed: Parsed): Quorum<number | undefined> {
+  const { WRITE_QUORUM: requested, REPLICAS: replicas = SETTINGS.REPLICAS.default } = parsed;
+  if (requested === undefined) {
+    if (replicas >= DEFAULT_REPLICA_QUORUM) return { value: undefined, note: "" };
+    const note = ` (the default ${DEFAULT_REPLICA_QUORUM} exceeds REPLICAS)`;
+    return { value: replicas, note };
+  }
+  if (requested >= 1 && requested <= replicas) return { value: requested, note: "" };
+  const hint = parsed.REPLICAS === undefined ? ` (${replicas} by default): raise both` : "";
+  throw new SettingError(
+    `WRITE_QUORUM="${requested}" is not allowed: expected a whole number from 1 to ${replicas}, ` +
+      `the value of REPLICAS${hint}.`,
+  );
+}

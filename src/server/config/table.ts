@@ -1,0 +1,537 @@
+/**
+ * The table of settings, from which the parser, the help and the docs are derived. Each
+ * setting is an environment variable and a flag of the same name (`WRITE_QUORUM`,
+ * `--write-quorum`).
+ */
+
+import { formatBytes, readBytes } from "#base/bytes.ts";
+import { EVICTION_POLICIES } from "#base/eviction.ts";
+import {
+  FOLLOWERS_MAX,
+  parseAddress,
+  parseAddressList,
+  parseControllers,
+  parseHost,
+  parseRedisAddress,
+  WORKERS_MAX,
+} from "./address.ts";
+import { withoutQuotes } from "./clean-value.ts";
+import { ETCD_URLS } from "./controller-store.ts";
+import { parseSecrets } from "./paths.ts";
+import {
+  addresses,
+  choice,
+  count,
+  DIRECTORY,
+  delay,
+  FILE,
+  GROUP_ROLES,
+  kind,
+  OPTIONAL_PORT,
+  PARTITIONED_ROLES,
+  ROLES,
+  type Role,
+  rate,
+  type Setting,
+  secret,
+  setting,
+  size,
+  timeout,
+} from "./row.ts";
+import {
+  NotAllowed,
+  parseDatabases,
+  parseEvents,
+  parseName,
+  parsePort,
+  parseSize,
+} from "./setting.ts";
+
+/** Well below the time for which nodes keep a silent link to a peer that reports progress. */
+const SCRIPT_MS_MAX = 60_000;
+
+const BY_FIRST_WORKER = "set by the first worker";
+
+const KIB = 1024;
+const MIB = 1024 ** 2;
+
+/** The lowest MAX_MEMORY: what a busy process needs without data, plus a little room for data. */
+export const MEMORY_BYTES_MIN = 128 * MIB;
+
+function parseMaxMemory(text: string): number {
+  const bytes = readBytes(text);
+  if (bytes !== undefined && bytes < MEMORY_BYTES_MIN) {
+    throw new NotAllowed(
+      `a node needs at least ${formatBytes(MEMORY_BYTES_MIN)}; write a size such as 2GiB (a bare ` +
+        "number is bytes), or leave it unset",
+    );
+  }
+  return parseSize(MEMORY_BYTES_MIN, 65_536 * 1024 * MIB)(text);
+}
+
+export const DELAY_MS_MAX = 60_000;
+
+/**
+ * The most partitions a cluster may have. Each costs memory on every worker and a row on the
+ * controller. With 1,000 workers, this still gives 65 per worker.
+ */
+export const PARTITIONS_MAX = 65_536;
+
+/** A primary plus the maximum number of followers. */
+export const REPLICAS_MAX = FOLLOWERS_MAX + 1;
+
+/** The roles that hold a replica and therefore have links. */
+const REPLICA_ROLES = [...GROUP_ROLES, "worker"] as const;
+
+/** Every setting, in the order in which the help and the docs show them. */
+export const SETTINGS = {
+  ROLE: setting(choice("role", ROLES), {
+    field: "role",
+    defaultText: "leader; worker if CONTROLLER is set",
+    aliases: ["NODE_TYPE"],
+    meaning:
+      "The node's role: leader (accepts writes) or follower in a group, controller or " +
+      "worker in a partitioned cluster.",
+  }),
+  NODE_ID: setting(kind("name", parseName), {
+    field: "nodeId",
+    defaultText: "the role; with MEMBERS, node1, node2, … or host-port",
+    aliases: ["ID"],
+    meaning: "The node's name in responses, logs and tables.",
+  }),
+  HOST: setting(kind("host", parseHost), {
+    field: "host",
+    default: "0.0.0.0",
+    meaning: "The interface to listen on; 0.0.0.0 means all interfaces.",
+  }),
+  PORT: setting(kind("port", parsePort), {
+    field: "port",
+    default: 5000,
+    meaning: "The port for clients and other nodes; 0 picks a free port.",
+  }),
+  REDIS_PORT: setting(OPTIONAL_PORT, {
+    field: "redisPort",
+    meaning:
+      "A second port, for Redis clients, that uses this node's HOST, TLS and tokens; 0 " +
+      "disables it.",
+    roles: REPLICA_ROLES,
+  }),
+  REDIS_ADDRESS: setting(kind("address", parseRedisAddress), {
+    field: "redisAddress",
+    defaultText: "the host of ADDRESS, with REDIS_PORT",
+    meaning:
+      "The host:port at which clients in Sentinel mode are told to reach this node. Set it if " +
+      "they use another name or port than the nodes do, as with a container's published port.",
+    roles: REPLICA_ROLES,
+  }),
+  SENTINEL_NAME: setting(kind("name", parseName), {
+    field: "sentinelName",
+    default: "mymaster",
+    meaning: "The master name that clients in Sentinel mode ask for. Use the same on all nodes.",
+    roles: REPLICA_ROLES,
+  }),
+  ADDRESS: setting(kind("url", parseAddress), {
+    field: "address",
+    defaultText: "http://HOST:PORT",
+    meaning:
+      "The URL that clients and other nodes use to reach this node, such as " +
+      "http://leader:5000. If HOST is 0.0.0.0, the default uses 127.0.0.1, so set it when " +
+      "nodes run on several machines or in containers.",
+  }),
+  FOLLOWERS: setting(addresses(FOLLOWERS_MAX), {
+    field: "followers",
+    default: [],
+    aliases: ["FOLLOWER_URLS"],
+    meaning:
+      `The followers that the leader creates a new group with: up to ${FOLLOWERS_MAX} ` +
+      "addresses, with or without http://, as a comma-separated list or a JSON array.",
+    roles: GROUP_ROLES,
+  }),
+  MEMBERS: setting(kind("list", parseAddressList(FOLLOWERS_MAX + 1)), {
+    field: "members",
+    defaultText: "the stored addresses",
+    unset: "as stored",
+    meaning:
+      "Every node's address, in the same order on each node (the order that /status shows). " +
+      "With FAILOVER_TIMEOUT, it bootstraps a new group. If it names a running group, an empty " +
+      "node waits for kvnode member add. The stored members win at a restart, but changing an " +
+      "entry in place moves that member.",
+    roles: GROUP_ROLES,
+  }),
+  WRITE_QUORUM: setting(count(0, FOLLOWERS_MAX), {
+    field: "writeQuorum",
+    defaultText: "3; worker 2",
+    unset: BY_FIRST_WORKER,
+    meaning:
+      "How many followers must acknowledge a write before it succeeds, from 0 to the number " +
+      "of followers. With FAILOVER_TIMEOUT the default is half the nodes, rounded down; " +
+      "otherwise it is 3, or all followers if there are fewer. The default follows the number of " +
+      "voters. A value applies when the group is created; change it later with kvnode quorum. " +
+      "In a partitioned cluster it counts " +
+      "replicas including the primary, ranges from 1 to REPLICAS, and can't be changed.",
+  }),
+  CONTROLLER: setting(kind("list", parseControllers), {
+    field: "controllers",
+    meaning:
+      "The URL of the worker's controller, such as http://controller:8000. With " +
+      "CONTROLLER_STORE, list all controllers, separated by commas.",
+    roles: ["worker"],
+  }),
+  CONTROLLER_STORE: setting(ETCD_URLS, {
+    unset: "none: in DATA_DIR",
+    meaning:
+      "The client URLs of an etcd cluster, such as http://etcd1:2379,http://etcd2:2379. The " +
+      "controller stores its decisions there, so that several controllers can run.",
+    roles: ["controller"],
+  }),
+  CONTROLLER_STORE_CA: setting(FILE, {
+    defaultText: "the system's CAs",
+    meaning: "The PEM file of the CA that signed etcd's certificates.",
+    roles: ["controller"],
+  }),
+  CONTROLLER_STORE_CERT: setting(FILE, {
+    meaning: "The PEM file of the client certificate that the controller presents to etcd.",
+    roles: ["controller"],
+  }),
+  CONTROLLER_STORE_KEY: setting(FILE, {
+    meaning: "The PEM file of that certificate's private key.",
+    roles: ["controller"],
+  }),
+  CONTROLLER_STORE_USER: setting(kind("name", String), {
+    meaning: "The user that the controller logs in as, if etcd has authentication enabled.",
+    roles: ["controller"],
+  }),
+  CONTROLLER_STORE_PASSWORD: setting(secret(withoutQuotes), {
+    meaning: "That user's password. It has no flag.",
+    roles: ["controller"],
+  }),
+  WORKERS: setting(addresses(WORKERS_MAX), {
+    field: "workers",
+    default: [],
+    meaning:
+      "The workers that a controller waits for at its first start before it assigns " +
+      "partitions, in the same format as FOLLOWERS. Other workers can join at any time.",
+    roles: ["controller"],
+  }),
+  REPLICAS: setting(count(1, REPLICAS_MAX), {
+    field: "replicas",
+    default: 3,
+    unset: BY_FIRST_WORKER,
+    meaning:
+      "How many replicas of each key a partitioned cluster keeps, including the primary. " +
+      "REPLICAS, PARTITIONS and WRITE_QUORUM are fixed for the whole cluster at its first " +
+      "start. The controller's values apply if it has them, otherwise the first worker's.",
+    roles: PARTITIONED_ROLES,
+  }),
+  PARTITIONS: setting(count(1, PARTITIONS_MAX), {
+    field: "partitions",
+    default: 64,
+    unset: BY_FIRST_WORKER,
+    meaning: "How many partitions the keys of a partitioned cluster are divided into.",
+    roles: PARTITIONED_ROLES,
+  }),
+  HEARTBEAT_INTERVAL: setting(timeout(10, 60_000), {
+    field: "heartbeatIntervalMs",
+    default: 1_000,
+    meaning: "How often a worker sends a heartbeat to the controller. A bare number is seconds.",
+    roles: PARTITIONED_ROLES,
+  }),
+  HEARTBEAT_TIMEOUT: setting(timeout(20, 600_000), {
+    field: "heartbeatTimeoutMs",
+    default: 6_000,
+    meaning:
+      "How long the controller waits for a heartbeat before it considers a worker down. It " +
+      "must be longer than HEARTBEAT_INTERVAL. A bare number is seconds.",
+    roles: PARTITIONED_ROLES,
+  }),
+  CHECK_INTERVAL: setting(timeout(10, 60_000), {
+    field: "checkIntervalMs",
+    default: 2_000,
+    meaning: "How often the controller checks for workers that are down. A bare number is seconds.",
+    roles: ["controller"],
+  }),
+  REBALANCE_PARTITIONS: setting(count(1, PARTITIONS_MAX), {
+    field: "rebalancePartitions",
+    default: 4,
+    meaning:
+      "How many partitions may move at once during rebalancing. Lost replicas are rebuilt " +
+      "first, up to this many at once on each worker.",
+    roles: ["controller"],
+  }),
+  REBALANCE_RATE: setting(rate(64 * KIB, 16_384 * MIB), {
+    field: "rebalanceBytesPerSecond",
+    default: 32 * MIB,
+    defaultText: "32MiB",
+    meaning: "How many bytes per second a worker may send to replicas that are catching up.",
+    roles: ["worker"],
+  }),
+  MIN_DELAY: setting(delay(DELAY_MS_MAX), {
+    field: "minDelayMs",
+    default: 0,
+    meaning:
+      "The minimum simulated network delay for each replicated write. A bare number is " +
+      "milliseconds.",
+    roles: REPLICA_ROLES,
+  }),
+  MAX_DELAY: setting(delay(DELAY_MS_MAX), {
+    field: "maxDelayMs",
+    defaultText: "MIN_DELAY",
+    meaning: "The maximum simulated network delay for each replicated write, up to 60s.",
+    roles: REPLICA_ROLES,
+  }),
+  REPLICATION_TIMEOUT: setting(timeout(1, 600_000), {
+    field: "replicationTimeoutMs",
+    default: 2_000,
+    aliases: ["REPL_TIMEOUT", "REQUEST_TIMEOUT"],
+    meaning:
+      "How long a write waits for its quorum before it is reported as indeterminate, and " +
+      "how long a request waits for a leader. If it is not set, requests wait through an " +
+      "automatic failover: for twice FAILOVER_TIMEOUT, or HEARTBEAT_TIMEOUT, plus 3s. A bare " +
+      "number is seconds.",
+  }),
+  FAILOVER_TIMEOUT: setting(timeout(1_000, 600_000), {
+    field: "failoverMs",
+    unset: "none: manual failover",
+    meaning:
+      "Enables automatic failover: a new leader is elected after this long without one, and " +
+      "every node accepts every request. Use the same value on all nodes of the group. A " +
+      "bare number is seconds.",
+    roles: GROUP_ROLES,
+  }),
+  READ_LEVEL: setting(choice("level", ["local", "linearizable"]), {
+    field: "readLevel",
+    defaultText: "local; fresh on the Redis port",
+    unset: "local",
+    meaning:
+      "The default level of GET /kv/{key} in a group: local (this node's replica) or " +
+      "linearizable (always the latest value). ?level= overrides it. With FAILOVER_TIMEOUT " +
+      "it also applies to listings. If set, it also replaces fresh reads on the Redis port.",
+    roles: GROUP_ROLES,
+  }),
+  DATA_DIR: setting(DIRECTORY, {
+    field: "dataDirectory",
+    defaultText: "none: in memory; controller ./kvnode-data/NODE_ID",
+    unset: "none: in memory",
+    meaning:
+      "The directory for this node's database, created if missing. Each node needs its own. " +
+      "Without one, a node loses its data when it stops; a controller always has one.",
+  }),
+  CLUSTER: setting(kind("name", parseName), {
+    field: "cluster",
+    default: "kvnode",
+    meaning: "The cluster's name. Nodes with a different name are rejected.",
+  }),
+  TLS_CERT: setting(FILE, {
+    defaultText: "none: plain HTTP",
+    meaning:
+      "This node's certificate and chain, in PEM format. When set, the port accepts only TLS. " +
+      "The TLS files are reloaded when they change.",
+  }),
+  TLS_KEY: setting(FILE, { meaning: "The private key for TLS_CERT, in PEM format." }),
+  TLS_CA: setting(FILE, {
+    meaning:
+      "The private certificate authorities (CAs) that other nodes' certificates must be signed by.",
+  }),
+  TLS_CLIENT_CA: setting(FILE, {
+    meaning:
+      "Requires every client to present a certificate signed by one of these CAs or by " +
+      "TLS_CA, even for /health.",
+  }),
+  TLS_LINKS: setting(choice("mode", ["required", "optional"]), {
+    defaultText: "required with TLS_CERT",
+    meaning:
+      "Whether the nodes that this one connects to must use TLS: required or optional. Use " +
+      "optional to enable TLS one node at a time.",
+  }),
+  TOKENS_FILE: setting(FILE, {
+    defaultText: "none: no authentication",
+    meaning:
+      "The file of client tokens that kvnode token create writes. It is reloaded when it changes.",
+  }),
+  PEER_SECRET: setting(secret(parseSecrets), {
+    meaning:
+      "The shared secret that nodes use to authenticate each other. It has no flag. To " +
+      "rotate it, set NEW,OLD to accept both. A trailing comma (NEW,) also admits nodes " +
+      "without a secret.",
+  }),
+  PEER_SECRET_FILE: setting(FILE, { meaning: "A file that contains PEER_SECRET." }),
+  MAX_MEMORY: setting(kind("size", parseMaxMemory, formatBytes), {
+    field: "maxMemoryBytes",
+    defaultText: "70% of the cgroup limit or of physical memory",
+    meaning:
+      "The limit on the memory of this process. At the limit, writes that add data are refused " +
+      "(507 out_of_memory); reads and deletes continue. Use the same value on all nodes.",
+    roles: REPLICA_ROLES,
+  }),
+  EVICTION: setting(choice("policy", EVICTION_POLICIES), {
+    field: "eviction",
+    default: "none",
+    meaning:
+      "What a leader deletes to stay below MAX_MEMORY: none, lru (any key, least used first), " +
+      "expiring-lru (only keys with a TTL), or expiring (those, soonest first).",
+    roles: REPLICA_ROLES,
+  }),
+  EVICTION_DATABASES: setting(kind("list", parseDatabases), {
+    field: "evictionDatabases",
+    unset: "all",
+    meaning: "The only databases whose keys may be evicted, such as 1,2.",
+    roles: REPLICA_ROLES,
+  }),
+  MAX_VALUE_BYTES: setting(size(1, 64 * MIB), {
+    field: "maxValueBytes",
+    default: 16 * MIB,
+    defaultText: "16MiB, at most MAX_MEMORY / 32",
+    meaning: "The maximum size of a value or member, not counting its encoding for HTTP.",
+  }),
+  LINK_QUEUE_BYTES: setting(size(64 * KIB, 1024 * MIB), {
+    field: "linkQueueBytes",
+    default: 16 * MIB,
+    defaultText: "16MiB, at most MAX_MEMORY / 64",
+    meaning:
+      "The limit on unacknowledged bytes in flight to one follower. A follower that falls " +
+      "further behind switches to catch-up. If too few others remain, writes are refused " +
+      "(503 overloaded).",
+    roles: REPLICA_ROLES,
+  }),
+  TOMBSTONE_MAX_AGE: setting(timeout(100, 365 * 86_400_000), {
+    field: "tombstoneMaxAgeMs",
+    default: 3_600_000,
+    meaning:
+      "How long a delete is remembered for a member that is away. A member that returns later " +
+      "is rebuilt from a snapshot. A bare number is seconds.",
+    roles: REPLICA_ROLES,
+  }),
+  TOMBSTONE_MAX_BYTES: setting(size(KIB, 16_384 * MIB), {
+    field: "tombstoneMaxBytes",
+    defaultText: "a sixteenth of the data; at least 16MiB if that fits",
+    unset: "automatic",
+    meaning: "How much memory a node may use to remember deletes for members that are away.",
+    roles: REPLICA_ROLES,
+  }),
+  PENDING_BYTES: setting(size(64 * KIB, 16_384 * MIB), {
+    field: "pendingBytes",
+    default: 64 * MIB,
+    defaultText: "64MiB, at most MAX_MEMORY / 16",
+    meaning:
+      "The limit on writes waiting for their quorum, on large requests in progress, and on " +
+      "pub/sub. Above it, writes are refused immediately (503 overloaded).",
+  }),
+  MAX_CONNECTIONS: setting(count(1, 1_000_000), {
+    field: "maxConnections",
+    default: 4_096,
+    meaning:
+      "The limit on client connections. Above it, idle connections are closed; if more " +
+      "requests than this are in progress, new ones are refused (503 overloaded). " +
+      "Connections from other nodes do not count.",
+  }),
+  IDLE_TIMEOUT: setting(timeout(1_000, 255_000), {
+    field: "idleTimeoutMs",
+    default: 30_000,
+    meaning:
+      "How long a connection may be idle, and how long a request may take. The effective " +
+      "value is never less than REPLICATION_TIMEOUT plus 10s. A bare number is seconds.",
+  }),
+  SLOWLOG_THRESHOLD: setting(delay(3_600_000), {
+    field: "slowlogThresholdMs",
+    default: 10,
+    meaning:
+      "Requests that take at least this long are kept in the slow log; 0 keeps every request. " +
+      "A bare number is milliseconds.",
+    roles: REPLICA_ROLES,
+  }),
+  SCRIPT_TIMEOUT: setting(delay(SCRIPT_MS_MAX, 1), {
+    field: "scriptTimeoutMs",
+    default: 500,
+    meaning:
+      "How long a Lua script may run before it is stopped and its writes are discarded. It can " +
+      "be at most 60s. A bare number is milliseconds.",
+    roles: REPLICA_ROLES,
+  }),
+  SCRIPT_MEMORY: setting(size(4 * MIB, 1_024 * MIB), {
+    field: "scriptMemoryBytes",
+    default: 64 * MIB,
+    meaning:
+      "How much memory a Lua script may use, and how much it may write, before it is stopped " +
+      "and its writes are discarded.",
+    roles: REPLICA_ROLES,
+  }),
+  NOTIFY_KEYSPACE_EVENTS: setting(kind("letters", parseEvents), {
+    field: "notifyKeyspaceEvents",
+    meaning:
+      "Which keyspace notifications Redis clients get, such as `Ex` for expired keys. Use the " +
+      "same value on all nodes. `CONFIG SET notify-keyspace-events` overrides it permanently.",
+    roles: REPLICA_ROLES,
+  }),
+  WARM_UP: setting(timeout(0, 60_000), {
+    field: "warmUpMs",
+    default: 0,
+    defaultText: "0s",
+    meaning:
+      "How long a node writes to a scratch group before it opens its ports, so that its " +
+      "code is already JIT-compiled for the first clients. A bare number is seconds.",
+    roles: REPLICA_ROLES,
+  }),
+  LOG_LEVEL: setting(choice("level", ["debug", "info", "warn", "error", "silent"]), {
+    field: "logLevel",
+    default: "info",
+    meaning: "The minimum level to log: debug, info, warn, error or silent.",
+  }),
+  LOG_FORMAT: setting(choice("format", ["pretty", "json"]), {
+    field: "logFormat",
+    defaultText: "pretty on a terminal, otherwise json",
+    meaning: "The log format: pretty (human-readable) or json (one object per line).",
+  }),
+};
+
+export type SettingName = keyof typeof SETTINGS;
+
+type Rows = typeof SETTINGS;
+type ValueOf<Name extends SettingName> = ReturnType<Rows[Name]["parse"]>;
+
+/** The values that were set explicitly, before defaults and cross-setting checks. */
+export type Parsed = { -readonly [Name in SettingName]?: ValueOf<Name> };
+
+/** A row's field, if the row applies to all of these roles. */
+type FieldOf<Row, Roles> = Row extends { field: infer Field extends string }
+  ? [Roles] extends [Row extends { roles: readonly (infer Own)[] } ? Own : Role]
+    ? Field
+    : never
+  : never;
+
+/** The settings that all of these roles have. One without a default may be undefined. */
+export type SettingsOf<Roles extends Role> = {
+  readonly [Name in SettingName as FieldOf<Rows[Name], Roles>]:
+    | ValueOf<Name>
+    | (Rows[Name] extends { default: unknown } ? never : undefined);
+};
+
+/** The given value or else the default of each setting. resolve.ts adds those that are computed. */
+export function settingsOf<Roles extends Role>(role: Roles, parsed: Parsed): SettingsOf<Roles> {
+  const fields = settingNames().flatMap((name) => {
+    const row: Setting = SETTINGS[name];
+    return row.field && concerns(name, role) ? [[row.field, parsed[name] ?? row.default]] : [];
+  });
+  return Object.fromEntries(fields);
+}
+
+export function concerns(name: SettingName, role: Role): boolean {
+  const { roles }: Setting = SETTINGS[name];
+  return roles === undefined || roles.includes(role);
+}
+
+export function settingNames(): readonly SettingName[] {
+  return Object.keys(SETTINGS) as SettingName[];
+}
+
+/** `WRITE_QUORUM` → `--write-quorum`. */
+export function flagOf(variable: string): string {
+  return `--${variable.toLowerCase().replaceAll("_", "-")}`;
+}
+
+/** Converts parsed options to variables: `{ writeQuorum: 3 }` → `{ WRITE_QUORUM: "3" }`. */
+export function variablesOf(options: object): Record<string, string> {
+  const named = Object.entries(options).map(([name, value]) => {
+    return [name.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase(), String(value)];
+  });
+  return Object.fromEntries(named);
+}

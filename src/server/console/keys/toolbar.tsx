@@ -1,0 +1,182 @@
+/** The search, the type, the database, the node to read from, and New key. */
+import { useCallback, useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { DESCRIPTORS, KEY_TYPES } from "#base/collection-types.ts";
+import { LAST_DATABASE } from "#base/databases.ts";
+import { count } from "#base/words.ts";
+import type { DatabaseList } from "#core/contracts/answers.ts";
+import type { Overview } from "#core/contracts/overview.ts";
+import { Button, Form } from "../parts/controls.tsx";
+import { navigate, useOverview, useSession } from "../shell/contexts.ts";
+import type { RouteParameters } from "../shell/route.ts";
+import { readKey } from "./entry.ts";
+import { problemOfKey } from "./paths.ts";
+import { usePlace } from "./place.ts";
+
+const TYPING_MS = 150;
+
+export function storingNodes(overview: Overview | undefined): Overview["nodes"] {
+  return (overview?.nodes ?? []).filter(({ role }) => role !== "controller" && role !== "standby");
+}
+
+export function Toolbar({ parameters }: { readonly parameters: RouteParameters }) {
+  const { tree, hrefWith } = usePlace();
+  const start = tree.root.prefix;
+  return (
+    <div class="keys-toolbar">
+      <Search text={parameters.match ?? parameters.prefix} />
+      <label class="keys-choice">
+        Show
+        <select
+          value={parameters.type ?? ""}
+          onChange={({ currentTarget }) =>
+            navigate(hrefWith({ type: currentTarget.value || undefined }))
+          }
+        >
+          <option value="">all types</option>
+          {KEY_TYPES.map((type) => (
+            <option key={type} value={type}>
+              {type === "string" ? type : DESCRIPTORS[type].nouns[0]}
+            </option>
+          ))}
+        </select>
+      </label>
+      <DatabaseChoice />
+      <NodeChoice chosen={parameters.node ?? ""} />
+      <Button
+        look="strong"
+        needs="write"
+        onClick={() => navigate(hrefWith({ new: start, key: undefined }))}
+      >
+        New key
+      </Button>
+    </div>
+  );
+}
+
+/** Only `*` makes a pattern, because many keys contain `?` or `[`. */
+function routeOfSearch(text: string): RouteParameters {
+  const match = text.includes("*") ? text : undefined;
+  return { match, prefix: match ? undefined : text || undefined };
+}
+
+function Search({ text }: { readonly text: string | undefined }) {
+  const { token } = useSession();
+  const place = usePlace();
+  const input = useRef<HTMLInputElement>(null);
+  const state = useRef({ place, searched: undefined as string | undefined, timer: 0 }).current;
+  state.place = place;
+  // The route follows the input with a delay, so it must not be written back while the user types.
+  useLayoutEffect(() => {
+    const isOwn = (text ?? "") === state.searched;
+    if (input.current && !isOwn) input.current.value = text ?? token?.prefix ?? "";
+    state.searched = undefined;
+  }, [text, token, state]);
+  useLayoutEffect(() => () => clearTimeout(state.timer), [state]);
+
+  function search(): string {
+    clearTimeout(state.timer);
+    state.searched = input.current?.value ?? "";
+    navigate(state.place.hrefWith(routeOfSearch(state.searched)), { replace: true });
+    return state.searched;
+  }
+
+  function searchSoon(): void {
+    clearTimeout(state.timer);
+    state.timer = setTimeout(search, TYPING_MS);
+  }
+
+  /** Enter also opens the key with exactly this name. */
+  async function open(): Promise<void> {
+    const key = search();
+    if (problemOfKey(key) !== undefined) return;
+    const { entry } = await readKey(place.ask, place.reads, key, "level=local");
+    if (entry && input.current?.value === key) {
+      navigate(state.place.hrefWith({ ...routeOfSearch(key), key, new: undefined }));
+    }
+  }
+
+  return (
+    <Form class="keys-search" onSubmit={open}>
+      <input
+        ref={input}
+        type="search"
+        aria-label="Search by prefix or pattern"
+        placeholder="Search by prefix, or by a pattern such as user:*"
+        autocomplete="off"
+        autocapitalize="none"
+        spellcheck={false}
+        onInput={searchSoon}
+      />
+    </Form>
+  );
+}
+
+function NodeChoice({ chosen }: { readonly chosen: string }) {
+  const { hrefWith, partitioned } = usePlace();
+  const { reads, node } = useSession();
+  const nodes = storingNodes(useOverview().overview);
+  if (nodes.length < 2 && chosen === "") return null;
+  const usual = reads === "" ? `${node} (this node)` : partitioned ? "any worker" : "the leader";
+  const others = nodes.filter(({ name }) => reads !== "" || name !== node || name === chosen);
+  return (
+    <label class="keys-choice">
+      {partitioned ? "Send to" : "Read from"}
+      <select
+        value={chosen}
+        onChange={({ currentTarget }) =>
+          navigate(hrefWith({ node: currentTarget.value || undefined }))
+        }
+      >
+        <option value="">{usual}</option>
+        {others.map(({ name, state }) => (
+          <option key={name} value={name}>
+            {state === "down" ? `${name} (down)` : name}
+          </option>
+        ))}
+        {chosen !== "" && !others.some(({ name }) => name === chosen) && <option>{chosen}</option>}
+      </select>
+    </label>
+  );
+}
+
+const NUMBERS = Array.from({ length: LAST_DATABASE + 1 }, (_, db) => db);
+
+/** Selects the database, and marks those that have keys. */
+function DatabaseChoice() {
+  const { ask, reads, database, tree, hrefWith } = usePlace();
+  const [inUse, setInUse] = useState<DatabaseList["databases"]>([]);
+  // It is not polled, because a worker has to ask all others about each database.
+  const refresh = useCallback(async () => {
+    const { ok, body } = await ask({ path: `${reads}/databases` });
+    if (ok) setInUse((body as unknown as DatabaseList).databases);
+  }, [ask, reads]);
+  const isEmpty = tree.root.children?.length === 0;
+  useEffect(() => void refresh(), [refresh, isEmpty]);
+
+  function labelOf(db: number): string {
+    const found = inUse.find((one) => one.db === db);
+    if (found === undefined) return String(db);
+    // The closed list shows the selected one, whose count would get stale beside the tree's.
+    const isCounted = found.keys !== undefined && db !== database;
+    return `${db} (${isCounted ? count(found.keys ?? 0, "key") : "has keys"})`;
+  }
+
+  const choose = (db: string) =>
+    navigate(hrefWith({ db: db === "0" ? undefined : db, key: undefined, new: undefined }));
+  return (
+    <label class="keys-choice">
+      Database
+      <select
+        value={database}
+        onFocus={refresh}
+        onChange={({ currentTarget }) => choose(currentTarget.value)}
+      >
+        {NUMBERS.map((db) => (
+          <option key={db} value={db}>
+            {labelOf(db)}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}

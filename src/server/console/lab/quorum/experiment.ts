@@ -1,0 +1,142 @@
+/** Sends writes to the leader, at one quorum or at each in turn, and records their latency. */
+import type { ConfigAnswer } from "#core/contracts/config.ts";
+import { type Ask, failureNote, type Note, type Reply } from "../../net/requests.ts";
+import { addSample, type Sample } from "./latency-chart.ts";
+import { LEADER, type LeaderSettings, network } from "./leader-settings.ts";
+
+/** Enough writes for a median, but few enough to finish quickly. */
+export const WRITES_PER_RUN = 40;
+
+export const LATENCY_KEY = "lab/latency";
+
+export class Experiment {
+  readonly #ask: Ask;
+  readonly #settings: LeaderSettings;
+  samples: readonly Sample[] = [];
+  running: "burst" | "sweep" | undefined;
+  /** Why the last run ended early. */
+  failure: Note | undefined;
+  /** Called when any of the above changes. */
+  onChange = () => {};
+  #stopAsked = false;
+  #clock: WriteClock | undefined;
+  /** Readings must not overtake each other, or writes would be counted twice. */
+  #reading = Promise.resolve();
+
+  constructor(ask: Ask, settings: LeaderSettings) {
+    this.#ask = ask;
+    this.#settings = settings;
+  }
+
+  /** Records all writes since the last call, including those of other clients. */
+  observe({ writeQuorum, minDelay, maxDelay }: ConfigAnswer): Promise<void> {
+    const conditions = { required: writeQuorum, network: network(minDelay, maxDelay) };
+    this.#reading = this.#reading.then(async () => {
+      const clock = await readWriteClock(this.#ask);
+      const between = writesBetween(this.#clock, clock);
+      this.#clock = clock;
+      if (between === undefined) return;
+      const { writes, meanMs: ms } = between;
+      this.samples = addSample(this.samples, { ...conditions, ms, writes });
+      this.onChange();
+    });
+    return this.#reading;
+  }
+
+  /** Ignores the writes since the last reading, because another node leads or nobody watched. */
+  skip(): void {
+    this.#clock = undefined;
+  }
+
+  clear(): void {
+    this.samples = [];
+    this.failure = undefined;
+    this.onChange();
+  }
+
+  stop(): void {
+    this.#stopAsked = true;
+  }
+
+  burst(): Promise<void> {
+    return this.#run("burst", (config) => this.#write(config));
+  }
+
+  /** Measures each quorum from 1 to `followers`, then returns to the present one. */
+  sweep(followers: number): Promise<void> {
+    return this.#run("sweep", async (before) => {
+      const set = (writeQuorum: number) =>
+        this.#settings.change({ writeQuorum }, { temporary: true });
+      const isOwn = this.#settings.renews;
+      this.clear();
+      for (let quorum = 1; quorum <= followers && this.#goesOn; quorum++) {
+        const config = this.#configIn(await set(quorum));
+        if (config !== undefined) await this.#write(config);
+      }
+      // Temporary changes from before the sweep outlast it.
+      const back =
+        before.revert && isOwn ? set(before.writeQuorum) : this.#settings.handBack(before);
+      this.#configIn(await back);
+    });
+  }
+
+  get #goesOn(): boolean {
+    return !this.#stopAsked && this.failure === undefined;
+  }
+
+  async #write(config: ConfigAnswer): Promise<void> {
+    const path = `${LEADER}/kv/${encodeURIComponent(LATENCY_KEY)}`;
+    this.skip();
+    await this.observe(config);
+    for (let number = 1; number <= WRITES_PER_RUN && this.#goesOn; number++) {
+      const reply = await this.#ask({ method: "PUT", path, body: `{"value":${number}}` });
+      if (reply.ok) await this.observe(config);
+      else this.failure = failureNote(reply, { isWrite: true });
+    }
+  }
+
+  #configIn(reply: Reply): ConfigAnswer | undefined {
+    if (reply.ok) return reply.body as unknown as ConfigAnswer;
+    this.failure ??= failureNote(reply);
+    return undefined;
+  }
+
+  async #run(name: "burst" | "sweep", work: (config: ConfigAnswer) => Promise<void>) {
+    if (this.running !== undefined) return;
+    this.running = name;
+    this.#stopAsked = false;
+    this.failure = undefined;
+    this.onChange();
+    const config = this.#configIn(await this.#ask({ path: `${LEADER}/config` }));
+    if (config !== undefined) await work(config);
+    this.running = undefined;
+    this.onChange();
+  }
+}
+
+/** Totals over all acknowledged and indeterminate writes since the node started. */
+interface WriteClock {
+  readonly writes: number;
+  readonly totalMs: number;
+}
+
+/** Reads the leader's metrics, because timing in the browser would add its own overhead. */
+async function readWriteClock(ask: Ask): Promise<WriteClock | undefined> {
+  const reply = await ask({ path: `${LEADER}/metrics` });
+  const metric = (name: string) =>
+    new RegExp(`^kvnode_write_duration_seconds_${name} (\\S+)$`, "m").exec(reply.text)?.[1];
+  const [seconds, writes] = [metric("sum"), metric("count")];
+  if (seconds === undefined || writes === undefined) return undefined;
+  return { writes: Number(writes), totalMs: Number(seconds) * 1_000 };
+}
+
+/** The writes between two readings. Undefined if there were none or the node restarted. */
+export function writesBetween(
+  before: WriteClock | undefined,
+  after: WriteClock | undefined,
+): { readonly writes: number; readonly meanMs: number } | undefined {
+  if (before === undefined || after === undefined) return undefined;
+  const writes = after.writes - before.writes;
+  if (writes <= 0) return undefined;
+  return { writes, meanMs: Math.max(0, after.totalMs - before.totalMs) / writes };
+}

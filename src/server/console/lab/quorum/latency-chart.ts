@@ -1,0 +1,105 @@
+/** Lays out the latency of recent writes: a dot for each write and a line at each run's median. */
+
+import { duration } from "#base/words.ts";
+import { axisTop, tenth } from "../../parts/scale.ts";
+
+export interface Sample {
+  /** The write quorum, in followers. */
+  readonly required: number;
+  /** The simulated delay, such as `0.1ms–1ms`. */
+  readonly network: string;
+  /** The time from request to response at the leader. For several writes, it is their mean. */
+  readonly ms: number;
+  /** The number of writes that the sample represents. */
+  readonly writes: number;
+}
+
+/** Consecutive samples with the same settings. */
+interface Run extends Pick<Sample, "required" | "network"> {
+  /** The index of the run's first sample. */
+  readonly from: number;
+  readonly ms: number[];
+  writes: number;
+}
+
+export const SAMPLES_MAX = 240;
+
+export function addSample(samples: readonly Sample[], sample: Sample): readonly Sample[] {
+  return [...samples, sample].slice(-SAMPLES_MAX);
+}
+
+export function toRuns(samples: readonly Sample[]): Run[] {
+  const runs: Run[] = [];
+  for (const [index, { required, network, ms, writes }] of samples.entries()) {
+    const last = runs.at(-1);
+    if (last?.required === required && last.network === network) {
+      last.ms.push(ms);
+      last.writes += writes;
+    } else {
+      runs.push({ required, network, from: index, ms: [ms], writes });
+    }
+  }
+  return runs;
+}
+
+/** Returns the quantile for `share` (0 to 1), or 0 if there are no numbers. */
+export function quantile(numbers: readonly number[], share: number): number {
+  const sorted = numbers.toSorted((one, other) => one - other);
+  const index = Math.min(sorted.length - 1, Math.floor(share * sorted.length));
+  return sorted[Math.max(0, index)] ?? 0;
+}
+
+const HEIGHT = 200;
+const LEFT = 52;
+const RIGHT = 8;
+const TOP = 26;
+const BOTTOM = 8;
+/** The x-axis spans at least this many writes, so that the first few do not fill the chart. */
+const ROOM_MIN = 60;
+/** A run narrower than this many pixels gets no label. */
+const LABEL_WIDTH_MIN = 26;
+
+/** Returns the marks of a chart that is `width` CSS pixels wide. */
+export function latencyChart(samples: readonly Sample[], width: number) {
+  const runs = toRuns(samples);
+  const times = samples.map(({ ms }) => ms);
+  const topMs = axisTop(quantile(times, 0.98) * 1.15);
+  const room = Math.min(SAMPLES_MAX, Math.max(ROOM_MIN, samples.length));
+  const x = (index: number) => tenth(LEFT + (index / room) * (width - LEFT - RIGHT));
+  const y = (ms: number) =>
+    tenth(HEIGHT - BOTTOM - Math.min(1, ms / topMs) * (HEIGHT - TOP - BOTTOM));
+  return {
+    height: HEIGHT,
+    left: LEFT,
+    right: width - RIGHT,
+    top: TOP,
+    description: describe(runs),
+    grid: [0, topMs / 2, topMs].map((ms) => ({ y: y(ms), label: ms === 0 ? "0" : axisLabel(ms) })),
+    runs: runs.map(({ from, ms, required }) => {
+      const [start, end] = [x(from), x(from + ms.length)];
+      return {
+        start,
+        end,
+        median: y(quantile(ms, 0.5)),
+        hue: `quorum-${Math.min(required, 6)}`,
+        label: end - start >= LABEL_WIDTH_MIN ? `k=${required}` : undefined,
+        // One path draws all dots, because a zero-length line with round caps is a dot.
+        dots: ms.map((each, index) => `M${x(from + index + 0.5)} ${y(each)}h0`).join(""),
+      };
+    }),
+  };
+}
+
+export function axisLabel(ms: number): string {
+  return ms < 1_000
+    ? `${Number(ms.toPrecision(2))} ms`
+    : `${Number((ms / 1_000).toPrecision(2))} s`;
+}
+
+function describe(runs: readonly Run[]): string {
+  if (runs.length === 0) return "Latency of recent writes: none yet.";
+  const parts = runs.map(({ required, ms }) => {
+    return `quorum ${required}: median ${duration(quantile(ms, 0.5))}`;
+  });
+  return `Latency of recent writes. ${parts.join("; ")}.`;
+}

@@ -1,0 +1,73 @@
+/** What needs attention in a partitioned cluster. */
+
+import { list } from "#base/words.ts";
+import type { Note } from "#core/contracts/overview.ts";
+import type { ControllerStatus, StatusAnswer, WorkerStatus } from "#core/contracts/status.ts";
+import { waitForLoading } from "./group-advice.ts";
+import { note, notReady, repairs, reportsOf } from "./note.ts";
+import { resourceWarnings } from "./resources.ts";
+import type { WorkerReports } from "./survey.ts";
+
+/** Returns what needs attention at the controller and at the workers that responded. */
+export function warningsOf(status: ControllerStatus, { statuses }: WorkerReports): Note[] {
+  const { problem } = status;
+  const workers = [...statuses.values()];
+  return [
+    ...(problem ? [note(`The controller is not ready: ${problem}`)] : []),
+    ...standbyWarnings(status),
+    ...reportsOf(workers, whyUnheard),
+    // The table of partitions already shows what those reasons refer to.
+    ...reportsOf(workers, (own) => notReady(own).filter((why) => !why.includes("kvnode status"))),
+    ...resourceWarnings(workers),
+    ...reportsOf(workers, ({ possibleLoss }) => lossWarnings(possibleLoss)),
+    ...reportsOf(workers, repairs),
+  ];
+}
+
+export function standbyWarnings({ node, election, upgraded }: ControllerStatus): Note[] {
+  if (election?.standbys?.length !== 0) return [];
+  const old = upgraded ? "" : " One that still runs release 0.3 can take over, but is not listed.";
+  const message =
+    `warning: No standby controller is connected to etcd, so none takes over if ${node} fails. ` +
+    `Start one with the same CONTROLLER_STORE and CLUSTER.${old}`;
+  return [note(message)];
+}
+
+/** A worker that can't reach its controller stays ready, although it counts as down. */
+function whyUnheard({ controllerReason: why, reason }: StatusAnswer<WorkerStatus>): string[] {
+  return why && !reason?.includes(why) ? [`warning: ${why}`] : [];
+}
+
+/** Hundreds of partitions may report a loss, so only those that name a file are listed. */
+function lossWarnings(losses: readonly string[]): string[] {
+  return losses.map((loss) =>
+    loss.includes("kvnode import")
+      ? `warning: ${loss}`
+      : "warning: Acknowledged writes may be lost; see possibleLoss in the worker's /status.",
+  );
+}
+
+/** Completes the controller's advice, which knows nothing of the workers' disks. */
+export function adviceOf(status: ControllerStatus, reports: WorkerReports): string | undefined {
+  if (!status.advice) return undefined;
+  const problem = "Some partitions cannot accept writes.";
+  const stuck = status.partitions.filter(({ needed }) => needed > 0);
+  const absent = status.workers
+    .filter(({ id, status: state }) => {
+      return state === "down" && stuck.some(({ missing }) => missing.includes(id));
+    })
+    .map(({ id }) => id);
+  const loading = absent.filter((id) => reports.loading.includes(id));
+  if (loading.length > 0) return `${problem} ${waitForLoading(loading)}`;
+  const workers = [...reports.statuses.values()];
+  if (absent.length > 0 && workers.length > 0 && workers.every(({ durable }) => !durable)) {
+    return (
+      `${problem} Start or reconnect ${list(absent, absent.length)}. Without DATA_DIR a stopped ` +
+      "worker has lost its data, so acknowledged writes may be lost."
+    );
+  }
+  const lastResort = stuck.some(({ state }) => state === "lost")
+    ? " If that data is permanently lost, restore a backup into a new cluster."
+    : "";
+  return `${problem} ${status.advice}${lastResort}`;
+}

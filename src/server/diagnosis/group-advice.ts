@@ -1,0 +1,257 @@
+/** The advice for a group. Every command in it succeeds as printed. */
+
+import { maxOf } from "#base/arrays.ts";
+import { anyOf, list, nodeAsSubject, nodeInSentence } from "#base/words.ts";
+import type { Note } from "#core/contracts/overview.ts";
+import {
+  quorumRisk,
+  quorumWeakness,
+  safestQuorum,
+  votingFollowers,
+} from "#core/contracts/quorum-risk.ts";
+import type { LevelStatus } from "#core/contracts/status.ts";
+import { type Group, type Member, refusalsIn, uniqueName } from "./group.ts";
+import {
+  memberCommand,
+  note,
+  notReady,
+  promoteCommand,
+  quorumCommand,
+  repairs,
+  reportsOf,
+  type TlsFlags,
+} from "./note.ts";
+import { type Answering, planRecovery, type Recovery, rolledBackOf, votersOf } from "./recovery.ts";
+import { resourceWarnings } from "./resources.ts";
+
+const ACCEPT_LOSS = "accept that acknowledged writes may be lost";
+const UNKNOWN_HOSTS =
+  "Nodes whose hosts are not found here may be running. If they are containers, run kvnode " +
+  "status in one of them before you follow this advice.";
+const CORRECT_LINKS =
+  "Writes are refused. Correct or stop the nodes that can't be linked, " +
+  "and run kvnode status again.";
+
+/**
+ * Explains how the group can accept writes again. Returns undefined if it needs no help, or if no
+ * member with data responds; the nodes' own reasons for not being ready are then all that is known.
+ */
+export function recoveryAdvice(group: Group, flags: TlsFlags): Note | undefined {
+  const advice = adviceWithoutWaiting(group, flags);
+  // That advice takes a silent node for stopped, and responding ones for connected.
+  if (advice !== undefined && refusalsIn(group).length > 0) return note(CORRECT_LINKS);
+  const loading = group.members.filter(({ isLoading }) => isLoading).map(({ address }) => address);
+  // Forcing now would give up writes that are about to come back.
+  const isForced = advice?.commands.some((command) => / --force(-unclean)?$/.test(command));
+  if (advice === undefined || !isForced) return advice;
+  if (loading.length > 0) return note(waitForLoading(loading));
+  const mayBeOutside = group.members.some(({ isHostUnknown }) => isHostUnknown);
+  return mayBeOutside ? note(`${UNKNOWN_HOSTS} ${advice.message}`, ...advice.commands) : advice;
+}
+
+export function waitForLoading(nodes: readonly string[]): string {
+  return `Wait for ${list(nodes)} to finish loading, and run kvnode status again.`;
+}
+
+function adviceWithoutWaiting(group: Group, flags: TlsFlags): Note | undefined {
+  const voters = votersOf(group.members);
+  const leader = voters.find(({ address }) => address === group.leader?.address);
+  if (leader !== undefined) return withLeader(planRecovery(group.members, leader), flags);
+  const [best] = [...voters, ...rolledBackOf(group.members)];
+  if (best === undefined) return leaderOutOfReach(group);
+  const problem = group.leader ? "The leader's disk has failed" : "There is no leader";
+  return (
+    leaderOutOfReach(group) ??
+    differentGroups(voters) ??
+    withoutLeader(problem, planRecovery(group.members, best), flags)
+  );
+}
+
+/** If the followers are in contact with the leader, says why it is unreachable from here. */
+function leaderOutOfReach({ members, leader }: Group): Note | undefined {
+  const following = members.find(({ status }) => status?.role === "follower" && status.ready);
+  if (leader !== undefined || following === undefined) return undefined;
+  const problem = members.find(({ address }) => address === following.status?.leader)?.problem;
+  return note(problem ?? "A leader has just been elected; run kvnode status again.");
+}
+
+/** Only the operator knows which group's data to keep. */
+function differentGroups(voters: readonly Answering[]): Note | undefined {
+  const known = voters.filter(({ status }) => status.groupId);
+  const groups = [...Map.groupBy(known, ({ status }) => status.groupId).values()];
+  if (groups.length < 2) return undefined;
+  const sides = groups.map((nodes) => `(${nodes.map(({ address }) => address).join(", ")})`);
+  return note(
+    `There is no leader, and ${list(sides)} hold data of different groups. ` +
+      "Restart the nodes that do not belong with new, empty directories, and keep their old ones.",
+  );
+}
+
+function withLeader(plan: Recovery, flags: TlsFlags): Note | undefined {
+  const { leader, followers, followersLacking } = plan;
+  if (followersLacking === 0 || leader.status.ready) return undefined;
+  const again = leader.status.automaticFailover
+    ? " If it has stepped down by then, run kvnode status again."
+    : "";
+  return note(
+    `The leader has too few followers to accept writes: ${bringBack(plan, followersLacking)}.` +
+      `${again} If they are permanently lost, lower the write quorum:`,
+    quorumCommand({ ...flags, node: leader.url }, followers, true),
+  );
+}
+
+function withoutLeader(problem: string, plan: Recovery, flags: TlsFlags): Note {
+  const { leader, silent, votesLacking, needsForce, followers, followersLacking } = plan;
+  const { automaticFailover, leader: last, durable } = leader.status;
+  const target = { ...flags, node: leader.url };
+  const commands = [
+    promoteCommand(target, needsForce),
+    ...(followersLacking > 0 ? [quorumCommand(target, followers, true)] : []),
+  ];
+  const advise = (rest: string) => note(`${problem}${rest}:`, ...commands);
+  const bring = bringBack(plan, Math.max(votesLacking, followersLacking));
+  const loss =
+    ACCEPT_LOSS + (leader.status.catchingUp ? `. ${midCatchUp(leader.status.node)}` : "");
+  if (needsForce) {
+    return advise(
+      durable
+        ? `, and a safe election needs more nodes: ${bring}. If that is impossible, ${loss}`
+        : `, and a safe election needs more nodes: reconnect ${anyOf(silent, votesLacking)} if ` +
+            `still running. A stopped node has lost its data; in that case, ${loss}`,
+    );
+  }
+  if (followersLacking > 0) {
+    return advise(
+      `, and writes need more nodes: ${bring}. If that is impossible, promote a node and lower ` +
+        "the write quorum",
+    );
+  }
+  if (automaticFailover) {
+    return advise(
+      ", but enough nodes are running to elect one. If there is none after FAILOVER_TIMEOUT, " +
+        "check the network between them, or promote one",
+    );
+  }
+  if (votesLacking > 0) {
+    return advise(`, and too many nodes have lost data. To go on, ${loss}`);
+  }
+  const canReturn = durable && last !== null && silent.includes(last);
+  return advise(canReturn ? `. Start ${last} again, or promote a node` : ". Promote a node");
+}
+
+function midCatchUp(node: string): string {
+  return (
+    `${nodeAsSubject(node)} was in the middle of a catch-up, so it may lack many writes, and ` +
+    "parts of collections"
+  );
+}
+
+/** Says how to get this many more working nodes. */
+function bringBack({ leader, silent }: Recovery, needed: number): string {
+  // A node without a disk returns empty, and admitting it may take a reply from every member.
+  const start = `start ${leader.status.durable ? anyOf(silent, needed) : list(silent)}`;
+  if (silent.length >= needed) return start;
+  const restore = "restore the disks of the nodes that are empty, rolled back or failing";
+  return silent.length === 0 ? restore : `${start}, and ${restore}`;
+}
+
+/** A warning if the leader's quorum rules out a safe failover, with a fix if one would work now. */
+export function quorumWarning({ leader }: Group, flags: TlsFlags): Note | undefined {
+  if (leader?.status === undefined) return undefined;
+  const { members, writeQuorum, automaticFailover = false, ready } = leader.status;
+  const setup = { nodes: members.length, writeQuorum: writeQuorum ?? 0, automaticFailover };
+  const risk = quorumRisk(setup) ?? quorumWeakness(setup);
+  if (risk === undefined) return undefined;
+  const safest = safestQuorum(setup);
+  if (safest === undefined) {
+    return note(`warning: ${risk} Automatic failover needs a group of at least three nodes.`);
+  }
+  // A higher quorum would stop writes, and a lower one would be refused.
+  const synced = votingFollowers(leader.status).filter((one) => one.connected && one.synced).length;
+  if (synced < Math.max(safest, setup.writeQuorum) || ready === false) {
+    return note(`warning: ${risk} Change it to ${safest} when enough followers are back.`);
+  }
+  const command = quorumCommand({ ...flags, node: leader.url }, safest, false);
+  return note(`warning: ${risk} To change that:`, command);
+}
+
+/** Without FAILOVER_TIMEOUT, only an operator can move leadership off a slow disk. */
+export function slowLeaderAdvice({ leader, members }: Group, flags: TlsFlags): Note | undefined {
+  if (!leader?.status?.disk?.slow || leader.status.automaticFailover) return undefined;
+  const faster = votersOf(members).find(
+    ({ status }) => status.ready && status.disk?.slow === false,
+  );
+  if (faster === undefined) return undefined;
+  const { needsForce, followersLacking } = planRecovery(members, faster);
+  if (needsForce || followersLacking > 0) return undefined;
+  return note(
+    "Every write waits for the leader's slow disk. To move leadership to a faster one:",
+    promoteCommand({ ...flags, node: faster.url }, false),
+  );
+}
+
+/** Moves the command that a waiting node suggests to a line of its own, and adds the TLS flags. */
+function withJoinCommand(report: Note, flags: TlsFlags): Note {
+  const suggestion = / To join it, run: kvnode member add (\S+) --node (\S+)/;
+  const [found, url = "", node = ""] = suggestion.exec(report.message) ?? [];
+  if (found === undefined) return report;
+  const message = `${report.message.replace(found, "")} To add it:`;
+  return note(message, memberCommand({ ...flags, node }, "add", url));
+}
+
+/** Names the members that an incomplete upgrade waits for. */
+export function upgradeNote({ members }: Group): Note | undefined {
+  // Releases 0.1 and 0.2 report nothing, and 0.3 only `upgraded`.
+  const levelOf = (status: LevelStatus) => status.featureLevel ?? Number(status.upgraded === true);
+  const levelMaxOf = (status: LevelStatus) =>
+    status.featureLevelMax ?? Number(status.upgraded !== undefined);
+  const reports = members.flatMap(({ status }) => status ?? []);
+  const newest = maxOf(reports.map(levelMaxOf), 0);
+  if (newest <= maxOf(reports.map(levelOf), 0)) return undefined;
+  const awaited = members.filter(({ status, follower }) =>
+    status === undefined
+      ? follower?.connected !== true
+      : levelMaxOf(status) < newest || follower?.connected === false,
+  );
+  return note(incompleteUpgrade(awaited.map(({ address }) => address)));
+}
+
+/** The message for a group or cluster whose nodes are not all known to be upgraded. */
+export function incompleteUpgrade(awaited: readonly string[]): string {
+  const who = awaited.length === 0 ? "" : `: upgrade or start ${list(awaited)}`;
+  return (
+    `Not all nodes have connected with this release yet${who}. Until then, the nodes keep the ` +
+    "old file format and can be downgraded."
+  );
+}
+
+/** Everything that needs attention. The next step comes last, where the eye ends up. */
+export function notesOf(group: Group, flags: TlsFlags): Note[] {
+  const nodes = group.members.flatMap(({ status }) => status ?? []);
+  const removed = group.removed?.status;
+  const refusals = refusalsIn(group);
+  // A node that can't be linked knows less about the cause, or repeats it.
+  const others = group.members
+    .filter(
+      (one) =>
+        one === group.leader ||
+        !refusals.some(({ from, to }) => from === one || to === one.address),
+    )
+    .flatMap(({ status }) => status ?? []);
+  const named = (member: Member) => nodeInSentence(uniqueName(member, group.members));
+  return [
+    ...reportsOf([...others, ...(removed ? [removed] : [])], notReady).map((each) =>
+      withJoinCommand(each, flags),
+    ),
+    ...[...Map.groupBy(refusals, ({ to, reason }) => `${to}: ${reason}`)].map(([what, same]) =>
+      note(`No link from ${list(same.map(({ from }) => named(from)))} to ${what}.`),
+    ),
+    upgradeNote(group),
+    ...resourceWarnings(nodes),
+    ...reportsOf(nodes, ({ possibleLoss }) => possibleLoss.map((loss) => `warning: ${loss}`)),
+    ...reportsOf(nodes, repairs),
+    quorumWarning(group, flags),
+    slowLeaderAdvice(group, flags),
+    recoveryAdvice(group, flags),
+  ].filter((note) => note !== undefined);
+}

@@ -1,0 +1,146 @@
+/** Turns the status of a group's nodes into the console's overview and its one-line summary. */
+
+import { count, list, nodeAsSubject, nodeInSentence } from "#base/words.ts";
+import type { Finding, Note, Overview, OverviewNode } from "#core/contracts/overview.ts";
+import { quorumRisk, quorumWeakness, votingFollowers } from "#core/contracts/quorum-risk.ts";
+import type { StatusAnswer } from "#core/contracts/status.ts";
+import { addressesOf, type Group, type Member, refusalsIn, uniqueName } from "./group.ts";
+import { notesOf } from "./group-advice.ts";
+import { note } from "./note.ts";
+import { figuresOf, plainNote } from "./overview-parts.ts";
+import { planRecovery, votersOf } from "./recovery.ts";
+
+/** Describes the group. A leader that this server can't reach is shown as down. */
+export function groupOverview(group: Group): Overview {
+  const { leader, removed } = group;
+  const witness = leader ?? group.members.find(({ status }) => status !== undefined);
+  const order = witness === undefined ? [] : addressesOf(witness);
+  const place = ({ address }: Member) => (order.includes(address) ? order.indexOf(address) : 99);
+  const members = [...group.members, ...(removed ? [removed] : [])].toSorted(
+    (one, other) => place(one) - place(other),
+  );
+  const nodes = members.map((member) => nodeOf(member, witness, uniqueName(member, members)));
+  const nameAt = (address: string) => nodes.find((node) => node.address === address)?.name;
+  const links = members.flatMap(({ address, status }) =>
+    (status?.followers ?? []).flatMap((follower) => {
+      const [from, to] = [nameAt(address), nameAt(follower.address)];
+      return from && to ? [{ from, to, up: follower.connected }] : [];
+    }),
+  );
+  return {
+    partitioned: false,
+    leader: (leader && nameAt(leader.address)) ?? null,
+    writeQuorum: witness?.status?.writeQuorum ?? null,
+    headline: groupHeadline(group),
+    warnings: [...absenceNotes(group), ...notesOf(group, {})].map(plainNote),
+    nodes,
+    links,
+  };
+}
+
+function nodeOf(member: Member, witness: Member | undefined, name: string): OverviewNode {
+  const { address, status, follower } = member;
+  const { readOnly = [], learners = [] } = witness?.status ?? {};
+  const own = status?.role === "worker" || status?.removed ? undefined : status?.role;
+  const voterRole = own ?? (follower ? "follower" : null);
+  return {
+    name,
+    address,
+    role: readOnly.includes(address)
+      ? "read-only"
+      : learners.includes(address)
+        ? "learner"
+        : voterRole,
+    state: stateOf(member),
+    epoch: status?.epoch ?? null,
+    lagEntries: follower?.connected ? follower.lagEntries : null,
+    partitions: null,
+    ...figuresOf(status),
+  };
+}
+
+function stateOf({ status, follower, isLoading }: Member): OverviewNode["state"] {
+  if (follower?.connected && (!follower.synced || status?.catchingUp)) return "catching up";
+  if (status !== undefined) return status.ready === false ? "not ready" : "up";
+  return follower?.connected ? "up" : isLoading ? "not ready" : "down";
+}
+
+/** `kvnode status` shows these members in its table, and has no note about them. */
+function absenceNotes(group: Group): Note[] {
+  const { members, leader } = group;
+  const refused = refusalsIn(group).map(({ to }) => to);
+  const away = members.filter(
+    ({ follower, address }) => follower?.connected === false && !refused.includes(address),
+  );
+  const names = (some: readonly Member[]) =>
+    list(some.map((one) => nodeInSentence(uniqueName(one, members))));
+  const down = away.filter(({ status, isLoading }) => status === undefined && !isLoading);
+  const cut = away.filter(({ status }) => status !== undefined);
+  if (leader?.status?.ready === false) return [];
+  return [
+    down.length > 0 &&
+      note(`Start ${names(down)}. Replace or remove a member that is permanently lost.`),
+    cut.length > 0 && note(`Check the network between the leader and ${names(cut)}.`),
+  ].filter((one) => one !== false);
+}
+
+/** Reports the most serious condition. The notes say what to do about it. */
+export function groupHeadline(group: Group): Finding {
+  const { members, leader, removed } = group;
+  const statuses = members.flatMap(({ status }) => status ?? []);
+  if (removed !== undefined) {
+    return { tone: "bad", title: "Not a member.", sentence: removed.status?.reason ?? "" };
+  }
+  if (leader?.status === undefined) return withoutLeader(group, statuses);
+  const { ready, reason } = leader.status;
+  if (ready === false) return { tone: "bad", title: "Writes are refused.", sentence: reason ?? "" };
+  if (statuses.some(({ possibleLoss }) => possibleLoss.length > 0)) {
+    const sentence = "The warnings below say which.";
+    return { tone: "bad", title: "Writes may have been lost.", sentence };
+  }
+  return withLeader(leader.status, members);
+}
+
+function withoutLeader(group: Group, statuses: readonly StatusAnswer[]): Finding {
+  const following = statuses.find(({ role, ready }) => role === "follower" && ready);
+  if (following !== undefined) {
+    const sentence = `${nodeAsSubject(following.node)} still follows ${following.leader}.`;
+    return { tone: "warn", title: "The leader is not responding.", sentence };
+  }
+  const title = isElecting(group) ? "An election is in progress." : "There is no leader.";
+  return { tone: "bad", title, sentence: "Writes are refused until a node leads." };
+}
+
+/** A node stays a candidate while it waits for votes that it can't get. */
+function isElecting(group: Group): boolean {
+  if (refusalsIn(group).length > 0) return false;
+  return votersOf(group.members).some((voter) => {
+    const { votesLacking, followersLacking } = planRecovery(group.members, voter);
+    // A candidate that is cut off from nodes that respond here names them in its reason.
+    const { role, reason } = voter.status;
+    const isWaiting = voter.status.members.some((address) => reason?.includes(address));
+    return role === "candidate" && votesLacking + followersLacking === 0 && !isWaiting;
+  });
+}
+
+function withLeader(status: StatusAnswer, all: readonly Member[]): Finding {
+  const { members, automaticFailover = false } = status;
+  const writeQuorum = status.writeQuorum ?? 0;
+  const voters = count(votingFollowers(status).length, "follower");
+  const sentence = `A write waits for ${writeQuorum} of ${voters}.`;
+  const down = all.filter(({ follower }) => follower?.connected === false);
+  const missing = down.length > 0 ? down : all.filter(({ follower }) => follower?.synced === false);
+  if (missing.length > 0) {
+    const names = missing.map((one) => uniqueName(one, all));
+    const who = `${nodeAsSubject(...names)} ${names.length === 1 ? "is" : "are"}`;
+    const title = `${who} ${down.length > 0 ? "not connected" : "catching up"}.`;
+    const aside = `"leader" is only a name; ${nodeInSentence(status.node)} leads now. `;
+    return { tone: "warn", title, sentence: (names.includes("leader") ? aside : "") + sentence };
+  }
+  const setup = { nodes: members.length, writeQuorum, automaticFailover };
+  if (quorumRisk(setup)) return { tone: "warn", title: "No safe failover.", sentence };
+  if (quorumWeakness(setup)) {
+    return { tone: "warn", title: "The write quorum does not suit this group.", sentence };
+  }
+  return { tone: "ok", title: "Healthy.", sentence };
+}

@@ -1,0 +1,113 @@
+/** A group as seen from outside: the status of each node, or the lack of one. */
+
+import { isLoopback } from "#base/loopback.ts";
+import type { FollowerStatus, StatusAnswer } from "#core/contracts/status.ts";
+
+/** A node of the group, with its own status and the leader's view of it. */
+export interface Member {
+  /** The address that the other nodes use. */
+  readonly address: string;
+  /** The URL at which it was reached, which may differ from `address`. */
+  readonly url: string;
+  /** Undefined if the node did not respond. */
+  readonly status?: StatusAnswer | undefined;
+  /** Why the node did not respond, in one sentence. */
+  readonly problem?: string | undefined;
+  /** Its host name does not resolve here, so no request was sent. */
+  readonly isHostUnknown?: boolean;
+  /** It is loading its data directory, and has no status yet. */
+  readonly isLoading?: boolean;
+  /** Undefined for the leader itself, and if no leader responded. */
+  readonly follower?: FollowerStatus | undefined;
+  /** The name that it had when another member last talked to it. */
+  readonly lastName?: string | undefined;
+}
+
+/** Returns the name that the node or another member reports, or `?` if none knows it. */
+export function nameOf({ address, status, follower, lastName }: Member): string {
+  const listed = follower?.node === address ? undefined : follower?.node;
+  return status?.node ?? listed ?? lastName ?? "?";
+}
+
+/** Returns the node's name, or its host and port if the name is unknown or shared. */
+export function uniqueName(member: Member, all: readonly Member[]): string {
+  const name = nameOf(member);
+  const isShared = all.some((other) => other !== member && nameOf(other) === name);
+  return name === "?" || isShared ? member.address.replace(/^\w+:\/\//, "") : name;
+}
+
+export interface Group {
+  /**
+   * The leader first, if it responded, then the others in the order in which the nodes list them.
+   */
+  readonly members: readonly Member[];
+  readonly leader: Member | undefined;
+  /** The leader's address according to the first node; null if that node knows no leader. */
+  readonly reportedLeader: string | null;
+  /** The first node, if it was removed from the group. It is not among `members`. */
+  readonly removed?: Member | undefined;
+}
+
+/** Relates the nodes' responses to each other. `entryNode` is the one that was asked first. */
+export function groupOf(entryNode: Member | undefined, nodes: readonly Member[]): Group {
+  const members = withoutRemoved(nodes);
+  const leader = leaderAmong(members);
+  const views = new Map(leader?.status?.followers.map((view) => [view.address, view]));
+  const names = new Map(members.flatMap(({ status }) => Object.entries(status?.names ?? {})));
+  const others = members
+    .filter((member) => member !== leader && !isListedByName(member, views))
+    .map((member) => ({
+      ...member,
+      follower: views.get(member.address),
+      lastName: names.get(member.address) ?? member.lastName,
+    }));
+  return {
+    members: leader === undefined ? others : [leader, ...others],
+    leader,
+    reportedLeader: entryNode?.status?.leader ?? null,
+    removed: entryNode?.status?.removed ? entryNode : undefined,
+  };
+}
+
+/** Drops removed nodes, and the silent ones that only they still list. */
+function withoutRemoved(nodes: readonly Member[]): readonly Member[] {
+  const current = nodes.filter(({ status }) => !status?.removed);
+  const listed = new Set(current.flatMap(addressesOf));
+  if (listed.size === 0) return current;
+  return current.filter(({ address, status }) => status !== undefined || listed.has(address));
+}
+
+/**
+ * Whether the leader already lists this node under a host name. In a container without ADDRESS, a
+ * node reports its own address as 127.0.0.1.
+ */
+function isListedByName(
+  { address, status }: Member,
+  views: ReadonlyMap<string, FollowerStatus>,
+): boolean {
+  const named = [...views.values()].some((view) => {
+    return view.node === status?.node && !isLoopback(view.address);
+  });
+  return named && isLoopback(address) && !views.has(address);
+}
+
+/** The links that a mismatch prevents. With a leader, only its links matter. */
+export function refusalsIn({ leader, members }: Group) {
+  return (leader?.status?.refusals ? [leader] : members).flatMap((from) =>
+    Object.entries(from.status?.refusals ?? {}).map(([to, reason]) => ({ from, to, reason })),
+  );
+}
+
+export function addressesOf({ status }: Member): readonly string[] {
+  if (status === undefined) return [];
+  const leader = status.leader === null ? [] : [status.leader];
+  const followers = status.followers.map(({ address }) => address);
+  return [...status.members, ...leader, ...followers, ...(status.learners ?? [])];
+}
+
+/** If several nodes claim the role, the highest epoch wins. */
+export function leaderAmong<Node extends Pick<Member, "status">>(members: readonly Node[]) {
+  return members
+    .filter(({ status }) => status?.role === "leader")
+    .sort((a, b) => (b.status?.epoch ?? 0) - (a.status?.epoch ?? 0))[0];
+}

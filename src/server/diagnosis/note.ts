@@ -1,0 +1,67 @@
+/** Notes on what needs attention, and the commands that they suggest. */
+
+import { count, nodeInSentence, shellWord } from "#base/words.ts";
+import type { Note } from "#core/contracts/overview.ts";
+import type { StatusAnswer } from "#core/contracts/status.ts";
+
+export function note(message: string, ...commands: string[]): Note {
+  return { message, commands };
+}
+
+/** Returns each distinct message once, with the nodes that report it. */
+export function reportsOf<Status extends { readonly node: string }>(
+  nodes: readonly Status[],
+  messagesOf: (status: Status) => readonly string[],
+): Note[] {
+  const reports = nodes.flatMap((status) => messagesOf(status).map((text) => ({ text, status })));
+  return [...Map.groupBy(reports, ({ text }) => text)].map(([text, same]) => {
+    const names = new Set(same.map(({ status }) => status.node));
+    return note(`${text} (reported by ${[...names].map(nodeInSentence).join(", ")})`);
+  });
+}
+
+/** Returns why a node is not ready, for `reportsOf`. Older nodes do not report `ready`. */
+export function notReady({ ready, reason }: Pick<StatusAnswer, "ready" | "reason">): string[] {
+  if (ready !== false || typeof reason !== "string") return [];
+  // A follower without a leader refers to the report that this note is part of.
+  return [`not ready: ${reason.replace(/: kvnode status shows .*/, ".")}`];
+}
+
+/** Says how many keys a node has repaired, for `reportsOf`. */
+export function repairs({ repairedKeys = 0 }: Pick<StatusAnswer, "repairedKeys">): string[] {
+  if (repairedKeys === 0) return [];
+  return [
+    `warning: The election repaired ${count(repairedKeys, "key")} that had lost some changes; ` +
+      "search the log for key.repaired, and check the contents.",
+  ];
+}
+
+/** The values are file paths. */
+export interface TlsFlags {
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
+
+/** The node that a command goes to, and the TLS flags of the running command. */
+export interface Target extends TlsFlags {
+  readonly node: string;
+}
+
+export function promoteCommand(target: Target, force: boolean): string {
+  return commandAt(target, "promote") + (force ? " --force-unclean" : "");
+}
+
+export function quorumCommand(target: Target, quorum: number, force: boolean): string {
+  return commandAt(target, `quorum ${quorum}`) + (force ? " --force" : "");
+}
+
+export function memberCommand(target: Target, change: "add" | "remove", url: string): string {
+  return commandAt(target, `member ${change} ${shellWord(url)}`);
+}
+
+function commandAt(target: Target, words: string): string {
+  const names = (["node", "ca", "cert", "key"] as const).filter((name) => target[name]);
+  const flags = names.map((name) => `--${name} ${shellWord(target[name] ?? "")}`);
+  return ["kvnode", words, ...flags].join(" ");
+}

@@ -1,0 +1,118 @@
+/** Warnings about memory, tombstones, disks, stalls, and settings that differ. */
+
+import { maxOf } from "#base/arrays.ts";
+import { list, nodeInSentence } from "#base/words.ts";
+import type { MemoryStatus } from "#core/contracts/memory.ts";
+import type { Note } from "#core/contracts/overview.ts";
+import type { StatusAnswer } from "#core/contracts/status.ts";
+import { note, reportsOf } from "./note.ts";
+
+/** The fields that group members and workers have in common. Earlier releases lack most. */
+export const RESOURCE_FIELDS = [
+  "memory",
+  "disk",
+  "stalls",
+  "tombstones",
+  "tombstoneBytes",
+  "catchingUp",
+  "rebuilding",
+  "rolledBack",
+] as const;
+
+export type NodeResources = Pick<
+  StatusAnswer,
+  "node" | "durable" | "redis" | (typeof RESOURCE_FIELDS)[number]
+>;
+
+// The alert rules in deploy/monitoring use the same thresholds.
+const MEMORY_HIGH = 0.8;
+const TOMBSTONES_HIGH = 0.1;
+export const STALL_LONG_MS = 1_000;
+
+/** Returns the warnings. They leave the figures to the table, so that nodes can share one. */
+export function resourceWarnings(nodes: readonly NodeResources[]): Note[] {
+  const warnings = reportsOf(nodes, (node) => warningsOf(node).map((text) => `warning: ${text}`));
+  const limits = nodes.flatMap(({ memory }) => memory?.limitBytes ?? []);
+  // The default limits of similar machines differ a little.
+  if (limits.some((limit) => limit < 0.95 * maxOf(limits))) {
+    warnings.push(
+      note("warning: The nodes differ in MAX_MEMORY, so the smallest fills first. Use one value."),
+    );
+  }
+  return [...warnings, ...differingDatabases(nodes), ...differingSettings(nodes)];
+}
+
+/** Releases before 0.6 ignore the setting, and so do not report it. */
+function differingDatabases(nodes: readonly NodeResources[]): Note[] {
+  const byValue = Map.groupBy(nodes, ({ memory }) => memory?.evictionDatabases?.join() ?? "unset");
+  if (byValue.size < 2) return [];
+  const message =
+    `warning: The nodes differ in EVICTION_DATABASES: ${sidesOf(byValue)}. Other databases may ` +
+    "lose keys until every node runs 0.6 or later with one value.";
+  return [note(message)];
+}
+
+function sidesOf(byValue: ReadonlyMap<string, readonly { readonly node: string }[]>): string {
+  const sides = [...byValue].map(
+    ([value, same]) => `${value} at ${list(same.map(({ node }) => nodeInSentence(node)))}`,
+  );
+  return sides.join("; ");
+}
+
+function differingSettings(nodes: readonly NodeResources[]): Note[] {
+  if (!nodes.some(({ redis }) => redis?.address)) return [];
+  const all = nodes.flatMap(({ node, redis }) =>
+    Object.entries(redis?.settings ?? {}).map(([name, value]) => ({ node, name, value })),
+  );
+  return [...Map.groupBy(all, ({ name }) => name)].flatMap(([name, reports]) => {
+    const byValue = Map.groupBy(reports, ({ value }) => value);
+    const message = `warning: The nodes differ in ${name}: ${sidesOf(byValue)}. Use one value.`;
+    return byValue.size > 1 ? note(message) : [];
+  });
+}
+
+function warningsOf(resources: NodeResources): string[] {
+  const { memory, disk, stalls } = resources;
+  return [
+    memory !== undefined && isHigh(memory) && memoryWarning(memory),
+    hasManyTombstones(resources) &&
+      "Tombstones take over a tenth of MAX_MEMORY. Start the nodes that are down, or lower " +
+        "TOMBSTONE_MAX_BYTES.",
+    disk?.slow === true && "The disk is slow, which delays writes. Check or replace it.",
+    (stalls?.longestMs ?? 0) >= STALL_LONG_MS &&
+      "The process stalled for over a second, which can cause an election. Check the machine's " +
+        "CPU, swap and disk.",
+  ].filter((warning) => warning !== false);
+}
+
+function memoryWarning(memory: MemoryStatus): string {
+  if (memory.cacheBytes !== undefined) {
+    return (
+      `Memory that can't be evicted is above ${100 * MEMORY_HIGH}% of MAX_MEMORY; at 100%, ` +
+      "writes that add data are refused. Delete keys or raise the limit."
+    );
+  }
+  const effect =
+    memory.eviction === "none"
+      ? "writes that add data are refused"
+      : "keys with a TTL are evicted, or writes are refused if there are none";
+  // A node that evicts hovers just below its limit.
+  const state =
+    percentOf(memory) >= 100
+      ? `MAX_MEMORY is reached, so ${effect}.`
+      : `Memory is above ${100 * MEMORY_HIGH}% of MAX_MEMORY; at 100%, ${effect}.`;
+  return `${state} Delete keys or raise the limit.`;
+}
+
+export function percentOf({ usedBytes, limitBytes }: MemoryStatus): number {
+  return Math.round((100 * usedBytes) / limitBytes);
+}
+
+/** A cache is meant to fill the memory, so it does not count. */
+export function isHigh({ usedBytes, cacheBytes = 0, limitBytes }: MemoryStatus): boolean {
+  return usedBytes - cacheBytes > MEMORY_HIGH * limitBytes;
+}
+
+export function hasManyTombstones({ memory, tombstoneBytes = 0 }: NodeResources): boolean {
+  return memory !== undefined && tombstoneBytes > TOMBSTONES_HIGH * memory.limitBytes;
+}

@@ -1,0 +1,119 @@
+/** `GET /status`: a node's state, and its view of its group or its replicas. */
+
+import type { TProperties } from "@sinclair/typebox";
+import { formatDuration } from "#base/duration.ts";
+import { flag, object, text, whole } from "#core/contracts/schema.ts";
+import type { PartitionedService, Readiness } from "#core/contracts/service.ts";
+import {
+  MEMBER_STATUS,
+  type NodeStatus,
+  SERVER_STATUS,
+  type StatusAnswer,
+  WORKER_STATUS,
+} from "#core/contracts/status.ts";
+import { generationOf } from "#core/entries/epoch.ts";
+import { inQuery, type RouteDoc } from "../openapi/openapi.ts";
+import type { HttpParts } from "../parts.ts";
+import { flagOf } from "../request/query.ts";
+import { jsonOf, jsonText } from "../response/answers.ts";
+import { route } from "../route.ts";
+
+/** Extra response fields, as JSON text without braces, and their description. */
+export interface StatusExtra {
+  readonly members: (options: { withData: boolean }) => string;
+  readonly fields: TProperties;
+}
+
+/** The status of a group member, extended with the fields of another feature. */
+export function status(parts: HttpParts, extra: StatusExtra) {
+  const doc: RouteDoc = {
+    tag: "cluster",
+    summary: "Get the status of this node and its followers",
+    parameters: [
+      inQuery("data", flag(false, { default: true, description: "Whether to include `data`." })),
+    ],
+    answer: {
+      description: "The node's current status.",
+      schema: object({ ...MEMBER_STATUS, ...SERVER_STATUS, ...extra.fields }),
+    },
+    errors: ["invalid_request"],
+  };
+  return route("GET /status", doc, (_, query) => {
+    const withData = flagOf(query, "data") ?? true;
+    const canonical = JSON.stringify(ownStatus(parts));
+    return jsonText(`${canonical.slice(0, -1)},${extra.members({ withData })}}`);
+  });
+}
+
+export function ownStatus({ service, address, stalls, metrics, redis }: HttpParts): StatusAnswer {
+  return {
+    ...statusFields(service.status(), address),
+    ...(stalls && { stalls: stalls() }),
+    ...(redis && { redis }),
+    traffic: metrics.traffic(),
+    ...readinessFields(service.readiness()),
+  };
+}
+
+/** The status fields of the native API. */
+export function statusFields(status: NodeStatus, address: string | undefined) {
+  const { node, minDelayMs, maxDelayMs, ...rest } = status;
+  return {
+    node,
+    address: address ?? null,
+    ...rest,
+    epoch: generationOf(rest.epoch),
+    promised: generationOf(rest.promised),
+    minDelay: formatDuration(minDelayMs),
+    maxDelay: formatDuration(maxDelayMs),
+  };
+}
+
+export function readinessFields(readiness: Readiness) {
+  return { ready: readiness.ready, reason: readiness.ready ? null : readiness.reason };
+}
+
+/** The cost grows with the number of replicas, not with the number of keys. */
+export function workerStatus(parts: HttpParts, partitioned: PartitionedService) {
+  const { address, service, stalls, metrics, redis } = parts;
+  return route("GET /status", WORKER_DOC, () => {
+    const { node, role, keys, minDelayMs, maxDelayMs, ...rest } = partitioned.status();
+    return jsonOf({
+      node,
+      address: address ?? null,
+      role,
+      keys,
+      ...rest,
+      stalls: stalls?.(),
+      redis,
+      traffic: metrics.traffic(),
+      ...readinessFields(service.readiness()),
+      minDelay: formatDuration(minDelayMs),
+      maxDelay: formatDuration(maxDelayMs),
+      node_type: role,
+      data_count: keys,
+    });
+  });
+}
+
+export const IGNORED_DATA = inQuery(
+  "data",
+  flag(false, "Ignored. It is accepted so that the same request works on any node."),
+);
+
+const WORKER_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "Get the status of this worker and its replicas",
+  description: "For the whole cluster, use the controller's `/status`.",
+  parameters: [IGNORED_DATA],
+  answer: {
+    description: "The worker's current status.",
+    schema: object({
+      ...WORKER_STATUS,
+      ...SERVER_STATUS,
+      node_type: text("worker", "For compatibility: the same as `role`."),
+      data_count: whole(1, "For compatibility: the same as `keys`."),
+    }),
+  },
+  errors: ["invalid_request"],
+};

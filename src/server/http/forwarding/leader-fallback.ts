@@ -1,0 +1,39 @@
+/** Lets a follower serve leader-only requests, for clients that can reach only one address. */
+
+import { KvError } from "#base/errors.ts";
+import type { KvService } from "#core/contracts/service.ts";
+import { pathOf } from "../request/path.ts";
+import { leaderAt, PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
+
+/** Responds with `here`, or with the leader's response if `here` fails with `not_leader`. */
+export type LeaderFallback = (request: Request, here: () => Promise<Response>) => Promise<Response>;
+
+/**
+ * Only for read-only requests without a query. If the leader is unreachable, the client gets the
+ * original `not_leader` error with the leader's address, which it may be able to reach itself.
+ */
+export function createLeaderFallback(service: KvService, proxy: ProxyRequest): LeaderFallback {
+  /** With automatic failover, a linearizable read waits for an election to finish. */
+  async function hasLeader(): Promise<boolean> {
+    if (service.here === undefined) return service.warning === undefined;
+    return service.readLinearizable("backup").then(
+      () => true,
+      () => false,
+    );
+  }
+
+  return async (request, here) => {
+    try {
+      return await here();
+    } catch (error) {
+      const isFollower = error instanceof KvError && error.code === "not_leader";
+      if (!isFollower || request.headers.has(PROXIED_HEADER) || !(await hasLeader())) throw error;
+      const { role, leader: address } = service.status();
+      if (role === "leader") return here();
+      if (address === null) throw error;
+      return proxy(request, leaderAt(address), pathOf(request.url).slice(1)).catch(() => {
+        throw error;
+      });
+    }
+  };
+}

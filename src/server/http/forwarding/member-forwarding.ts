@@ -1,0 +1,87 @@
+/**
+ * Sends requests about the members to the leader. They carry the client's token, so that the
+ * leader's audit log names the client. All of them are safe to repeat.
+ */
+
+import { errorIn, KvError, refusal } from "#base/errors.ts";
+import { onBehalfOf } from "#base/net/http-relay.ts";
+import type { MemberChange, MemberList } from "#core/contracts/members.ts";
+import type { HttpParts } from "../parts.ts";
+import { pathOf } from "../request/path.ts";
+import { jsonOf } from "../response/answers.ts";
+import { createProxy, leaderAt, PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
+
+const RETRY_MS = 50;
+/** Beyond its waits for a quorum, a leader may need this long to probe a node or to hand over. */
+const CHANGE_MS = 10_000;
+/** These errors change nothing, and end when a leader has been elected. */
+const NO_LEADER = new Set(["not_leader", "leader_unreachable"]);
+
+export function createMemberForwarding({ service, forwardTimeoutMs }: HttpParts) {
+  const listProxy = createProxy(0);
+  const changeProxy = createProxy(3 * forwardTimeoutMs + CHANGE_MS);
+  // Only automatic failover makes it worth waiting for a leader.
+  const waitMs = service.here === undefined ? 0 : forwardTimeoutMs;
+
+  /** Only the leader knows the state of the others. Without one, this node's own list must do. */
+  async function list(request: Request, own: MemberList): Promise<Response> {
+    const { role, leader } = service.status();
+    if (role === "leader" || leader === null || request.headers.has(PROXIED_HEADER)) {
+      return jsonOf(own);
+    }
+    return jsonOf(await ask(listProxy, request, leader).catch(() => own));
+  }
+
+  /** Makes a change here, or at the leader if `here` fails with `not_leader`. */
+  async function change(
+    request: Request,
+    here: () => Promise<MemberChange>,
+    body?: object,
+  ): Promise<Response> {
+    if (request.headers.has(PROXIED_HEADER)) return jsonOf(await here());
+    const there = (error: unknown) => {
+      const leader = isNoLeader(error) ? error.details.leader : undefined;
+      if (typeof leader !== "string") throw error;
+      return ask(changeProxy, request, leader, body);
+    };
+    const deadlineMs = performance.now() + waitMs;
+    for (;;) {
+      try {
+        return jsonOf(await here().catch(there));
+      } catch (error) {
+        if (!isNoLeader(error) || performance.now() >= deadlineMs) throw error;
+      }
+      await Bun.sleep(RETRY_MS);
+    }
+  }
+
+  return { list, change };
+}
+
+function isNoLeader(error: unknown): error is KvError {
+  return error instanceof KvError && NO_LEADER.has(error.code);
+}
+
+/** Returns the leader's answer, or throws its error. */
+async function ask(
+  proxy: ProxyRequest,
+  client: Request,
+  leader: string,
+  body?: object,
+): Promise<object> {
+  const request = onBehalfOf(client, {
+    method: client.method === "HEAD" ? "GET" : client.method,
+    body: body === undefined ? null : JSON.stringify(body),
+  });
+  const details = { leader };
+  const response = await proxy(request, leaderAt(leader), pathOf(client.url).slice(1));
+  const answer: unknown = await response.json().catch(() => undefined);
+  if (response.ok && answer instanceof Object) return answer;
+  const error = errorIn(answer);
+  if (error?.code === "not_found") {
+    const message = `The leader at ${leader} runs an earlier release; upgrade all members first.`;
+    throw refusal("upgrade_first", message, { nodes: [leader] });
+  }
+  const message = `The answer of the leader at ${leader} was lost; repeat the request.`;
+  throw error ?? new KvError({ code: "forward_lost", message, outcome: "indeterminate", details });
+}

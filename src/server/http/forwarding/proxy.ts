@@ -1,0 +1,141 @@
+/** Proxies a client's request to another node. Both bodies are relayed byte for byte. */
+
+import { KvError, refusal } from "#base/errors.ts";
+import { DialBackoff, tlsFor } from "#base/net/dial.ts";
+import { relay } from "#base/net/http-relay.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import { FORMAT_HEADER } from "#core/contracts/backup.ts";
+import { holding, NO_STORE } from "../response/answers.ts";
+
+const CONNECT_MS_MAX = 1_000;
+
+const REQUEST_HEADERS = [
+  "content-type",
+  "content-encoding",
+  "if-match",
+  "if-none-match",
+  "accept",
+  "last-event-id",
+  "idempotency-key",
+  "prefer",
+  // The target checks the client's token. A proxied request gets none of this node's privileges.
+  "authorization",
+];
+const ANSWER_HEADERS = ["content-type", "etag", "allow", "cache-control", FORMAT_HEADER];
+
+/** Wait longer than the target's quorum timeout, so that it can report its own error. */
+const MARGIN_MS = 1_000;
+/** A response can be large, such as a full dump. */
+const BODY_MS_MAX = 120_000;
+
+/** Marks a proxied request so that it is not proxied again. It grants no privileges. */
+export const PROXIED_HEADER = "x-kvnode-passed-on";
+
+export interface Target {
+  readonly address: string;
+  /** The subject of error messages, such as `The worker w1`. */
+  readonly name: string;
+  /** Extra fields for error responses. */
+  readonly details: Readonly<Record<string, string>>;
+  /** The error code to use if the target is unreachable. */
+  readonly unreachable: "worker_unreachable" | "leader_unreachable";
+}
+
+/** Sends the request to `path` on the target. `path` has no leading slash. */
+export type ProxyRequest = (request: Request, target: Target, path: string) => Promise<Response>;
+
+/**
+ * The proxy has a timeout and follows no redirects. A request that never reached the target is
+ * refused. A write that was sent but got no response fails with `forward_lost` (indeterminate).
+ * If `bodyMsMax` is null, the response may take as long as the client keeps waiting.
+ */
+export function createProxy(
+  forwardTimeoutMs: number,
+  { bodyMsMax = BODY_MS_MAX }: { readonly bodyMsMax?: number | null } = {},
+): ProxyRequest {
+  const ways = new Map<string, DialBackoff>();
+  const locate = (address: string) => {
+    const way = ways.get(address) ?? new DialBackoff(address);
+    ways.set(address, way);
+    return way.locate(CONNECT_MS_MAX);
+  };
+  return async (request, target, path) => {
+    const { method } = request;
+    const location = await locate(target.address);
+    if (location === undefined) throw notReached(target, method);
+    const headers = chosen(request.headers, REQUEST_HEADERS);
+    headers.set("host", new URL(target.address).host);
+    headers.set(PROXIED_HEADER, "1");
+    const connection = new AbortController();
+    const abort = () => connection.abort();
+    if (bodyMsMax === null) request.signal.addEventListener("abort", abort);
+    const cancelTimer = systemClock.longWork.sharedClock.after(forwardTimeoutMs + MARGIN_MS, abort);
+    const { signal } = connection;
+    const sent = { method, headers, body: method === "GET" ? null : request.body, signal };
+    const answer = await relay(`${location}/${path}`, sent, tlsFor(target.address));
+    cancelTimer();
+    if (answer === "lost" && method !== "GET") throw lost(target);
+    if (typeof answer === "string") throw notReached(target, method);
+    const limit = bodyMsMax === null ? undefined : setTimeout(abort, bodyMsMax).unref();
+    const body = answer.body && relayed(answer.body, () => clearTimeout(limit));
+    const response = new Response(body, {
+      status: answer.status,
+      // Workers of earlier releases send no Cache-Control.
+      headers: chosen(answer.headers, ANSWER_HEADERS, { "cache-control": NO_STORE }),
+    });
+    return holding(Number(answer.headers.get("content-length")), response);
+  };
+}
+
+function chosen(headers: Headers, names: readonly string[], byDefault = {}): Headers {
+  const picked = new Headers(byDefault);
+  for (const name of names) {
+    const value = headers.get(name);
+    if (value !== null) picked.set(name, value);
+  }
+  return picked;
+}
+
+function lost({ name, address, details }: Target): KvError {
+  const message = `${name} at ${address} did not respond; it may have applied the request.`;
+  return new KvError({ code: "forward_lost", message, outcome: "indeterminate", details });
+}
+
+function notReached({ name, address, details, unreachable }: Target, method: string): KvError {
+  return new KvError({
+    code: unreachable,
+    message: `${name} at ${address} did not respond; check that it is running.`,
+    ...(method === "GET" ? {} : { outcome: "refused" as const }),
+    details,
+  });
+}
+
+/** Streams the body at the client's pace, and aborts it if the target does. */
+function relayed(body: ReadableStream<Uint8Array>, onEnd: () => void): ReadableStream {
+  const reader = body.getReader();
+  void reader.closed.then(onEnd, onEnd);
+  return new ReadableStream({
+    async pull(controller) {
+      const read = await reader.read().catch(() => undefined);
+      // Passing a reason would make the runtime print a stack trace to the log.
+      if (read === undefined) controller.error();
+      else if (read.done) controller.close();
+      else controller.enqueue(read.value);
+    },
+    cancel: () => reader.cancel().catch(() => {}),
+  });
+}
+
+/** Any other node, which `details` identify in an error. */
+export function nodeAt(address: string, name: string, details: Target["details"] = {}): Target {
+  return { address, name, details: { ...details, address }, unreachable: "worker_unreachable" };
+}
+
+export function leaderAt(leader: string): Target {
+  const unreachable = "leader_unreachable";
+  return { address: leader, name: "The leader", details: { leader }, unreachable };
+}
+
+export function noLeader() {
+  return refusal("recovering", "This node currently knows of no leader; try again soon.");
+}

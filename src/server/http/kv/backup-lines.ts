@@ -1,0 +1,131 @@
+/** Formats entries as the lines that src/core/contracts/backup.ts describes. */
+
+import { isBinaryKey, keyToBase64 } from "#base/binary-keys.ts";
+import type { CollectionType } from "#base/collection-types.ts";
+import { chunkSize } from "#core/entries/collections/member-chunks.ts";
+import {
+  type CollectionMember,
+  idOfMember,
+  isGroupRecord,
+  memberOf,
+  shortName,
+  shortNameIn,
+} from "#core/entries/collections/member-entry.ts";
+import { memberToJson } from "#core/entries/collections/member-json.ts";
+import { parseMetadata, typeOfId } from "#core/entries/collections/metadata.ts";
+import { PackedMembers } from "#core/entries/collections/packed-members.ts";
+import { typeFields } from "#core/entries/collections/stream-history.ts";
+import { clientKey, databaseOf } from "#core/entries/databases.ts";
+import type { ReadEntry } from "#core/entries/reading.ts";
+import { isCollection } from "#core/entries/value.ts";
+import { quote } from "../response/answers.ts";
+import { valueField } from "../response/transaction-text.ts";
+
+/** `sinceMs` is the time since the backup started. */
+export function keyLine(entry: ReadEntry, partition: number | undefined, sinceMs: number): string {
+  const { key, value, type, ttlMs } = entry;
+  const database = databaseOf(key);
+  const db = database > 0 || isCollection(type) ? `"db":${database},` : "";
+  const own = clientKey(key);
+  const name = isBinaryKey(own)
+    ? `"keyBase64":"${keyToBase64(own)}","db":${database}`
+    : `${db}"key":${quote(own)}`;
+  if (value === undefined) return `{${name}}`;
+  const ends = ttlMs === undefined ? "" : endsField(sinceMs + ttlMs);
+  if (isCollection(type)) {
+    return `{${name},${typeFields(type, value)},"id":${ownIdText(entry, partition)}${ends}}`;
+  }
+  // JSON text may contain line breaks between tokens.
+  const field = valueField(entry);
+  return `{${name},${type === undefined ? field.replace(/[\r\n]+/g, " ") : field}${ends}}`;
+}
+
+function endsField(endsMs: number): string {
+  return `,"ends":${Math.ceil(endsMs)}`;
+}
+
+/** Beyond this many, every part that changes during the backup counts as written before. */
+const PARTS_KNOWN_MAX = 50_000;
+/** The part that the metadata of a list or stream holds. No chunk has this name. */
+const ENDS = "ends";
+
+interface Part {
+  /** How each of its lines begins. */
+  readonly head: string;
+  readonly type: CollectionType;
+  readonly part: string;
+  readonly isInitial: true | undefined;
+}
+
+export class MemberLines {
+  /** The parts that have lines. Only a change of one needs a line that 0.4 does not know. */
+  readonly #parts = new Set<string>();
+  /** The time since the backup started. */
+  readonly #sinceMs: () => number;
+
+  constructor(sinceMs: () => number) {
+    this.#sinceMs = sinceMs;
+  }
+
+  /** The lines for the entry of a member or a chunk. */
+  ofEntry({ key, value, ttlMs, isInitial }: ReadEntry, partition: number | undefined): string[] {
+    const id = idOfMember(key);
+    const [type, head] = [typeOfId(id), `{"in":${idText(id, partition)}`];
+    const size = chunkSize(key);
+    if (size > 0) {
+      const part = `${btoa(shortNameIn(key).slice(0, -1))}.${size}`;
+      return this.#ofPart({ head, type, part, isInitial }, value ?? "");
+    }
+    if (value === undefined) {
+      // The key of a group record holds its whole name.
+      const name = isGroupRecord(key) ? shortName(shortNameIn(key)) : shortNameIn(key);
+      return [`${head},"removed":"${btoa(name)}"}`];
+    }
+    return [this.#line(head, type, memberOf(key, value), ttlMs)];
+  }
+
+  /** The lines of the members that this key's entry holds itself. */
+  ofKey(entry: ReadEntry, partition: number | undefined): string[] {
+    const { type, value, isInitial } = entry;
+    if (!isCollection(type) || value === undefined) return [];
+    const { extra, isPacked, ends } = parseMetadata(value);
+    const head = `{"in":${ownIdText(entry, partition)}`;
+    if (ends) return this.#ofPart({ head, type, part: ENDS, isInitial }, ends.head + ends.tail);
+    // In an entry that has been read, a packed field's `expiresAtMs` is the time that it has left.
+    const members = isPacked ? new PackedMembers(extra).all() : [];
+    return members.map((member) => this.#line(head, type, member, member.expiresAtMs));
+  }
+
+  #line(head: string, type: CollectionType, member: CollectionMember, ttlMs?: number): string {
+    const ends = ttlMs === undefined ? "" : endsField(ttlMs && this.#sinceMs() + ttlMs);
+    return `${head},"member":${JSON.stringify(memberToJson(type, member, true))}${ends}}`;
+  }
+
+  #ofPart({ head, type, part, isInitial }: Part, packed: string): string[] {
+    const start = `${head},"part":"${part}"`;
+    const lines = new PackedMembers(packed).all().map((member) => this.#line(start, type, member));
+    const parts = this.#parts;
+    const isFull = parts.size === PARTS_KNOWN_MAX;
+    if (!isInitial && (isFull || parts.has(head + part))) {
+      return [`${head},"replaces":"${part}"}`, ...lines];
+    }
+    if (lines.length > 0 && !isFull) parts.add(head + part);
+    return lines;
+  }
+}
+
+/** Each version of a packed collection gets another ID, which discards the earlier members. */
+function ownIdText({ value = "", epoch, sequence }: ReadEntry, partition: number | undefined) {
+  const { id, isPacked } = parseMetadata(value);
+  return idText(isPacked ? `${epoch}.${sequence}/${id}` : id, partition);
+}
+
+/** Adapts a line of a backup that started this much later. */
+export function delayedLine(line: string, byMs: number): string {
+  return line.replace(/,"ends":(\d+)\}$/, (_, ms) => `${endsField(Number(ms) + byMs)}}`);
+}
+
+/** An ID is unique only within its partition. */
+function idText(id: string, partition: number | undefined): string {
+  return quote(partition === undefined ? id : `${partition}/${id}`);
+}

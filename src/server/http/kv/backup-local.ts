@@ -1,0 +1,155 @@
+/**
+ * `GET /backup?level=local`: a backup from any reachable replicas, for when there is no leader. It
+ * reads replicas directly, because a watch waits for a leader to report what is committed.
+ */
+
+import { KvError, refusal } from "#base/errors.ts";
+import { FORMAT_HEADER, isEntryLine, isMemberLine } from "#core/contracts/backup.ts";
+import type { KvService, PartitionedService } from "#core/contracts/service.ts";
+import type { WatchEvent } from "#core/contracts/watch.ts";
+import type { ReadEntry } from "#core/entries/reading.ts";
+import type { ProxyRequest } from "../forwarding/proxy.ts";
+
+/** Approximate size of one page, in UTF-16 units. */
+const PAGE_UNITS = 64 * 1024;
+/** What a deleted or expired key counts toward that size, so that a page's work is limited too. */
+const SKIPPED_UNITS = 16;
+
+export type SourceEvent =
+  | WatchEvent
+  /** Part of another worker's backup, which began at this reading of `performance.now()`. */
+  | { readonly type: "lines"; readonly lines: readonly string[]; readonly beganAtMs: number };
+
+/** Like a Moment. */
+export interface Source {
+  readonly watch: { next(): Promise<readonly SourceEvent[]>; close(): void };
+  readonly format: number;
+}
+
+type Pages = Iterable<SourceEvent> | AsyncIterable<SourceEvent>;
+
+export interface LocalBackupOptions {
+  readonly service: KvService;
+  /** Its token is passed on to other workers. */
+  readonly request: Request;
+  readonly proxy: ProxyRequest;
+  /** On a worker, limits the backup to the local replica of this partition. */
+  readonly partition: number | undefined;
+}
+
+/** Yields every entry, then `caught-up`. Rejects if some keys have no readable replica. */
+export async function localBackup(options: LocalBackupOptions): Promise<Source> {
+  const { service, partition } = options;
+  const { partitioned } = service;
+  const sourceOf = (pages: Pages) => ({ watch: watchOf([pages]), format: service.backupFormat() });
+  if (partitioned === undefined) return sourceOf(pagesOf(service.entries("backup")));
+  if (partition === undefined) return findReplicas(partitioned, options);
+  const pages = pagesHere(partitioned, partition);
+  if (pages === undefined) throw noReplica(partition);
+  return sourceOf(pages);
+}
+
+function pagesHere(partitioned: PartitionedService, partition: number): Pages | undefined {
+  if (!partitioned.hasReadableCopy(partition)) return undefined;
+  return pagesOf(partitioned.entries(partition, "backup"), partition);
+}
+
+/**
+ * Finds a replica of every partition before the response starts, so that errors can be reported.
+ */
+async function findReplicas(
+  partitioned: PartitionedService,
+  { service, request, proxy }: LocalBackupOptions,
+): Promise<Source> {
+  // Throws while the worker has not joined a cluster, which must not look like an empty one.
+  partitioned.partitionOf("");
+  const { url, headers, signal } = request;
+  const ask = (method: string, address: string, partition: number) =>
+    proxy(
+      new Request(url, { method, headers, signal }),
+      { address, name: "The worker", details: {}, unreachable: "worker_unreachable" },
+      `backup?level=local&partition=${partition}`,
+    );
+  let format = service.backupFormat();
+  const unreachable = new Set<string>();
+  async function findRemote(partition: number): Promise<Pages> {
+    for (const address of partitioned.workersWith(partition)) {
+      if (unreachable.has(address)) continue;
+      const answer = await ask("HEAD", address, partition).catch(() => undefined);
+      if (answer?.ok) {
+        format = Math.max(format, Number(answer.headers.get(FORMAT_HEADER)));
+        return remotePages(() => ask("GET", address, partition));
+      }
+      if (answer === undefined) unreachable.add(address);
+    }
+    throw noReplica(partition);
+  }
+  const copies: Pages[] = [];
+  const { partitions = 0 } = partitioned.status().cluster ?? {};
+  for (let partition = 0; partition < partitions; partition++) {
+    copies.push(pagesHere(partitioned, partition) ?? (await findRemote(partition)));
+  }
+  return { watch: watchOf(copies), format };
+}
+
+function noReplica(partition: number): KvError {
+  return refusal(
+    "recovering",
+    `No reachable worker has a readable replica of partition ${partition}, so the result ` +
+      "would be incomplete; start one of its workers and try again.",
+    { partition },
+  );
+}
+
+function* pagesOf(
+  entries: Iterable<ReadEntry | undefined>,
+  partition?: number,
+): Generator<SourceEvent> {
+  let page: ReadEntry[] = [];
+  let units = 0;
+  for (const entry of entries) {
+    if (entry !== undefined) page.push(entry);
+    units += entry === undefined ? SKIPPED_UNITS : entry.key.length + (entry.value?.length ?? 0);
+    if (units < PAGE_UNITS) continue;
+    yield { type: "changes", token: "", entries: page, partition };
+    [page, units] = [[], 0];
+  }
+  yield { type: "changes", token: "", entries: page, partition };
+}
+
+/** Yields the lines of another worker's backup. Throws if the backup is truncated. */
+async function* remotePages(open: () => Promise<Response>): AsyncGenerator<SourceEvent> {
+  const { ok, body } = await open();
+  const beganAtMs = performance.now();
+  let rest = "";
+  for await (const text of (ok && body?.pipeThrough(new TextDecoderStream())) || []) {
+    const lines = text.split("\n");
+    lines[0] = rest + lines[0];
+    rest = lines.pop() ?? "";
+    const data = lines.filter((line) => isEntryLine(line) || isMemberLine(line));
+    yield { type: "lines", lines: data, beganAtMs };
+    if (lines.at(-1)?.startsWith('{"moment":')) return;
+  }
+  throw refusal("worker_unreachable", "A worker stopped sending its replica.");
+}
+
+/** Ends without `caught-up` if a replica becomes unavailable. */
+function watchOf(copies: readonly Pages[]): Source["watch"] {
+  async function* read(): AsyncGenerator<SourceEvent, undefined> {
+    try {
+      for (const pages of copies) yield* pages;
+      yield { type: "caught-up", token: "" };
+    } catch (error) {
+      // Network errors have a code. Anything else is a bug, and must not be hidden.
+      if (!(error instanceof KvError) && !("code" in Object(error))) throw error;
+    }
+  }
+  const events = read();
+  return {
+    async next() {
+      const { value } = await events.next();
+      return value === undefined ? [] : [value];
+    },
+    close: () => void events.return(undefined).catch(() => {}),
+  };
+}

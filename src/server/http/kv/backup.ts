@@ -1,0 +1,323 @@
+/**
+ * `GET /backup` streams a point-in-time backup. `POST /restore` checks that a restore is allowed.
+ */
+
+import { createHash } from "node:crypto";
+import { refusal } from "#base/errors.ts";
+import { SLICE_MS, type TimeSlice } from "#base/scheduling/time-slice.ts";
+import {
+  type BackupEnd,
+  type BackupHead,
+  FORMAT_HEADER,
+  isBinaryKeyLine,
+  isExpiringLine,
+  isGroupLine,
+  isMemberLine,
+  isReplacingLine,
+} from "#core/contracts/backup.ts";
+import { HELD, HOLD_CALL, HOLD_MS_MAX } from "#core/contracts/hold.ts";
+import { hasBinaryKey } from "#core/contracts/keys.ts";
+import { choice } from "#core/contracts/schema.ts";
+import type { PartitionedService } from "#core/contracts/service.ts";
+import { RECORDS } from "#core/entries/collections/group-records.ts";
+import { isGroupRecord, isMemberKey, shortNameIn } from "#core/entries/collections/member-entry.ts";
+import { databaseOf } from "#core/entries/databases.ts";
+import type { ReadEntry } from "#core/entries/reading.ts";
+import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
+import { createProxy } from "../forwarding/proxy.ts";
+import { answerLike, inQuery, type RouteDoc } from "../openapi/openapi.ts";
+import type { HttpParts } from "../parts.ts";
+import { invalidField, readBody } from "../request/body.ts";
+import { parseBody } from "../request/json-body.ts";
+import { countOf, type Query } from "../request/query.ts";
+import { jsonOf, LINES_HEADERS, STREAMED } from "../response/answers.ts";
+import { ResponseMemory } from "../response/response-memory.ts";
+import { route } from "../route.ts";
+import { delayedLine, keyLine, MemberLines } from "./backup-lines.ts";
+import { localBackup, type Source, type SourceEvent } from "./backup-local.ts";
+import { PARTITION_IN_QUERY } from "./contents.ts";
+import { databasesInUse, FIRST_KEY } from "./list.ts";
+
+/** While other requests are active, pause after each page for this multiple of the time it took. */
+const PAUSE = { times: 20, msMax: 250 };
+/** In a partitioned cluster, other workers do most of a page's work in advance, so pause longer. */
+const CLUSTER_PAUSE = { times: 80, msMax: 1_000 };
+/** The longest that a backup runs at a time while it catches up with writes. */
+const CHASE_MS_MAX = 50;
+
+/** While a backup gains on heavy writes, each of its pages holds tens of thousands of entries. */
+const BACKUP_BYTES = 6 * 1024 * 1024;
+
+const NO_LINES = { entries: 0, others: 0, binary: 0, members: 0, groups: 0, replaced: 0 };
+
+const encoder = new TextEncoder();
+
+export function backup(parts: HttpParts) {
+  const { service, connections, watches, responses, forwardTimeoutMs } = parts;
+  const proxy = createProxy(forwardTimeoutMs, { bodyMsMax: null });
+  const orAtLeader = createLeaderFallback(service, proxy);
+  const backups = new ResponseMemory(parts.budgets.backups, parts);
+
+  function respond(request: Request, { watch: moment, format }: Source, stale: boolean): Response {
+    const headers = { ...LINES_HEADERS, [FORMAT_HEADER]: String(format) };
+    if (request.method === "HEAD") {
+      moment.close();
+      return new Response(null, { headers });
+    }
+    request.signal.addEventListener("abort", () => moment.close());
+    const pause = service.partitioned === undefined ? PAUSE : CLUSTER_PAUSE;
+    const currentPause = () => (connections?.isBusy(watches.size) ? pause : undefined);
+    const text = new BackupText(moment, service.backupLines(), currentPause, parts);
+    return new Response(text.stream(format, stale), { headers });
+  }
+
+  async function save(request: Request, query: Query): Promise<Response> {
+    const { isLocal, partition } = readQuery(query);
+    // Other workers fetch single partitions, which must not wait for the backups of this one.
+    if (partition === undefined) await backups.reserve(request, BACKUP_BYTES);
+    await responses.reserve(request, STREAMED);
+    connections?.disableTimeout(request);
+    if (isLocal) {
+      return respond(request, await localBackup({ service, request, proxy, partition }), true);
+    }
+    // Fails if a partition has no primary; once the response has started, it could only stall.
+    if (service.partitioned !== undefined) await service.list(FIRST_KEY);
+    return orAtLeader(request, async () => respond(request, await service.moment(), false));
+  }
+
+  async function checkEmpty(request: Request): Promise<Response> {
+    const check = async () => {
+      // Only a confirmed leader knows that there are no keys: a follower may lag.
+      const leading = service.here ?? service;
+      await leading.readLinearizable("restore");
+      const inUse = await databasesInUse(leading, parts.scheduler.slice());
+      if (inUse.length === 0) return jsonOf({ empty: true });
+      throw refusal(
+        "not_empty",
+        "The store already contains keys; restore the backup into an empty group or cluster.",
+      );
+    };
+    // A follower that rejects writes rejects this too, which sends the client to the leader.
+    return service.here === undefined ? check() : orAtLeader(request, check);
+  }
+
+  const parameters = service.partitioned ? [LEVEL_IN_QUERY, PARTITION_IN_QUERY] : [LEVEL_IN_QUERY];
+  return [
+    route("GET /backup", { ...BACKUP_DOC, parameters }, save),
+    route("POST /restore", RESTORE_DOC, checkEmpty),
+  ];
+}
+
+function readQuery(query: Query) {
+  const level = query.get("level") ?? "linearizable";
+  if (level !== "local" && level !== "linearizable") {
+    throw invalidField("level", "The level must be local or linearizable.");
+  }
+  const partition = countOf(query, "partition");
+  if (partition !== undefined && level !== "local") {
+    throw invalidField("partition", "A backup of one partition needs level=local.");
+  }
+  return { isLocal: level === "local", partition };
+}
+
+/** Writes the lines that src/core/contracts/backup.ts describes. */
+class BackupText {
+  readonly #moment: Source["watch"];
+  readonly #checksum = createHash("sha256");
+  readonly #memberLines = new MemberLines(() => this.#sinceMs());
+  readonly #beganAtMs = performance.now();
+  /** Returns undefined if no other requests are active. */
+  readonly #currentPause: () => typeof PAUSE | undefined;
+  /** Any lines beyond these are what clients have written since the start. */
+  #firstLines: number;
+  readonly #parts: HttpParts;
+  #slice: TimeSlice;
+  readonly #counts = { ...NO_LINES, expiring: 0 };
+  #resets = 0;
+  /** How long the last page took to produce. */
+  #pageMs = 0;
+
+  constructor(
+    moment: Source["watch"],
+    firstLines: number,
+    currentPause: () => typeof PAUSE | undefined,
+    parts: HttpParts,
+  ) {
+    this.#parts = parts;
+    this.#slice = parts.scheduler.slice();
+    this.#firstLines = firstLines;
+    this.#moment = moment;
+    this.#currentPause = currentPause;
+  }
+
+  /** The stream aborts without its last line if the node can't continue. */
+  stream(format: number, stale: boolean): ReadableStream<Uint8Array> {
+    const made = new Date().toISOString();
+    const head: BackupHead = { kvnode: "backup", format, made, ...(stale && { stale }) };
+    return new ReadableStream<Uint8Array>({
+      start: (controller) => controller.enqueue(this.#bytes(`${JSON.stringify(head)}\n`)),
+      pull: async (controller) => {
+        const lines = Object.values(this.#counts).reduce((sum, count) => sum + count);
+        const isChasing = lines > this.#firstLines;
+        await (isChasing ? this.#keepUp() : this.#pause());
+        const beganAtMs = performance.now();
+        const events = await this.#moment.next();
+        if (events.length === 0) {
+          // Passing a reason would make the runtime print a stack trace to the log.
+          controller.error();
+          return;
+        }
+        controller.enqueue(this.#bytes(events.map((event) => this.#lines(event)).join("")));
+        this.#pageMs = performance.now() - beganAtMs;
+        if (events.some(({ type }) => type === "caught-up")) {
+          this.#moment.close();
+          controller.enqueue(encoder.encode(`${JSON.stringify(this.#end())}\n`));
+          controller.close();
+        }
+      },
+      cancel: () => this.#moment.close(),
+    });
+  }
+
+  /** Leaves most of the node's time for reads and writes. */
+  async #pause(): Promise<void> {
+    const pause = this.#currentPause();
+    if (pause === undefined) return this.#parts.scheduler.slice().next();
+    const pauseMs = Math.min(pause.msMax, pause.times * this.#pageMs);
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+  }
+
+  /** Takes twice as much time as the clients, because it ends only if it gains on them. */
+  async #keepUp(): Promise<void> {
+    if (!this.#slice.over) return;
+    const fromMs = performance.now();
+    await this.#slice.next();
+    const lengthMs = SLICE_MS + 2 * (performance.now() - fromMs);
+    this.#slice = this.#parts.scheduler.slice(Math.min(CHASE_MS_MAX, lengthMs));
+  }
+
+  #bytes(text: string): Uint8Array {
+    // Each large value has been copied several times by now.
+    this.#parts.madeGarbage?.(text.length);
+    const bytes = encoder.encode(text);
+    this.#checksum.update(bytes);
+    return bytes;
+  }
+
+  #lines(event: SourceEvent): string {
+    switch (event.type) {
+      case "changes":
+        return event.entries.map((entry) => this.#line(entry, event.partition)).join("");
+      case "lines": {
+        const byMs = event.beganAtMs - this.#beganAtMs;
+        return event.lines.map((line) => this.#counted(delayedLine(line, byMs))).join("");
+      }
+      case "reset":
+        this.#counts.entries += 1;
+        this.#resets += 1;
+        return '{"reset":true}\n';
+      case "catching-up":
+      case "caught-up":
+        return "";
+    }
+  }
+
+  #line(entry: ReadEntry, partition: number | undefined): string {
+    const { key, value } = entry;
+    if (isMemberKey(key) && isGroupRecord(key) && shortNameIn(key).startsWith(RECORDS.derived)) {
+      this.#firstLines -= 1;
+      return "";
+    }
+    if (isMemberKey(key)) return this.#ofOneEntry(this.#memberLines.ofEntry(entry, partition));
+    // There is nothing to delete, and the line would keep earlier releases from reading the backup.
+    const isFirstOfKind = hasBinaryKey([key])
+      ? this.#counts.binary === 0
+      : databaseOf(key) > 0 && this.#counts.others === 0;
+    if (value === undefined && isFirstOfKind) return "";
+    const members = this.#memberLines.ofKey(entry, partition);
+    return this.#ofOneEntry([...members, keyLine(entry, partition, this.#sinceMs())]);
+  }
+
+  #ofOneEntry(lines: readonly string[]): string {
+    // `#firstLines` began with one line for each entry, but this entry may have more or none.
+    this.#firstLines += lines.length - 1;
+    return lines.map((line) => this.#counted(line)).join("");
+  }
+
+  #counted(line: string): string {
+    if (line.startsWith('{"key":')) this.#counts.entries += 1;
+    else if (isGroupLine(line)) this.#counts.groups += 1;
+    else if (isReplacingLine(line)) this.#counts.replaced += 1;
+    else if (isExpiringLine(line)) this.#counts.expiring += 1;
+    else if (isMemberLine(line)) this.#counts.members += 1;
+    else if (isBinaryKeyLine(line)) this.#counts.binary += 1;
+    else this.#counts.others += 1;
+    return `${line}\n`;
+  }
+
+  #end(): BackupEnd {
+    const moment = Math.floor(this.#sinceMs());
+    const sha256 = this.#checksum.digest("hex");
+    const { entries, ...rest } = this.#counts;
+    const present = Object.fromEntries(Object.entries(rest).filter(([, count]) => count > 0));
+    return { moment, entries, ...present, resets: this.#resets, sha256 };
+  }
+
+  #sinceMs(): number {
+    return performance.now() - this.#beganAtMs;
+  }
+}
+
+const LEVEL_IN_QUERY = inQuery(
+  "level",
+  choice(
+    ["linearizable", "local"],
+    "`local` needs no leader: it reads this node's replica, which may lack recent writes. A " +
+      "worker fetches the partitions that it lacks from other workers, unless `partition` " +
+      "selects one.",
+  ),
+);
+
+const BACKUP_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "Download a backup",
+  description:
+    "Streams a point-in-time copy of all databases while writes continue. The format is JSON " +
+    "lines, and the last line has a checksum of the others. `kvnode backup` saves it to a " +
+    "file, and `kvnode restore` loads it. A follower forwards the request to its leader.",
+  answer: {
+    description: "The backup.",
+    contentType: "application/x-ndjson",
+    example: '{"kvnode":"backup","format":1,"made":"2026-01-31T12:00:00.000Z"}\n',
+  },
+  errors: ["invalid_request", "not_leader", "upgrade_first", "recovering", "storage_failed"],
+};
+
+const RESTORE_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "Check that a backup can be restored",
+  description:
+    "Succeeds only if the store has no keys. `kvnode restore` calls this before it writes the " +
+    "keys.",
+  answer: answerLike("The store has no keys.", { empty: true }, ["empty"]),
+  errors: ["invalid_request", "not_empty", "not_leader", "recovering", "storage_failed"],
+};
+
+/** `POST /hold`: workers pause each other's writes, so that a backup is consistent. */
+export function hold(parts: HttpParts, partitioned: PartitionedService) {
+  return route("POST /hold", HOLD_DOC, async (request) => {
+    return jsonOf(await partitioned.hold(parseBody(await readBody(request, parts), HOLD_CALL)));
+  });
+}
+
+const HOLD_DOC: RouteDoc = {
+  tag: "internal",
+  summary: "Pause writes briefly",
+  description:
+    "Internal: workers use this to take a consistent backup. New writes wait, and the " +
+    "response is sent when the writes in progress have finished. Writes resume " +
+    `automatically after ${HOLD_MS_MAX} ms.`,
+  body: { schema: HOLD_CALL },
+  answer: { description: "The partitions that this worker leads.", schema: HELD },
+  errors: ["invalid_request"],
+};

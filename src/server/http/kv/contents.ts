@@ -1,0 +1,89 @@
+/** `GET /digest` and `GET /dump`: a node's contents, as a hash or in full. */
+
+import { keyFields } from "#base/binary-keys.ts";
+import type { ErrorCode } from "#base/errors.ts";
+import { runInSlices } from "#base/scheduling/time-slice.ts";
+import { exampleOf, object, whole } from "#core/contracts/schema.ts";
+import { clientKey } from "#core/entries/databases.ts";
+import { generationOf } from "#core/entries/epoch.ts";
+import type { ReadEntry } from "#core/entries/reading.ts";
+import { answerLike, DATABASE_IN_QUERY, inQuery, type RouteDoc } from "../openapi/openapi.ts";
+import type { HttpParts } from "../parts.ts";
+import { countOf, databaseIn, queryOf } from "../request/query.ts";
+import { jsonOf, quote } from "../response/answers.ts";
+import { streamMembers } from "../response/stream.ts";
+import { ttlField, valueField } from "../response/transaction-text.ts";
+import { rawRoute, route } from "../route.ts";
+import { KEY_FIELDS, STORED_OR_COLLECTION } from "./kv-docs.ts";
+
+/** A worker covers all of its replicas, or one if `partition` is given. */
+export function contents({ service, scheduler }: HttpParts) {
+  const { partitioned } = service;
+  const parameters = partitioned ? [PARTITION_IN_QUERY] : [];
+  const errors: ErrorCode[] = partitioned ? ["invalid_request", "not_member"] : ["invalid_request"];
+  const dumpDoc: RouteDoc = {
+    ...DUMP_DOC,
+    parameters: [DATABASE_IN_QUERY, ...parameters],
+    errors: [...errors, "recovering"],
+  };
+  return [
+    route("GET /digest", { ...DIGEST_DOC, parameters, errors }, async (_, query) => {
+      const partition = countOf(query, "partition");
+      const own = partition === undefined ? undefined : partitioned?.digest(partition);
+      return jsonOf(await runInSlices<object>(own ?? service.digest(), scheduler.slice()));
+    }),
+    // This is also a compatibility endpoint, so unknown parameters are ignored.
+    rawRoute("GET /dump", dumpDoc, ({ url }) => {
+      const partition = partitioned && countOf(queryOf(url, ["partition"]), "partition");
+      const database = databaseIn(url);
+      const own = partition === undefined ? undefined : partitioned?.entries(partition, database);
+      const entries = own ?? service.entries(database);
+      return streamMembers(entries, { head: "{", member: dumped, tail: "}" }, scheduler.slice());
+    }),
+  ];
+}
+
+function dumped(entry: ReadEntry): string {
+  const { sequence, epoch } = entry;
+  const { key, keyBase64 } = keyFields(clientKey(entry.key));
+  const exact = keyBase64 === undefined ? "" : `"keyBase64":"${keyBase64}",`;
+  const valueText = `${valueField(entry)},"version":${sequence},"epoch":${generationOf(epoch)}`;
+  return `${quote(key)}:{${exact}${valueText}${ttlField(entry)}}`;
+}
+
+export const PARTITION_IN_QUERY = inQuery(
+  "partition",
+  whole(7, { minimum: 0, description: "Use only this worker's replica of the given partition." }),
+);
+
+const DIGEST_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "Get a digest to compare nodes",
+  description: "Nodes with the same keys, values, members and versions return the same digest.",
+  answer: answerLike(
+    "The number of live keys in all databases, and their digest. `otherDatabases` lists those " +
+      "besides 0 that have keys, if there are any.",
+    { keys: 100, digest: "9c1f04d2a7b35e68", otherDatabases: [1] },
+    ["keys", "digest"],
+  ),
+};
+
+const DUMPED = object({
+  keyBase64: KEY_FIELDS.keyBase64,
+  ...STORED_OR_COLLECTION,
+  version: whole(42),
+  epoch: whole(1),
+});
+
+const DUMP_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "Dump the keys of a database with their values and versions",
+  description:
+    "The response is streamed in no particular order, while writes continue. `version` is the " +
+    "sequence number as an integer; the full version also includes `epoch`.",
+  answer: {
+    description: "All live keys.",
+    schema: { type: "object", additionalProperties: DUMPED },
+    example: { greeting: exampleOf(DUMPED) },
+  },
+};

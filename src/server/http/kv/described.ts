@@ -1,0 +1,63 @@
+/** Finds what HEAD and a 304 say about a large value, without reading it. */
+
+import { KvError } from "#base/errors.ts";
+import type { Inspect, Result } from "#core/contracts/operations.ts";
+import type { FoundEntry, KeyService } from "#core/contracts/service.ts";
+import type { Timing } from "#core/contracts/timing.ts";
+import { inspectAt } from "#core/engine/operations/inspect.ts";
+import { storedKey } from "#core/entries/databases.ts";
+import { isCollection } from "#core/entries/value.ts";
+import { databaseIn } from "../request/query.ts";
+import { failAsRead } from "./members.ts";
+import { isRaw } from "./raw.ts";
+
+interface Described {
+  /** It has an empty value of the same kind as the real one. */
+  readonly entry: FoundEntry;
+  /** What the real value adds to the response. Unknown if it is small, or was written by Redis. */
+  readonly moreBytes: number | undefined;
+  readonly node: string | undefined;
+}
+
+/** With `timing`, it asks the leader. Returns undefined if the key needs an ordinary read. */
+export async function describe(
+  request: Request,
+  service: KeyService,
+  key: string,
+  timing?: Timing,
+) {
+  const facts = isRaw(request.url) && request.method === "HEAD" ? RAW_FACTS : FACTS;
+  const inspections = (key: string) => facts.map((fact): Inspect => ({ do: "inspect", key, fact }));
+  if (timing === undefined) {
+    const source = service.readSource?.([key]);
+    const operations = inspections(storedKey(databaseIn(request.url), key));
+    return source && described(key, inspectAt(operations, source));
+  }
+  try {
+    const answer = await service.execute({ conditions: [], operations: inspections(key) }, timing);
+    return described(key, answer.results, answer.node);
+  } catch (error) {
+    return error instanceof KvError && error.code === "not_leader" ? undefined : failAsRead(error);
+  }
+}
+
+const FACTS = ["type"] as const;
+const RAW_FACTS = ["type", "length"] as const;
+
+function described(key: string, results: readonly Result[], node?: string): Described | undefined {
+  const [found, length] = results;
+  if (!found?.version || isCollection(found.type)) return undefined;
+  const [type, size] = (found.value ?? "").split(" ");
+  const isJson = type === "json";
+  const value = isJson && length !== undefined && length.value !== size ? '""' : "";
+  const { version, ttlMs } = found;
+  const entry = { key, value, type: isJson ? undefined : ("bytes" as const), ttlMs, ...version };
+  const moreBytes = Number(length?.value ?? (isJson ? size : 4 * Math.ceil(Number(size) / 3)));
+  return { entry, moreBytes: isJson || type === "bytes" ? moreBytes : undefined, node };
+}
+
+export async function withoutBody(answer: Response, moreBytes: number): Promise<Response> {
+  const headers = new Headers(answer.headers);
+  headers.set("content-length", String((await answer.arrayBuffer()).byteLength + moreBytes));
+  return new Response(null, { headers });
+}

@@ -1,0 +1,271 @@
+/** `PUT`, `GET` and `DELETE /kv/{key}`: the native single-key API, and the hot path. */
+
+import { KvError, refusal } from "#base/errors.ts";
+import type { Logger } from "#base/logging/log.ts";
+import type { FoundEntry, KeyService, ReadLevel } from "#core/contracts/service.ts";
+import { wholeBytesIn } from "#core/entries/body.ts";
+import { CHUNKED_ABOVE } from "#core/entries/chunks.ts";
+import { isCollection } from "#core/entries/value.ts";
+import { formatVersion } from "#core/entries/version.ts";
+import { type HttpParts, keysFor } from "../parts.ts";
+import { invalidField } from "../request/body.ts";
+import { type Fetch, failWithoutKey, keyOfPath } from "../request/path.ts";
+import { acceptsVersion, namesTag } from "../request/preconditions.ts";
+import { databaseIn, type Query, strictQuery } from "../request/query.ts";
+import {
+  errorAnswer,
+  keyField,
+  NO_STORE,
+  quote,
+  REVALIDATE,
+  SMALL_RESPONSE_BYTES,
+  taggedText,
+  toKvError,
+} from "../response/answers.ts";
+import { ttlField, valueField } from "../response/transaction-text.ts";
+import { rawRoute } from "../route.ts";
+import { blockingRead, isBlocking } from "../watch/blocking-read.ts";
+import { describe, withoutBody } from "./described.ts";
+import { DELETE_DOC, GET_DOC, PUT_DOC } from "./kv-docs.ts";
+import { createLeaderRead } from "./leader-read.ts";
+import { PAGE_PARAMETERS, type Paged, readMembers } from "./members.ts";
+import { isRaw, notRaw, rawAnswer } from "./raw.ts";
+import { createKeyWrites } from "./transactions.ts";
+
+const PREFIX = "/kv/";
+const READ_PARAMETERS = [
+  "key",
+  "keyEncoding",
+  "level",
+  "raw",
+  "atleast",
+  "wait",
+  "db",
+  ...PAGE_PARAMETERS,
+];
+
+/** The search for a URL's path starts here, after the slashes of the scheme. */
+const ORIGIN_MIN = "https://".length;
+
+type KeyHandlers = Readonly<Record<"GET" | "PUT" | "DELETE", Fetch>>;
+
+export function keyHandlers(parts: HttpParts): KeyHandlers {
+  const { service } = parts;
+  const { put, remove } = createKeyWrites(parts);
+  const ownNode = quote(service.nodeId);
+  const { answerFound, relayIfFollower } = createReadAnswers(parts);
+  const { partitioned, readLevel } = service;
+  const levelByDefault = readLevel ?? (partitioned === undefined ? "local" : "linearizable");
+  const keysOf = (request: Request) => keysFor(request, parts, databaseIn(request.url));
+
+  function get(request: Request): Response | Promise<Response> {
+    const { url } = request;
+    const key = keyOfPath(url, PREFIX);
+    const query = url.includes("?") ? strictQuery(url, READ_PARAMETERS) : undefined;
+    if (query !== undefined && isBlocking(query)) return getBlocking(request, key, query);
+    const level = query === undefined ? levelByDefault : levelOf(query, levelByDefault);
+    const mayNeedNoValue = request.method === "HEAD" || request.headers.has("if-none-match");
+    return mayNeedNoValue ? getDescribed(request, key, level) : getWhole(request, key, level);
+  }
+
+  function getWhole(request: Request, key: string, level: ReadLevel) {
+    if (level === "linearizable") return getLinearizable(request, key);
+    // Only a worker may have to forward a local read.
+    const timing = partitioned && parts.slow.timingOf(request);
+    const found = keysOf(request).service.readLocal(key, timing);
+    if (found instanceof Promise) {
+      return found.then((entry) => answerFound(request, key, entry, nameOf(entry?.node)));
+    }
+    return answerFound(request, key, found, ownName());
+  }
+
+  /** Answers HEAD, or with 304, without reading a large value. */
+  async function getDescribed(request: Request, key: string, level: ReadLevel): Promise<Response> {
+    const keys = keysOf(request).service;
+    const bytes = expectedBytes(keys, key);
+    if (bytes > 0 && bytes <= CHUNKED_ABOVE) return getWhole(request, key, level);
+    const timing = level === "local" ? undefined : parts.slow.timingOf(request);
+    const { entry, moreBytes, node } = (await describe(request, keys, key, timing)) ?? {};
+    const name = node === undefined && level === "local" ? ownName() : nameOf(node);
+    const bare = entry && answerRead(request, key, entry, name);
+    const isEnough = bare?.status === 304 || (request.method === "HEAD" && moreBytes);
+    if (!bare || !isEnough) return getWhole(request, key, level);
+    parts.metrics.lookedUp(entry);
+    return bare.status === 304 ? bare : withoutBody(bare, moreBytes ?? 0);
+  }
+
+  async function getLinearizable(request: Request, key: string): Promise<Response> {
+    const timing = parts.slow.timingOf(request);
+    let entry: FoundEntry | undefined;
+    try {
+      const keys = keysOf(request).service;
+      // One confirmation of the leader releases all waiting reads, and each copies its value.
+      const bytes = expectedBytes(keys, key);
+      if (bytes > SMALL_RESPONSE_BYTES) await parts.responses.reserve(request, bytes);
+      entry = await keys.readLinearizable(key, timing);
+    } catch (error) {
+      return relayIfFollower(request, key, error);
+    }
+    return answerFound(request, key, entry, nameOf(entry?.node));
+  }
+
+  /** A local read that first waits for a version or a change. */
+  async function getBlocking(request: Request, key: string, query: Query): Promise<Response> {
+    const entry = await blockingRead(request, keysOf(request), { key, query });
+    const node = entry?.node === undefined ? ownName() : quote(entry.node);
+    return answerFound(request, key, entry, node);
+  }
+
+  /** The name of the node that served the read, as JSON text. */
+  function nameOf(node: string | undefined): string {
+    return node === undefined ? ownNode : quote(node);
+  }
+
+  /** This node's name as JSON text, plus a `warning` field if its replica may be stale. */
+  function ownName(): string {
+    const { warning } = service;
+    return warning === undefined ? ownNode : `${ownNode},"warning":${quote(warning)}`;
+  }
+
+  return { GET: get, PUT: put, DELETE: remove };
+}
+
+export function kv(calls: KeyHandlers) {
+  return [
+    rawRoute("PUT /kv/*", PUT_DOC, calls.PUT),
+    rawRoute("GET /kv/*", GET_DOC, calls.GET),
+    rawRoute("DELETE /kv/*", DELETE_DOC, calls.DELETE),
+    rawRoute("PUT /kv", undefined, failWithoutKey),
+    // The path has an empty key, but `?key=` may supply one. The wildcard does not match these
+    // paths, because the routes without a trailing slash take precedence.
+    rawRoute("PUT /kv/", undefined, calls.PUT),
+    rawRoute("GET /kv/", undefined, calls.GET),
+    rawRoute("DELETE /kv/", undefined, calls.DELETE),
+  ];
+}
+
+/**
+ * Handles single-key requests directly and passes all others to the app. Elysia's router and
+ * per-request context would take a tenth of the time of a read.
+ */
+export function keysFirst(calls: KeyHandlers, logger: Logger, app: Fetch): Fetch {
+  // Elysia would also replace the Content-Length of a response to HEAD.
+  const byMethod = new Map<string, Fetch>([...Object.entries(calls), ["HEAD", calls.GET]]);
+  const fail = (error: unknown, request: Request) => errorAnswer(toKvError(error, logger, request));
+  return (request) => {
+    const { url, method } = request;
+    const call = byMethod.get(method);
+    if (call === undefined || !url.startsWith(PREFIX, url.indexOf("/", ORIGIN_MIN))) {
+      return app(request);
+    }
+    try {
+      const answered = call(request);
+      // Writes answer their own errors, which saves a promise.
+      if (answered instanceof Response || call !== calls.GET) return answered;
+      return answered.catch((error) => fail(error, request));
+    } catch (error) {
+      return fail(error, request);
+    }
+  };
+}
+
+/** The size of the value in the local replica, or 0 if that can't tell. */
+function expectedBytes(service: KeyService, key: string): number {
+  try {
+    const body = service.peekLocal?.(key);
+    return body === undefined ? 0 : wholeBytesIn(body);
+  } catch (error) {
+    // A node whose replica can't be read still forwards linearizable reads.
+    if (error instanceof KvError) return 0;
+    throw error;
+  }
+}
+
+function levelOf(query: Query, byDefault: ReadLevel): ReadLevel {
+  const level = query.get("level") ?? byDefault;
+  if (level === "local" || level === "linearizable") return level;
+  throw invalidField("level", "The level is unknown; use local or linearizable.");
+}
+
+/** Turns the entry that `GET /kv/{key}` has found into its response. */
+function createReadAnswers(parts: HttpParts) {
+  const readAtLeader = createLeaderRead(parts);
+
+  /** Without automatic failover, a follower's service does not forward. */
+  function relayIfFollower(request: Request, key: string, error: unknown): Promise<Response> {
+    if (!(error instanceof KvError) || error.code !== "not_leader") throw error;
+    const timing = parts.slow.timingOf(request);
+    timing.start("leader", performance.now());
+    return readAtLeader(request, key).finally(() => timing.stop(performance.now()));
+  }
+
+  function answerFound(request: Request, key: string, entry: FoundEntry | undefined, node: string) {
+    parts.metrics.lookedUp(entry);
+    return entry !== undefined && isCollection(entry.type)
+      ? answerCollection(request, entry, node)
+      : answerRead(request, key, entry, node);
+  }
+
+  async function answerCollection(request: Request, found: FoundEntry, node: string) {
+    const { key } = found;
+    if (isRaw(request.url)) throw notRaw(key);
+    // A failed precondition and a 304 need no members.
+    const bare = answerRead(request, key, found, node);
+    if (bare.status === 304) return bare;
+    const timing = parts.slow.timingOf(request);
+    const { service } = keysFor(request, parts, databaseIn(request.url));
+    let read: Paged;
+    try {
+      read = await readMembers(request.url, service, found, timing);
+    } catch (error) {
+      return relayIfFollower(request, key, error);
+    }
+    const { entry, page } = read;
+    const name = entry === found ? node : quote(entry?.node ?? parts.service.nodeId);
+    const fields = page === undefined ? name : `${name},${page.slice(1, -1)}`;
+    const answer = answerRead(request, key, entry, fields);
+    if (page?.includes('"ttl":')) answer.headers.set("cache-control", NO_STORE);
+    return answer;
+  }
+
+  return { answerFound, relayIfFollower };
+}
+
+/** `node` is the JSON text of that field, followed by any further fields. */
+function answerRead(
+  request: Request,
+  key: string,
+  entry: FoundEntry | undefined,
+  node: string,
+): Response {
+  if (entry === undefined) throw notFound(key, undefined);
+  const version = formatVersion(entry);
+  if (entry.value === undefined) throw notFound(key, version);
+  const wanted = request.headers.get("if-match");
+  if (wanted !== null && !acceptsVersion(wanted, version)) throw otherVersion(key, version);
+  const known = request.headers.get("if-none-match");
+  const tag = `"${version}"`;
+  // The TTL changes while the entity tag stays the same, so a cached response would be wrong.
+  const caching = entry.ttlMs === undefined ? REVALIDATE : NO_STORE;
+  if (known !== null && namesTag(known, tag)) {
+    return new Response(null, { status: 304, headers: { etag: tag, "cache-control": caching } });
+  }
+  if (request.url.includes("?") && isRaw(request.url)) return rawAnswer(entry, tag);
+  const answer = taggedText(
+    `{${keyField(key)},${valueField(entry)},"version":"${version}"${ttlField(entry)},` +
+      `"node":${node}}`,
+    tag,
+  );
+  if (caching !== REVALIDATE) answer.headers.set("cache-control", caching);
+  return answer;
+}
+
+function otherVersion(key: string, version: string): KvError {
+  const message = `The key has version ${version}, which is not listed in If-Match.`;
+  return refusal("condition_failed", message, { key, version });
+}
+
+function notFound(key: string, version: string | undefined): KvError {
+  const details = { key, ...(version !== undefined && { version }) };
+  return new KvError({ code: "not_found", message: "There is no such key.", details });
+}

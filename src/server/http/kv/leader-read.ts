@@ -1,0 +1,80 @@
+/** Forwards a linearizable read from a follower to its leader. */
+
+import { inDatabase } from "#base/databases.ts";
+import { KvError, refusal } from "#base/errors.ts";
+import { memberTexts } from "#base/json-text.ts";
+import { requestTo } from "#base/net/http-connection.ts";
+import { HttpPool } from "#base/net/http-pool.ts";
+import { FORWARDED_HEADER, forwardedBy } from "#core/contracts/forward-port.ts";
+import { valueIn } from "#core/entries/value.ts";
+import type { HttpParts } from "../parts.ts";
+import { pathOfKey } from "../request/path.ts";
+import { databaseIn, queryOf } from "../request/query.ts";
+import { holding, NO_STORE } from "../response/answers.ts";
+import { PAGE_PARAMETERS } from "./members.ts";
+import { isRaw, notRaw, rawAnswer } from "./raw.ts";
+
+/** Wait longer than the leader's own timeout, because its error is more informative than ours. */
+const MARGIN_MS = 500;
+
+const PASSED_HEADERS = new Set(["content-type", "etag", "cache-control"]);
+
+const CONDITIONS = ["if-match", "if-none-match"];
+
+/**
+ * Reads a key linearizably on the leader and relays the response. Rejects with `recovering` if no
+ * leader is known or the request was already forwarded, and with `leader_unreachable` if the leader
+ * does not respond.
+ */
+export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts) {
+  const pool = new HttpPool();
+  const mark = forwardedBy(service.nodeId);
+  return async (request: Request, key: string): Promise<Response> => {
+    const { leader } = service.status();
+    if (leader === null || request.headers.has(FORWARDED_HEADER)) {
+      throw refusal(
+        "recovering",
+        "This node currently knows of no leader; try again soon, or read with level=local.",
+      );
+    }
+    const path = inDatabase(pathOfKey("/kv/", key), databaseIn(request.url));
+    const conditions = CONDITIONS.filter((name) => request.headers.has(name));
+    const page = queryOf(request.url, PAGE_PARAMETERS);
+    const query = new URLSearchParams([["level", "linearizable"], ...page]);
+    const asked = requestTo(leader, {
+      method: "GET",
+      path: `${path}${path.includes("?") ? "&" : "?"}${query}`,
+      headers: [mark, ...conditions.map((name) => `${name}: ${request.headers.get(name)}`)],
+    });
+    const exchange = await pool.exchange(leader, asked, forwardTimeoutMs + MARGIN_MS);
+    if (exchange.kind !== "answer") {
+      throw new KvError({
+        code: "leader_unreachable",
+        message: `The leader at ${leader} did not respond; try again, or read with level=local.`,
+        details: { leader },
+      });
+    }
+    const { status, head, body } = exchange;
+    if (status === 200 && isRaw(request.url)) return rawAnswerOf(key, body);
+    const init = { status, headers: passedHeaders(head) };
+    return holding(body.length, new Response(status === 304 ? null : body, init));
+  };
+}
+
+/** The leader is always asked for JSON, because the connection to it carries only text. */
+function rawAnswerOf(key: string, body: string): Response {
+  const fields = memberTexts(body);
+  if (fields.has("type")) throw notRaw(key);
+  const stored = valueIn(fields);
+  // As JSON text, the version already has the quotes of an entity tag.
+  return rawAnswer(stored, fields.get("version") ?? "");
+}
+
+function passedHeaders(head: string): Headers {
+  // Leaders of earlier releases send no Cache-Control.
+  const headers = new Headers({ "cache-control": NO_STORE });
+  for (const [, name = "", value = ""] of head.matchAll(/^([\w-]+): *(.*)\r$/gm)) {
+    if (PASSED_HEADERS.has(name.toLowerCase())) headers.set(name, value);
+  }
+  return headers;
+}

@@ -1,0 +1,161 @@
+/** The OpenAPI descriptions of the calls on all keys with a prefix. */
+
+import { KEY_TYPES } from "#base/collection-types.ts";
+import type { Usage } from "#core/contracts/answers.ts";
+import { DELETE_STEP, DELETED_BATCH, USAGE_STEP } from "#core/contracts/prefixes.ts";
+import {
+  choice,
+  flag,
+  list,
+  object,
+  orNull,
+  rare,
+  type Schema,
+  text,
+  texts,
+  whole,
+} from "#core/contracts/schema.ts";
+import {
+  DATABASE_IN_QUERY,
+  inQuery,
+  KEY_ENCODING_IN_QUERY,
+  limitInQuery,
+  type ParameterDoc,
+  type RouteDoc,
+} from "../openapi/openapi.ts";
+import { KEY_FIELDS, STORED_OR_COLLECTION, VERSION, WRITE_ERRORS } from "./kv-docs.ts";
+
+const PREFIX_IN_QUERY = inQuery("prefix", text("user:", "Only keys with this prefix."));
+
+function delimiter(effect: string): ParameterDoc {
+  const groups =
+    "Groups the keys by their common prefix, which ends with the first delimiter after `prefix`.";
+  return inQuery("delimiter", text("/", `${groups} It may be given up to 8 times. ${effect}`));
+}
+
+const KEY_OR_NULL = orNull(text(null));
+const READ_ERRORS = [
+  "invalid_request",
+  "upgrade_first",
+  "recovering",
+  "overloaded",
+  "storage_failed",
+] as const;
+const DELETE_ERRORS = ["upgrade_first", ...WRITE_ERRORS] as const;
+
+const LISTED = object({
+  ...KEY_FIELDS,
+  ...STORED_OR_COLLECTION,
+  version: VERSION,
+  bytes: rare(whole(7, "With `values=false`: the size of the value, or of all members.")),
+});
+
+export const LIST_DOC: RouteDoc = {
+  tag: "keys",
+  summary: "List keys in order",
+  description:
+    "A page may contain fewer than `limit` keys. Pass `next` as `after` until `next` is " +
+    "null. A worker lists all partitions, reading each from its primary.",
+  parameters: [
+    PREFIX_IN_QUERY,
+    DATABASE_IN_QUERY,
+    KEY_ENCODING_IN_QUERY,
+    inQuery("after", text("user:7", "Only keys after this one.")),
+    limitInQuery("The maximum number of keys and common prefixes in the page."),
+    delimiter("The page lists each common prefix instead of its keys."),
+    inQuery("values", flag(true, "With false, each key has `bytes` instead of its value.")),
+    inQuery("match", text("user:*", "Only keys that match this Redis glob pattern.")),
+    inQuery("type", choice(KEY_TYPES, "Only keys of this type. `string` is any plain value.")),
+  ],
+  repeatable: "delimiter",
+  answer: {
+    description: "A page of live keys in code point order.",
+    schema: object({
+      items: list(LISTED),
+      prefixes: rare(texts([], "With `delimiter`: the common prefixes, in code point order.")),
+      prefixesBase64: rare(texts([], "The bytes of all `prefixes`, if one of them is binary.")),
+      next: KEY_OR_NULL,
+    }),
+  },
+  errors: READ_ERRORS,
+};
+
+const SUMS = {
+  keys: whole(3),
+  bytes: whole(63, "The size of the keys, values and members in one replica, without overhead."),
+  prefixes: list(
+    object({
+      prefix: text("user/"),
+      prefixBase64: rare(text("/y8=", "The bytes of a binary prefix.")),
+      keys: whole(2),
+      bytes: whole(48),
+    }),
+  ),
+};
+
+export const USAGE_DOC: RouteDoc = {
+  tag: "keys",
+  summary: "Count keys and bytes by prefix",
+  description:
+    "Scans the keys while other requests continue, so the result is not a snapshot. A member " +
+    "of a group counts its own replica. A worker counts each partition at its primary.",
+  parameters: [
+    PREFIX_IN_QUERY,
+    DATABASE_IN_QUERY,
+    KEY_ENCODING_IN_QUERY,
+    delimiter("The default is `/`. An empty one returns only the totals."),
+    limitInQuery("The maximum number of common prefixes to return."),
+  ],
+  repeatable: "delimiter",
+  answer: {
+    description: "The totals of all live keys with the prefix, and its groups, largest first.",
+    schema: object({
+      ...SUMS,
+      truncated: flag(false, "Whether there are more common prefixes than `limit`."),
+    }) satisfies Schema<Usage>,
+  },
+  errors: READ_ERRORS,
+};
+
+const PROGRESS =
+  'With true, the response has one JSON object per line: `{"deleted": n}` several times a ' +
+  'second, and last either the total with `"done": true` or an error.';
+
+export const DELETE_PREFIX_DOC: RouteDoc = {
+  tag: "keys",
+  summary: "Delete all keys with a prefix",
+  description:
+    "Deletes every key that was acknowledged before the request, in batches. It is not atomic: " +
+    "an error after the first batch is `interrupted`, and its field `deleted` counts the keys " +
+    "that are known to be gone. It stops if the client disconnects. Send it where you send writes.",
+  parameters: [
+    inQuery("prefix", text("session:", "Deletes the keys with this prefix.")),
+    DATABASE_IN_QUERY,
+    KEY_ENCODING_IN_QUERY,
+    inQuery("all", flag(false, "Must be true if the prefix is empty.")),
+    inQuery("progress", flag(false, PROGRESS)),
+  ],
+  answer: { description: "All keys are deleted.", schema: object({ deleted: whole(3) }) },
+  errors: [...DELETE_ERRORS, "interrupted"],
+};
+
+export const DELETE_BATCH_DOC: RouteDoc = {
+  tag: "internal",
+  summary: "Delete one batch of a prefix",
+  description: "Internal: the node that serves `DELETE /kv` sends this to each leader.",
+  body: { schema: DELETE_STEP },
+  answer: { description: "The batch is committed.", schema: DELETED_BATCH },
+  errors: DELETE_ERRORS,
+};
+
+export const USAGE_PAGE_DOC: RouteDoc = {
+  tag: "internal",
+  summary: "Count a run of keys",
+  description: "Internal: the worker that serves `GET /usage` sends this to each primary.",
+  body: { schema: USAGE_STEP },
+  answer: {
+    description: "The usage up to `next`, in those of the partitions that this worker leads.",
+    schema: object({ ...SUMS, partitions: list(whole(7)), next: KEY_OR_NULL }),
+  },
+  errors: ["invalid_request", "storage_failed"],
+};

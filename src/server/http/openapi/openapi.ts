@@ -1,0 +1,152 @@
+/** Helpers for describing routes in OpenAPI. Most descriptions are next to their routes. */
+
+import { type TSchema, Type } from "@sinclair/typebox";
+import type { DocumentDecoration } from "elysia";
+import { LAST_DATABASE } from "#base/databases.ts";
+import type { ErrorCode } from "#base/errors.ts";
+import { about, anyObject, exampleOf, whole } from "#core/contracts/schema.ts";
+import { DEFAULT_LIMIT, MAX_LIMIT } from "../request/query.ts";
+import { errorAnswers } from "./error-docs.ts";
+
+type JsonSchema = Record<string, unknown>;
+
+/** A path, query or header parameter. It is always a string on the wire. */
+export interface ParameterDoc {
+  readonly name: string;
+  readonly in: "path" | "query" | "header";
+  readonly description: string;
+  readonly example: unknown;
+  readonly required?: boolean;
+  readonly schema?: JsonSchema;
+}
+
+/**
+ * By default it is any object. The example follows from the schema; see
+ * src/core/contracts/schema.ts.
+ */
+interface BodyDoc {
+  readonly schema?: JsonSchema;
+  readonly example?: unknown;
+}
+
+export interface AnswerDoc extends BodyDoc {
+  readonly description: string;
+  /** If it is not JSON, the body is a string. */
+  readonly contentType?: string;
+  /** Response headers, each with its description. */
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+export interface RouteDoc {
+  readonly tag: string;
+  readonly summary: string;
+  readonly description?: string | undefined;
+  readonly parameters?: readonly ParameterDoc[];
+  /** The query parameter that may be given several times. */
+  readonly repeatable?: string;
+  readonly body?: BodyDoc & { readonly required?: boolean };
+  /** The response with status 200. */
+  readonly answer: AnswerDoc;
+  /** Other responses by status, besides those in `errors`. */
+  readonly answers?: Readonly<Record<number, AnswerDoc>>;
+  /** Native error codes. Each is listed under its HTTP status. */
+  readonly errors?: readonly ErrorCode[];
+}
+
+export const ANY_VALUE = Type.Unknown({ description: "Any JSON value.", example: "hello" });
+
+/** A query parameter. A schema gives it its example and description. */
+export function inQuery(name: string, { example, description = "", ...schema }: TSchema) {
+  return { name, in: "query", description, example, schema } satisfies ParameterDoc;
+}
+
+export const KEY_IN_PATH: ParameterDoc = {
+  name: "key",
+  in: "path",
+  required: true,
+  description:
+    "1 to 1,024 bytes of UTF-8. Slashes need no escaping; write a backslash as %5C. Escape " +
+    "the slashes around a `.` or `..` segment as %2F (`a%2F..%2Fb`), or clients will " +
+    "normalize the path. To use the key `.` or `..` itself, leave the path key empty and " +
+    "use the query: `/kv/?key=..`.",
+  example: "greeting",
+};
+
+export const KEY_ENCODING_IN_QUERY: ParameterDoc = {
+  name: "keyEncoding",
+  in: "query",
+  description:
+    "With `base64`, the request's keys and prefix, and a listing's `after` and `next`, are in " +
+    "base64. A key can then be any 0 to 16,384 bytes.",
+  // A viewer would send an example with every request.
+  example: undefined,
+  schema: { type: "string", enum: ["base64"] },
+};
+
+export const DATABASE_IN_QUERY = inQuery(
+  "db",
+  about(
+    whole(0, { minimum: 0, maximum: LAST_DATABASE, default: 0 }),
+    "The database, as in Redis's `SELECT`.",
+  ),
+);
+
+export function limitInQuery(description: string): ParameterDoc {
+  const range = { minimum: 1, maximum: MAX_LIMIT, default: DEFAULT_LIMIT };
+  return inQuery("limit", whole(DEFAULT_LIMIT, { ...range, description }));
+}
+
+/** Converts a route description to the form that Elysia and OpenAPI expect. */
+export function describeRoute(doc: RouteDoc): DocumentDecoration {
+  const responses: Record<string, unknown> = errorAnswers(doc.errors ?? []);
+  for (const [status, answer] of Object.entries({ 200: doc.answer, ...doc.answers })) {
+    const { content, ...bodiless } = toResponse(answer);
+    responses[status] = status === "304" ? bodiless : { ...bodiless, content };
+  }
+  const detail = {
+    tags: [doc.tag],
+    summary: doc.summary,
+    description: doc.description,
+    parameters: (doc.parameters ?? []).map((parameter) => ({
+      schema: { type: "string" },
+      // Otherwise the viewer would send the example of every optional parameter.
+      "x-fill-example": parameter.required ? "yes" : "no",
+      ...parameter,
+    })),
+    requestBody: doc.body && { required: doc.body.required ?? true, content: contentOf(doc.body) },
+    responses,
+  };
+  return detail as DocumentDecoration;
+}
+
+function toResponse(answer: AnswerDoc): JsonSchema {
+  const { description, contentType, example } = answer;
+  const headers = Object.fromEntries(
+    Object.entries(answer.headers ?? {}).map(([name, description]) => [
+      name,
+      { description, schema: { type: "string" } },
+    ]),
+  );
+  const content = contentType && { [contentType]: { schema: { type: "string" }, example } };
+  return { description, headers, content: content || contentOf(answer) };
+}
+
+function contentOf({ schema = anyObject(), example = exampleOf(schema) }: BodyDoc): JsonSchema {
+  // The viewer misreads a plain `example` that is an object, such as {"value": 1}.
+  return { "application/json": { schema, examples: { example: { value: example } } } };
+}
+
+/** Describes a response that has no type of its own. Each field gets the type of its example. */
+export function answerLike(description: string, example: object, required?: string[]): AnswerDoc {
+  const fields = Object.entries(example).map(([name, value]) => {
+    return [name, name === "value" ? ANY_VALUE : typeOf(value)];
+  });
+  const schema = { type: "object", required, properties: Object.fromEntries(fields) };
+  return { description, schema, example };
+}
+
+function typeOf(value: unknown): JsonSchema {
+  if (Array.isArray(value)) return { type: "array", items: typeOf(value[0] ?? "") };
+  if (typeof value === "object" && value !== null) return anyObject();
+  return { type: Number.isInteger(value) ? "integer" : typeof value };
+}

@@ -1,0 +1,99 @@
+/** Asks the nodes of a group or cluster for their status, with the token of the client. */
+
+import { onBehalfOf } from "#base/net/http-relay.ts";
+import type { Overview } from "#core/contracts/overview.ts";
+import type {
+  ControllerName,
+  ControllerStatus,
+  StatusAnswer,
+  WorkerStatus,
+} from "#core/contracts/status.ts";
+import { clusterOverview } from "../../diagnosis/cluster-overview.ts";
+import { groupOf, type Member } from "../../diagnosis/group.ts";
+import { groupOverview } from "../../diagnosis/group-overview.ts";
+import { type Report, surveyGroup, surveyWorkers } from "../../diagnosis/survey.ts";
+import { createProxy, nodeAt } from "../forwarding/proxy.ts";
+
+/** A slower node counts as silent, so that it does not hold up the picture of the others. */
+const TIMEOUT_MS = 800;
+
+export class Survey {
+  readonly #proxy = createProxy(0, { bodyMsMax: null });
+  /** The last result. It names the nodes that no longer respond. */
+  last: Overview | undefined;
+
+  /** Surveys the group of `own`, or of whichever nodes at `addresses` respond. */
+  async group(request: Request, start: { own?: StatusAnswer; addresses?: readonly string[] }) {
+    const { own, addresses } = start;
+    const known = (address: string) => {
+      const lastName = this.last?.nodes.find((node) => node.address === address)?.name;
+      return { address, url: address, lastName };
+    };
+    const ask = async (address: string) => {
+      return { ...known(address), ...(await this.#ask<StatusAnswer>(request, address)) };
+    };
+    const self = own ? [{ ...known(own.address ?? ""), status: own }] : [];
+    const nodes = withoutAliases(await surveyGroup(ask, self, addresses));
+    const entry = own ? nodes[0] : nodes.find(({ status }) => status && !status.removed);
+    this.last = groupOverview(groupOf(entry, nodes));
+    return this.last;
+  }
+
+  /** Surveys a cluster. `workers` are the ones to show if the controller does not respond. */
+  async cluster(
+    request: Request,
+    start: {
+      readonly controller: ControllerName;
+      /** The controller's own report, if it is this process. */
+      readonly own?: Report<ControllerStatus>;
+      readonly workers?: readonly ControllerName[];
+    },
+  ) {
+    const { address } = start.controller;
+    const { status, unavailable } =
+      start.own ?? (await this.#ask<ControllerStatus>(request, address));
+    const last = (wanted: string) =>
+      (this.last?.nodes ?? []).flatMap(({ role, name, address }) =>
+        role === wanted ? { id: name, address } : [],
+      );
+    const known = [...(start.workers ?? []), ...last("worker")];
+    const workers = status?.workers ?? [...new Map(known.map((one) => [one.id, one])).values()];
+    const ask = (worker: ControllerName) =>
+      this.#ask<StatusAnswer<WorkerStatus>>(request, worker.address);
+    const reports = await surveyWorkers(ask, workers);
+    const controller = status
+      ? (status.election?.leader ?? { id: status.node, address })
+      : ((start.own ? undefined : last("controller")[0]) ?? start.controller);
+    this.last = clusterOverview({ controller, status, unavailable, workers, reports });
+    return this.last;
+  }
+
+  async #ask<Status>(client: Request, address: string): Promise<Report<Status>> {
+    const request = onBehalfOf(client, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    try {
+      const response = await this.#proxy(request, nodeAt(address, "The node"), "status?data=false");
+      // Among themselves, nodes write addresses with http:// even if they use TLS.
+      const body = JSON.parse((await response.text()).replaceAll("https://", "http://"));
+      if (response.ok && typeof body.role === "string") return { status: body };
+      const unavailable = body.error === "controller_unavailable" ? body.message : undefined;
+      return { isLoading: body.loading !== undefined, unavailable };
+    } catch {
+      return {};
+    }
+  }
+}
+
+/**
+ * Without ADDRESS, a node reports a loopback address, while the others list it under a host name.
+ * It is then found twice, and the listed address is kept.
+ */
+function withoutAliases(nodes: readonly Member[]): Member[] {
+  const listed = new Set(nodes.flatMap(({ status }) => status?.members ?? []));
+  const isSame = ({ status: one }: Member, { status: other }: Member) =>
+    one !== undefined && one.node === other?.node && one.address === other.address;
+  return nodes.filter(
+    (node) =>
+      listed.has(node.address) ||
+      !nodes.some((other) => listed.has(other.address) && isSame(node, other)),
+  );
+}

@@ -1,0 +1,107 @@
+/**
+ * Rejects requests whose URL the runtime has rewritten. The runtime normalizes URLs like a browser:
+ * `\` becomes `/`, `.` and `..` are resolved, and invalid UTF-8 becomes an escaped U+FFFD. Such a
+ * request would silently operate on a different key.
+ *
+ * The runtime's router still sees the original path. We therefore register a route for each path
+ * shape, and compare the matched segments with the normalized URL.
+ */
+import { FORWARDED_HEADER } from "#core/contracts/forward-port.ts";
+import { errorAnswer } from "../response/answers.ts";
+import { invalidRequest } from "./body.ts";
+
+/** The decoded segments of the original path: `s0`, `s1` and so on. `/kv/{key}` has no `s0`. */
+export type Segments = Readonly<Record<string, string>>;
+
+/** The maximum number of segments to compare. Deeper paths are not checked. */
+const SEGMENTS_MAX = 32;
+/** The same limit for paths with an empty segment (`a//b`). */
+const WITH_EMPTY_MAX = 5;
+
+/** U+FFFD, as the runtime and nearly all programs escape it. */
+const REPLACEMENT = "%EF%BF%BD";
+
+const BACKSLASHES = /\\|%5c/gi;
+
+/** Builds server routes that send every path shape to one handler, and capture its segments. */
+export function routesBySegments<Handler>(handler: Handler): Record<string, Handler> {
+  // The router decodes each segment that it captures, so the hot path captures only its key.
+  const routes: Record<string, Handler> = { "/": handler, "/kv/:s1": handler };
+  let patterns = [""];
+  for (let index = 0; index < SEGMENTS_MAX; index++) {
+    const full = patterns.map((pattern) => `${pattern}/:s${index}`);
+    const mayBeEmpty = index > 0 && index < WITH_EMPTY_MAX;
+    const withEmpty = mayBeEmpty ? patterns.map((pattern) => `${pattern}/`) : [];
+    for (const pattern of full) {
+      routes[pattern] = handler;
+      routes[`${pattern}/`] = handler;
+    }
+    for (const pattern of withEmpty) routes[pattern] = handler;
+    patterns = [...full, ...withEmpty];
+  }
+  return routes;
+}
+
+/** Returns an error response if the URL differs from what the client sent, or else undefined. */
+export function refuseRewrittenUrl(
+  request: Request,
+  segments: Segments | undefined,
+): Response | undefined {
+  const { url } = request;
+  const start = url.indexOf("/", url.indexOf("://") + 3);
+  if (segments !== undefined && isPlain(url, start, segments)) return undefined;
+  const query = url.indexOf("?", start);
+  const path = query === -1 ? url.slice(start) : url.slice(start, query);
+  const reason =
+    (segments === undefined ? misreadUnrouted(path) : misreadRouted(path, segments)) ??
+    misreadBytes(url, request.headers);
+  return reason === undefined ? undefined : errorAnswer(invalidRequest(reason));
+}
+
+/** Fast path for `/kv/{key}`: two segments before and after, with no backslash or escape. */
+function isPlain(url: string, start: number, { s0, s1 }: Segments): boolean {
+  if (s0 !== undefined || s1 === undefined || s1.includes("\\")) return false;
+  const second = url.indexOf("/", start + 1);
+  return second !== -1 && isLast(url, second) && !url.includes("%");
+}
+
+/** No route matched the original path. If one would match the normalized path, it was rewritten. */
+function misreadUnrouted(path: string): string | undefined {
+  const shown = path.slice(1).split("/");
+  const isUnknown = shown.length > (shown.includes("") ? WITH_EMPTY_MAX : SEGMENTS_MAX);
+  return isUnknown || path.startsWith("//") ? undefined : DOTS;
+}
+
+/** Whether exactly one segment follows the slash. */
+function isLast(path: string, slash: number): boolean {
+  return slash < path.length - 1 && path.indexOf("/", slash + 1) === -1;
+}
+
+function misreadRouted(path: string, segments: Segments): string | undefined {
+  const sent = Object.values(segments.s1 === undefined ? segments : { s0: "kv", ...segments });
+  const backslashes = sent.join("").split("\\").length - 1;
+  if (backslashes > 0 && backslashes > (path.match(BACKSLASHES)?.length ?? 0)) return BACKSLASH;
+  const shown = path.split("/").filter((segment) => segment !== "");
+  return shown.length === sent.length ? undefined : DOTS;
+}
+
+const BACKSLASH = "A backslash in a path would be treated as a slash; write it as %5C.";
+const DOTS =
+  "A . or .. segment would be removed from the path; escape the key's slashes as %2F, or " +
+  "pass . or .. alone as /kv/?key=..";
+
+/**
+ * Nearly all clients escape URLs themselves, so their U+FFFD is intentional. curl escapes the path
+ * but sends the query as typed, and a client without a User-Agent might do either.
+ */
+function misreadBytes(url: string, headers: Headers): string | undefined {
+  if (!url.includes(REPLACEMENT) || headers.has(FORWARDED_HEADER)) return undefined;
+  const agent = headers.get("user-agent") ?? "";
+  const query = url.split("?").slice(1).join("?");
+  const isTyped = agent === "" || (/curl/i.test(agent) && query.includes(REPLACEMENT));
+  if (!isTyped) return undefined;
+  return (
+    "The URL contains invalid UTF-8 or an escaped U+FFFD, which can't be told apart; encode " +
+    `the URL as UTF-8, or write U+FFFD as ${REPLACEMENT.toLowerCase()}.`
+  );
+}

@@ -1,0 +1,53 @@
+/**
+ * Takes the reserved file descriptors back from HTTP connections that send no request. The runtime
+ * accepts every connection and has no API to close these, so this file calls Linux's C library.
+ */
+import { dlopen } from "bun:ffi";
+import { FILES_MAX, FIRST_RESERVED } from "#base/net/open-files.ts";
+
+const SHUT_RDWR = 2;
+/** More requests than this between two sweeps push out the oldest ports. */
+const SPARED_MAX = 8_192;
+
+export class ReservedFiles {
+  /** The remote ports of the latest connections that were seen to be in use, oldest first. */
+  #spared = new Set<number>();
+  /** By descriptor, the remote ports that the previous sweep found. */
+  #found = new Map<number, number>();
+
+  spare(remotePort: number): void {
+    this.#spared.delete(remotePort);
+    const [oldest = 0] = this.#spared.add(remotePort);
+    if (this.#spared.size > SPARED_MAX) this.#spared.delete(oldest);
+  }
+
+  /** Ends the connections to this port that the previous sweep found too, and counts them. */
+  sweep(port: number): number {
+    // musl also accepts this name.
+    const libc = dlopen("libc.so.6", {
+      getsockname: { args: ["i32", "ptr", "ptr"], returns: "i32" },
+      getpeername: { args: ["i32", "ptr", "ptr"], returns: "i32" },
+      shutdown: { args: ["i32", "i32"], returns: "i32" },
+    });
+    using _ = { [Symbol.dispose]: () => libc.close() };
+    const { getsockname, getpeername, shutdown } = libc.symbols;
+    const name = Buffer.alloc(128);
+    const portOf = (read: typeof getsockname, handle: number) =>
+      read(handle, name, Uint32Array.of(name.length)) === 0 ? name.readUInt16BE(2) : undefined;
+    const earlier = this.#found;
+    this.#found = new Map();
+    const inUse = new Set<number>();
+    let ended = 0;
+    for (let handle = FIRST_RESERVED; handle < FILES_MAX; handle++) {
+      const remote = portOf(getsockname, handle) === port ? portOf(getpeername, handle) : undefined;
+      if (remote === undefined) continue;
+      if (this.#spared.has(remote)) inUse.add(remote);
+      else if (earlier.get(handle) !== remote) this.#found.set(handle, remote);
+      // The runtime then sees the end of the connection, and closes the descriptor itself.
+      else if (shutdown(handle, SHUT_RDWR) === 0) ended += 1;
+    }
+    // The other ports may be given to new connections.
+    this.#spared = inUse;
+    return ended;
+  }
+}

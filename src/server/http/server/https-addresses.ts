@@ -1,0 +1,39 @@
+/**
+ * Nodes always identify each other as `http://host:port`, so that enabling TLS does not change a
+ * group's members. Responses on a TLS port are rewritten to show `https://` addresses instead.
+ */
+
+import { memberTexts } from "#base/json-text.ts";
+import { withHttps } from "#base/loopback.ts";
+import { FORWARDED_HEADER } from "#core/contracts/forward-port.ts";
+import { ruleOf } from "../access/rules.ts";
+import { type Fetch, pathOf } from "../request/path.ts";
+
+/** Response fields that contain client data. These are never rewritten. */
+const DATA = new Set(["key", "keys", "value", "base64", "data"]);
+/** Statuses of errors that may contain node addresses. */
+const NAMING_STATUSES = new Set([403, 409, 500, 503, 504]);
+
+export function showHttps(handle: Fetch): Fetch {
+  return (request) => {
+    const answer = handle(request);
+    if (answer instanceof Response) return shown(request, answer);
+    return answer.then((response) => shown(request, response));
+  };
+}
+
+function shown(request: Request, answer: Response): Response | Promise<Response> {
+  const namesNodes =
+    NAMING_STATUSES.has(answer.status) || ruleOf(request.method, pathOf(request.url))?.namesNodes;
+  return namesNodes && !request.headers.has(FORWARDED_HEADER) ? rewritten(answer) : answer;
+}
+
+async function rewritten(answer: Response): Promise<Response> {
+  const { status, headers } = answer;
+  const text = await answer.text();
+  if (!text.startsWith("{")) return new Response(withHttps(text), { status, headers });
+  const members = [...memberTexts(text)].map(([name, member]) => {
+    return `${JSON.stringify(name)}:${DATA.has(name) ? member : withHttps(member)}`;
+  });
+  return new Response(`{${members.join(",")}}`, { status, headers });
+}

@@ -1,0 +1,87 @@
+/** Converts command arguments to keys, values, numbers and times. */
+
+import { refusal } from "#base/errors.ts";
+import { madeProgress } from "#base/progress.ts";
+import { keyOfBytes } from "#core/contracts/keys.ts";
+import { checkValueBytes, TTL_MS_MAX, TTL_YEARS_MAX } from "#core/contracts/transaction.ts";
+import { DATABASES, storedKey } from "#core/entries/databases.ts";
+import { ReplyError } from "../resp/reply.ts";
+import type { Session } from "../session/client.ts";
+
+const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
+
+export const NO_INTEGER = "ERR value is not an integer or out of range";
+
+/** Returns the name under which the key is stored. */
+export function toKey(arg: string | undefined, { database }: Session): string {
+  // A command may have a million keys.
+  madeProgress();
+  return storedKey(database, toClientKey(arg));
+}
+
+export function toClientKey(arg = ""): string {
+  return keyOfBytes(arg);
+}
+
+export function toDatabase(arg: string | undefined): number {
+  const database = toInteger(arg);
+  if (database >= 0 && database < DATABASES) return database;
+  throw new ReplyError("ERR DB index is out of range");
+}
+
+/** An argument is stored as it is. */
+export function toValue(value: string | undefined = "", bytesMax: number): string {
+  checkValueBytes(value.length, bytesMax);
+  return value;
+}
+
+/** Parses a 64-bit integer. The result is not exact above 2^53. */
+export function toInteger(arg = "", message = NO_INTEGER): number {
+  const small = smallNumberOf(arg);
+  if (small > 0) return small;
+  if (isInteger(arg)) return Number(arg);
+  throw new ReplyError(message);
+}
+
+export function isInteger(arg: string): boolean {
+  return INTEGER.test(arg) && (arg.length < 19 || BigInt.asIntN(64, BigInt(arg)) === BigInt(arg));
+}
+
+/** Fast path for up to nine digits without a leading zero. Returns 0 for anything else. */
+function smallNumberOf(arg: string): number {
+  if (arg.length > 9) return 0;
+  let number = 0;
+  for (let at = 0; at < arg.length; at++) {
+    const digit = arg.charCodeAt(at) - 0x30;
+    number = number * 10 + digit;
+    if (digit < 0 || digit > 9 || number === 0) return 0;
+  }
+  return number;
+}
+
+/** Seconds or milliseconds, relative to now or to the Unix epoch. */
+export const TIME_UNITS = ["EX", "PX", "EXAT", "PXAT"] as const;
+
+export type TimeUnit = (typeof TIME_UNITS)[number];
+
+/** Returns the milliseconds left by this machine's clock, or 0 if the time has passed. */
+export function toTtlMs(amount: number, unit: TimeUnit, command: string): number {
+  const ms = unit === "EX" || unit === "EXAT" ? amount * 1_000 : amount;
+  if (Math.abs(ms) >= 2 ** 63) throw invalidExpiry(command);
+  const leftMs = unit === "EXAT" || unit === "PXAT" ? ms - Date.now() : ms;
+  if (leftMs <= TTL_MS_MAX) return Math.max(0, leftMs);
+  throw refusal(
+    "too_large",
+    `A TTL of ${leftMs} ms exceeds the limit of ${TTL_YEARS_MAX} years; shorten it, or use none.`,
+  );
+}
+
+export function invalidExpiry(command: string): ReplyError {
+  return new ReplyError(`ERR invalid expire time in '${command}' command`);
+}
+
+export function toBlockMs(arg: string | undefined): number {
+  const timeoutMs = toInteger(arg, "ERR timeout is not an integer or out of range");
+  if (timeoutMs < 0) throw new ReplyError("ERR timeout is negative");
+  return timeoutMs;
+}

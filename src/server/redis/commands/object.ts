@@ -1,0 +1,58 @@
+/** OBJECT. Tools show its answers beside a key, so they use the terms of Redis. */
+import { Collection } from "#core/engine/types/collection.ts";
+import type { Item, View } from "#core/engine/view.ts";
+import { parseMetadata } from "#core/entries/collections/metadata.ts";
+import { isCollection, sliceOf } from "#core/entries/value.ts";
+import { bulk, integer, nil, type Reply } from "../resp/reply.ts";
+import type { Command, Commands } from "../session/client.ts";
+import { isInteger, toKey } from "./arguments.ts";
+import { counted, reads, SECOND_KEY } from "./shapes.ts";
+
+/** With default settings, Redis 7.0 uses its compact encodings up to these sizes. */
+const MEMBERS_MAX = { hash: 512, set: 512, zset: 128 };
+const MEMBER_BYTES_MAX = 64;
+const EMBEDDED_BYTES_MAX = 44;
+
+const NO_FREQUENCY =
+  "-ERR An LFU maxmemory policy is not selected, access frequency not tracked.\r\n";
+
+export const OBJECT: Commands = {
+  "object|encoding": about((item, view) => bulk(encodingOf(item, view))),
+  "object|refcount": about(() => integer(1)),
+  // There are no access times, and 0 keeps a tool that deletes idle keys from deleting any.
+  "object|idletime": about(() => integer(0)),
+  "object|freq": about(() => NO_FREQUENCY),
+};
+
+function about(describe: (item: Item, view: View) => Reply): Command {
+  return reads(
+    3,
+    ([, , key], session, view) => {
+      const item = view.live(view.outline(toKey(key, session), false));
+      counted({ value: item?.value }, session);
+      return item === undefined ? nil(session.protocol) : describe(item, view);
+    },
+    SECOND_KEY,
+  );
+}
+
+/** The encoding that Redis would choose if it loaded this value. */
+function encodingOf(item: Item, view: View): string {
+  const { key, type } = item;
+  if (!isCollection(type)) {
+    const bytes = view.bytesOf(item);
+    if (bytes.length > EMBEDDED_BYTES_MAX) return "raw";
+    return isInteger(sliceOf(bytes, 0, bytes.length)) ? "int" : "embstr";
+  }
+  if (type === "stream") return type;
+  if (type === "list") return "quicklist";
+  const { size, bytes } = parseMetadata(item.value);
+  const isSmall = size <= MEMBERS_MAX[type] && bytes <= 2 * MEMBER_BYTES_MAX * size;
+  const members = isSmall ? new Collection(view, key, type).slice() : undefined;
+  if (type === "set") return members?.every(({ name }) => isInteger(name)) ? "intset" : "hashtable";
+  const fits = members?.every(
+    ({ name, value }) => Math.max(name.length, value.length) <= MEMBER_BYTES_MAX,
+  );
+  if (fits) return members?.some((it) => it.expiresAtMs !== undefined) ? "listpackex" : "listpack";
+  return type === "zset" ? "skiplist" : "hashtable";
+}

@@ -1,0 +1,159 @@
+/** Commands that iterate over keys. A token with a prefix sees only its own keys. */
+
+import { compileKeyGlob, prefixOfGlob } from "#base/glob.ts";
+import { LEFTOVER_MS } from "#core/contracts/origin.ts";
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import {
+  bulk,
+  integer,
+  joined,
+  joinedInSlices,
+  keyBulk,
+  type Reply,
+  ReplyError,
+} from "../resp/reply.ts";
+import type { Client, Commands } from "../session/client.ts";
+import type { Rewind } from "../session/rewind.ts";
+import { toInteger } from "./arguments.ts";
+import { atNode, typeNameOf } from "./shapes.ts";
+
+/** A page takes well under one time slice. */
+const PAGE_MAX = 250;
+/** A longer pattern can take milliseconds for one long key. */
+const SHORT_PATTERN = 128;
+
+interface Range {
+  readonly pattern: string;
+  readonly after: string | null;
+  readonly limit: number;
+  readonly type?: string | undefined;
+  /** Set inside MULTI. */
+  readonly rewind: Rewind | undefined;
+}
+
+const ALL = { pattern: "*", after: null, limit: Number.POSITIVE_INFINITY };
+
+export const SCANS: Commands = {
+  scan: atNode(-2, scan, { inMulti: "lists" }),
+  keys: atNode(2, keys, { inMulti: "lists" }),
+  dbsize: atNode(1, count, { inMulti: "lists" }),
+};
+
+export function toCursor(arg = ""): number {
+  if (!/^\d{1,20}$/.test(arg)) throw new ReplyError("ERR invalid cursor");
+  return Number(arg);
+}
+
+/** Parses what follows the cursor. */
+export function scanOptionsOf(options: Args, of: "keys" | "fields" | "members") {
+  let [pattern, limit, values] = ["*", 10, true];
+  let type: string | undefined;
+  for (let at = 0; at < options.length; at++) {
+    const option = options[at]?.toUpperCase();
+    if (option === "NOVALUES") {
+      if (of !== "fields") throw new ReplyError("ERR NOVALUES option can only be used in HSCAN");
+      values = false;
+      continue;
+    }
+    const arg = options[++at];
+    if (arg === undefined) throw syntaxError();
+    if (option === "MATCH") pattern = arg;
+    else if (option === "TYPE" && of === "keys") type = arg.toLowerCase();
+    else if (option === "COUNT" && toInteger(arg) > 0) limit = toInteger(arg);
+    else throw syntaxError();
+  }
+  return { pattern, limit, type, values };
+}
+
+async function scan(args: Args, client: Client, rewind?: Rewind): Promise<Reply> {
+  const cursor = toCursor(args[1]);
+  const { pattern, limit, type } = scanOptionsOf(args.slice(2), "keys");
+  const { cursors } = client.server;
+  const after = await cursors.find(cursor, client.token?.prefix);
+  const found = new KeyArray();
+  const next = await walk(client, { pattern, after, limit, rewind, type }, (page) =>
+    found.add(page),
+  );
+  const onward = next === null ? 0 : cursors.after(next, client.token?.prefix);
+  return found.reply(client, `*2\r\n${bulk(String(onward))}`);
+}
+
+async function keys([, pattern = ""]: Args, client: Client, rewind?: Rewind): Promise<Reply> {
+  const found = new KeyArray();
+  await walk(client, { ...ALL, pattern, rewind }, (page) => found.add(page));
+  return found.reply(client);
+}
+
+async function count(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {
+  const { service } = client.server;
+  if (service.partitioned !== undefined || client.token?.prefix) {
+    let total = 0;
+    await walk(client, { ...ALL, rewind }, (page) => {
+      total += page.length;
+    });
+    return integer(total);
+  }
+  await client.keyspace.untilCountable();
+  const added = rewind?.addedTo(client.database) ?? 0;
+  // Other clients may have deleted the added keys since.
+  return integer(Math.max(0, service.databaseStats(client.database).keys - added));
+}
+
+/** An array reply that is encoded as it grows, because encoding a million keys takes too long. */
+class KeyArray {
+  readonly #parts: Reply[] = [];
+  #length = 0;
+
+  add(page: readonly string[]): void {
+    if (page.length === 0) return;
+    this.#length += page.length;
+    this.#parts.push(joined(page.map(keyBulk)));
+  }
+
+  reply({ server }: Client, before = ""): Promise<Reply> {
+    const head = `${before}*${this.#length}\r\n`;
+    return joinedInSlices([head, ...this.#parts], server.clock.scheduler.slice());
+  }
+}
+
+/**
+ * Passes the matches among the next `limit` keys to `take`, in order, a page at a time. Returns the
+ * key after which to continue.
+ */
+async function walk(client: Client, range: Range, take: (page: readonly string[]) => void) {
+  const { pattern, rewind, type } = range;
+  const slice = client.server.clock.scheduler.slice();
+  const abandonAtMs = performance.now() + LEFTOVER_MS;
+  // However many scans are pipelined or run on other connections, only one runs in each turn.
+  await slice.next();
+  const prefix = prefixOfGlob(pattern);
+  const matches = compileKeyGlob(pattern);
+  const step = pattern.length > SHORT_PATTERN ? 1 : PAGE_MAX;
+  const undo = rewind?.pagesAfter(client.database, { prefix, after: range.after });
+  let { after } = range;
+  for (let left = range.limit; ; ) {
+    if (client.ended && performance.now() > abandonAtMs) {
+      throw new ReplyError(
+        "TRYAGAIN The connection is closing, so this scan was stopped; keep it open, or use SCAN.",
+      );
+    }
+    const limit = Math.min(left, PAGE_MAX);
+    const page = await client.keyspace.list(client.database, {
+      prefix,
+      after,
+      limit,
+      values: false,
+    });
+    const items = page.items.filter((item) => type === undefined || typeNameOf(item) === type);
+    const listed = items.map(({ key }) => key);
+    after = page.next;
+    left -= page.items.length;
+    const all = undo?.(listed, after) ?? listed;
+    for (let from = 0; from === 0 || from < all.length; from += step) {
+      take(all.slice(from, from + step).filter(matches));
+      if (slice.over) await slice.next();
+    }
+    if (after === null || left <= 0) return after;
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * Pauses reading from a connection while enough of its input is buffered. Many libraries send a
+ * whole pipeline before they read any reply, so those may buffer more, up to a shared budget.
+ */
+
+import type { Socket } from "bun";
+import type { Budget } from "#base/memory/budget.ts";
+import type { Parser } from "../resp/parser.ts";
+import type { Client } from "../session/client.ts";
+import { READ_AHEAD_FACTORS } from "../session/input-limits.ts";
+import { Overflow } from "./overflow.ts";
+
+/** How much input a connection may buffer by itself, and how much once the budget is used up. */
+const READ_AHEAD_BYTES = { usual: 128 * 1024, least: 16 * 1024 };
+/** A client that can't send, and has read nothing for this long, is waiting for the node. */
+const DEADLOCK_MS = 3_000;
+/** After the last refusal, the rest of a pipeline may still be in the buffers of the OS. */
+const LINGER_MS = 250;
+
+export class InputThrottle {
+  /** The size of its unanswered input. */
+  heldBytes = 0;
+  /** Set once the client's pipeline has outgrown the budget. */
+  overflow: Overflow | undefined;
+  readonly #socket: Socket<unknown>;
+  readonly #client: Client;
+  readonly #budget: Budget;
+  readonly #resume: () => void;
+  #paused = false;
+  /** Its part of the budget, which is all of its input that has no reservation. */
+  #aheadBytes = 0;
+  /** Runs while neither side makes progress. */
+  #cancelDeadlock: (() => void) | undefined;
+
+  /** `resume` is called when `overflow` is set, and when the connection must close after it. */
+  constructor(socket: Socket<unknown>, client: Client, resume: () => void) {
+    this.#socket = socket;
+    this.#client = client;
+    this.#budget = client.server.budgets.readAhead;
+    this.#resume = resume;
+  }
+
+  get isPaused(): boolean {
+    return this.#paused;
+  }
+
+  /**
+   * Returns whether the waiting input may be kept. The runtime keeps reading a socket within one
+   * turn, so this can't wait for `update`.
+   */
+  received(waitingBytes: number): boolean {
+    const { expectedBytes } = this.#client.input;
+    if (waitingBytes <= Math.max(READ_AHEAD_BYTES.least, expectedBytes)) return true;
+    // Input that is being refused is consumed at once, and a reservation must be able to finish.
+    const mayDrop = expectedBytes === 0 && this.overflow === undefined;
+    const { usedBytes, bytesMax } = this.#budget;
+    if (mayDrop && usedBytes > READ_AHEAD_FACTORS.drops * bytesMax) return false;
+    this.#hold(this.heldBytes, waitingBytes - expectedBytes);
+    if (this.#exceeds(waitingBytes)) this.#pause(true);
+    return true;
+  }
+
+  /** Whether the MULTI may grow, or a command of this size arrive. If not, it waits for room. */
+  hasRoom(commandBytes: number): boolean {
+    const { input, heldBytes, admitted, ended } = this.#client;
+    // What an ended connection has sent is in memory already.
+    if (ended || !admitted || this.overflow) return true;
+    const bytes = heldBytes + commandBytes;
+    return (input.expectedBytes === 0 && !this.#exceeds(bytes)) || input.reserve(bytes);
+  }
+
+  /** `isBusy` while a command runs or waits for its turn, `isBlocked` while replies are unsent. */
+  update(parser: Parser, isBusy: boolean, isBlocked: boolean): void {
+    const client = this.#client;
+    const { input } = client;
+    const isIdle = !isBusy && !isBlocked;
+    const waitingBytes = parser.heldBytes;
+    const heldBytes = waitingBytes + client.heldBytes;
+    const isReserved = input.expectedBytes > 0 && !input.isWaiting;
+    const reservedBytes = isReserved ? Math.min(heldBytes, input.expectedBytes) : 0;
+    this.#hold(heldBytes + (isBusy ? input.expectedBytes : 0), heldBytes - reservedBytes);
+    const filledBytes = client.unblock === undefined ? reservedBytes : input.expectedBytes;
+    if (isReserved) input.update(filledBytes, isBusy && client.unblock === undefined);
+    // A paused socket would not report that a waiting client has disconnected.
+    const isHeldUp = isBlocked || client.unblock !== undefined || client.controls.origin.isReading;
+    const mayBorrow = isHeldUp && client.admitted && !this.#budget.isExceeded;
+    const isAhead = isHeldUp ? waitingBytes > READ_AHEAD_BYTES.usual : this.#exceeds(waitingBytes);
+    const refusesAll = this.overflow !== undefined;
+    const pauses = !isIdle && isAhead && !mayBorrow && (isBusy || !refusesAll);
+    this.#watchForDeadlock(refusesAll ? isIdle : pauses && isBlocked);
+    this.#pause(pauses || (isIdle && input.isWaiting));
+  }
+
+  #exceeds(bytes: number): boolean {
+    if (bytes <= READ_AHEAD_BYTES.least) return false;
+    return bytes > READ_AHEAD_BYTES.usual || this.#budget.isExceeded;
+  }
+
+  #pause(pauses: boolean): void {
+    if (pauses === this.#paused || this.#client.closed) return;
+    this.#paused = pauses;
+    if (pauses) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  /** Called when the client has taken a part of its replies. */
+  drained(): void {
+    if (this.#cancelDeadlock === undefined) return;
+    this.#watchForDeadlock(false);
+    this.#watchForDeadlock(true);
+  }
+
+  end(): void {
+    this.#client.input.release();
+    this.#hold(0, 0);
+    this.#watchForDeadlock(false);
+    // With unread input, the OS would reset the connection and the last replies would be lost.
+    if (this.#paused) this.#socket.resume();
+  }
+
+  /** A deadlock starts the refusals. Once all of them are sent, the connection is closed. */
+  #watchForDeadlock(isStuck: boolean): void {
+    if (isStuck === (this.#cancelDeadlock !== undefined)) return;
+    this.#cancelDeadlock?.();
+    const end = () => {
+      this.#cancelDeadlock = undefined;
+      this.#client.quits ||= this.overflow !== undefined;
+      this.#client.input.release();
+      this.overflow ??= new Overflow();
+      this.#resume();
+    };
+    const delayMs = this.overflow ? LINGER_MS : DEADLOCK_MS;
+    this.#cancelDeadlock = isStuck ? this.#budget.clock.after(delayMs, end) : undefined;
+  }
+
+  #hold(heldBytes: number, aheadBytes: number): void {
+    this.#client.server.counts.heldBytes += heldBytes - this.heldBytes;
+    this.#budget.usedBytes += aheadBytes - this.#aheadBytes;
+    this.heldBytes = heldBytes;
+    this.#aheadBytes = aheadBytes;
+  }
+}

@@ -1,0 +1,172 @@
+/** The listener on the node's Redis port. */
+
+import type { Socket, SocketHandler, TCPSocketListener } from "bun";
+import { Listeners, PortError } from "#base/net/listeners.ts";
+import { FIRST_RESERVED } from "#base/net/open-files.ts";
+import { freezeReceiveBuffer } from "#base/net/shared-port.ts";
+import type { Excerpt, RedisClient } from "#core/contracts/activity.ts";
+import type { RedisCounts } from "#core/contracts/service.ts";
+import type { Certificates, ServerTls } from "../../security/certificates.ts";
+import type { Server } from "../session/client.ts";
+import { serveClientList } from "../session/client-list.ts";
+import { Cursors } from "../session/cursors.ts";
+import type { RedisParts } from "../session/parts.ts";
+import { Connection, type Turn } from "./connection.ts";
+
+/** How long the listener with the old certificate stays open for handshakes in progress. */
+const DRAIN_MS = 10_000;
+/** Idle connections stay open, as in Redis. TCP keep-alive probes start after this time. */
+const KEEP_ALIVE_MS = 60_000;
+const POLL_INTERVAL_MS = 5;
+/**
+ * The runtime reads up to half of this at once, before a connection can be paused. Connections for
+ * which the budget has no such room keep a small buffer in the OS, which limits each read.
+ */
+const FULL_READ_BYTES = 1024 * 1024;
+
+type Data = Connection | undefined;
+
+export interface RedisListenerOptions extends RedisParts {
+  readonly clients: Server["clients"];
+  readonly host: string;
+  readonly certificates: Certificates;
+  /** How long a connection may stay open without a required TLS handshake or token. */
+  readonly idleTimeoutMs: number;
+  /** The simulator has its own sockets. */
+  readonly listen?: typeof Bun.listen;
+}
+
+export class RedisListener {
+  readonly #options: RedisListenerOptions;
+  readonly #server: Server;
+  readonly #listeners: Listeners<TCPSocketListener<Data>>;
+  readonly #connections = new Set<Connection>();
+  readonly #turn: Turn = { readers: [], writers: [] };
+
+  /** Starts listening. Throws PortError on failure. */
+  constructor(options: RedisListenerOptions) {
+    const { certificates } = options;
+    this.#options = options;
+    this.#server = { ...options, cursors: new Cursors(options.peers), monitors: new Set() };
+    serveClientList(this.#server);
+    this.#listeners = new Listeners(this.#listen(certificates.server, false));
+    certificates.onRenewal((tls) => {
+      this.#listeners.replace((shared) => this.#listen(tls, shared), DRAIN_MS);
+    });
+  }
+
+  get port(): number {
+    return this.#listeners.port;
+  }
+
+  counts(): RedisCounts {
+    const { counts, channels } = this.#server;
+    const droppedSubscribers = channels.deliveries.dropped;
+    return { ...counts, open: this.#connections.size, droppedSubscribers };
+  }
+
+  /** The `limit` most recently active clients. */
+  clients(limit: number): Excerpt<RedisClient> {
+    return listClients(this.#server.clients, limit);
+  }
+
+  /** Stops accepting commands, and resolves when those in progress have been answered. */
+  async drain(): Promise<void> {
+    await this.#listeners.stop();
+    for (const connection of this.#connections) connection.quit();
+    while (this.#connections.values().some(({ busy }) => busy)) await Bun.sleep(POLL_INTERVAL_MS);
+  }
+
+  close(): void {
+    void this.#listeners.stop(true);
+  }
+
+  #listen(tls: ServerTls | undefined, reusePort: boolean): TCPSocketListener<Data> {
+    const { host: hostname, port, madeGarbage, listen = Bun.listen } = this.#options;
+    const { counts } = this.#server;
+    const socket: SocketHandler<Data> = {
+      open: (opened) => this.#accept(opened, tls === undefined),
+      handshake(opened, succeeded, error) {
+        if (!succeeded || (tls?.requestCert && error)) opened.terminate();
+        else if (opened.data === undefined) opened.end(FULL);
+        else if (opened.data.client.admitted) opened.timeout(0);
+      },
+      data({ data: connection }, bytes) {
+        madeGarbage(bytes.length);
+        counts.receivedBytes += bytes.length;
+        connection?.received(bytes);
+      },
+      timeout(silent) {
+        if (silent.data?.client.token === undefined) silent.terminate();
+      },
+      drain: ({ data }) => data?.drained(),
+      end: ({ data }) => data?.ended(),
+      close: ({ data }) => data?.closed(),
+    };
+    try {
+      const sharing = { reusePort, exclusive: !reusePort };
+      return listen({
+        hostname,
+        port,
+        socket,
+        allowHalfOpen: true,
+        ...sharing,
+        ...(tls && { tls }),
+      });
+    } catch (error) {
+      throw new PortError({ host: hostname, port, setting: "REDIS_PORT" }, error);
+    }
+  }
+
+  #accept(socket: Socket<Data>, isPlain: boolean): void {
+    const { clients, counts, maxConnections, budgets } = this.#server;
+    // A client that never reads must not keep a stopped node's process alive.
+    socket.unref();
+    socket.timeout(Math.ceil(this.#options.idleTimeoutMs / 1_000));
+    const handle = "fd" in socket ? Number(socket.fd) : -1;
+    const isReserved = handle >= FIRST_RESERVED;
+    if (clients.size >= maxConnections || isReserved) {
+      counts.refused += 1;
+      // With TLS, the error follows the handshake, for which a client could take very long.
+      if (isPlain) socket.end(FULL);
+      else if (isReserved) socket.terminate();
+      return;
+    }
+    if (handle >= 0 && clients.size >= budgets.readAhead.bytesMax / FULL_READ_BYTES) {
+      freezeReceiveBuffer(handle);
+    }
+    socket.setNoDelay(true);
+    socket.setKeepAlive(true, KEEP_ALIVE_MS);
+    const connection = new Connection(socket, this.#server, this.#turn, () => {
+      this.#connections.delete(connection);
+      clients.delete(connection.client.id);
+      this.#server.monitors.delete(connection.client);
+    });
+    socket.data = connection;
+    this.#connections.add(connection);
+    clients.set(connection.client.id, connection.client);
+    if (isPlain && connection.client.admitted) socket.timeout(0);
+  }
+}
+
+const FULL = "-ERR max number of clients reached\r\n";
+
+function listClients(clients: Server["clients"], limit: number): Excerpt<RedisClient> {
+  const nowMs = performance.now();
+  const active = [...clients.values()].sort((one, other) => other.activeAtMs - one.activeAtMs);
+  const items = active.slice(0, limit).map((client) => {
+    const { id, address, labels, token, command } = client;
+    return {
+      id,
+      address,
+      name: labels.name,
+      library: `${labels["lib-name"]} ${labels["lib-ver"]}`.trim(),
+      tokenName: token?.name ?? "",
+      lastCommand: command?.typed ?? "",
+      subscriptions: client.subscriber?.count ?? 0,
+      ageMs: Math.round(nowMs - client.connectedAtMs),
+      idleMs: Math.round(nowMs - client.activeAtMs),
+    };
+  });
+  return { count: clients.size, items };
+}

@@ -1,0 +1,75 @@
+/** Runs a blocking command outside MULTI and scripts, where it waits. */
+
+import { KvError } from "#base/errors.ts";
+import type { Wait } from "#core/contracts/wait.ts";
+import { callOf } from "../commands/plans.ts";
+import { errorReply, isUnavailable } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { fromBytes, nil, type Reply } from "../resp/reply.ts";
+import { type Blocking, type Client, notAdmitted, type ViewCommand } from "../session/client.ts";
+
+const UNBLOCKED = "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n";
+
+/** Sets `client.unblock` until the reply is known. A `timeoutMs` of 0 means none. */
+export function block(command: ViewCommand, args: Args, timeoutMs: number, client: Client) {
+  const call = callOf(command, args, client);
+  if (client.ended) return hangUp(client);
+  const { type, keyCount, pinned } = command.blocking as Blocking;
+  const awaited = call.keys.slice(0, keyCount);
+  const { origin } = client.controls;
+  const wait = { call, awaited, type, origin, timeoutMs: timeoutMs || Number.POSITIVE_INFINITY };
+  return blocked(wait, pinned !== undefined && args.includes("$"), client);
+}
+
+async function blocked(wait: Wait, pins: boolean, client: Client): Promise<Reply> {
+  const { counts } = client.server;
+  const revoked = client.token?.revoked;
+  const unblock = () => client.unblock?.();
+  counts.blocked += 1;
+  revoked?.addEventListener("abort", unblock);
+  try {
+    const reply = await (pins ? pinThenWait(wait, client) : replyTo(wait, client));
+    if (reply !== undefined) return fromBytes(reply);
+    // Without a leader, a consumer would take its timeouts for an empty queue.
+    if (wait.call.writes) client.writeRefused();
+    return unserved(client);
+  } catch (error) {
+    if (!(error instanceof KvError)) throw error;
+    if (client.ended) return hangUp(client);
+    if (wait.call.writes && isUnavailable(error)) client.writeRefused();
+    if (client.unblockedBy && error.outcome === "refused") return unserved(client);
+    return errorReply(revoked?.aborted && error.outcome === "refused" ? notAdmitted() : error);
+  } finally {
+    client.unblock = undefined;
+    client.unblockedBy = undefined;
+    counts.blocked -= 1;
+    revoked?.removeEventListener("abort", unblock);
+  }
+}
+
+function unserved({ unblockedBy, protocol }: Client): Reply {
+  return unblockedBy === "error" ? UNBLOCKED : nil(protocol, "*");
+}
+
+async function replyTo(wait: Wait, client: Client): Promise<string | undefined> {
+  const waiting = client.keyspace.service.block(wait);
+  client.unblock = () => waiting.cancel();
+  const answer = await waiting.answer;
+  return answer && client.keyspace.served(answer).results[0]?.value;
+}
+
+/** This node must know the pinned arguments, because it repeats them at the next leader. */
+async function pinThenWait(wait: Wait, client: Client): Promise<string | undefined> {
+  const startedAtMs = performance.now();
+  const pinned = await replyTo({ ...wait, call: { ...wait.call, pins: true } }, client);
+  if (pinned === undefined || !pinned.startsWith("[")) return pinned;
+  if (client.ended || client.unblockedBy) return undefined;
+  const timeoutMs = Math.max(0, wait.timeoutMs - (performance.now() - startedAtMs));
+  return replyTo({ ...wait, timeoutMs, call: { ...wait.call, args: JSON.parse(pinned) } }, client);
+}
+
+/** As in Redis, a blocked client that stops sending is gone, and its other commands never run. */
+function hangUp(client: Client): Reply {
+  client.quits = true;
+  return "";
+}

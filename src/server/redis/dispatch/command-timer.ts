@@ -1,0 +1,85 @@
+/** Times one connection's commands, one at a time, for the slow log and the statistics. */
+import { timedKeys } from "#core/contracts/slow-log.ts";
+import { toKey } from "../commands/arguments.ts";
+import { keysOf, type Part } from "../commands/plans.ts";
+import { lookUp } from "../commands/table.ts";
+import type { Args } from "../resp/parser.ts";
+import type { Reply } from "../resp/reply.ts";
+import type { Client, NamedCommand } from "../session/client.ts";
+import { errorCodeOf } from "../session/counts.ts";
+import { report } from "../session/monitor.ts";
+import { Pipeline } from "./pipeline.ts";
+
+export class CommandTimer {
+  readonly #client: Client;
+  /** The command in progress. It is dropped when it ends, because it may be large. */
+  #args: Args | Error | undefined;
+  #startedAtMs = 0;
+  #pipeline: Pipeline | undefined;
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  /** Called before each dispatch. A command is dispatched again after a read barrier. */
+  start(args: Args | Error, nowMs: number): void {
+    if (this.#args === undefined) this.#startedAtMs = nowMs;
+    else this.#client.keyspace.timing.stop(nowMs);
+    this.#args = args;
+    this.#client.activeAtMs = nowMs;
+  }
+
+  /** Called if the command runs as this plan, which may include the commands that follow it. */
+  planned(plan: Part): void {
+    this.#pipeline = plan instanceof Pipeline ? plan : undefined;
+  }
+
+  /** Called if the command in progress blocks, so that its time says nothing. */
+  discard(): void {
+    this.#report(0);
+    this.#args = undefined;
+  }
+
+  /** Of a command that has blocked, it counts only an error. */
+  end(reply: Reply, nowMs: number): void {
+    const args = this.#args;
+    const { server, keyspace, command, started } = this.#client;
+    if (this.#pipeline === undefined) {
+      const named = command ?? (Array.isArray(args) ? lookUp(args) : undefined);
+      server.counts.addReply(reply, named?.typed, started);
+    }
+    if (args === undefined) return;
+    const totalMs = nowMs - this.#startedAtMs;
+    if (totalMs >= server.slowLog.thresholdMs && !(args instanceof Error)) {
+      const isExpected = command?.kind === "node" && command.slowOnPurpose;
+      if (command !== undefined && !isExpected) this.#add(command, args, reply, totalMs);
+    }
+    this.#report(totalMs);
+    keyspace.timing.reset();
+    this.#args = undefined;
+    this.#pipeline = undefined;
+  }
+
+  #report(ms: number): void {
+    const { command, started } = this.#client;
+    if (this.#pipeline !== undefined) this.#pipeline.report(ms);
+    else if (started) report(command as NamedCommand, this.#args as Args, this.#client, ms);
+  }
+
+  #add(command: NamedCommand, args: Args, reply: Reply, totalMs: number): void {
+    const { server, keyspace, address, labels, token } = this.#client;
+    const { timing } = keyspace;
+    server.slowLog.add(
+      {
+        protocol: "redis",
+        operation: this.#pipeline ? "PIPELINE" : command.typed,
+        keys: timedKeys(timing) ?? keysOf(command, args).map((arg) => toKey(arg, this.#client)),
+        client: address,
+        clientName: labels.name || (token?.name ?? ""),
+        outcome: errorCodeOf(this.#pipeline?.failure ?? reply) ?? "ok",
+      },
+      totalMs,
+      timing,
+    );
+  }
+}

@@ -1,0 +1,174 @@
+/**
+ * Runs a connection's next command. Only one request is in progress at a time, so commands take
+ * effect in order.
+ */
+
+import { isTouchesTooMuch } from "#core/contracts/transaction.ts";
+import { isUpgradeFirst } from "#core/engine/legacy/old-features.ts";
+import { enqueue, QUEUED } from "../commands/multi.ts";
+import { callOf, type Part, planOfCall, replyTo } from "../commands/plans.ts";
+import { commandOf } from "../commands/table.ts";
+import { errorReply } from "../resp/errors.ts";
+import { type Args, type Parser, ProtocolError } from "../resp/parser.ts";
+import { type Reply, ReplyError } from "../resp/reply.ts";
+import type { Client, Command, NamedCommand, Plan, ScriptCommand } from "../session/client.ts";
+import { admit, isPointless } from "./admit.ts";
+import { block } from "./blocked.ts";
+import { awaitLevel } from "./level-wait.ts";
+import { merge } from "./merge.ts";
+import { track } from "./tracked.ts";
+
+/** Detects an HTTP request, whose body a web page could fill with commands. */
+const OF_HTTP = /^(post|host:)$/i;
+const MANY_ARGS = 500;
+/** The memory of an argument with its operation, its place in a queue, and its entry. */
+const PLANNED_ARG_BYTES = 256;
+
+/**
+ * Returns the reply to this command, or a plan that the caller must start. The plan may include
+ * commands from `following`. Undefined means that the command must be
+ * dispatched again when `resume` is called.
+ */
+export function dispatch(
+  args: Args | Error,
+  client: Client,
+  following: Parser,
+  resume: () => void,
+): Reply | Promise<Reply> | Part | undefined {
+  client.server.counts.commands += 1;
+  let command: NamedCommand;
+  client.command = undefined;
+  client.started = false;
+  try {
+    if (args instanceof Error) throw args;
+    command = commandOf(args);
+    client.command = command;
+    admit(command, args, client);
+    if (client.queue !== undefined && enqueue(client, command, args)) return QUEUED;
+  } catch (error) {
+    if (args instanceof Error || !isUpgradeFirst(error) || !client.server.peers.isLevelPending) {
+      return refuse(args, client, error);
+    }
+    return awaitLevel(args, client, following, (late) => refuse(args, client, late));
+  }
+  if (isPointless(command, client)) return "";
+  if (needsRoom(command, args, client)) return dispatchWithRoom(args, client, following);
+  client.started = true;
+  try {
+    if (client.tracker !== undefined) track(client.tracker, [{ command, args }], client);
+    switch (command.kind) {
+      case "plan": {
+        if (command.local && waitsForBarrier(client, resume)) return undefined;
+        const quick = command.fastPath?.(args, client, following);
+        if (quick !== undefined) return quick;
+        const plan = command.plan(args, client);
+        const found = command.local ? client.keyspace.readHere(plan.operations) : undefined;
+        if (found !== undefined) return replyTo(plan, found, client);
+        const isDivided = command.divisible && plan.operations.length > 1;
+        return merge(plan, args, client, following) ?? (isDivided ? runApart(plan, client) : plan);
+      }
+      case "view": {
+        const timeoutMs = command.blocking?.timeoutMs(args);
+        if (timeoutMs !== undefined) {
+          if (client.server.peers.isLevelPending) return awaitLevel(args, client, following);
+          return block(command, args, timeoutMs, client);
+        }
+        if (command.local && waitsForBarrier(client, resume)) return undefined;
+        const call = callOf(command, args, client);
+        const view = command.local ? client.keyspace.viewHere(call.keys) : undefined;
+        if (view !== undefined) return command.evaluate(args, client, view);
+        const plan = planOfCall(call);
+        return merge(plan, args, client, following) ?? plan;
+      }
+      case "script": {
+        const prepared = command.prepare?.(args, client);
+        // A node that has just started can't ask the others for the script yet.
+        if (prepared !== undefined && client.server.peers.isLevelPending) {
+          return awaitLevel(args, client, following);
+        }
+        if (prepared !== undefined) return runAfter(prepared, command, args, client);
+        const plan = command.plan(args, client);
+        return merge(plan, args, client, following) ?? plan;
+      }
+      case "node": {
+        const begins = command.typed === "MULTI" && client.queue === undefined;
+        const pipeline = begins ? merge(undefined, args, client, following) : undefined;
+        if (pipeline !== undefined) {
+          // CLIENT LIST must not suggest that the transaction is still open.
+          client.command = commandOf(["EXEC"]);
+          return pipeline;
+        }
+        const reply = command.run(args, client);
+        return reply instanceof Promise ? reply.catch(errorReply) : reply;
+      }
+    }
+  } catch (error) {
+    const fitsLater = isTouchesTooMuch(error) && client.room.mayGrow;
+    return fitsLater ? dispatchWithRoom(args, client, following) : errorReply(error);
+  }
+}
+
+/** Whether planning the command would take more memory than its connection may use. */
+function needsRoom(command: Command, args: Args, { room }: Client): boolean {
+  if (args.length < MANY_ARGS || command.kind === "node") return false;
+  // It could keep the reservation for as long as it waits.
+  if (command.kind === "view" && command.blocking !== undefined) return false;
+  return room.mayGrow && args.length * PLANNED_ARG_BYTES > room.bytesMax;
+}
+
+function dispatchWithRoom(args: Args, client: Client, following: Parser): Promise<Reply> {
+  client.started = false;
+  const again = () => {
+    client.server.counts.commands -= 1;
+    following.putBack(args);
+    return "";
+  };
+  return client.room.grow().then(again, errorReply);
+}
+
+function waitsForBarrier(client: Client, resume: () => void): boolean {
+  const waits = client.reads.waits(resume);
+  // The command is counted when it is dispatched again.
+  if (waits) client.server.counts.commands -= 1;
+  return waits;
+}
+
+function refuse(args: Args | Error, client: Client, error: unknown): Reply {
+  const name = args instanceof Error ? "" : (args[0] ?? "");
+  client.quits ||= error instanceof ProtocolError || OF_HTTP.test(name);
+  if (OF_HTTP.test(name)) return "";
+  // A PUBLISH that could reach no other node.
+  if (error instanceof ReplyError && error.message.startsWith("TRYAGAIN")) client.writeRefused();
+  if (client.queue !== undefined) {
+    // The queue may be large, and will never run.
+    client.discard();
+    client.queue = { commands: [], aborted: true };
+  }
+  if (name.toLowerCase() !== "exec" || !(error instanceof ReplyError)) return errorReply(error);
+  client.discard();
+  const why = error.message.replace(/^ERR /, "");
+  return errorReply(new ReplyError(`EXECABORT Transaction discarded because of: ${why}`));
+}
+
+async function runAfter(
+  prepared: Promise<void>,
+  script: ScriptCommand,
+  args: Args,
+  client: Client,
+) {
+  try {
+    await prepared;
+    const plan = script.plan(args, client);
+    return plan.reply(await client.keyspace.run(plan.operations), client);
+  } catch (error) {
+    return errorReply(error);
+  }
+}
+
+async function runApart(plan: Plan, client: Client): Promise<Reply> {
+  try {
+    return replyTo(plan, await client.keyspace.runPerPartition(plan.operations), client);
+  } catch (error) {
+    return errorReply(error);
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * Consecutive pipelined commands on the same partition, which run as one transaction and so share
+ * one round of replication.
+ */
+
+import { KvError } from "#base/errors.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import { isTouchesTooMuch } from "#core/contracts/transaction.ts";
+import { bytesOf, type Part, sharesOf } from "../commands/plans.ts";
+import { commandOf } from "../commands/table.ts";
+import { errorReply } from "../resp/errors.ts";
+import type { Args, Parser } from "../resp/parser.ts";
+import { joined, type Reply } from "../resp/reply.ts";
+import type { Client } from "../session/client.ts";
+import type { Found } from "../session/keyspace.ts";
+import { report } from "../session/monitor.ts";
+import { track } from "./tracked.ts";
+
+const COMMANDS_MAX = 1_000;
+/** The memory of a merged command with its plan, its operations and its result. */
+const COMMAND_BYTES = 2 * 1024;
+const BYTES_MAX = 256 * 1024;
+/**
+ * Merged scripts share one time budget. If a backlog exceeded it, its scripts would run one per
+ * round trip, which can be slower than new ones arrive, so that the backlog would never clear.
+ */
+const SCRIPTS_MAX = 40;
+/** A pipeline that reads too many bytes is divided into this many. */
+const DIVISOR = 4;
+
+/** For each command of a refused pipeline, how many parts one that starts with it may have. */
+const partsMaxFrom = new WeakMap<Args, number>();
+
+export class Pipeline implements Part {
+  readonly operations: Operation[] = [];
+  /** The error that its commands were answered with, if it failed as a whole. */
+  failure: Reply | undefined;
+  readonly #parts: Part[] = [];
+  /** The first command of each part. */
+  readonly #heads: Args[] = [];
+  readonly #partsMax: number;
+  readonly #commandsMax: number;
+  /** The commands that were taken from the parser. The first `#added` belong to its parts. */
+  readonly #commands: Args[];
+  readonly #client: Client;
+  readonly #parser: Parser;
+  #added = 0;
+  #partition: number | undefined;
+  #bytes: number;
+  #scripts = 0;
+  /** How many rounds its parts would take separately. */
+  #rounds = 0;
+
+  constructor(first: Args, client: Client, parser: Parser) {
+    this.#commands = [first];
+    this.#bytes = bytesOf(first);
+    this.#partsMax = partsMaxFrom.get(first) ?? COMMANDS_MAX;
+    this.#commandsMax = Math.min(COMMANDS_MAX, client.room.equalPartBytes / COMMAND_BYTES);
+    this.#client = client;
+    this.#parser = parser;
+  }
+
+  /** Takes the next command from the parser, if it has arrived and fits. */
+  take(): Args | undefined {
+    const isFull =
+      this.#commands.length >= this.#commandsMax || this.#parts.length >= this.#partsMax;
+    const args = isFull ? undefined : this.#parser.peek();
+    if (args === undefined || args instanceof Error) return undefined;
+    this.#bytes += bytesOf(args);
+    if (this.#bytes > BYTES_MAX) return undefined;
+    this.#parser.take();
+    this.#commands.push(args);
+    return args;
+  }
+
+  /** Adds the commands taken since the last part. If it returns false, `close` must follow. */
+  add(part: Part): boolean {
+    const { keyspace, server } = this.#client;
+    for (const operation of part.operations) {
+      // The partition of a script without declared keys is not known yet.
+      if (operation.key === "" && server.service.partitioned !== undefined) return false;
+      const partition = keyspace.partitionOf(operation.key);
+      this.#partition ??= partition;
+      if (partition !== this.#partition) return false;
+      if (operation.do === "call" && operation.script !== undefined) this.#scripts += 1;
+    }
+    if (this.#scripts > SCRIPTS_MAX) return false;
+    if (part.operations.length > 0) this.#rounds += 1;
+    this.#parts.push(part);
+    this.#heads.push(this.#commands[this.#added] as Args);
+    this.#added = this.#commands.length;
+    for (const operation of part.operations) this.operations.push(operation);
+    // A message that follows no write has nothing to wait for.
+    return this.#rounds > 0;
+  }
+
+  /** Returns whether it is worth running. If not, all commands but the first are put back. */
+  close(): boolean {
+    const savesRounds = this.#rounds > 1;
+    this.#putBack(savesRounds ? this.#added : 1);
+    this.#client.server.counts.commands += this.#commands.length - 1;
+    const { tracker } = this.#client;
+    if (savesRounds && tracker !== undefined) {
+      const commands = this.#commands.map((args) => ({ command: commandOf(args), args }));
+      track(tracker, commands, this.#client);
+    }
+    return savesRounds;
+  }
+
+  reply(results: readonly Found[]): Promise<Reply> {
+    const shares = sharesOf(this.#parts, results);
+    return this.#replyInOrder((part, at) => part.reply(shares[at] ?? [], this.#client));
+  }
+
+  replyToError(error: unknown): Reply | Promise<Reply> {
+    // A group with nodes of 0.1 rejects transactions, but still accepts plain writes. A full one
+    // still accepts reads and deletes. Replies that are too large together may fit separately.
+    const mayPassAlone =
+      error instanceof KvError && (error.status < 500 || error.code === "out_of_memory");
+    if (!mayPassAlone) return this.#fail(error);
+    // Dividing after any other refusal would run an endless script several more times.
+    const partsMax = isTouchesTooMuch(error) ? Math.ceil(this.#parts.length / DIVISOR) : 0;
+    for (const args of this.#commands) partsMaxFrom.set(args, partsMax);
+    this.#client.server.counts.commands -= this.#commands.length;
+    this.#putBack(0);
+    return "";
+  }
+
+  /** Its commands share the time equally. Those that were put back are reported later. */
+  report(totalMs: number): void {
+    const ms = totalMs / this.#commands.length;
+    for (const args of this.#commands) report(commandOf(args), args, this.#client, ms);
+  }
+
+  /** A part without operations, such as PUBLISH, does not depend on the writes around it. */
+  #fail(error: unknown): Promise<Reply> {
+    const failure = errorReply(error);
+    this.failure = failure;
+    return this.#replyInOrder((part) =>
+      part.operations.length === 0
+        ? part.reply([], this.#client)
+        : (part.replyToError?.(error) ?? failure),
+    );
+  }
+
+  /** A message may have many subscribers, and may have to wait for a slow node. */
+  async #replyInOrder(replyOf: (part: Part, at: number) => Reply | Promise<Reply>): Promise<Reply> {
+    const slice = this.#client.server.clock.scheduler.slice();
+    const replies: Reply[] = [];
+    for (const [at, part] of this.#parts.entries()) {
+      try {
+        const reply = replyOf(part, at);
+        replies.push(reply instanceof Promise ? await reply : reply);
+      } catch (error) {
+        replies.push(errorReply(error));
+      }
+      const { typed } = commandOf(this.#heads[at] as Args);
+      this.#client.server.counts.addReply(replies[at] as Reply, typed);
+      if (slice.over) await slice.next();
+    }
+    return joined(replies);
+  }
+
+  #putBack(kept: number): void {
+    while (this.#commands.length > kept) this.#parser.putBack(this.#commands.pop() as Args);
+  }
+}

@@ -1,0 +1,100 @@
+/** Runs the commands that the engine hands over at a leader: scripts, and those with `evaluate`. */
+
+import { refusal } from "#base/errors.ts";
+import { ANYONE } from "#base/scheduling/scheduler.ts";
+import { SLICE_MS } from "#base/scheduling/time-slice.ts";
+import type { CalledScript, RedisCall } from "#core/contracts/operations.ts";
+import { kindOf, runsScript } from "#core/contracts/transaction.ts";
+import type { Interpreted, Interpreter, View } from "#core/engine/view.ts";
+import { REMOVALS } from "../commands/removals.ts";
+import { commandOf } from "../commands/table.ts";
+import { BudgetExceeded, type Script } from "../lua/run.ts";
+import { runningMs } from "../lua/running-time.ts";
+import { hasFlag } from "../lua/shebang.ts";
+import { prefixOf } from "../pubsub/channels.ts";
+import { errorReply, failsOneCommand } from "../resp/errors.ts";
+import { isNil, type Reply, toBytes } from "../resp/reply.ts";
+import { isCompileError, scriptOf } from "../scripts/cache.ts";
+import type { Scripts } from "../scripts/scripts.ts";
+import { type InterpreterParts, ScriptSession } from "./script-session.ts";
+
+export function createInterpreter(parts: InterpreterParts): Interpreter {
+  return {
+    admits(operations, retry) {
+      const { scheduler } = parts.server.clock;
+      if (!scheduler.isPaused) return scheduler.admits(retry, ANYONE);
+      const account = scheduler.accountOf(kindOf(operations));
+      return scheduler.admits(retry, account, runsScript(operations));
+    },
+    isFlooded: (operations, sinceMs) =>
+      parts.server.clock.scheduler.isFlooded(kindOf(operations), sinceMs),
+    // Many clients may take turns at one slow command, and none of them would seem slow lately.
+    ran(operations, spentMs) {
+      if (spentMs > SLICE_MS) parts.server.clock.scheduler.ran(kindOf(operations), spentMs);
+    },
+    run: (call, view) => (call.script ? runScript : evaluate)(call, view, parts),
+  };
+}
+
+function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): Interpreted {
+  const { args, protocol, database } = call;
+  let reply: Reply;
+  let group: string | undefined;
+  try {
+    const command = commandOf(args);
+    if (!("evaluate" in command)) {
+      throw refusal("invalid_request", `${command.typed} can't be forwarded; upgrade all nodes.`);
+    }
+    const session = { server, protocol, database, token: call.grant };
+    if (call.pins && command.kind === "view") {
+      const pinned = command.blocking?.pinned?.(args, session, view) ?? args;
+      return { reply: JSON.stringify(pinned), messages: undefined };
+    }
+    if (REMOVALS.has(command.typed)) view.work.startRemoval();
+    reply = command.evaluate(args, session, view);
+    if (command.kind === "view" && isNil(reply)) group = command.blocking?.group?.(args);
+  } catch (error) {
+    if (!failsOneCommand(error)) throw error;
+    reply = errorReply(error);
+  }
+  return { reply: toBytes(reply), messages: undefined, isNil: isNil(reply), group };
+}
+
+/** Throws a refusal, so that nothing is applied, if the script is unknown or over its budget. */
+function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interpreted {
+  const { scripts } = parts.server;
+  const script = find(call.script as CalledScript, scripts);
+  const startedAtMs = runningMs();
+  // The scripts of one MULTI share the budget, because nothing can run between them.
+  const tally = view.work.scriptTally();
+  // A script may look up each argument and find nothing, which earns no time by itself.
+  tally.members += call.args.length;
+  const deadlineMs = startedAtMs + scripts.parts.scriptTimeoutMs - tally.spentMs;
+  const host = new ScriptSession({ call, view, script, deadlineMs }, parts);
+  if (hasFlag(script.source, "allow-oom")) view.work.startRemoval();
+  const keysEnd = 1 + Number(call.args[0]);
+  const [keys, args] = [call.args.slice(1, keysEnd), call.args.slice(keysEnd)];
+  try {
+    const { protocol } = call;
+    const reply = scripts.lua.run({ script, keys, args, protocol, deadlineMs, host });
+    if (call.script?.sendsSource && !isCompileError(reply)) {
+      scripts.cache.add(script, "eval", prefixOf(call.grant));
+    }
+    host.ended(reply);
+    return { reply, messages: host.messages };
+  } catch (error) {
+    throw error instanceof BudgetExceeded
+      ? scripts.stopped(script, error.budget, host.allowanceMs)
+      : error;
+  } finally {
+    tally.spentMs += runningMs() - startedAtMs - host.allowanceMs;
+  }
+}
+
+function find({ sha, source, sendsSource }: CalledScript, { cache }: Scripts): Script {
+  // Another node's word is not taken for the hash, under which the script is compiled and kept.
+  if (source !== undefined) return sendsSource ? scriptOf(source) : { sha, source };
+  const script = cache.get(sha);
+  if (script !== undefined) return script;
+  throw refusal("not_found", "The leader does not have the script; send it again.", { sha });
+}

@@ -1,0 +1,208 @@
+/** What a running script can do: its `redis.call`s, with its caller's permissions. */
+
+import { type KvError, refusal } from "#base/errors.ts";
+import type { Grant, RedisCall } from "#core/contracts/operations.ts";
+import { runOperations } from "#core/engine/operations/table.ts";
+import type { View } from "#core/engine/view.ts";
+import { clientKey } from "#core/entries/databases.ts";
+import { beyondPrefix, checkRole } from "../../security/scope.ts";
+import { includesRole } from "../../security/tokens-file.ts";
+import { keyArguments } from "../commands/command.ts";
+import { keysUsedBy } from "../commands/plans.ts";
+import { REMOVALS } from "../commands/removals.ts";
+import { type InScript, runsInScripts, SCRIPT_COMMANDS } from "../commands/script-commands.ts";
+import { findCommand } from "../commands/table.ts";
+import { BudgetExceeded, type Script, type ScriptHost } from "../lua/run.ts";
+import { runningMs } from "../lua/running-time.ts";
+import { prefixOf, SHARD_MARK } from "../pubsub/channels.ts";
+import type { ChannelKind } from "../pubsub/envelope.ts";
+import { errorReply, failsOneCommand } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { type Protocol, type Reply, ReplyError, toBytes } from "../resp/reply.ts";
+import type { NamedCommand, Server, Session } from "../session/client.ts";
+import { takeAllowanceMs } from "./allowance.ts";
+
+/** What delivering a message will cost. It counts toward the time budget. */
+const MS_PER_MESSAGE = 0.01;
+/** Searching the declared keys saves a lookup in the store only if they are few. */
+const SEARCHED_MAX = 16;
+/** A script may log this many lines, of this many bytes each. */
+const LOGGED = { lines: 16, bytes: 1_024 };
+
+export interface InterpreterParts {
+  readonly server: Session["server"] & Pick<Server, "clock">;
+  partitionOf(key: string): number;
+}
+
+interface ScriptRun {
+  readonly call: RedisCall;
+  readonly view: View;
+  readonly script: Script;
+  readonly deadlineMs: number;
+}
+
+export class ScriptSession implements InScript, ScriptHost {
+  readonly server: Session["server"];
+  readonly token: Grant | undefined;
+  readonly view: View;
+  protocol: Protocol = 2;
+  database: number;
+  /** Channels and messages in turn, to be published after the commit. */
+  messages: string[] | undefined;
+  /** The time that it has earned beyond its deadline. */
+  allowanceMs = 0;
+  readonly #run: ScriptRun;
+  readonly #parts: InterpreterParts;
+  #loggedLines = 0;
+  /** The latest error of a command. It is not counted yet, because it may end the script. */
+  #error = "";
+
+  constructor(run: ScriptRun, parts: InterpreterParts) {
+    this.#run = run;
+    this.#parts = parts;
+    this.server = parts.server;
+    this.view = run.view;
+    this.token = run.call.grant;
+    this.database = run.call.database;
+  }
+
+  call(args: string[], protocol: Protocol): string {
+    this.protocol = protocol;
+    let reply: Reply;
+    try {
+      const command = this.#admit(args);
+      // Only the script's own reply waits for the client, so its commands may each read more.
+      const { readBytesMax } = this.server.scripts;
+      reply = this.view.forScript(() => this.#execute(command, args), readBytesMax);
+    } catch (error) {
+      if (!failsOneCommand(error)) throw error;
+      reply = errorReply(error);
+    }
+    if (this.view.work.writtenBytes > SMALL_BYTES) this.#checkWrites();
+    const bytes = toBytes(reply);
+    if (bytes.startsWith("-")) {
+      this.server.counts.addReply(this.#error);
+      this.#error = bytes;
+    }
+    return bytes;
+  }
+
+  /** An error that the script has not caught is counted as its reply, at the client's node. */
+  ended(reply: string): void {
+    const isUncaught = reply.startsWith(`${this.#error.trimEnd()} script: `);
+    if (!isUncaught) this.server.counts.addReply(this.#error);
+  }
+
+  permits(args: string[]): boolean | undefined {
+    const { token } = this;
+    const command = findCommand(args);
+    if (command === "unknown") return undefined;
+    if (token === undefined) return true;
+    if (command === "arity") return false;
+    if (command.needs === "nothing") return true;
+    if (command.needs === "admin" && token.prefix !== "") return false;
+    const names = "publishes" in command ? args.slice(1, 2) : keyArguments(command, args);
+    const prefix = prefixOf(token);
+    return includesRole(token.role, command.needs) && names.every((one) => one.startsWith(prefix));
+  }
+
+  log(level: number, message: string): void {
+    if (++this.#loggedLines > LOGGED.lines) return;
+    const { logger } = this.server.scripts.parts;
+    const text = Buffer.from(message.slice(0, LOGGED.bytes), "latin1").toString();
+    const fields = { sha: this.#run.script.sha, text };
+    // Redis's default level is `notice`, which is 2.
+    if (level < 2) logger.debug("script.log", fields);
+    else logger.info("script.log", fields);
+  }
+
+  publish(channel: string, message: string, kind: ChannelKind): number {
+    this.messages ??= [];
+    if (kind === "shard") this.messages.push(SHARD_MARK);
+    this.messages.push(channel, message);
+    this.view.work.writtenBytes += channel.length + message.length + MESSAGE_BYTES;
+    const deliveryMs = (this.messages.length / 2) * MS_PER_MESSAGE;
+    // A stalled process must not fail a script that has little to deliver.
+    if (deliveryMs > 1) this.checkTime(deliveryMs);
+    return this.server.channels.countSubscribers(channel, kind);
+  }
+
+  extend(lateMs: number): number {
+    const ms = takeAllowanceMs(this.view, this.server.scripts.parts.scriptTimeoutMs, lateMs);
+    this.allowanceMs += ms;
+    return this.allowanceMs;
+  }
+
+  checkTime(reservedMs = 0): void {
+    const overMs = runningMs() + reservedMs - this.#run.deadlineMs;
+    const lateMs = overMs - this.allowanceMs;
+    if (lateMs > 0 && overMs > this.extend(lateMs)) throw new BudgetExceeded("time");
+  }
+
+  #checkWrites(): void {
+    const { work } = this.view;
+    if (work.writtenBytes > this.server.scripts.parts.scriptMemoryBytes) {
+      throw new BudgetExceeded("memory");
+    }
+    work.checkMemory();
+  }
+
+  #admit(args: Args): NamedCommand {
+    const command = findCommand(args);
+    if (command === "unknown") throw new ReplyError("ERR Unknown Redis command called from script");
+    if (command === "arity") {
+      throw new ReplyError("ERR Wrong number of args calling Redis command from script");
+    }
+    if (!runsInScripts(command)) {
+      throw new ReplyError("ERR This Redis command is not allowed from script");
+    }
+    if (this.token && command.needs !== "nothing") checkRole(this.token, command.needs);
+    if (command.needs === "write" && !this.#run.call.writes) {
+      throw new ReplyError("ERR Write commands are not allowed from read-only scripts.");
+    }
+    return command;
+  }
+
+  #execute(command: NamedCommand, args: Args): Reply {
+    if (REMOVALS.has(command.typed)) this.view.work.startRemoval();
+    switch (command.kind) {
+      case "view": {
+        for (const key of keysUsedBy(command, args, this)) this.#use(key, command);
+        return command.evaluate(args, this, this.view);
+      }
+      case "plan": {
+        const plan = command.plan(args, this);
+        for (const { key } of plan.operations) this.#use(key, command);
+        return plan.reply(runOperations(plan.operations, this.view), this);
+      }
+      case "script":
+      case "node":
+        return SCRIPT_COMMANDS.get(command.typed)?.(args, this) ?? "";
+    }
+  }
+
+  /** Throws unless the script may use this key. */
+  #use(key: string, { needs }: NamedCommand): void {
+    const { token, view } = this;
+    const { keys } = this.#run.call;
+    if (token && !clientKey(key).startsWith(token.prefix)) throw beyondPrefix(token);
+    if (needs === "read") view.track(key);
+    if (keys.length <= SEARCHED_MAX && keys.includes(key)) return;
+    if (view.partition !== undefined && this.#parts.partitionOf(key) !== view.partition) {
+      if (keys.length === 0 && view.discovered === undefined) throw elsewhere(key);
+      throw new ReplyError(
+        "CROSSSLOT The script used keys in different partitions; give them the same hash tag.",
+      );
+    }
+    view.discover(key);
+  }
+}
+
+/** Below this size, writes need no check. */
+const SMALL_BYTES = 4 * 1024;
+const MESSAGE_BYTES = 64;
+
+/** A script that declares no key belongs to the partition of the first key that it uses. */
+function elsewhere(key: string): KvError {
+  return refusal("many_partitions", "The script's keys are in another partition.", { anchor: key });
+}

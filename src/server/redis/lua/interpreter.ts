@@ -1,0 +1,218 @@
+/** A Lua state set up like Redis's, with its compiled scripts. */
+import { OLD_VERSION } from "#base/redis-version.ts";
+import { CLOSURE, GLOBALS, JSON_SETTINGS, USERDATA } from "./abi.ts";
+import { failureReply, HANDLER, locate, missingGlobal, protectedCall } from "./errors.ts";
+import { type HostFunction, Machine } from "./machine.ts";
+import { Random } from "./random.ts";
+import { type HostFailure, RedisLibrary } from "./redis-library.ts";
+import type { Run, Script } from "./run.ts";
+import { shebangOf } from "./shebang.ts";
+import { clock, repeat, toNumber } from "./standard-library.ts";
+import { structLibrary } from "./struct-library.ts";
+import { Tables } from "./tables.ts";
+import { errorReply, ReplyEncoder } from "./to-resp.ts";
+
+/** The bounds of the cache of compiled scripts. The oldest script is evicted first. */
+export const MAX_COMPILED_SCRIPTS = 2000;
+export const MAX_COMPILED_SOURCE_BYTES = 4 * 1024 * 1024;
+
+/** The bottom of the main thread's stack, which no script can reach. Index 1 belongs to Tables. */
+const HANDLER_INDEX = 2;
+const COMPILED_INDEX = 3;
+
+/** Compiles and runs scripts. If a method throws, the interpreter must not be used again. */
+export class Interpreter {
+  /** The release of Redis that scripts see. */
+  readonly version: string;
+  readonly #machine = new Machine();
+  readonly #tables = new Tables(this.#machine);
+  readonly #encoder = new ReplyEncoder(this.#machine, this.#tables);
+  readonly #random = new Random(this.#machine);
+  readonly #redis = new RedisLibrary(this.#machine);
+  readonly #memoryBytes: number;
+  /** By SHA: the script's key in the Lua table of compiled functions, and its source's size. */
+  readonly #compiled = new Map<string, { readonly key: number; readonly bytes: number }>();
+  #compiledBytes = 0;
+  #nextKey = 0;
+  /** The addresses of C strings. */
+  readonly #names = {
+    keys: this.#machine.allocate("KEYS"),
+    args: this.#machine.allocate("ARGV"),
+    chunk: this.#machine.allocate("@user_script"),
+  };
+  readonly #jsonConfig: number;
+  readonly #jsonDefaults: Int32Array;
+
+  constructor(memoryBytes: number, version: string) {
+    const machine = this.#machine;
+    const { api, main } = machine;
+    this.#memoryBytes = memoryBytes;
+    this.version = version;
+    this.#load(HANDLER, machine.allocate("@err_handler_def"));
+    machine.pushFunction(main, (thread) => locate(machine, thread));
+    api.lua_pcall(main, 1, 0);
+    api.lua_createtable(main, 0, 0);
+    this.#installLibraries();
+
+    this.#load("return cjson.encode");
+    api.lua_pcall(main, 0, 0);
+    const closure = machine.int(machine.slot(main, -1));
+    this.#jsonConfig = machine.int(closure + CLOSURE.upvalues) + USERDATA.bytes;
+    this.#jsonDefaults = new Int32Array(
+      api.memory.buffer.slice(
+        this.#jsonConfig + JSON_SETTINGS.start,
+        this.#jsonConfig + JSON_SETTINGS.end,
+      ),
+    );
+    api.lua_settop(main, COMPILED_INDEX);
+  }
+
+  get sizeBytes(): number {
+    return this.#machine.sizeBytes;
+  }
+
+  /** Returns the error reply if the script does not compile. */
+  compile(script: Script, deadlineMs: number): string | undefined {
+    this.#machine.begin(deadlineMs, this.#memoryBytes);
+    const key = this.#keyOf(script);
+    return typeof key === "string" ? key : undefined;
+  }
+
+  /** Returns the script's reply, or the failure of its host if the interpreter is still usable. */
+  run({ script, keys, args, protocol, host }: Run, deadlineMs: number): string | HostFailure {
+    const machine = this.#machine;
+    const redis = this.#redis;
+    const { api, main } = machine;
+    machine.begin(deadlineMs, this.#memoryBytes, this.#extend);
+    const key = this.#keyOf(script);
+    if (typeof key === "string") return key;
+
+    api.lua_enablereadonlytable(main, GLOBALS, 0);
+    this.#setGlobalArray(this.#names.keys, keys);
+    this.#setGlobalArray(this.#names.args, args);
+    api.lua_enablereadonlytable(main, GLOBALS, 1);
+    redis.host = host;
+    redis.protocol = 2;
+    redis.failure = undefined;
+    this.#random.reset();
+
+    api.lua_rawgeti(main, COMPILED_INDEX, key);
+    const failed = api.lua_pcall(main, 0, HANDLER_INDEX) !== 0;
+    // Keeps the first result, or adds nil.
+    api.lua_settop(main, COMPILED_INDEX + 1);
+    const reply = failed
+      ? failureReply(machine, this.#tables, script.sha)
+      : this.#encoder.encode(machine.slot(main, -1), protocol, redis.protocol);
+    api.lua_settop(main, COMPILED_INDEX);
+    redis.host = undefined;
+    this.#restoreJsonSettings();
+    return redis.failure ?? reply;
+  }
+
+  readonly #extend = (lateMs: number) => this.#redis.host?.extend?.(lateMs) ?? 0;
+
+  /** Returns the key of the compiled script, or an error reply. */
+  #keyOf({ sha, source }: Script): number | string {
+    const known = this.#compiled.get(sha);
+    if (known !== undefined) return known.key;
+    const machine = this.#machine;
+    const { api, main } = machine;
+    const shebang = shebangOf(source);
+    if (shebang !== undefined && "error" in shebang) return shebang.error;
+    this.#makeRoom(source.length);
+    // The shebang's line break stays, so that line numbers are right.
+    if (!this.#load(shebang === undefined ? source : source.slice(source.indexOf("\n")))) {
+      const message = machine.stringAt(machine.slot(main, -1));
+      api.lua_settop(main, COMPILED_INDEX);
+      return errorReply(`ERR Error compiling script (new function): ${message}`);
+    }
+    // Eviction is in order, so the key that comes round again is free.
+    const key = (this.#nextKey++ % MAX_COMPILED_SCRIPTS) + 1;
+    api.lua_rawseti(main, COMPILED_INDEX, key);
+    this.#compiled.set(sha, { key, bytes: source.length });
+    this.#compiledBytes += source.length;
+    return key;
+  }
+
+  #makeRoom(bytes: number): void {
+    const { api, main } = this.#machine;
+    for (const [sha, oldest] of this.#compiled) {
+      const fits = this.#compiledBytes + bytes <= MAX_COMPILED_SOURCE_BYTES;
+      if (fits && this.#compiled.size < MAX_COMPILED_SCRIPTS) return;
+      api.lua_pushnil(main);
+      api.lua_rawseti(main, COMPILED_INDEX, oldest.key);
+      this.#compiled.delete(sha);
+      this.#compiledBytes -= oldest.bytes;
+    }
+  }
+
+  /** Pushes the compiled source and returns true, or pushes the error message. */
+  #load(source: string, name = this.#names.chunk): boolean {
+    const { api, main } = this.#machine;
+    const address = this.#machine.allocate(source);
+    const status = api.luaL_loadbuffer(main, address, source.length, name);
+    api.free_mem(address);
+    return status === 0;
+  }
+
+  #setGlobalArray(name: number, values: readonly string[]): void {
+    const machine = this.#machine;
+    const { api, main } = machine;
+    machine.pushStrings(main, values);
+    api.lua_setfield(main, GLOBALS, name);
+  }
+
+  /** Replaces the parts of the package's environment that differ from Redis. */
+  #installLibraries(): void {
+    const machine = this.#machine;
+    const { api, main } = machine;
+    const replace = (table: string, functions: Record<string, HostFunction>): void => {
+      this.#load(`return ${table}`);
+      api.lua_pcall(main, 0, 0);
+      api.lua_enablereadonlytable(main, -1, 0);
+      for (const [name, f] of Object.entries(functions)) {
+        machine.pushFunction(main, f);
+        machine.setField(main, name);
+      }
+      api.lua_enablereadonlytable(main, -1, 1);
+      api.lua_settop(main, COMPILED_INDEX);
+    };
+    replace("_G", {
+      pcall: (thread) => protectedCall(machine, this.#tables, thread),
+      tonumber: (thread) => toNumber(machine, thread),
+    });
+    replace("string", { rep: (thread) => repeat(machine, thread) });
+    replace("struct", structLibrary(machine));
+    replace("getmetatable(_G)", { __index: (thread) => missingGlobal(machine, thread) });
+    replace("math", {
+      random: (thread) => this.#random.next(thread),
+      randomseed: (thread) => this.#random.seed(thread),
+    });
+    api.lua_pushvalue(main, GLOBALS);
+    api.lua_enablereadonlytable(main, GLOBALS, 0);
+    this.#redis.push(this.version);
+    api.lua_enablereadonlytable(main, -1, 1);
+    machine.setField(main, "redis");
+    if (this.version !== OLD_VERSION) {
+      api.lua_createtable(main, 0, 0);
+      machine.setField(main, "os");
+      replace("os", { clock: (thread) => clock(machine, thread) });
+    }
+    api.lua_enablereadonlytable(main, GLOBALS, 1);
+    api.lua_settop(main, COMPILED_INDEX);
+  }
+
+  /** cjson keeps its settings in C, where read-only tables do not protect them. */
+  #restoreJsonSettings(): void {
+    const machine = this.#machine;
+    const defaults = this.#jsonDefaults;
+    const settings = this.#jsonConfig + JSON_SETTINGS.start;
+    // This setting also allocates the buffer, so only cjson may change it.
+    if (machine.int(this.#jsonConfig + JSON_SETTINGS.keepBuffer) === 0) {
+      this.#load("cjson.encode_keep_buffer(true)");
+      machine.api.lua_pcall(machine.main, 0, 0);
+    }
+    for (let i = 0; i < defaults.length; i++)
+      machine.setInt(settings + 4 * i, defaults[i] as number);
+  }
+}

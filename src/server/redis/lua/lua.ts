@@ -1,0 +1,85 @@
+/** Runs Redis scripts within budgets for time and memory. See DESIGN.md. */
+
+import { refusal } from "#base/errors.ts";
+import { checkMemory } from "#base/progress.ts";
+import { OLD_VERSION } from "#base/redis-version.ts";
+import { Interpreter } from "./interpreter.ts";
+import { HostFailure } from "./redis-library.ts";
+import { BudgetExceeded, type Run, type Script } from "./run.ts";
+import { runningMs } from "./running-time.ts";
+
+/** WebAssembly memory never shrinks, so an interpreter that has grown beyond this is dropped. */
+export const MAX_IDLE_BYTES = 32 * 1024 * 1024;
+
+/** The Lua runtime of a node. It loads nothing until the first script. */
+export class Lua {
+  readonly #memoryBytes: number;
+  readonly #version: () => string;
+  #interpreter: Interpreter | undefined;
+
+  constructor(options: { readonly memoryBytes: number; readonly version?: () => string }) {
+    this.#version = options.version ?? (() => OLD_VERSION);
+    this.#memoryBytes = options.memoryBytes;
+  }
+
+  /** The memory that the runtime keeps between scripts. */
+  get sizeBytes(): number {
+    return this.#interpreter?.sizeBytes ?? 0;
+  }
+
+  /**
+   * Compiles and caches a script. Returns Redis's error reply if it does not compile. Throws
+   * BudgetExceeded.
+   */
+  compile(script: Script, deadlineMs: number): string | undefined {
+    return this.#use(deadlineMs, (interpreter, untilMs) => interpreter.compile(script, untilMs));
+  }
+
+  /**
+   * Returns the script's RESP reply as Redis 7.0 sends it, also for compile and runtime errors.
+   * Throws BudgetExceeded, and whatever the host throws.
+   */
+  run(run: Run): string {
+    const reply = this.#use(run.deadlineMs, (interpreter, untilMs) =>
+      interpreter.run(run, untilMs),
+    );
+    if (typeof reply !== "string") throw reply.cause;
+    return reply;
+  }
+
+  /** Drops all compiled scripts, and frees the memory. */
+  reset(): void {
+    this.#interpreter = undefined;
+  }
+
+  #use<T>(deadlineMs: number, work: (interpreter: Interpreter, untilMs: number) => T): T {
+    let interpreter = this.#interpreter;
+    let untilMs = deadlineMs;
+    // An exception leaves the interpreter inconsistent, so it is kept only if there is none.
+    this.#interpreter = undefined;
+    try {
+      if (interpreter?.version !== this.#version()) {
+        // The time to start an interpreter is not the script's.
+        untilMs -= runningMs();
+        interpreter = new Interpreter(this.#memoryBytes, this.#version());
+        untilMs += runningMs();
+      }
+      const result = work(interpreter, untilMs);
+      if (interpreter.sizeBytes <= MAX_IDLE_BYTES) this.#interpreter = interpreter;
+      return result;
+    } catch (error) {
+      if (error instanceof HostFailure) throw error.cause;
+      // The system has no memory left, or a pattern match has overflowed the native stack.
+      if (error instanceof RangeError) throw new BudgetExceeded("memory");
+      if (!(error instanceof WebAssembly.RuntimeError)) throw error;
+      throw refusal(
+        "invalid_request",
+        "The script crashed the Lua interpreter, so nothing was changed; simplify the script.",
+      );
+    } finally {
+      // During the next script, stale pointers on the stack could keep this memory alive.
+      const sizeBytes = interpreter?.sizeBytes ?? 0;
+      if (sizeBytes > MAX_IDLE_BYTES) setImmediate(checkMemory, sizeBytes);
+    }
+  }
+}

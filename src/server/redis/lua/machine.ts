@@ -1,0 +1,363 @@
+/**
+ * One instance of the WebAssembly module: its imports, its memory and its budgets. An exception
+ * that passes through the module leaves Lua inconsistent, so the instance must then be dropped.
+ */
+import { madeProgress } from "#base/progress.ts";
+import {
+  type Api,
+  GC,
+  HEAP_END,
+  INTERRUPT,
+  MAIN_STATE,
+  PAGE_BYTES,
+  SCRATCH,
+  SCRATCH_BYTES,
+  STACK_TOP,
+  STATE,
+  STRING,
+  TABLE,
+  TYPE,
+  VALUE,
+} from "./abi.ts";
+import { OUT_OF_STACK } from "./metering.ts";
+import { adapter } from "./rewrite.ts";
+import { BudgetExceeded } from "./run.ts";
+import { runningMs } from "./running-time.ts";
+import { luaModule } from "./wasm-file.ts";
+
+/** A function that Lua can call. It takes the calling thread and returns the number of results. */
+export type HostFunction = (thread: number) => number;
+
+/** A Buffer, with the methods behind `toString` and `write`, which skip the argument checks. */
+interface Memory extends Buffer {
+  latin1Slice(start: number, end: number): string;
+  latin1Write(text: string, at: number): number;
+}
+
+/** Emscripten implements `longjmp`, and thus Lua's errors, by throwing through the module. */
+const LONG_JUMP = new Error("longjmp");
+
+/** Pointers are read as signed 32-bit integers. */
+const ADDRESS_SPACE = 2 ** 31 - PAGE_BYTES;
+
+/** The heap may grow to this percentage of the live data before garbage is collected. */
+const GC_PAUSE = 200;
+const GC_PAUSE_NEAR_LIMIT = 115;
+
+/** Up to this length, a loop copies a string faster than a native call. */
+const SHORT_STRING = 24;
+
+const RECENT = { strings: 2_048, lengthMax: 128 };
+
+/** Beyond this length, copying a string takes much longer than reading the clock. */
+const LONG_STRING = 1024;
+
+let modules: { readonly lua: WebAssembly.Module; readonly adapter: WebAssembly.Module } | undefined;
+
+function compiledModules() {
+  modules ??= {
+    lua: new WebAssembly.Module(luaModule()),
+    adapter: new WebAssembly.Module(adapter()),
+  };
+  return modules;
+}
+
+/** A late script gets this much more, because a pause of a virtual machine may count as running. */
+const GRACE_MS = 10;
+
+/** A Lua state with the standard libraries. It can reach nothing but the functions pushed here. */
+export class Machine {
+  readonly api: Api;
+  readonly main: number;
+  /** Views of the memory. They are replaced when it grows, so never keep one across a call. */
+  #bytes!: Memory;
+  #words!: Int32Array;
+  #doubles!: Float64Array;
+  readonly #global: number;
+  /** Short strings by address. Commands and fields repeat, and a copy must be hashed again. */
+  readonly #recent = new Array<string>(RECENT.strings).fill("");
+  readonly #recentAddresses = new Int32Array(RECENT.strings);
+  #deadlineMs = Number.POSITIVE_INFINITY;
+  /** See ScriptHost. */
+  #extend: ((lateMs: number) => number) | undefined;
+  #extendedMs = 0;
+  #isLate = false;
+  #memoryBytes = ADDRESS_SPACE;
+  #heapLimit = ADDRESS_SPACE;
+  #protectedCalls = 0;
+
+  constructor() {
+    const { lua } = compiledModules();
+    const api = new WebAssembly.Instance(lua, this.#imports(lua)).exports as unknown as Api;
+    this.api = api;
+    this.#viewMemory();
+    // The original stack of 64 KiB is too small for the nesting that Lua and cjson allow.
+    api._emscripten_stack_restore(STACK_TOP);
+    this.setInt(HEAP_END, STACK_TOP);
+    api.__wasm_call_ctors();
+    api.set_compat(0); // Neither `print` nor `os`.
+    api.init();
+    this.main = this.int(MAIN_STATE);
+    this.#global = this.int(this.main + STATE.global);
+    // The package's instruction limit, which metering replaces.
+    this.#bytes[this.main + STATE.hookMask] = 0;
+  }
+
+  /** The size of the memory, which never shrinks. */
+  get sizeBytes(): number {
+    return this.#bytes.length;
+  }
+
+  /** Whether the running script is inside a `pcall`, a coroutine or the like. */
+  get scriptCanCatch(): boolean {
+    return this.#protectedCalls > 1;
+  }
+
+  /** Starts the budgets of one script, and undoes what an earlier one did to the collector. */
+  begin(deadlineMs: number, memoryBytes: number, extend?: (lateMs: number) => number): void {
+    const global = this.#global;
+    const usedBytes = this.int(global + GC.totalBytes);
+    this.#deadlineMs = deadlineMs;
+    this.#extend = extend;
+    this.#extendedMs = 0;
+    this.#isLate = false;
+    this.#memoryBytes = memoryBytes;
+    // What earlier scripts left delays the next collection by up to its size, so it counts twice.
+    this.#heapLimit = Math.min(this.int(HEAP_END) + usedBytes + memoryBytes, ADDRESS_SPACE);
+    this.setInt(global + GC.pause, GC_PAUSE);
+    // Collect in one step. Incremental steps fall behind a script that allocates large strings.
+    this.setInt(global + GC.step, 0);
+    const liveBytes = this.int(global + GC.liveBytes);
+    this.setInt(global + GC.threshold, (liveBytes * GC_PAUSE) / 100);
+  }
+
+  /** Throws if the script's time is up. */
+  checkDeadline(): void {
+    // A script always ends, so running one counts as progress. These calls may be far apart.
+    madeProgress(16);
+    const nowMs = runningMs();
+    const overMs = nowMs - this.#deadlineMs;
+    if (overMs < this.#extendedMs) return;
+    this.#extendedMs = this.#extend?.(overMs - this.#extendedMs) ?? 0;
+    if (overMs < this.#extendedMs) return;
+    if (this.#isLate) throw new BudgetExceeded("time");
+    this.#isLate = true;
+    this.#deadlineMs = nowMs + GRACE_MS - this.#extendedMs;
+  }
+
+  /** Throws if something that is built outside the module's memory would exceed the budget. */
+  checkSize(bytes: number): void {
+    if (bytes > this.#memoryBytes) throw new BudgetExceeded("memory");
+  }
+
+  int(address: number): number {
+    return this.#words[address >> 2] as number;
+  }
+
+  setInt(address: number, value: number): void {
+    this.#words[address >> 2] = value;
+  }
+
+  byte(address: number): number {
+    return this.#bytes[address] as number;
+  }
+
+  double(address: number): number {
+    return this.#doubles[address >> 3] as number;
+  }
+
+  setDouble(address: number, value: number): void {
+    this.#doubles[address >> 3] = value;
+  }
+
+  /** The address of the value at a stack index: 1 is the first argument, and -1 the top. */
+  slot(thread: number, index: number): number {
+    return index > 0
+      ? this.int(thread + STATE.base) + (index - 1) * VALUE.size
+      : this.int(thread + STATE.top) + index * VALUE.size;
+  }
+
+  /** The number of values on the stack. */
+  count(thread: number): number {
+    return (this.int(thread + STATE.top) - this.int(thread + STATE.base)) / VALUE.size;
+  }
+
+  typeAt(slot: number): number {
+    return this.int(slot + VALUE.type);
+  }
+
+  stringAt(slot: number): string {
+    const string = this.int(slot);
+    const index = (string >> 4) & (RECENT.strings - 1);
+    // A new string at the address of a collected one is not marked.
+    if (this.#recentAddresses[index] !== string || this.#bytes[string + STRING.isCopied] === 0) {
+      const text = this.text(string + STRING.bytes, this.int(string + STRING.length));
+      if (text.length > RECENT.lengthMax) return text;
+      this.#recent[index] = text;
+      this.#recentAddresses[index] = string;
+      this.#bytes[string + STRING.isCopied] = 1;
+    }
+    return this.#recent[index] as string;
+  }
+
+  /** Copies an argument that must be a string or a number. */
+  stringArgument(thread: number, index: number): string {
+    this.api.luaL_checklstring(thread, index, 0);
+    return this.stringAt(this.slot(thread, index));
+  }
+
+  text(address: number, length: number): string {
+    // Work on the copy uses no fuel.
+    if (length > LONG_STRING) this.checkDeadline();
+    return this.#bytes.latin1Slice(address, address + length);
+  }
+
+  /** Copies a string that ends with a zero byte. */
+  cString(address: number): string {
+    return this.text(address, this.#bytes.indexOf(0, address) - address);
+  }
+
+  write(address: number, text: string): void {
+    this.#bytes.latin1Write(text, address);
+  }
+
+  copyValue(from: number, to: number): void {
+    this.#bytes.copyWithin(to, from, from + VALUE.size);
+  }
+
+  /** Copies text to the heap, where it stays until `free_mem`, and adds a zero byte. */
+  allocate(text: string): number {
+    const address = this.api.alloc(text.length + 1);
+    if (address === 0) throw new BudgetExceeded("memory");
+    this.#bytes.latin1Write(text, address);
+    this.#bytes[address + text.length] = 0;
+    return address;
+  }
+
+  /** Pushes `text.slice(start, end)`. */
+  pushString(thread: number, text: string, start = 0, end = text.length): void {
+    const address = this.#stage(text, start, end);
+    this.api.lua_pushlstring(thread, address, end - start);
+    if (address !== SCRATCH) this.api.free_mem(address);
+  }
+
+  /** Pushes an array. The collector does not run while it is filled, so it needs no barrier. */
+  pushStrings(thread: number, texts: readonly string[]): void {
+    this.api.lua_createtable(thread, texts.length, 0);
+    let slot = this.int(this.int(this.slot(thread, -1)) + TABLE.array);
+    for (const text of texts) {
+      const address = this.#stage(text, 0, text.length);
+      this.setInt(slot, this.api.luaS_newlstr(thread, address, text.length));
+      this.setInt(slot + VALUE.type, TYPE.string);
+      if (address !== SCRATCH) this.api.free_mem(address);
+      slot += VALUE.size;
+    }
+  }
+
+  /** Copies text to the scratch space, or else to the heap, where the caller must free it. */
+  #stage(text: string, start: number, end: number): number {
+    const length = end - start;
+    if (length > SCRATCH_BYTES) return this.allocate(text.slice(start, end));
+    const bytes = this.#bytes;
+    if (length > SHORT_STRING) bytes.latin1Write(text.slice(start, end), SCRATCH);
+    else for (let i = 0; i < length; i++) bytes[SCRATCH + i] = text.charCodeAt(start + i);
+    return SCRATCH;
+  }
+
+  pushFunction(thread: number, f: HostFunction): void {
+    const table = this.api.__indirect_function_table;
+    const pointer = table.grow(1);
+    table.set(pointer, new WebAssembly.Instance(compiledModules().adapter, { a: { f } }).exports.f);
+    this.api.lua_pushcclosure(thread, pointer, 0);
+  }
+
+  /** Pops a value, and stores it under `name` in the table that is then on top. */
+  setField(thread: number, name: string): void {
+    this.pushString(thread, name);
+    this.api.lua_insert(thread, -2);
+    this.api.lua_rawset(thread, -3);
+  }
+
+  /** Raises a Lua error that names the caller's line, like `luaL_error`. It never returns. */
+  raise(thread: number, message: string): number {
+    this.api.luaL_where(thread, 1);
+    this.pushString(thread, this.stringAt(this.slot(thread, -1)) + message);
+    return this.api.lua_error(thread);
+  }
+
+  /** Raises Lua's "bad argument" error. It never returns. */
+  raiseArgument(thread: number, index: number, message: string): number {
+    this.pushString(thread, message);
+    return this.api.luaL_argerror(thread, index, this.api.lua_tolstring(thread, -1, 0));
+  }
+
+  /** Formats a number as Redis does, with C's `%.17g`. */
+  formatNumber(value: number): string {
+    if (Number.isSafeInteger(value) && !Object.is(value, -0)) return String(value);
+    const [format, output] = [SCRATCH + 8, SCRATCH + 16];
+    this.setDouble(SCRATCH, value);
+    this.write(format, "%.17g\0");
+    this.api.sprintf(output, format, SCRATCH);
+    return this.cString(output);
+  }
+
+  #imports(module: WebAssembly.Module) {
+    const functions: Record<string, (...args: number[]) => unknown> = {};
+    for (const { name } of WebAssembly.Module.imports(module)) {
+      // Files, the clock and `abort`.
+      functions[name] = () => {
+        throw new WebAssembly.RuntimeError(`Lua called ${name}`);
+      };
+    }
+    const pointed: ((first: number, second: number) => void)[] = [];
+    Object.assign(functions, {
+      [INTERRUPT.name]: (reason: number) => {
+        if (reason === OUT_OF_STACK) throw new BudgetExceeded("memory");
+        this.checkDeadline();
+      },
+      emscripten_resize_heap: (bytes: number) => this.#grow(bytes >>> 0),
+      // `init` asks for additional fields of the `redis` table. There are none.
+      host_redis_props: (result: number) => this.setInt(result, 0),
+      _emscripten_throw_longjmp: () => {
+        throw LONG_JUMP;
+      },
+      // Every protected call passes through here. Only Lua's own errors are caught.
+      invoke_vii: (pointer: number, first: number, second: number) => {
+        const { api } = this;
+        const stack = api.emscripten_stack_get_current();
+        this.#protectedCalls++;
+        try {
+          pointed[pointer] ??= api.__indirect_function_table.get(pointer);
+          pointed[pointer]?.(first, second);
+        } catch (error) {
+          if (error !== LONG_JUMP) throw error;
+          api._emscripten_stack_restore(stack);
+          api.setThrew(1, 0);
+        }
+        this.#protectedCalls--;
+      },
+    });
+    return { env: functions, wasi_snapshot_preview1: functions };
+  }
+
+  #grow(neededBytes: number): number {
+    const limit = this.#heapLimit;
+    if (neededBytes > limit) throw new BudgetExceeded("memory");
+    const bytes = Math.min(Math.max(neededBytes, this.sizeBytes * 1.25), limit);
+    this.api.memory.grow(Math.ceil((bytes - this.sizeBytes) / PAGE_BYTES));
+    this.#viewMemory();
+    // Lua 5.1 cannot collect garbage when an allocation fails, so it must do so before.
+    if (bytes > limit / 2) {
+      this.setInt(this.#global + GC.pause, GC_PAUSE_NEAR_LIMIT);
+      this.setInt(this.#global + GC.threshold, 0);
+    }
+    return 1;
+  }
+
+  #viewMemory(): void {
+    const { buffer } = this.api.memory;
+    this.#bytes = Buffer.from(buffer) as Buffer as Memory;
+    this.#words = new Int32Array(buffer);
+    this.#doubles = new Float64Array(buffer);
+  }
+}

@@ -1,0 +1,91 @@
+/** Turns the package's module into one that is metered, can grow, and exports Lua's C API. */
+
+import { createHash } from "node:crypto";
+import { invariant } from "#base/invariant.ts";
+import {
+  FUNCTIONS,
+  IMPORTS,
+  INITIAL_PAGES,
+  INTERRUPT,
+  PATCHES,
+  STACK_LIMIT,
+  TABLE_SIZE,
+  WASM_GLOBALS,
+  WASM_SHA256,
+} from "./abi.ts";
+import { metering } from "./metering.ts";
+import {
+  type Bytes,
+  joined,
+  leb,
+  moduleOf,
+  OP,
+  Reader,
+  SECTION,
+  sectionsOf,
+  sized,
+} from "./wasm-format.ts";
+
+const FUNCTION_REFERENCE = 0x70;
+const FUNCTION_EXPORT = 0;
+const NO_MAXIMUM = 0;
+const MUTABLE_GLOBAL = [OP.i32, 1, OP.const, 0, OP.end];
+
+/** Rewrites the module. It throws for any build but the one that abi.ts describes. */
+export function rewrite(original: Uint8Array): Uint8Array<ArrayBuffer> {
+  invariant(
+    createHash("sha256").update(original).digest("hex") === WASM_SHA256,
+    "lua-redis-wasm is the build that src/server/redis/lua/abi.ts describes",
+  );
+  const sections = sectionsOf(original);
+  const replace = (id: number, change: (reader: Reader) => Bytes[]): void => {
+    sections.set(id, joined(change(new Reader(sections.get(id) ?? new Uint8Array()))));
+  };
+  const append = (id: number, items: Bytes[]): void =>
+    replace(id, (reader) => [leb(reader.number() + items.length), reader.rest(), ...items]);
+
+  replace(SECTION.table, () => [[1, FUNCTION_REFERENCE, NO_MAXIMUM], leb(TABLE_SIZE)]);
+  replace(SECTION.memory, () => [[1, NO_MAXIMUM], leb(INITIAL_PAGES)]);
+  append(
+    SECTION.export,
+    Object.entries(FUNCTIONS).map(([name, index]) =>
+      joined([sized(Buffer.from(name)), [FUNCTION_EXPORT], leb(index)]),
+    ),
+  );
+  append(SECTION.global, [MUTABLE_GLOBAL, MUTABLE_GLOBAL]);
+  const metered = metering({
+    ...WASM_GLOBALS,
+    interrupt: INTERRUPT.index,
+    stackLimit: STACK_LIMIT,
+  });
+  replace(SECTION.code, (reader) => {
+    const bodies = Array.from({ length: reader.number() }, (_, i) =>
+      metered(patched(reader.sized(), IMPORTS + i)),
+    );
+    return [leb(bodies.length), ...bodies.flatMap((body) => [leb(body.length), body])];
+  });
+  return moduleOf(sections);
+}
+
+function patched(body: Uint8Array, index: number): Uint8Array {
+  const copy = Buffer.from(body);
+  for (const [from, to] of PATCHES[index] ?? []) {
+    for (let at = copy.indexOf(from, "hex"); at >= 0; at = copy.indexOf(from, at, "hex")) {
+      copy.write(to, at, "hex");
+    }
+  }
+  return copy;
+}
+
+/**
+ * A module that exports its import `a.f` as `f`, with the type of a `lua_CFunction`. Only a
+ * WebAssembly function can be stored in the table of function pointers.
+ */
+export function adapter(): Uint8Array<ArrayBuffer> {
+  const [a, f] = [sized(Buffer.from("a")), sized(Buffer.from("f"))];
+  return moduleOf([
+    [SECTION.type, [1, 0x60, 1, OP.i32, 1, OP.i32]],
+    [SECTION.import, joined([[1], a, f, [FUNCTION_EXPORT, 0]])],
+    [SECTION.export, joined([[1], f, [FUNCTION_EXPORT, 0]])],
+  ]);
+}

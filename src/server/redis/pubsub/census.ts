@@ -1,0 +1,86 @@
+/** Collects the subscriptions of all nodes for PUBSUB. Nodes that do not answer are left out. */
+
+import type { Scheduler } from "#base/scheduling/scheduler.ts";
+import type { Peers } from "#core/contracts/peers.ts";
+import type { ChannelKind, Kind } from "./envelope.ts";
+
+/** The subscribers of each name at this node. */
+type Local = Readonly<Record<Kind, ReadonlyMap<string, ReadonlySet<unknown>>>>;
+
+type Question =
+  | readonly ["count" | "count shard", ...channels: string[]]
+  | readonly ["count patterns"]
+  | readonly [Kind, prefix: string];
+
+export class Census {
+  /** Identifies this node's set of patterns. Whoever changes the set clears it. */
+  stamp: string | undefined;
+  /** The last number of distinct patterns, and the stamps of the nodes that had them. */
+  #counted = { stamps: "", count: 0 };
+  readonly #peers: Peers;
+  readonly #local: Local;
+  readonly #scheduler: Scheduler;
+
+  constructor(peers: Peers, local: Local, scheduler: Scheduler) {
+    this.#peers = peers;
+    this.#local = local;
+    this.#scheduler = scheduler;
+    peers.serve("subscriptions", (question) => this.#answer(question));
+  }
+
+  /** The distinct channels or patterns that have a subscriber and start with `prefix`. */
+  async names(kind: Kind, prefix: string): Promise<Set<string>> {
+    return unionOf(await this.#askAll([kind, prefix]), this.#scheduler);
+  }
+
+  /** Like the size of `names`, but lists them only if several nodes have some and one changed. */
+  async patternCount(prefix: string): Promise<number> {
+    const isListed = prefix !== "" || this.#peers.featureLevel < 3;
+    if (isListed) return (await this.names("pattern", prefix)).size;
+    const counts = (await this.#askAll(["count patterns"])).filter(([count]) => count !== "0");
+    if (counts.length <= 1) return Number(counts[0]?.[0] ?? 0);
+    const stamps = counts.sort().join();
+    if (stamps === this.#counted.stamps) return this.#counted.count;
+    const lists = (await this.#askAll(["pattern", ""])).filter(({ length }) => length > 0);
+    const count = (await unionOf(lists, this.#scheduler)).size;
+    if (lists.length === counts.length) this.#counted = { stamps, count };
+    return count;
+  }
+
+  /** The number of subscribers of each channel, without patterns. */
+  async counts(channels: readonly string[], kind: ChannelKind = "channel"): Promise<number[]> {
+    const answers = await this.#askAll([kind === "shard" ? "count shard" : "count", ...channels]);
+    return channels.map((_, at) => answers.reduce((sum, one) => sum + (Number(one[at]) || 0), 0));
+  }
+
+  async #askAll(question: Question): Promise<(readonly string[])[]> {
+    const others = await this.#peers.ask("subscriptions", question);
+    return [this.#answer(question) ?? [], ...others];
+  }
+
+  #answer([what, ...words]: readonly string[]): string[] | undefined {
+    if (what === "count" || what === "count shard") {
+      const local = this.#local[what === "count" ? "channel" : "shard"];
+      return words.map((name) => `${local.get(name)?.size ?? 0}`);
+    }
+    if (what === "count patterns") {
+      this.stamp ??= crypto.randomUUID();
+      return [`${this.#local.pattern.size}`, this.stamp];
+    }
+    if (what !== "channel" && what !== "pattern" && what !== "shard") return undefined;
+    const [prefix = ""] = words;
+    return [...this.#local[what].keys()].filter((name) => name.startsWith(prefix));
+  }
+}
+
+async function unionOf(lists: readonly (readonly string[])[], scheduler: Scheduler) {
+  const slice = scheduler.slice();
+  const names = new Set<string>();
+  for (const list of lists) {
+    for (const name of list) {
+      names.add(name);
+      if (slice.over) await slice.next();
+    }
+  }
+  return names;
+}

@@ -1,0 +1,251 @@
+/**
+ * A node's subscriptions. Every message goes to every node, which delivers it to its own
+ * subscribers. Names and messages have one character per byte.
+ */
+
+import { TEXT_KEY_BYTES_MAX } from "#base/binary-keys.ts";
+import { refusal } from "#base/errors.ts";
+import type { Logger } from "#base/logging/log.ts";
+import type { Budget } from "#base/memory/budget.ts";
+import type { Budgets } from "#base/memory/budgets.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import type { Isolation, Peers } from "#core/contracts/peers.ts";
+import { needsUpgrade } from "#core/engine/legacy/old-features.ts";
+import { checkScope } from "../../security/scope.ts";
+import type { Token } from "../../security/tokens.ts";
+import { type Protocol, ReplyError } from "../resp/reply.ts";
+import { Census } from "./census.ts";
+import { Deliveries } from "./deliveries.ts";
+import { type ChannelKind, Envelope, type Kind } from "./envelope.ts";
+import type { Mailbox } from "./mailbox.ts";
+import { PATTERN_WEIGHT_MAX, Patterns, weightOf } from "./patterns.ts";
+
+/** The approximate memory of a subscription apart from its name. */
+const SUBSCRIPTION_BYTES = 256;
+
+export const SWITCH_MASTER = "+switch-master";
+/** The Sentinel events that libraries subscribe to by name, which any token may therefore do. */
+export const SENTINEL_CHANNELS: ReadonlySet<string> = new Set([
+  SWITCH_MASTER,
+  "+sdown",
+  "+replica-reconf-done",
+  "+slave-reconf-done",
+]);
+
+/** Precedes a shard channel in the list of a script's messages, where no channel has this name. */
+export const SHARD_MARK = SWITCH_MASTER;
+
+export interface Recipient {
+  readonly mailbox: Mailbox;
+  readonly client: { readonly protocol: Protocol; readonly quits: boolean; readonly ip: string };
+  /** It receives only the channels that start with these bytes. */
+  readonly prefix: string;
+  /** What its subscriptions count toward the node's limits. */
+  readonly held: { bytes: number; weight: number };
+}
+
+export interface ChannelsOptions {
+  readonly peers: Peers;
+  readonly logger: Logger;
+  readonly clock: ProcessClock;
+  readonly budgets: Pick<Budgets, "deliveries" | "subscriptions">;
+  readonly maxMemoryBytes: number;
+}
+
+export class Channels {
+  readonly deliveries: Deliveries;
+  readonly census: Census;
+  /** The subscribers at this node, by name. */
+  readonly local = {
+    channel: new Map<string, Set<Recipient>>(),
+    shard: new Map<string, Set<Recipient>>(),
+    pattern: new Map<string, Set<Recipient>>(),
+  } as const;
+  readonly #options: ChannelsOptions;
+  readonly #patterns = new Patterns();
+  readonly #budget: Budget;
+
+  constructor(options: ChannelsOptions) {
+    const { peers, logger, clock, budgets, maxMemoryBytes } = options;
+    this.#options = options;
+    this.#budget = budgets.subscriptions;
+    this.deliveries = new Deliveries(budgets.deliveries, maxMemoryBytes, logger, clock);
+    this.census = new Census(peers, this.local, clock.scheduler);
+    peers.serve("publish", ([channel, message, kind]) => {
+      const isValid = channel !== undefined && message !== undefined && channel !== SWITCH_MASTER;
+      if (!isValid || channel.length > TEXT_KEY_BYTES_MAX) return undefined;
+      this.#deliver(channel, message, kind === "shard" ? kind : "channel");
+      return undefined;
+    });
+  }
+
+  /** Throws unless these names may be used now. For a pattern, `token` is left out. */
+  check(names: readonly string[], token?: Token, kind?: Kind): void {
+    if (kind === "shard" && this.#options.peers.featureLevel < 2)
+      throw needsUpgrade("Shard channels");
+    if (this.#options.peers.featureLevel < 1) {
+      throw refusal(
+        "upgrade_first",
+        "Pub/sub works only after all nodes have run 0.3 or later at the same time; start the " +
+          "ones that are down, and upgrade the rest.",
+      );
+    }
+    const prefix = prefixOf(token);
+    for (const name of names) {
+      if (name.length > TEXT_KEY_BYTES_MAX) {
+        throw refusal(
+          "too_large",
+          `A channel or pattern has at most ${TEXT_KEY_BYTES_MAX} bytes, not ${name.length}; ` +
+            "shorten it.",
+        );
+      }
+      if (token !== undefined) checkScope(token, name.startsWith(prefix) ? token.prefix : "");
+    }
+  }
+
+  /** Like `check`, for a channel that a client or a script publishes to. */
+  checkPublish(channel: string, token?: Token, kind?: Kind): void {
+    this.check([channel], token, kind);
+    if (channel !== SWITCH_MASTER) return;
+    throw new ReplyError(`ERR Only nodes publish to ${SWITCH_MASTER}; use another channel.`);
+  }
+
+  /** Delivers a Sentinel event to the subscribers for which there is one, whatever their prefix. */
+  announce(channel: string, messageFor: (ip: string) => string | undefined): void {
+    const deliver = (recipients: Iterable<Recipient> = [], pattern?: string) => {
+      for (const { mailbox, client } of recipients) {
+        const message = client.quits ? undefined : messageFor(client.ip);
+        if (message) new Envelope(channel, message).deliver(mailbox, client.protocol, pattern);
+      }
+    };
+    deliver(this.local.channel.get(channel));
+    for (const pattern of this.#patterns.matching(channel)) {
+      deliver(this.local.pattern.get(pattern), pattern);
+    }
+  }
+
+  /**
+   * Delivers a keyspace event to those of this node's subscribers that may read the key. Returns
+   * false instead if the key is so long that matching it would take longer than any message may.
+   */
+  notify(channel: string, message: string, key: string): boolean {
+    const fits = channel.length * this.#patterns.weight <= TEXT_KEY_BYTES_MAX * PATTERN_WEIGHT_MAX;
+    if (fits) this.#deliver(channel, message, "channel", key);
+    return fits;
+  }
+
+  /** Disconnects the subscribers of an isolated node, which would otherwise wait forever. */
+  dropIfIsolated(reason: Isolation | undefined): void {
+    const { logger } = this.#options;
+    if (reason === undefined) return;
+    const dropped = new Set<Recipient>();
+    for (const [name, recipients] of Object.values(this.local).flatMap((names) => [...names])) {
+      // Jedis would reconnect, ask for the master, and move all its connections to this node.
+      if (reason === "cut-off" && SENTINEL_CHANNELS.has(name)) continue;
+      for (const recipient of recipients) dropped.add(recipient);
+    }
+    for (const { mailbox } of dropped) mailbox.disconnect();
+    if (dropped.size > 0) logger.warn("subscribers.isolated", { count: dropped.size, reason });
+  }
+
+  /** Sends a message to all nodes, and returns how often this node delivered it. See `check`. */
+  publish(channel: string, message: string, kind: ChannelKind = "channel"): number {
+    this.#options.peers.broadcast(
+      "publish",
+      kind === "shard" ? [channel, message, kind] : [channel, message],
+    );
+    return this.#deliver(channel, message, kind);
+  }
+
+  /** Returns what `publish` would, without sending anything. */
+  countSubscribers(channel: string, kind: ChannelKind = "channel"): number {
+    return this.#visit(kind, channel, undefined, channel);
+  }
+
+  /**
+   * Throws if the node has no room for this new subscription. A connection must leave as much free
+   * as it holds, so that none can use up a limit.
+   */
+  checkRoom(kind: Kind, name: string, { held }: Recipient): void {
+    const bytes = SUBSCRIPTION_BYTES + name.length;
+    if (this.#budget.usedBytes + held.bytes + 2 * bytes > this.#budget.bytesMax) {
+      throw new ReplyError(
+        "ERR This connection or node has too many subscriptions; use another node, or raise " +
+          "PENDING_BYTES.",
+      );
+    }
+    const weight = kind === "pattern" ? weightOf(name) : 0;
+    // A pattern that is in use adds nothing now, but counts once its other subscribers have left.
+    const total = this.local.pattern.has(name) ? held.weight : this.#patterns.weight;
+    if (weight > 0 && total + held.weight + 2 * weight > PATTERN_WEIGHT_MAX) {
+      throw new ReplyError(
+        "ERR This connection or node has too many complex patterns; use channels, or patterns " +
+          "such as news.*.",
+      );
+    }
+  }
+
+  /** The recipient must not have this subscription yet. */
+  add(kind: Kind, name: string, recipient: Recipient): void {
+    const recipients = this.local[kind].get(name);
+    this.#count(kind, name, recipient, 1);
+    if (recipients !== undefined) {
+      recipients.add(recipient);
+      return;
+    }
+    this.local[kind].set(name, new Set([recipient]));
+    if (kind === "pattern") this.#patterns.add(name);
+  }
+
+  delete(kind: Kind, name: string, recipient: Recipient): void {
+    const recipients = this.local[kind].get(name);
+    if (recipients?.delete(recipient)) this.#count(kind, name, recipient, -1);
+    if (recipients?.size !== 0) return;
+    this.local[kind].delete(name);
+    if (kind === "pattern") this.#patterns.delete(name);
+  }
+
+  #count(kind: Kind, name: string, { held }: Recipient, sign: 1 | -1): void {
+    const bytes = sign * (SUBSCRIPTION_BYTES + name.length);
+    this.#budget.usedBytes += bytes;
+    held.bytes += bytes;
+    if (kind !== "pattern") return;
+    held.weight += sign * weightOf(name);
+    this.census.stamp = undefined;
+  }
+
+  #deliver(channel: string, message: string, kind: ChannelKind, scope = channel): number {
+    if (this.#budget.usedBytes === 0) return 0;
+    const count = this.#visit(kind, channel, new Envelope(channel, message, kind), scope);
+    this.deliveries.limit();
+    return count;
+  }
+
+  /** A recipient's prefix must cover `scope`. */
+  #visit(
+    kind: ChannelKind,
+    channel: string,
+    envelope: Envelope | undefined,
+    scope: string,
+  ): number {
+    let count = 0;
+    const visit = (recipients: Iterable<Recipient> = [], pattern?: string) => {
+      for (const { mailbox, client, prefix } of recipients) {
+        if (client.quits || (prefix !== "" && !scope.startsWith(prefix))) continue;
+        envelope?.deliver(mailbox, client.protocol, pattern);
+        count += 1;
+      }
+    };
+    visit(this.local[kind].get(channel));
+    if (kind === "shard") return count;
+    for (const pattern of this.#patterns.matching(channel)) {
+      visit(this.local.pattern.get(pattern), pattern);
+    }
+    return count;
+  }
+}
+
+/** A token's prefix, with one character per byte. */
+export function prefixOf(token: Pick<Token, "prefix"> | undefined): string {
+  return token?.prefix ? Buffer.from(token.prefix).toString("latin1") : "";
+}

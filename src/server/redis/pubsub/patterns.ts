@@ -1,0 +1,67 @@
+/**
+ * Finds the patterns that match a channel. They are indexed by the text before their first special
+ * character, so a message is matched only against those that its channel starts like.
+ */
+import { compileGlob } from "#base/glob.ts";
+
+/**
+ * The limit on the total weight of a node's patterns. Each unit takes 1 KiB of memory, and at worst
+ * one step for each byte of a channel's name.
+ */
+export const PATTERN_WEIGHT_MAX = 10_000;
+
+/** Plain text, with or without a `*` at the end, needs no matcher and weighs nothing. */
+export function weightOf(pattern: string): number {
+  const rest = pattern.slice(literalOf(pattern).length);
+  return rest === "" || rest === "*" ? 0 : (rest.length >> 5) + 1;
+}
+
+/** The bytes with which every match starts. */
+export function literalOf(pattern: string): string {
+  return pattern.slice(0, pattern.search(/[*?[\\]|$/));
+}
+
+/** Matches the part of a channel's name after the literal. */
+type Matcher = (rest: string) => boolean;
+
+const ANYTHING: Matcher = () => true;
+const NOTHING_MORE: Matcher = (rest) => rest === "";
+
+export class Patterns {
+  weight = 0;
+  /** By the length of the literal, by the literal, and by the pattern. */
+  readonly #index = new Map<number, Map<string, Map<string, Matcher>>>();
+
+  add(pattern: string): void {
+    const literal = literalOf(pattern);
+    const rest = pattern.slice(literal.length);
+    const literals = this.#index.get(literal.length) ?? new Map<string, Map<string, Matcher>>();
+    const patterns = literals.get(literal) ?? new Map<string, Matcher>();
+    patterns.set(pattern, rest === "*" ? ANYTHING : rest === "" ? NOTHING_MORE : compileGlob(rest));
+    this.#index.set(literal.length, literals.set(literal, patterns));
+    this.weight += weightOf(pattern);
+  }
+
+  delete(pattern: string): void {
+    const literal = literalOf(pattern);
+    const literals = this.#index.get(literal.length);
+    const patterns = literals?.get(literal);
+    if (patterns?.delete(pattern)) this.weight -= weightOf(pattern);
+    if (patterns?.size === 0) literals?.delete(literal);
+    if (literals?.size === 0) this.#index.delete(literal.length);
+  }
+
+  matching(channel: string): string[] {
+    const found: string[] = [];
+    for (const [length, literals] of this.#index) {
+      const patterns = length > channel.length ? undefined : literals.get(channel.slice(0, length));
+      if (patterns === undefined) continue;
+      const rest = channel.slice(length);
+      for (const [pattern, matches] of patterns) {
+        // In Redis, not even `*` matches an empty name.
+        if (matches(rest) && (channel !== "" || pattern === "")) found.push(pattern);
+      }
+    }
+    return found;
+  }
+}

@@ -1,0 +1,338 @@
+/**
+ * An incremental RESP command parser. Input may be split at any byte. It is buffered until a
+ * command is requested, and each byte is examined once.
+ *
+ * An argument is a Latin-1 string with one character per byte, because slicing a string is much
+ * cheaper than creating a buffer view.
+ */
+
+import { madeProgress } from "#base/progress.ts";
+import { ReplyError } from "./reply.ts";
+
+export type Args = readonly string[];
+
+/** The rest of the input can't be parsed, so the connection must close. */
+export class ProtocolError extends ReplyError {
+  constructor(what: string) {
+    super(`ERR Protocol error: ${what}`);
+  }
+}
+
+/**
+ * Returns an error if a command with this many arguments, and this many bytes in them so far, is
+ * rejected. The rest of it is then skipped.
+ */
+export type RefuseSize = (bytes: number, args: number) => Error | undefined;
+
+const LINE_BYTES_MAX = 64 * 1024;
+const ARGS_MAX = 2 ** 31 - 1;
+const ARG_BYTES_MAX = 512 * 1024 * 1024;
+export const ARG_OVERHEAD_BYTES = 64;
+/** Commands up to this size skip the size check. */
+const SMALL_BYTES = 16 * 1024;
+const WHOLE_BYTES_MAX = SMALL_BYTES - 9 * ARG_OVERHEAD_BYTES;
+const OPTIONS_MAX = 5;
+const READ_BYTES_KEPT_MAX = 256 * 1024;
+const STAR = 0x2a;
+const DOLLAR = 0x24;
+const RETURN = 0x0d;
+const ZERO = 0x30;
+const NONE = -1;
+
+export class Parser {
+  readonly #refuseSize: RefuseSize;
+  readonly #hasRoom: (expectedBytes: number) => boolean;
+  #text = "";
+  #at = 0;
+  /** Input received after `#text`. */
+  #later = "";
+  #args: string[] = [];
+  #argsLeft = 0;
+  /** The length of the current argument, including its CRLF. */
+  #argBytes = NONE;
+  #commandBytes = 0;
+  #refusal: Error | undefined;
+  #next: Args | Error | undefined;
+  /** The commands that were put back and come after `#next`, the last one first. */
+  readonly #returned: (Args | Error)[] = [];
+  #receivedBytes = 0;
+
+  /** A large command is parsed only while it `hasRoom`, as arguments take more memory than text. */
+  constructor(refuseSize: RefuseSize, hasRoom = (_expectedBytes: number) => true) {
+    this.#refuseSize = refuseSize;
+    this.#hasRoom = hasRoom;
+  }
+
+  /** The approximate number of buffered bytes. */
+  get heldBytes(): number {
+    const isKept = this.#refusal === undefined;
+    const read = isKept ? this.#commandBytes - Math.max(0, this.#argBytes) : 0;
+    return read + this.#text.length - this.#at + this.#later.length;
+  }
+
+  /** An estimate of the size of the incomplete command; 0 if there is none or it is skipped. */
+  get expectedBytes(): number {
+    if (this.#refusal !== undefined || this.#argsLeft === 0) return 0;
+    const started = this.#args.length + 1;
+    // A few further arguments are options, but many are like those before them.
+    const similar = this.#argsLeft > OPTIONS_MAX ? this.#argsLeft : 0;
+    return Math.ceil(this.#commandBytes * (1 + similar / started));
+  }
+
+  /** The total size of all input so far. */
+  get receivedBytes(): number {
+    return this.#receivedBytes;
+  }
+
+  /** How much of that has been parsed, including a command that was only peeked at. */
+  get parsedBytes(): number {
+    return this.#receivedBytes - (this.#text.length - this.#at + this.#later.length);
+  }
+
+  push(text: string): void {
+    this.#receivedBytes += text.length;
+    if (this.#at < this.#text.length || this.#later !== "") {
+      this.#later += text;
+    } else {
+      this.#text = text;
+      this.#at = 0;
+    }
+  }
+
+  /** Frees the buffered input. What follows it can't be parsed anymore. */
+  discard(): void {
+    this.#skip();
+    this.#commandBytes = this.#argBytes = 0;
+  }
+
+  /** Returns the next command or its error. Undefined if the command is incomplete. */
+  peek(): Args | Error | undefined {
+    try {
+      this.#next ??= this.#returned.pop() ?? this.#readWhole() ?? this.#read();
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.#next = error;
+    }
+    return this.#next;
+  }
+
+  /** Like `peek`, but consumes the command. */
+  take(): Args | Error | undefined {
+    const next = this.peek();
+    this.#next = undefined;
+    return next;
+  }
+
+  /** Makes this command the next one. */
+  putBack(command: Args | Error): void {
+    if (this.#next !== undefined) this.#returned.push(this.#next);
+    this.#next = command;
+  }
+
+  /** The fast path, for a small command of up to nine nonempty arguments that has arrived whole. */
+  #readWhole(): Args | undefined {
+    if (this.#argsLeft > 0) return undefined;
+    const text = this.#text;
+    const limit = Math.min(text.length, this.#at + WHOLE_BYTES_MAX);
+    let at = this.#at + 4;
+    if (at >= limit || text.charCodeAt(at - 4) !== STAR) return undefined;
+    const count = text.charCodeAt(at - 3) - ZERO;
+    if (count < 1 || count > 9 || text.charCodeAt(at - 2) !== RETURN) return undefined;
+    const args = new Array<string>(count);
+    for (let index = 0; index < count; index++) {
+      if (at >= limit || text.charCodeAt(at) !== DOLLAR) return undefined;
+      let length = 0;
+      for (at++; at < limit; at++) {
+        const digit = text.charCodeAt(at) - ZERO;
+        if (digit === RETURN - ZERO && length > 0) break;
+        length = length * 10 + digit;
+        if (digit < 0 || digit > 9 || length === 0) return undefined;
+      }
+      const start = at + 2;
+      at = start + length + 2;
+      if (at > limit) return undefined;
+      args[index] = argAt(text, start, at - 2);
+    }
+    madeProgress(count);
+    this.#at = at;
+    return args;
+  }
+
+  #read(): Args | Error | undefined {
+    while (this.#argsLeft === 0) {
+      if (!this.#has(1)) return undefined;
+      if (this.#text.charCodeAt(this.#at) !== STAR) {
+        const args = this.#readInline();
+        if (args?.length === 0) continue;
+        return args;
+      }
+      const count = this.#readNumber("mbulk count string");
+      if (count === undefined) return undefined;
+      if (!(count <= ARGS_MAX)) throw new ProtocolError("invalid multibulk length");
+      this.#argsLeft = Math.max(0, count);
+    }
+    for (; this.#argsLeft > 0; this.#argsLeft--) {
+      madeProgress();
+      if (this.#argBytes === NONE && !this.#readLength()) return undefined;
+      if (!this.#readArg()) return undefined;
+    }
+    const command = this.#refusal ?? this.#args;
+    this.#args = [];
+    if (this.#commandBytes > READ_BYTES_KEPT_MAX) this.#dropRead();
+    this.#commandBytes = 0;
+    this.#refusal = undefined;
+    return command;
+  }
+
+  /** A slice would keep the large command in memory, so the rest is copied. */
+  #dropRead(): void {
+    if (this.#text.length > 2 * this.#at) return;
+    this.#text = Buffer.from(this.#text.slice(this.#at), "latin1").toString("latin1");
+    this.#at = 0;
+  }
+
+  #readInline(): Args | undefined {
+    const end = this.#lineEnd("inline request");
+    if (end === NONE) return undefined;
+    const args = splitInline(this.#text.slice(this.#at, end));
+    if (args === undefined) throw new ProtocolError("unbalanced quotes in request");
+    this.#at = end + 1;
+    return args;
+  }
+
+  #readLength(): boolean {
+    if (!this.#has(1)) return false;
+    if (this.#text.charCodeAt(this.#at) !== DOLLAR) {
+      throw new ProtocolError(`expected '$', got '${this.#text[this.#at]}'`);
+    }
+    const length = this.#readNumber("bulk count string");
+    if (length === undefined) return false;
+    if (!(length >= 0 && length <= ARG_BYTES_MAX)) throw new ProtocolError("invalid bulk length");
+    this.#argBytes = length + 2;
+    this.#commandBytes += length + ARG_OVERHEAD_BYTES;
+    return true;
+  }
+
+  #readArg(): boolean {
+    if (this.#commandBytes > SMALL_BYTES) {
+      const { length } = this.#args;
+      const bytes = this.#commandBytes - (length + 1) * ARG_OVERHEAD_BYTES;
+      this.#refusal ??= this.#refuseSize(bytes, length + this.#argsLeft);
+      if (this.#refusal === undefined && !this.#hasRoom(this.expectedBytes)) return false;
+    }
+    if (!this.#has(this.#argBytes)) {
+      if (this.#refusal !== undefined) this.#skip();
+      return false;
+    }
+    const end = this.#at + this.#argBytes;
+    if (this.#refusal === undefined) this.#args.push(argAt(this.#text, this.#at, end - 2));
+    else this.#args = [];
+    this.#at = end;
+    this.#argBytes = NONE;
+    return true;
+  }
+
+  #skip(): void {
+    this.#argBytes -= this.#text.length - this.#at + this.#later.length;
+    [this.#text, this.#at, this.#later, this.#args] = ["", 0, "", []];
+  }
+
+  /** Reads the number after the line's type prefix. Returns NaN if it is not a number. */
+  #readNumber(what: string): number | undefined {
+    const text = this.#text;
+    const first = this.#at + 1;
+    let number = 0;
+    for (let at = first; at + 1 < text.length; at++) {
+      const unit = text.charCodeAt(at);
+      if (unit === RETURN && at > first) {
+        this.#at = at + 2;
+        return number;
+      }
+      if (unit < ZERO || unit > ZERO + 9 || (number === 0 && at > first)) break;
+      number = number * 10 + unit - ZERO;
+    }
+    // The line is incomplete or contains a non-digit.
+    const end = this.#lineEnd(what);
+    if (end === NONE) return undefined;
+    const line = this.#text.slice(this.#at + 1, end);
+    this.#at = end + 1;
+    return /^(0|-?[1-9]\d*)\r$/.test(line) ? Number(line) : Number.NaN;
+  }
+
+  /** Returns the position of the next line feed. */
+  #lineEnd(what: string): number {
+    let end = this.#text.indexOf("\n", this.#at);
+    if (end === NONE) end = this.#takeLater().indexOf("\n");
+    const length = (end === NONE ? this.#text.length : end) - this.#at;
+    if (length > LINE_BYTES_MAX) throw new ProtocolError(`too big ${what}`);
+    return end;
+  }
+
+  /** Whether this many bytes are available. A large argument is joined only once it is complete. */
+  #has(bytes: number): boolean {
+    const left = this.#text.length - this.#at;
+    if (left >= bytes) return true;
+    if (left === 0) {
+      this.#text = "";
+      this.#at = 0;
+    }
+    if (left + this.#later.length < bytes) return false;
+    this.#takeLater();
+    return true;
+  }
+
+  #takeLater(): string {
+    this.#text = this.#text.slice(this.#at) + this.#later;
+    this.#at = 0;
+    this.#later = "";
+    return this.#text;
+  }
+}
+
+const SHORT_BYTES = 6;
+/** A cache of recent short arguments, indexed by an 8-bit hash. */
+const recentArgs = new Array<string>(256).fill("");
+
+/**
+ * Command names, options and small numbers repeat. Reusing the same string makes table lookups
+ * fast, whereas a new string must first be copied and hashed.
+ */
+function argAt(text: string, start: number, end: number): string {
+  if (end - start > SHORT_BYTES) return text.slice(start, end);
+  let slot = 0;
+  for (let at = start; at < end; at++) slot = (slot * 31 + text.charCodeAt(at)) & 0xff;
+  const recent = recentArgs[slot] as string;
+  let isSame = recent.length === end - start;
+  for (let at = start; isSame && at < end; at++) {
+    isSame = recent.charCodeAt(at - start) === text.charCodeAt(at);
+  }
+  if (isSame) return recent;
+  // Copy instead of slicing: a slice would keep the whole input string in memory.
+  let arg = "";
+  for (let at = start; at < end; at++) arg += text[at];
+  recentArgs[slot] = arg;
+  return arg;
+}
+
+const WORD =
+  /([^ \t\r\n"']*)(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?:[ \t\r\n]+|$)/sy;
+
+const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
+
+/** Splits an inline command at spaces outside quotes. Undefined if its quotes are malformed. */
+function splitInline(line: string): string[] | undefined {
+  const args: string[] = [];
+  WORD.lastIndex = line.search(/[^ \t\r\n]|$/);
+  while (WORD.lastIndex < line.length) {
+    const [, bare, double = "", single = ""] = WORD.exec(line) ?? [];
+    if (bare === undefined) return undefined;
+    args.push(bare + withoutEscapes(double) + single.replaceAll("\\'", "'"));
+  }
+  return args;
+}
+
+function withoutEscapes(text: string): string {
+  return text.replace(/\\(?:x([\da-fA-F]{2})|(.))/gs, (_, hex: string | undefined, sign: string) =>
+    hex === undefined ? (ESCAPES[sign] ?? sign) : String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+}

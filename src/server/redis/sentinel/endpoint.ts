@@ -1,0 +1,46 @@
+/** The address at which Redis clients reach a node. */
+import { maxOf } from "#base/arrays.ts";
+import { mixBits, sha256Prefix } from "#base/hash.ts";
+import { hostnameOf, isLoopback } from "#base/loopback.ts";
+
+export interface Endpoint {
+  /** An IPv6 address has no brackets. */
+  readonly host: string;
+  readonly port: string;
+  /** It is derived from a loopback ADDRESS, so it is useless to clients on other machines. */
+  readonly isLocal: boolean;
+}
+
+interface Advertised {
+  readonly address: string;
+  readonly redisPort: number | undefined;
+  readonly redisAddress: string | undefined;
+}
+
+/** Undefined for a node without a Redis port. */
+export function endpointOf({ address, redisPort, redisAddress }: Advertised): Endpoint | undefined {
+  if (redisPort === undefined) return undefined;
+  if (redisAddress === undefined) {
+    return { host: hostnameOf(address), port: String(redisPort), isLocal: isLoopback(address) };
+  }
+  const port = redisAddress.slice(redisAddress.lastIndexOf(":") + 1);
+  return { host: hostnameOf(`http://${redisAddress}`), port, isLocal: false };
+}
+
+/** The form that Sentinel's events use. */
+export function textOf({ host, port }: Endpoint): string {
+  return `${host} ${port}`;
+}
+
+/**
+ * Chooses an endpoint for a client's IP address by rendezvous hashing, so that the order does not
+ * matter, and a node that comes or goes moves only its own clients. All releases must agree on it.
+ */
+export function chooserOf(endpoints: readonly Endpoint[]): (ip: string) => Endpoint | undefined {
+  const seeds = endpoints.map((endpoint) => sha256Prefix(textOf(endpoint)));
+  return (ip) => {
+    const hash = sha256Prefix(ip);
+    const scores = seeds.map((seed) => mixBits(seed ^ hash));
+    return endpoints[scores.indexOf(maxOf(scores))];
+  };
+}

@@ -1,0 +1,121 @@
+/** What a node knows about the Redis ports and the health of the others; see DESIGN.md. */
+
+import { type Clock, delay } from "#base/clock.ts";
+import type { Peers } from "#core/contracts/peers.ts";
+import type { Endpoint } from "./endpoint.ts";
+
+/** How long a command waits for other nodes. Predis gives up on a sentinel after 100 ms. */
+const WAIT_MS = 75;
+/** Unless something has changed, there is at most one survey in this time. */
+const FRESH_MS = 500;
+/** A node that does not answer a survey in this time counts as down. */
+const DOWN_AFTER_MS = 3_000;
+/** A node is forgotten once it has missed this many surveys, which takes about an hour or more. */
+const MISSED_MAX = 5_000;
+
+const HEALTHS = ["serving", "waiting", "failed"] as const;
+/** A `waiting` node has no fault of its own, but nowhere to send a write. */
+export type Health = (typeof HEALTHS)[number];
+
+export interface Description {
+  /** A member's address in its group, or a worker's ID. */
+  readonly id: string;
+  /** The epoch that the node leads, or 0. */
+  readonly led: number;
+  /** Undefined unless it has a Redis port that this node's clients can use. */
+  readonly endpoint: Endpoint | undefined;
+  /** Release 0.4 does not report it. */
+  readonly health: Health | undefined;
+}
+
+export interface SurveysOptions {
+  readonly peers: Peers;
+  readonly clock: Clock;
+  describe(): Description;
+  /** Called with each description that arrives, and with none when a survey ends. */
+  learned(description?: Description): void;
+}
+
+export class Surveys {
+  readonly #options: SurveysOptions;
+  /** The other nodes by ID, with the number of the latest survey when each last answered. */
+  readonly #others = new Map<string, Description & { readonly survey: number }>();
+  #latest = { number: 0, told: "", atMs: 0, waited: Promise.resolve() };
+  /** The highest number of a survey that has ended. */
+  #ended = 0;
+
+  constructor(options: SurveysOptions) {
+    this.#options = options;
+    options.peers.serve("discovery", (fields) => {
+      this.#learn(fields, "asks");
+      return encode(options.describe());
+    });
+  }
+
+  /** The other nodes, including those that are down. */
+  get known(): Description[] {
+    return [...this.#others.values()];
+  }
+
+  /** The other nodes that answered when they were last asked. */
+  get reached(): Description[] {
+    return [...this.#others.values()].filter(({ survey }) => survey >= this.#ended);
+  }
+
+  /** Whether the others have yet to be told of a change. */
+  get isOutdated(): boolean {
+    return this.#latest.told !== encode(this.#options.describe()).join();
+  }
+
+  outdate(): void {
+    this.#latest.told = "";
+  }
+
+  /** Asks all nodes to describe themselves, unless that has just been done. */
+  async refresh(): Promise<void> {
+    const { peers, clock, describe } = this.#options;
+    if (peers.featureLevel < 2) return;
+    if (this.isOutdated || clock.nowMs() - this.#latest.atMs >= FRESH_MS) {
+      const number = this.#latest.number + 1;
+      const own = encode(describe());
+      const onAnswer = (fields: readonly string[]) => this.#learn(fields, "answers");
+      const ended = peers
+        .ask("discovery", own, { timeoutMs: DOWN_AFTER_MS, onAnswer })
+        .then(() => this.#end(number));
+      const waited = Promise.race([ended, delay(clock, WAIT_MS)]);
+      this.#latest = { number, told: own.join(), atMs: clock.nowMs(), waited };
+    }
+    await this.#latest.waited;
+  }
+
+  #end(number: number): void {
+    this.#ended = Math.max(this.#ended, number);
+    for (const { id, survey } of this.#others.values()) {
+      if (survey < number - MISSED_MAX) this.#others.delete(id);
+    }
+    this.#options.learned();
+  }
+
+  /** A question does not make its sender reached, or one that can't be dialed would come and go. */
+  #learn(fields: readonly string[], sender: "asks" | "answers"): void {
+    const description = decode(fields, this.#options.describe().endpoint);
+    const earlier = this.#others.get(description.id)?.survey ?? this.#ended - 1;
+    const survey = sender === "answers" ? this.#latest.number : earlier;
+    this.#others.set(description.id, { ...description, survey });
+    this.#options.learned(description);
+  }
+}
+
+/** Release 0.4 sends and reads only the first four fields. */
+function encode({ id, led, endpoint, health = "serving" }: Description): string[] {
+  const { host = "", port = "", isLocal = false } = endpoint ?? {};
+  return [String(led), host, port, isLocal ? "local" : "", health, id];
+}
+
+function decode(fields: readonly string[], own: Endpoint | undefined): Description {
+  const [led, host, port, local, health, id = `${host} ${port}`] = fields;
+  const isLocal = local === "local";
+  const isUsable = host && port && (!isLocal || own?.isLocal);
+  const endpoint = isUsable ? { host, port, isLocal } : undefined;
+  return { id, led: Number(led), endpoint, health: HEALTHS.find((one) => one === health) };
+}

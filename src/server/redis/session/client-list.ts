@@ -1,0 +1,123 @@
+/** Finds connections at all nodes, for CLIENT LIST, KILL and UNBLOCK. */
+import { toByteString } from "#base/utf8.ts";
+import type { Client, Server } from "./client.ts";
+
+/** A node that takes longer is left out, so that a frozen one makes no client time out. */
+const ANSWER_MS = 1_000;
+const EVERY_OWNER = "*";
+
+/** Fields of CLIENT INFO without which redis-py fails. */
+const UNCOUNTED = {
+  qbuf: 0,
+  "qbuf-free": 0,
+  "argv-mem": 0,
+  obl: 0,
+  oll: 0,
+  omem: 0,
+  "tot-mem": 0,
+};
+
+/** What the filters of that name compare. */
+const FACTS = Object.entries<(client: Client) => string | number>({
+  id: ({ id }) => id,
+  addr: ({ address }) => address,
+  laddr: ({ localAddress }) => localAddress,
+  user: ({ token }) => toByteString(token?.name ?? "default"),
+  type: ({ subscriber }) => (subscriber?.count ? "pubsub" : "normal"),
+});
+
+type Action = "list" | "kill" | "timeout" | "error";
+
+export function serveClientList(server: Server): void {
+  server.peers.serve("clients", (question) => [actHere(server, question)]);
+}
+
+/**
+ * Returns each node's lines for `list`, or else how many connections it has acted on. A filter is
+ * `skip=id`, `maxage=seconds` or `fact=value`, and several for one fact are alternatives. A token
+ * reaches only its own connections, unless it is an admin token without a prefix.
+ */
+export async function actEverywhere(client: Client, action: Action, filters: readonly string[]) {
+  const { server } = client;
+  const { peers } = server;
+  const question = [
+    client.token && client.isAdmin ? EVERY_OWNER : ownerOf(client),
+    action,
+    ...filters,
+  ];
+  // It always yields, because a connection can't kill itself while it is being dispatched.
+  const others = await (peers.featureLevel < 2
+    ? []
+    : peers.ask("clients", question, { timeoutMs: ANSWER_MS }));
+  return [actHere(server, question), ...others.flat()];
+}
+
+/** Identifies a token across nodes without revealing it. */
+function ownerOf({ token }: Client): string {
+  return token === undefined ? "" : toByteString(`${token.name} ${token.role} ${token.prefix}`);
+}
+
+function actHere(
+  { clients, service }: Server,
+  [owner, action, ...filters]: readonly string[],
+): string {
+  const wanted = new Set(filters);
+  const facts = FACTS.filter(([name]) => filters.some((filter) => filter.startsWith(`${name}=`)));
+  const ids = [...wanted].filter((filter) => filter.startsWith("id="));
+  const named = ids.flatMap((filter) => clients.get(Number(filter.slice("id=".length))) ?? []);
+  const maxAge = filters.find((filter) => filter.startsWith("maxage="))?.slice("maxage=".length);
+  const connectedByMs = performance.now() - 1_000 * Number(maxAge ?? 0);
+  const found = (ids.length > 0 ? named : [...clients.values()]).filter(
+    (one) =>
+      (owner === EVERY_OWNER || ownerOf(one) === owner) &&
+      !wanted.has(`skip=${one.id}`) &&
+      one.connectedAtMs <= connectedByMs &&
+      facts.every(([name, of]) => wanted.has(`${name}=${of(one)}`)),
+  );
+  if (action === "list") return found.map((one) => lineOf(one, { node: service.nodeId })).join("");
+  let count = 0;
+  for (const one of found) {
+    if (action === "kill") one.controls.kill();
+    else if ((action === "timeout" || action === "error") && one.unblock && !one.unblockedBy) {
+      one.unblockedBy = action;
+      one.unblock();
+    } else continue;
+    count += 1;
+  }
+  return String(count);
+}
+
+/** go-redis fails CLIENT INFO at a field that Redis lacks, so only CLIENT LIST adds `more`. */
+export function lineOf(client: Client, more?: { node: string }): string {
+  const { id, address, labels, queue, token, protocol, reads, command, subscriber } = client;
+  const secondsSince = (ms: number) => Math.floor((performance.now() - ms) / 1_000);
+  const waits = (subscriber?.count ? "P" : "") + (client.unblock ? "b" : "");
+  const monitors = client.server.monitors.has(client) ? "O" : "";
+  const { mode, isRedirectBroken } = client.tracker ?? {};
+  const tracks = (mode ? "t" : "") + (isRedirectBroken ? "R" : "") + (mode?.bcast ? "B" : "");
+  const flags = monitors + waits + (queue ? "x" : "") + tracks + (reads.mayBeStale ? "r" : "");
+  const fields = {
+    id,
+    addr: address,
+    laddr: client.localAddress,
+    age: secondsSince(client.connectedAtMs),
+    idle: secondsSince(client.activeAtMs),
+    flags: flags || "N",
+    db: client.database,
+    multi: queue?.commands.length ?? -1,
+    sub: subscriber?.names.channel.size ?? 0,
+    psub: subscriber?.names.pattern.size ?? 0,
+    ssub: subscriber?.names.shard.size ?? 0,
+    ...(client.server.peers.featureLevel >= 4 && { watch: client.watched.size }),
+    ...UNCOUNTED,
+    cmd: command?.typed.toLowerCase().replace(" ", "|") ?? "NULL",
+    user: token?.name ?? "default",
+    redir: mode?.redirect ?? -1,
+    resp: protocol,
+    ...more,
+    ...labels,
+  };
+  return `${Object.entries(fields)
+    .map((field) => field.join("="))
+    .join(" ")}\n`;
+}

@@ -1,0 +1,306 @@
+/** The state of a client connection, and the interface that commands implement. */
+
+import { randomInt } from "node:crypto";
+import type { CollectionType } from "#base/collection-types.ts";
+import { hostAndPort, withoutMapping } from "#base/loopback.ts";
+import { Account } from "#base/scheduling/scheduler.ts";
+import type { Grant, Operation } from "#core/contracts/operations.ts";
+import { hasGivenUp } from "#core/contracts/origin.ts";
+import type { Condition } from "#core/contracts/transaction.ts";
+import type { View } from "#core/engine/view.ts";
+import { scopeService } from "../../security/scope.ts";
+import type { Token } from "../../security/tokens.ts";
+import type { Mailbox } from "../pubsub/mailbox.ts";
+import { Subscriber } from "../pubsub/subscriber.ts";
+import type { Args, Parser } from "../resp/parser.ts";
+import { type Protocol, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Tracker } from "../tracking/tracker.ts";
+import type { Cursors } from "./cursors.ts";
+import { FreshReads, type Input } from "./fresh-reads.ts";
+import { InputRoom } from "./input-memory.ts";
+import { type Found, Keyspace } from "./keyspace.ts";
+import type { ConnectionOrigin } from "./origin.ts";
+import type { RedisParts } from "./parts.ts";
+import { ReplyRoom } from "./reply-memory.ts";
+import type { Change, Rewind } from "./rewind.ts";
+
+/** The state shared by all connections of a node. */
+export interface Server extends RedisParts {
+  readonly cursors: Cursors;
+  /** By ID. */
+  readonly clients: Map<number, Client>;
+  readonly monitors: Set<Client>;
+}
+
+/** What a command on keys may know about its caller, which is a connection or a script. */
+export interface Session {
+  readonly protocol: Protocol;
+  readonly database: number;
+  readonly token: Grant | undefined;
+  readonly server: Pick<Server, "scripts" | "channels" | "maxValueBytes" | "counts" | ForInfo>;
+}
+
+type ForInfo =
+  | "service"
+  | "peers"
+  | "discovery"
+  | "clients"
+  | "tracking"
+  | "stalls"
+  | "port"
+  | "version"
+  | "durable"
+  | "maxConnections";
+
+export interface Plan {
+  readonly operations: readonly Operation[];
+  /** Builds the reply from one result per operation. May throw. */
+  reply(results: readonly Found[], session: Session): Reply;
+  /** Set if the reply is an array with an item for each result. It can then be built in slices. */
+  readonly item?: ((found: Found, session: Session) => Reply) | undefined;
+  /** Called if its MULTI fails. */
+  failed?(error: unknown): void;
+  /** The keys that it has created or deleted, if its operations do not name them. */
+  readonly changesIn?: (results: readonly Found[]) => Change[];
+}
+
+/** The kinds differ in where a command runs, and in what it can use there; see DESIGN.md. */
+export type Command = KeyCommand | NodeCommand;
+
+/** These become operations of a transaction, so MULTI and pipelines can merge them. */
+export type KeyCommand = PlannedCommand | ViewCommand | ScriptCommand;
+
+interface Signature {
+  /** The number of arguments, including the name. A negative number is a minimum. */
+  readonly arity: number;
+  /** The required token role. `nothing` allows the command before AUTH. */
+  readonly needs: "nothing" | "read" | "write" | "admin";
+  /** The positions of the key arguments. A negative `last` counts from the end. */
+  readonly keys?: readonly [first: number, last: number, step: number];
+}
+
+/** Its operations follow from its arguments alone. */
+export interface PlannedCommand extends Signature {
+  readonly kind: "plan";
+  readonly plan: (args: Args, session: Session) => Plan;
+  /** The local replica may serve it. */
+  readonly local?: boolean;
+  /** Its keys may be in several partitions. */
+  readonly divisible?: true;
+  /** Returns the plan's reply if there is a faster way. It may also answer following commands. */
+  readonly fastPath?: (args: Args, client: Client, following: Parser) => Reply | undefined;
+}
+
+/** A function over the engine's view. */
+export interface ViewCommand extends Signature {
+  readonly kind: "view";
+  /** It may throw only before it writes. */
+  readonly evaluate: (args: Args, session: Session, view: View) => Reply;
+  /** The local replica may serve it. */
+  readonly local?: boolean;
+  /** The keys that it uses, if `keys` can't describe them. */
+  readonly keysUsed?: (args: Args, session: Session) => readonly string[];
+  readonly blocking?: Blocking;
+  readonly check?: NodeCommand["check"];
+}
+
+/** Outside MULTI and scripts, a blocking command waits for as long as it replies nil. */
+export interface Blocking {
+  /** It is tried again when a key of this type is written. */
+  readonly type: CollectionType;
+  /** How many of its keys it waits for, if not for all. */
+  readonly keyCount?: number;
+  /** Returns 0 for no timeout, or undefined if these arguments do not block. May throw. */
+  readonly timeoutMs: (args: Args) => number | undefined;
+  /** The consumer group that it reads from. */
+  readonly group?: (args: Args) => string | undefined;
+  /** Returns the arguments for the attempts after the first, with each `$` replaced by an ID. */
+  readonly pinned?: (args: Args, session: Session, view: View) => Args;
+}
+
+export interface ScriptCommand extends Signature {
+  readonly kind: "script";
+  readonly plan: (args: Args, session: Session) => Plan;
+  /** Returns a promise if the script must first be fetched from another node. */
+  readonly prepare?: (args: Args, client: Client) => Promise<void> | undefined;
+}
+
+/** It runs at the client's node. In MULTI, it runs after the transaction is applied. */
+export interface NodeCommand extends Signature {
+  readonly kind: "node";
+  readonly run: (args: Args, client: Client, rewind?: Rewind) => Reply | Promise<Reply>;
+  /** Throws if the client may not run it with these arguments. MULTI then does not queue it. */
+  readonly check?: (args: Args, client: Client) => void;
+  /**
+   * By default, MULTI just queues it. One that `selects` a database also runs while EXEC plans the
+   * commands that follow. One that `lists` keys gets a Rewind.
+   */
+  readonly inMulti?: "immediate" | "selects" | "lists";
+  /** Makes it a part of the transaction in EXEC. `isListed` if an earlier command lists keys. */
+  readonly planInMulti?: (args: Args, client: Client, isListed: boolean) => Plan;
+  /** Runs the calls of that plan at the leader. */
+  readonly evaluate?: ViewCommand["evaluate"];
+  /** Runs at the start of EXEC. */
+  readonly prepare?: (args: Args, client: Client) => Promise<void>;
+  /** Replaces `run` inside EXEC, where commands must not block. */
+  readonly runInMulti?: NodeCommand["run"];
+  /** It only sends a message, so a pipeline can merge the writes before and after it. */
+  readonly publishes?: true;
+  /** It blocks, or delays its reply to a wrong password, so the slow log leaves it out. */
+  readonly slowOnPurpose?: true;
+}
+
+/** `typed` is its name as a user types it, such as `CLIENT ID`. */
+export type NamedCommand = Command & { readonly typed: string };
+
+/** Commands by lowercase name. Subcommands are written as `client|id`. */
+export type Commands = Readonly<Record<string, Command>>;
+
+export interface Queue {
+  readonly commands: { readonly command: NamedCommand; readonly args: Args }[];
+  /** A command was rejected, so EXEC will fail. */
+  readonly aborted: boolean;
+}
+
+interface Remote {
+  readonly remoteAddress: string;
+  readonly remotePort: number;
+  readonly localAddress: string;
+  terminate(): void;
+}
+
+interface Controls {
+  readonly origin: ConnectionOrigin;
+  openMailbox(): Mailbox;
+  /** Continues with the input that has arrived. */
+  resume(): void;
+  /** Closes the connection once its current command has ended. */
+  kill(): void;
+}
+
+/**
+ * Each process counts its connections from a random number, so that IDs differ between nodes and
+ * restarts without any coordination. They have at most 14 digits, which Lua and PHP print exactly.
+ */
+const ID_BASE = randomInt(2 ** 46);
+
+export class Client implements Session {
+  readonly server: Server;
+  readonly id: number;
+  readonly ip: string;
+  readonly port: number;
+  readonly localAddress: string;
+  readonly reads: FreshReads;
+  readonly input: InputRoom;
+  readonly room: ReplyRoom;
+  readonly account = new Account();
+  readonly keyspace: Keyspace;
+  readonly connectedAtMs = performance.now();
+  /** When its latest command started. */
+  activeAtMs = this.connectedAtMs;
+  /** Its latest command, unless that was unknown or had the wrong number of arguments. */
+  command: NamedCommand | undefined;
+  /** Whether that command was started, and not refused or queued. */
+  started = false;
+  /** How many replies CLIENT REPLY still suppresses. */
+  muted = 0;
+  protocol: Protocol = 2;
+  database = 0;
+  /** Set by CLIENT SETNAME and CLIENT SETINFO. */
+  readonly labels = { name: "", "lib-name": "", "lib-ver": "" };
+  token: Token | undefined;
+  queue: Queue | undefined;
+  readonly watched = new Map<string, Condition>();
+  /** The memory used by the queue and the watched keys. */
+  heldBytes = 0;
+  /** How many arguments those have. */
+  heldArgs = 0;
+  /** No further commands will run. */
+  quits = false;
+  /** The client has stopped sending, and may have disconnected. */
+  ended = false;
+  /** No reply can reach it any more, so only its writes are run. */
+  closed = false;
+  /** Set while it is blocked on keys. Cancels the wait. */
+  unblock: (() => void) | undefined;
+  /** How CLIENT UNBLOCK has asked that wait to end. */
+  unblockedBy: "timeout" | "error" | undefined;
+  /** Set by its first SUBSCRIBE or related command. */
+  subscriber: Subscriber | undefined;
+  /** Set while CLIENT TRACKING is on. */
+  tracker: Tracker | undefined;
+  readonly controls: Controls;
+
+  constructor(server: Server, peer: Remote, input: Input, controls: Controls) {
+    this.controls = controls;
+    this.server = server;
+    this.id = ID_BASE + ++server.counts.connections;
+    this.ip = withoutMapping(peer.remoteAddress);
+    this.port = peer.remotePort;
+    this.localAddress = hostAndPort(peer.localAddress, server.port);
+    this.reads = new FreshReads(server.service, input);
+    this.input = new InputRoom(server.budgets.commands, () => controls.resume());
+    this.room = new ReplyRoom(server, this.account, {
+      hasGivenUp: () => hasGivenUp(controls.origin, server.clock.nowMs()),
+      terminate: () => peer.terminate(),
+    });
+    this.keyspace = new Keyspace(server, this);
+  }
+
+  get address(): string {
+    return hostAndPort(this.ip, this.port);
+  }
+
+  /** Whether the client has a valid token or needs none. */
+  get admitted(): boolean {
+    return this.token ? !this.token.revoked.aborted : this.server.access?.tokens === undefined;
+  }
+
+  /** Whether it may run the commands that need `admin`. */
+  get isAdmin(): boolean {
+    const { token } = this;
+    return this.admitted && (token === undefined || (token.role === "admin" && !token.prefix));
+  }
+
+  /** Whether it is in subscriber mode, which RESP3 does not have. */
+  get onlyListens(): boolean {
+    return this.subscriber !== undefined && this.subscriber.count > 0 && this.protocol === 2;
+  }
+
+  toSubscriber(): Subscriber {
+    this.subscriber ??= new Subscriber(this, this.server.channels, this.controls.openMailbox());
+    return this.subscriber;
+  }
+
+  useToken(token: Token | undefined): void {
+    const { service } = this.server;
+    this.token = token;
+    this.subscriber?.useToken(token);
+    this.tracker?.tokenChanged();
+    this.keyspace.service = token === undefined ? service : scopeService(service, token);
+  }
+
+  stopTracking(): void {
+    this.tracker?.close();
+    this.tracker = undefined;
+    this.reads.isTracked = false;
+    this.server.tracking.trackers.delete(this.id);
+  }
+
+  /** Makes a Sentinel client look for another node, if this one can't serve. */
+  writeRefused(): void {
+    this.quits ||= this.server.discovery.unavailable !== undefined;
+  }
+
+  /** Clears the queue and the watched keys. */
+  discard(): void {
+    this.queue = undefined;
+    this.watched.clear();
+    this.heldBytes = 0;
+    this.heldArgs = 0;
+  }
+}
+
+export function notAdmitted(): ReplyError {
+  return new ReplyError("NOAUTH Authentication required.");
+}

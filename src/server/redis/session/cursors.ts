@@ -1,0 +1,84 @@
+/**
+ * SCAN cursors. A listing resumes after a key, but clients store a cursor as a number of at most 53
+ * bits, which can't hold a key. The node therefore maps cursors to keys. The map is shared by all
+ * connections, because a connection pool may continue a scan on any of them. Each token prefix has
+ * its own, so that one application's scans can't evict the cursors of another. Behind a load
+ * balancer, a pool's connections go to different nodes, so a node asks the others for a cursor too.
+ */
+import { randomInt } from "node:crypto";
+import { TEXT_KEY_BYTES_MAX } from "#base/binary-keys.ts";
+import { fromByteString, toByteString } from "#base/utf8.ts";
+import type { Peers } from "#core/contracts/peers.ts";
+import { ReplyError } from "../resp/reply.ts";
+
+const CURSORS_MAX = 16_384;
+/** A client repeats a page if it has lost the reply, so the latest used cursors stay. */
+const USED_KEPT = 4_096;
+/** Cursors after long keys are dropped sooner, so that they take no more memory. */
+const LONG_CURSORS_MAX = 1_024;
+
+export class Cursors {
+  /** By prefix, and then ordered from oldest to newest. */
+  readonly #keys = new Map<string, Map<number, string>>();
+  /** Those after long keys, in the same order. */
+  readonly #long = new Map<string, number[]>();
+  /** Those that a scan has continued from. They go first, or a fast scan would end a slow one. */
+  readonly #used = new Map<string, Set<number>>();
+  readonly #peers: Peers | undefined;
+
+  constructor(peers?: Peers) {
+    this.#peers = peers;
+    peers?.serve("cursor", ([cursor, prefix = ""]) => {
+      const key = this.#use(Number(cursor), fromByteString(prefix) ?? prefix);
+      return key === undefined ? undefined : [toByteString(JSON.stringify(key))];
+    });
+  }
+
+  /** Creates a cursor. It is random, so that no other node or run has the same. */
+  after(key: string, prefix = ""): number {
+    const cursor = randomInt(1, 2 ** 48);
+    const keys = this.#keys.get(prefix) ?? new Map<number, string>();
+    this.#keys.set(prefix, keys.set(cursor, key));
+    const used = this.#used.get(prefix);
+    const drop = (old = 0) => keys.delete(old) && used?.delete(old);
+    if (keys.size > CURSORS_MAX) {
+      drop((used && used.size > USED_KEPT ? used : keys).keys().next().value);
+    }
+    if (key.length > TEXT_KEY_BYTES_MAX) {
+      const long = this.#long.get(prefix) ?? [];
+      this.#long.set(prefix, long);
+      if (long.push(cursor) > LONG_CURSORS_MAX) drop(long.shift());
+    }
+    return cursor;
+  }
+
+  /** Returns null for cursor 0, the start of a scan. */
+  keyOf(cursor: number, prefix = ""): string | null {
+    const key = cursor === 0 ? null : this.#use(cursor, prefix);
+    if (key !== undefined) return key;
+    throw new ReplyError(
+      "ERR invalid cursor: it has expired, or its node is gone; start again at 0",
+    );
+  }
+
+  /** Like `keyOf`, also for the cursor of another node. */
+  async find(cursor: number, prefix = ""): Promise<string | null> {
+    const peers = this.#peers;
+    if (cursor === 0 || this.#keys.get(prefix)?.has(cursor) || !peers || peers.featureLevel < 4) {
+      return this.keyOf(cursor, prefix);
+    }
+    // The first answer is the only one, so a frozen node delays nothing.
+    const [key] = await new Promise<readonly string[]>((onAnswer) => {
+      const asked = peers.ask("cursor", [String(cursor), toByteString(prefix)], { onAnswer });
+      void asked.then(() => onAnswer([]));
+    });
+    return key === undefined ? this.keyOf(cursor, prefix) : JSON.parse(fromByteString(key) ?? "");
+  }
+
+  #use(cursor: number, prefix: string): string | undefined {
+    const key = this.#keys.get(prefix)?.get(cursor);
+    const used = this.#used.get(prefix) ?? new Set();
+    if (key !== undefined) this.#used.set(prefix, used.add(cursor));
+    return key;
+  }
+}

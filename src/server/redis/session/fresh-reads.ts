@@ -1,0 +1,122 @@
+/**
+ * Decides whether a connection's reads may use the local replica.
+ *
+ * By default they are *fresh*: a follower first waits for a read barrier, which covers all commands
+ * that the connection had received by then. With READONLY or READ_LEVEL=local, and when no leader
+ * answers barriers, reads only reflect what the connection itself has written or watched.
+ */
+
+import type { Freshness, KvService } from "#core/contracts/service.ts";
+import { generationOf } from "#core/entries/epoch.ts";
+import type { Version } from "#core/entries/version.ts";
+
+/** How far a connection's input has been processed, in bytes since it was opened. */
+export interface Input {
+  readonly receivedBytes: number;
+  /** At or after the end of the current command. */
+  readonly parsedBytes: number;
+}
+
+export class FreshReads {
+  /** Set by READONLY. */
+  mayBeStale = false;
+  /** Set during a read that the client may cache. It goes to the leader. */
+  isTracked = false;
+  readonly #service: KvService;
+  readonly #input: Input;
+  readonly #readsLocally: boolean;
+  readonly #usesBarriers: boolean;
+  /** The result of the last barrier, and the end of the input that it covers. */
+  #freshness: Freshness = "unknown";
+  #coveredBytes = 0;
+  #resume = () => {};
+  /**
+   * The position that the local replica needs before it may serve reads again. Until then, reads go
+   * to the leader. `unknown` means that the leader did not report its position.
+   */
+  #awaited: Version | "unknown" | undefined;
+  /** The last known position of `#awaited`, for which listings wait. */
+  #position: Version | undefined;
+  #awaiting = false;
+
+  constructor(service: KvService, input: Input) {
+    const { partitioned, readLevel } = service;
+    this.#service = service;
+    this.#input = input;
+    this.#readsLocally = partitioned === undefined && readLevel !== "linearizable";
+    this.#usesBarriers = service.readBarrier !== undefined && readLevel === undefined;
+  }
+
+  /**
+   * Called before each local read. If it returns true, the command must wait for a barrier, and
+   * `resume` is called when it may run.
+   */
+  waits(resume: () => void): boolean {
+    if (!this.needsBarrier) return false;
+    this.#coveredBytes = this.#input.receivedBytes;
+    const freshness = this.#service.readBarrier?.(this.#passed);
+    if (freshness === undefined) this.#resume = resume;
+    else this.#record(freshness);
+    return freshness === undefined;
+  }
+
+  /** Whether the command that was parsed last needs a new barrier before it reads locally. */
+  get needsBarrier(): boolean {
+    if (!this.#usesBarriers || this.mayBeStale || this.isTracked) return false;
+    return this.#input.parsedBytes > this.#coveredBytes;
+  }
+
+  /** Whether the last barrier found this node too far behind its leader. */
+  get isBehind(): boolean {
+    return this.#freshness === "behind" && !this.mayBeStale;
+  }
+
+  /** Whether the local replica may serve the current read. If not, it must go to the leader. */
+  servesLocally(): boolean {
+    if (!this.#readsLocally || this.isBehind || this.isTracked) return false;
+    if (this.#awaited === undefined) return true;
+    void this.#catchUp();
+    return false;
+  }
+
+  /** Records that later reads must reflect this position. Undefined means that they already do. */
+  expect(position: Version | "unknown" | undefined): void {
+    this.#awaited = position;
+    if (position !== "unknown") this.#position = position;
+    if (position !== undefined) this.forwarded();
+  }
+
+  /** Records that the connection has seen the leader's state, which is newer than its barrier. */
+  forwarded(): void {
+    this.#coveredBytes = 0;
+  }
+
+  /** Resolves when the local replica has everything that the connection has written or watched. */
+  async caughtUp(): Promise<void> {
+    const position = this.#position;
+    if (this.#service.partitioned !== undefined || position === undefined) return;
+    const { epoch, sequence } = position;
+    // A group has one history for all keys.
+    await this.#service.holds("", { epoch: generationOf(epoch), sequence });
+    if (this.#awaited === position) this.expect(undefined);
+  }
+
+  readonly #passed = (freshness: Freshness): void => {
+    this.#record(freshness);
+    this.#resume();
+  };
+
+  #record(freshness: Freshness): void {
+    this.#freshness = freshness;
+    // The barrier was requested after the connection's last write, so it covers that write.
+    if (freshness === "fresh") this.expect(undefined);
+  }
+
+  async #catchUp(): Promise<void> {
+    if (this.#awaiting) return;
+    this.#awaiting = true;
+    // After a timeout, reads keep going to the leader, and the next one tries again.
+    await this.caughtUp().catch(() => {});
+    this.#awaiting = false;
+  }
+}

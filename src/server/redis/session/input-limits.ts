@@ -1,0 +1,46 @@
+/** The limits on the size of a command or MULTI, which is held in memory and applied whole. */
+
+import { BATCH_BYTES_MAX } from "#core/contracts/transaction.ts";
+import { ReplyError } from "../resp/reply.ts";
+import { type Client, notAdmitted } from "./client.ts";
+
+const MIB = 1024 * 1024;
+/** The maximum allows a MULTI of a million commands such as `HSET key field value`. */
+const ARGS = { min: 100_000, max: 5_000_000 };
+/** Each argument needs this much of MAX_MEMORY, beyond what the smallest node has. */
+const MEMORY = { perArg: 1024, smallest: 128 * MIB };
+const BYTES = { share: 1 / 16, max: 80 * MIB };
+/**
+ * Paused connections keep their last read, so very many of them exceed their budget. The node first
+ * refuses large commands, and then drops long pipelines with their connections.
+ */
+export const READ_AHEAD_FACTORS = { refuses: 3, drops: 3.5 };
+
+/** Returns an error if this many arguments, with this many bytes in them, may not be buffered. */
+export function refuseSize(client: Client, bytes: number, args: number): ReplyError | undefined {
+  if (!client.admitted) return notAdmitted();
+  const { server, input } = client;
+  // A node of an earlier release would seem to have failed while it applied a larger one.
+  const { featureLevel, isLevelPending } = server.peers;
+  const memoryBytes = featureLevel >= 2 || isLevelPending ? server.maxMemoryBytes : 0;
+  const affordable = Math.floor((memoryBytes - MEMORY.smallest) / MEMORY.perArg);
+  const argsMax = Math.max(ARGS.min, Math.min(ARGS.max, affordable));
+  if (args > argsMax) return tooLarge(`${args} arguments`, argsMax);
+  const shareBytes = Math.min(BYTES.max, Math.floor(BYTES.share * memoryBytes));
+  const bytesMax = Math.max(BATCH_BYTES_MAX + server.maxValueBytes, shareBytes);
+  if (bytes > bytesMax) return tooLarge(`${bytes} bytes`, bytesMax);
+  const { usedBytes, bytesMax: budgetBytes } = server.budgets.readAhead;
+  const isFlooded =
+    input.expectedBytes === 0 && usedBytes > READ_AHEAD_FACTORS.refuses * budgetBytes;
+  if (!input.isRefused && !isFlooded) return undefined;
+  return new ReplyError(
+    "TRYAGAIN Too much data is being received; try again, or raise PENDING_BYTES.",
+  );
+}
+
+function tooLarge(size: string, limit: number): ReplyError {
+  return new ReplyError(
+    `ERR The command or transaction has at least ${size}, and the limit is ${limit}; send it in ` +
+      "parts.",
+  );
+}

@@ -1,0 +1,388 @@
+/**
+ * One connection's view of the store. It reports what the connection has written or watched to
+ * FreshReads, and tracks its writes for WAIT.
+ */
+
+import { minOf } from "#base/arrays.ts";
+import { KvError, refusal, withOutcome } from "#base/errors.ts";
+import type { Account } from "#base/scheduling/scheduler.ts";
+import { databaseService } from "#core/contracts/database-service.ts";
+import type { Operation, Result } from "#core/contracts/operations.ts";
+import type { Origin } from "#core/contracts/origin.ts";
+import type { KeyService, ListPage } from "#core/contracts/service.ts";
+import { Timing } from "#core/contracts/timing.ts";
+import {
+  type Condition,
+  isTouchesTooMuch,
+  runsScript,
+  TOUCHED_BYTES_MAX,
+  type Transaction,
+  type TransactionAnswer,
+  touchesTooMuch,
+} from "#core/contracts/transaction.ts";
+import { narrowed } from "#core/engine/operations/inspect.ts";
+import { mayWrite, runOperations } from "#core/engine/operations/table.ts";
+import { View } from "#core/engine/view.ts";
+import type { BodyBytes } from "#core/entries/body.ts";
+import type { ListOptions } from "#core/entries/replica.ts";
+import { formatVersion, type Version } from "#core/entries/version.ts";
+import { isUnavailable } from "../resp/errors.ts";
+import { ARG_OVERHEAD_BYTES } from "../resp/parser.ts";
+import { amended } from "../scripts/amended.ts";
+import type { Tracker } from "../tracking/tracker.ts";
+import type { FreshReads } from "./fresh-reads.ts";
+import type { RedisParts } from "./parts.ts";
+import type { ReplyRoom } from "./reply-memory.ts";
+
+/** The result of an operation, from which a reply is built. */
+export type Found = Partial<Result>;
+
+const NOTHING: Found = {};
+
+/** Receives the outcome of `start`. */
+export interface Waiter {
+  readonly resolve: (results: readonly Found[]) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface Owner {
+  readonly id: number;
+  readonly tracker: Tracker | undefined;
+  readonly reads: FreshReads;
+  readonly room: ReplyRoom;
+  readonly account: Account;
+  readonly controls: { readonly origin: Origin };
+  writeRefused(): void;
+}
+
+const NO_CONDITIONS: readonly Condition[] = [];
+
+export class Keyspace {
+  /** Restricted to the prefix of the connection's token, if it has one. */
+  service: KeyService;
+  /** The waits of the command in progress. */
+  readonly timing: Timing;
+  readonly #parts: RedisParts;
+  readonly #reads: FreshReads;
+  readonly #room: ReplyRoom;
+  readonly #owner: Owner;
+  /** The sequence number of the connection's last write to each partition. */
+  readonly #written = new Map<number, number>();
+  #acks: number | undefined;
+
+  constructor(parts: RedisParts, owner: Owner) {
+    this.timing = new Timing(owner.controls.origin);
+    this.#owner = owner;
+    this.#room = owner.room;
+    this.#parts = parts;
+    this.#reads = owner.reads;
+    this.service = parts.service;
+  }
+
+  /**
+   * The lowest number of acknowledgements that any of its writes had. Undefined before the first.
+   */
+  get acks(): number | undefined {
+    return this.#acks;
+  }
+
+  partitionOf(key: string): number {
+    return this.#parts.service.partitioned?.partitionOf(key) ?? 0;
+  }
+
+  /** Like `readHere`, for one key. Undefined means that the caller must do a normal read. */
+  peek(key: string): BodyBytes | undefined {
+    const body = this.#reads.servesLocally() ? this.service.peekLocal?.(key) : undefined;
+    return body && body.bodyEnd - body.bodyStart <= this.#room.bytesMax ? body : undefined;
+  }
+
+  /** Reads from the local replica. Returns undefined if the read must go to the leader. */
+  readHere(operations: readonly Operation[]): Found[] | undefined {
+    if (!this.#reads.servesLocally()) return undefined;
+    const inspects = operations[0]?.do === "inspect";
+    const view = inspects ? this.viewHere(operations.map(({ key }) => key)) : undefined;
+    if (view !== undefined) return runOperations(operations, view);
+    const results: Found[] = [];
+    const { bytesMax } = this.#room;
+    let units = 0;
+    for (const operation of operations) {
+      const whole = this.service.readLocal(operation.key);
+      if (whole instanceof Promise) {
+        // This follower may lack a change of a string in chunks. All keys go to the leader then.
+        whole.catch(() => {});
+        return undefined;
+      }
+      const found = narrowed<Found>(operation, whole ?? NOTHING);
+      units += found.value?.length ?? 0;
+      if (units > bytesMax) throw touchesTooMuch(bytesMax, units);
+      results.push(found);
+    }
+    return results;
+  }
+
+  /** Like `readHere`, for a command that evaluates a view. */
+  viewHere(keys: readonly string[]): View | undefined {
+    if (!this.#reads.servesLocally()) return undefined;
+    const source = this.service.readSource?.(keys);
+    if (source === undefined) return undefined;
+    const view = new View(source);
+    view.work.limitTouched(this.#room.bytesMax);
+    return view;
+  }
+
+  /** Runs the operations on the leader, under one version. */
+  run(
+    operations: readonly Operation[],
+    conditions?: readonly Condition[],
+    timing = this.timing,
+  ): Promise<readonly Found[]> {
+    const transaction = transactionOf(operations, conditions);
+    const answer = operations.some(mayWrite)
+      ? this.#change(transaction, timing)
+      : this.#readAtLeader(transaction, timing);
+    return answer.then(({ results }) => results);
+  }
+
+  /** Like `run`, with callbacks instead of further promises. They are never called at once. */
+  start(operations: readonly Operation[], waiter: Waiter, beganAtMs: number): void {
+    if (!operations.some(mayWrite)) {
+      this.run(operations).then(waiter.resolve, waiter.reject);
+      return;
+    }
+    this.#execute(transactionOf(operations), this.timing).then(
+      (answer) => waiter.resolve(this.#changed(answer, beganAtMs).results),
+      (error) => waiter.reject(this.#failed(error, beganAtMs)),
+    );
+  }
+
+  /** Like `run`, but with a separate transaction for each partition. */
+  async runPerPartition(operations: readonly Operation[]): Promise<readonly Found[]> {
+    const results: Found[] = [];
+    const shares = Map.groupBy(operations.entries(), ([, { key }]) => this.partitionOf(key));
+    const ends = await Promise.allSettled(
+      [...shares.values()].map(async (share) => {
+        const found = await this.#inParallel((timing) =>
+          this.run(
+            share.map(([, operation]) => operation),
+            undefined,
+            timing,
+          ),
+        );
+        for (const [index, [place]] of share.entries()) results[place] = found[index] ?? NOTHING;
+      }),
+    );
+    const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
+    if (errors.length === 0) return results;
+    const error = errors.find(({ outcome }) => outcome !== "refused") ?? errors[0];
+    if (!(error instanceof KvError) || !results.some(({ existed }) => existed)) throw error;
+    const message = `Only some of the keys were deleted: ${error.message}`;
+    throw new KvError({ code: error.code, message, outcome: "indeterminate" });
+  }
+
+  /** Returns preconditions that hold as long as these keys are unchanged. */
+  async watch(keys: readonly string[]): Promise<Condition[]> {
+    if (keys.length === 0) return [];
+    this.#reads.expect("unknown");
+    const shares = [...Map.groupBy(keys, (key) => this.partitionOf(key)).values()];
+    return (await Promise.all(shares.map((share) => this.#watchTogether(share)))).flat();
+  }
+
+  async #watchTogether(keys: readonly string[]): Promise<Condition[]> {
+    const operations = keys.map((key) => ({ do: "watch", key }) as const);
+    const watching = { ...transactionOf(operations), unversioned: false };
+    const { results, span, node } = await this.#inParallel((timing) =>
+      this.#readAtLeader(watching, timing),
+    );
+    if (span && node !== undefined) this.#reads.expect(span.to);
+    const absent = { exists: false, ...(span && { unchangedSince: span.from }) };
+    // A change of the TTL keeps the version, but not the sequence number.
+    return results.map(({ key, version, written }) =>
+      version
+        ? { key, version: formatVersion(version), unchangedSince: written?.sequence }
+        : { key, ...absent },
+    );
+  }
+
+  /** Lists a database. Its options and its result have the names that clients know. */
+  async list(database: number, options: ListOptions): Promise<ListPage> {
+    const service = databaseService(this.service, database);
+    const reads = this.#reads;
+    await this.passBarrier();
+    if (reads.isBehind) return service.list(options, true);
+    await reads.caughtUp();
+    return service.list(options);
+  }
+
+  /**
+   * Resolves when the local replica's key count is as fresh as a listing. A follower that is behind
+   * waits, because the leader would have to send it all keys.
+   */
+  async untilCountable(): Promise<void> {
+    const reads = this.#reads;
+    await this.passBarrier();
+    if (reads.isBehind) {
+      const { span } = await this.#askLeader(0, this.timing);
+      if (span) reads.expect(span.to);
+    }
+    await reads.caughtUp();
+    // This fails if the node has no data yet.
+    await this.service.list({ prefix: "", after: null, limit: 1, values: false });
+  }
+
+  /** Deletes the keys of a database that the token may access. Resolves to their number. */
+  deleteAll(database: number): Promise<number> {
+    const { origin } = this.timing;
+    return databaseService(this.service, database).deletePrefix({ prefix: "", origin });
+  }
+
+  /** Makes later reads, and WAIT, cover the writes of `deleteAll`, which reports no version. */
+  async deletedAll(): Promise<void> {
+    this.#acks = 0;
+    // A worker reads at the primaries.
+    if (this.#parts.service.partitioned !== undefined) return;
+    this.#reads.expect("unknown");
+    const { span, node } = await this.#askLeader(0, this.timing);
+    if (span) this.#wrote(0, span.to, 0, node);
+  }
+
+  /** Returns undefined if there is nothing to wait for. */
+  passBarrier(): Promise<void> | undefined {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    if (!this.#reads.waits(resolve)) return undefined;
+    this.timing.start("leader", performance.now());
+    return promise.then(() => this.timing.stop(performance.now()));
+  }
+
+  /** Counts the followers that now have all of the connection's writes. */
+  async countHolders(): Promise<number> {
+    // Before the connection's first write, every synced follower counts.
+    const written = this.#written.size > 0 ? [...this.#written] : [[0, 0] as const];
+    const asked = written.map(([partition, upTo]) => this.#askLeader(partition, undefined, upTo));
+    return minOf((await Promise.all(asked)).map(({ acks }) => acks));
+  }
+
+  /** Runs an empty transaction. It reveals no data, so the token's scope does not apply. */
+  #askLeader(partition: number, timing: Timing | undefined, holdersOf?: number) {
+    const empty = { ...transactionOf([]), partition, holdersOf };
+    return this.#readAtLeader(empty, timing, this.#parts.service);
+  }
+
+  /** Times one of a command's parallel requests. The command has the waits of the last to end. */
+  async #inParallel<T>(request: (timing: Timing) => Promise<T>): Promise<T> {
+    const timing = new Timing(this.timing.origin);
+    try {
+      return await request(timing);
+    } finally {
+      this.timing.copy(timing);
+    }
+  }
+
+  #change(transaction: Transaction, timing: Timing): Promise<TransactionAnswer> {
+    const beganAtMs = performance.now();
+    return this.#execute(transaction, timing).then(
+      (answer) => this.#changed(answer, beganAtMs),
+      (error) => Promise.reject(this.#failed(error, beganAtMs)),
+    );
+  }
+
+  /** Sets `bytesMax`. Repeats the transaction if it needs more room or its script's source. */
+  #execute(
+    transaction: Transaction & { bytesMax?: number | undefined; client?: number | undefined },
+    timing: Timing | undefined,
+    service = this.service,
+  ): Promise<TransactionAnswer> {
+    const { operations } = transaction;
+    const room = this.#room;
+    const { mayGrow } = room;
+    // What it writes is in memory already, and is no part of the reply.
+    const bytesMax = room.bytesMax + writtenBytesOf(operations);
+    transaction.bytesMax = Math.min(TOUCHED_BYTES_MAX, bytesMax);
+    const { tracker, id } = this.#owner;
+    if (tracker?.mode.noloop || (tracker?.isReading && runsScript(operations))) {
+      transaction.client = id;
+    }
+    const retry = async (error: unknown) => {
+      if (mayGrow && isTouchesTooMuch(error)) {
+        await room.grow();
+        return this.#execute(transaction, timing, service);
+      }
+      if (!runsScript(operations)) throw error;
+      // The script may have run in a later turn or at another node, where nobody was charged.
+      if (error instanceof KvError && error.code === "too_large") {
+        this.#owner.account.add(this.#parts.scripts.parts.scriptTimeoutMs, performance.now());
+      }
+      return this.#execute(amended(transaction, error), timing, service);
+    };
+    try {
+      return service.execute(transaction, timing).catch(retry);
+    } catch (error) {
+      return retry(error);
+    }
+  }
+
+  #changed(answer: TransactionAnswer, beganAtMs: number): TransactionAnswer {
+    this.#parts.meter.writeAcknowledged(performance.now() - beganAtMs, answer.acks);
+    return this.served(answer);
+  }
+
+  /** Makes later reads, and WAIT, cover a request. Unlike a write, a blocked one is not timed. */
+  served(answer: TransactionAnswer): TransactionAnswer {
+    const { version, acks, node, results, span } = answer;
+    const key = results[0]?.key || (results.find((result) => result.key !== "")?.key ?? "");
+    if (version !== null) this.#wrote(this.partitionOf(key), version, acks, node);
+    else if (node === undefined) this.#reads.expect(undefined);
+    else this.#reads.expect(span?.to ?? "unknown");
+    return answer;
+  }
+
+  async #readAtLeader(
+    transaction: Transaction,
+    timing: Timing | undefined,
+    service = this.service,
+  ): Promise<TransactionAnswer> {
+    try {
+      const answer = await this.#execute(transaction, timing, service);
+      if (answer.node === undefined) this.#reads.expect(undefined);
+      else this.#reads.forwarded();
+      return answer;
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error;
+      const isLost = error.outcome === "indeterminate";
+      throw refusal(
+        error.code,
+        isLost ? "The leader did not respond; retry the read." : error.message,
+      );
+    }
+  }
+
+  /** `node` is the leader's name if the write was forwarded. */
+  #wrote(partition: number, written: Version, acks: number, node: string | undefined): void {
+    this.#written.set(partition, written.sequence);
+    this.#owner.tracker?.wrote();
+    this.#acks = Math.min(acks, this.#acks ?? acks);
+    this.#reads.expect(node === undefined ? undefined : written);
+  }
+
+  #failed(thrown: unknown, beganAtMs: number): unknown {
+    const error = thrown instanceof KvError ? withOutcome(thrown) : thrown;
+    this.#parts.meter.writeFailed(performance.now() - beganAtMs, error);
+    if (isUnavailable(error)) this.#owner.writeRefused();
+    return error;
+  }
+}
+
+function transactionOf(operations: readonly Operation[], conditions = NO_CONDITIONS): Transaction {
+  return { conditions, operations, unversioned: true, bytesMax: TOUCHED_BYTES_MAX };
+}
+
+/** An estimate that counts a collection's members with their longer stored keys. */
+function writtenBytesOf(operations: readonly Operation[]): number {
+  let bytes = 0;
+  for (const operation of operations) {
+    if (operation.do === "put" || operation.do === "append") bytes += operation.value.length;
+    else if (operation.do === "call" && operation.writes) {
+      for (const arg of operation.args) bytes += arg.length + ARG_OVERHEAD_BYTES;
+    }
+  }
+  return bytes;
+}

@@ -1,0 +1,47 @@
+/** The dependencies of a node's Redis port. */
+
+import type { Logger } from "#base/logging/log.ts";
+import type { Budgets } from "#base/memory/budgets.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import type { Peers } from "#core/contracts/peers.ts";
+import type { KvService, WriteMeter } from "#core/contracts/service.ts";
+import type { SlowLog } from "#core/contracts/slow-log.ts";
+import type { ReadStalls } from "#core/contracts/status.ts";
+import type { Access } from "../../security/access.ts";
+import type { Channels } from "../pubsub/channels.ts";
+import type { Notifier } from "../pubsub/notifier.ts";
+import type { Scripts } from "../scripts/scripts.ts";
+import type { Discovery } from "../sentinel/discovery.ts";
+import type { Tracking } from "../tracking/tracking.ts";
+import type { Counts } from "./counts.ts";
+
+export interface RedisParts {
+  /** Accepts any key, and forwards the request if another node is the leader. */
+  readonly service: KvService;
+  readonly peers: Peers;
+  readonly scripts: Scripts;
+  readonly channels: Channels;
+  readonly notifier: Notifier;
+  readonly tracking: Tracking;
+  readonly discovery: Discovery;
+  readonly counts: Counts;
+  readonly meter: WriteMeter;
+  readonly slowLog: SlowLog;
+  readonly stalls: ReadStalls;
+  readonly clock: ProcessClock;
+  readonly logger: Logger;
+  /** Undefined if access control is off. */
+  readonly access: Access | undefined;
+  /** The executable's version. */
+  readonly version: string;
+  readonly port: number;
+  readonly maxValueBytes: number;
+  readonly maxMemoryBytes: number;
+  readonly maxConnections: number;
+  readonly budgets: Budgets;
+  readonly durable: boolean;
+  /** How long a command may wait for the group to become ready. */
+  readonly requestTimeoutMs: number;
+  /** Called with the size of each chunk of input, and of each large reply. */
+  madeGarbage(bytes: number): void;
+}

@@ -1,0 +1,118 @@
+/**
+ * Bounds the memory of replies, whose size is unknown until they are built. Every command may use
+ * an equal part of the budget. One that needs more is refused before it has any effect, waits for
+ * a reservation, and runs again. It keeps the reservation until its reply has been sent.
+ */
+
+import { refusal } from "#base/errors.ts";
+import type { Budget, Holder } from "#base/memory/budget.ts";
+import type { Account } from "#base/scheduling/scheduler.ts";
+import { TOUCHED_BYTES_MAX } from "#core/contracts/transaction.ts";
+import type { RedisParts } from "./parts.ts";
+
+const EQUAL_PART_BYTES_MIN = 128 * 1024;
+/** Commands that could run separately must not block the node for long together. */
+const MERGED_BYTES_MAX = 4 * 1024 * 1024;
+/** The first clients leave room for those that connect later. */
+const PARTS_MIN = 8;
+/** About this much of a large reply is built in a millisecond. */
+const BYTES_PER_MS = 20_000;
+/** Less than the time from which the scheduler takes a job for slow. */
+const CHARGED_MS_MAX = 50;
+const STUCK_MS = 2_000;
+/** While commands are refused, a client that holds a reservation must read this often. */
+const UNREAD_MS_MAX = 10_000;
+
+type Parts = Pick<RedisParts, "budgets"> & { readonly clients: { readonly size: number } };
+type Controls = { hasGivenUp(): boolean; terminate(): void };
+
+/** How much one connection's current command may read and write. */
+export class ReplyRoom implements Holder {
+  /** Whether a reply that had a reservation is being sent. */
+  waitsForClient = false;
+  /** Set while a merged pipeline starts. If it needs more room, it is divided instead. */
+  isMerged = false;
+  readonly #budget: Budget;
+  readonly #clients: Parts["clients"];
+  readonly #account: Account;
+  readonly #connection: Controls;
+  /** The size of a reservation, and so the limit for one command or MULTI. */
+  readonly #reservationBytes: number;
+  /** Whether the current command has a reservation. */
+  #isReserved = false;
+  /** When the client last took a part of its replies. */
+  #readAtMs = 0;
+
+  constructor({ budgets, clients }: Parts, account: Account, connection: Controls) {
+    this.#budget = budgets.replies;
+    this.#clients = clients;
+    this.#account = account;
+    this.#connection = connection;
+    this.#reservationBytes = Math.min(TOUCHED_BYTES_MAX, this.#budget.bytesMax);
+  }
+
+  get equalPartBytes(): number {
+    // A client that waits for a reservation does not use its part.
+    const parts = Math.max(PARTS_MIN, this.#clients.size - this.#budget.waiting);
+    const bytes = Math.max(EQUAL_PART_BYTES_MIN, this.#budget.bytesMax / parts);
+    return Math.min(this.#reservationBytes, Math.floor(bytes));
+  }
+
+  get bytesMax(): number {
+    if (this.isMerged) return Math.min(MERGED_BYTES_MAX, this.equalPartBytes);
+    return this.#isReserved ? this.#reservationBytes : this.equalPartBytes;
+  }
+
+  get mayGrow(): boolean {
+    return !this.isMerged && this.bytesMax < this.#reservationBytes;
+  }
+
+  /** Resolves when `bytesMax` is the limit for any command. Rejects if the memory stays in use. */
+  async grow(): Promise<void> {
+    if (this.#isReserved) return;
+    this.sent();
+    const patience = { stuckMs: STUCK_MS, usedMs: this.#account.usedMs(performance.now()) };
+    if (!(await this.#budget.reserve(this, this.#reservationBytes, patience))) {
+      throw refusal(
+        "overloaded",
+        "Large replies that other clients have not read leave no memory for this one; try again, " +
+          "request less at once, or raise MAX_MEMORY.",
+      );
+    }
+    this.#isReserved = true;
+    if (this.#connection.hasGivenUp()) {
+      throw refusal(
+        "overloaded",
+        "The node is overloaded, so this command did not run; try again.",
+      );
+    }
+  }
+
+  /** Called with the size of each reply. */
+  answered(bytes: number): void {
+    if (!this.#isReserved) return;
+    this.#isReserved = false;
+    this.waitsForClient = true;
+    this.read();
+    // If the command was forwarded, its size is all that this node knows of its cost.
+    this.#account.add(Math.min(CHARGED_MS_MAX, bytes / BYTES_PER_MS), performance.now());
+    this.#budget.release(this, bytes);
+  }
+
+  /** Called when the client has taken a part of its replies. */
+  read(): void {
+    this.#readAtMs = this.#budget.clock.nowMs();
+  }
+
+  /** Called when no reply is unsent. */
+  sent(): void {
+    if (!this.waitsForClient) return;
+    this.waitsForClient = false;
+    this.#budget.release(this);
+  }
+
+  hurry(): void {
+    const unreadMs = this.#budget.clock.nowMs() - this.#readAtMs;
+    if (this.waitsForClient && unreadMs > UNREAD_MS_MAX) this.#connection.terminate();
+  }
+}

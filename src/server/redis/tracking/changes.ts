@@ -1,0 +1,110 @@
+/** Tells all nodes which keys this node's leaders change, while any has tracking clients. */
+
+import { bytesOfKey } from "#base/binary-keys.ts";
+import type { Cancel, Clock } from "#base/clock.ts";
+import type { Peers } from "#core/contracts/peers.ts";
+import type { ChangeObserver, Proposer } from "#core/contracts/proposer.ts";
+import { clientKey } from "#core/entries/databases.ts";
+import type { Write } from "#core/entries/entry.ts";
+import { isInternal } from "#core/entries/internal-keys.ts";
+
+export const REPORT_EVERY_MS = 500;
+/** It stops this long after a node last asked for changes. */
+const LEASE_MS = 3_000;
+/** A turn that has more sends a gap instead, because flushing the caches is much cheaper. */
+const TURN_BYTES_MAX = 8 * 1024 * 1024;
+const ITEM_BYTES = 64;
+const MESSAGE_ITEMS_MAX = 1_000;
+
+/**
+ * An item is one of these letters, a number, a space and a text. Those of `changed` and `read` are
+ * a connection and a key, those of `leads` a partition and its epoch, and `flushed` has a prefix.
+ */
+export const ITEM = { changed: "c", read: "r", flushed: "f", leads: "l" } as const;
+
+export interface ChangesParts {
+  readonly peers: Pick<Peers, "serve" | "broadcast">;
+  readonly clock: Clock;
+  leaders(): readonly Proposer[];
+}
+
+export class Changes implements ChangeObserver {
+  readonly #parts: ChangesParts;
+  readonly #deliver: (message: readonly string[]) => void;
+  #items: string[] = [];
+  #bytes = 0;
+  /** The number of the last message. One is skipped wherever changes were left out. */
+  #serial = 0;
+  #leasedAtMs = 0;
+  #stop: Cancel | undefined;
+
+  /** `deliver` gets this node's own copy of each message. */
+  constructor(parts: ChangesParts, deliver: (message: readonly string[]) => void) {
+    this.#parts = parts;
+    this.#deliver = deliver;
+  }
+
+  /** Called for each request of a node. A node that `isNew` is waiting for its first reports. */
+  lease(isNew: boolean): void {
+    const { clock } = this.#parts;
+    this.#leasedAtMs = clock.nowMs();
+    this.#stop ??= clock.every(REPORT_EVERY_MS, () => this.#tick());
+    if (isNew) this.#tick();
+  }
+
+  /** Observes a leader, and says so once its followers have confirmed that it still leads. */
+  report(leader: Proposer | undefined): void {
+    if (leader === undefined || this.#stop === undefined) return;
+    leader.observer = this;
+    // A leader that can't write can't remove expired keys either.
+    if (leader.refusal !== undefined) return;
+    Promise.try(() => leader.confirmLeadership()).then(
+      () => leader.observer && this.#add(ITEM.leads, leader.partition ?? 0, `${leader.epoch}`),
+      () => {},
+    );
+  }
+
+  wrote(writes: readonly Write[], client = 0): void {
+    for (const { key } of writes) if (!isInternal(key)) this.#add(ITEM.changed, client, key);
+  }
+
+  read(key: string, client: number): void {
+    this.#add(ITEM.read, client, key);
+  }
+
+  flushes(prefix: string): void {
+    this.#add(ITEM.flushed, 0, prefix);
+  }
+
+  #tick(): void {
+    const { clock, leaders } = this.#parts;
+    if (clock.nowMs() - this.#leasedAtMs < LEASE_MS) {
+      for (const leader of leaders()) this.report(leader);
+      return;
+    }
+    for (const leader of leaders()) leader.observer = undefined;
+    this.#stop?.();
+    this.#stop = undefined;
+    this.#send();
+    this.#serial += 1;
+  }
+
+  #add(letter: string, number: number, key: string): void {
+    if (this.#bytes === 0) this.#parts.clock.endOfTurn(this.#send);
+    this.#bytes += ITEM_BYTES + key.length;
+    if (this.#bytes > TURN_BYTES_MAX) this.#items.length = 0;
+    else this.#items.push(`${letter}${number} ${bytesOfKey(clientKey(key))}`);
+  }
+
+  readonly #send = (): void => {
+    const items = this.#items;
+    if (this.#bytes > TURN_BYTES_MAX) this.#serial += 1;
+    this.#items = [];
+    this.#bytes = 0;
+    for (let at = 0; at < items.length; at += MESSAGE_ITEMS_MAX) {
+      const message = [`${++this.#serial}`, ...items.slice(at, at + MESSAGE_ITEMS_MAX)];
+      this.#parts.peers.broadcast("tracking", message);
+      this.#deliver(message);
+    }
+  };
+}

@@ -1,0 +1,194 @@
+/** One connection's tracking: what it has read, and when it is told about a change. */
+
+import { INJECTED_BUG } from "#core/contracts/injected-bug.ts";
+import { prefixOf } from "../pubsub/channels.ts";
+import { frameOf } from "../pubsub/envelope.ts";
+import type { Frame } from "../pubsub/mailbox.ts";
+import type { Subscriber } from "../pubsub/subscriber.ts";
+import { bulks, nil, type Protocol, toBytes } from "../resp/reply.ts";
+import type { Reader, Table } from "./table.ts";
+
+/** The partition of a script's keys, which only the leader knows. */
+export const ANY_PARTITION = -1;
+/** A command that reads more gets a flush, because registering them all would stall the node. */
+const READ_KEYS_MAX = 20_000;
+
+const HEADS = {
+  2: "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n",
+  3: ">2\r\n$10\r\ninvalidate\r\n",
+} as const;
+const BROKEN = ">2\r\n$21\r\ntracking-redir-broken\r\n";
+
+export interface Mode {
+  readonly bcast: boolean;
+  readonly optin: boolean;
+  readonly optout: boolean;
+  readonly noloop: boolean;
+  /** The connection that gets the invalidations, or 0. */
+  readonly redirect: number;
+}
+
+type Connection = Subscriber["client"] & {
+  readonly id: number;
+  readonly admitted: boolean;
+  readonly onlyListens: boolean;
+  readonly unblock: unknown;
+  readonly controls: { kill(): void };
+  readonly server: {
+    readonly clients: ReadonlyMap<number, Connection>;
+    readonly channels: { readonly deliveries: { limit(): void } };
+    readonly tracking: { readonly table: Table<Tracker> };
+  };
+  toSubscriber(): Subscriber;
+};
+
+export class Tracker {
+  mode: Mode;
+  readonly prefixes: string[] = [];
+  /** Whether CLIENT CACHING applies to the current command, and to the next if that is known. */
+  caching = false;
+  cachingNext: boolean | undefined;
+  /** The keys that the current command may write. */
+  writing: string[] = [];
+  isRedirectBroken = false;
+  readonly client: Connection;
+  readonly #table: Table<Tracker>;
+  /** The partitions that it has read since its last flush. */
+  readonly #partitions = new Set<number>();
+  #reader: Reader = { tracker: this };
+  /** The keys of the reads in progress, and those to invalidate after the reply; `null` is all. */
+  #reading: { readonly names: Set<string>; outdated: Set<string> | null } | undefined;
+  /** Its token's prefix. */
+  #scope: string;
+  /** Whether a flush is the last thing that it got. */
+  #isFlushed = false;
+
+  constructor(client: Connection, mode: Mode) {
+    this.mode = mode;
+    this.client = client;
+    this.#table = client.server.tracking.table;
+    this.#scope = prefixOf(client.token);
+  }
+
+  get isReading(): boolean {
+    return this.#reading !== undefined;
+  }
+
+  /** Called before a tracked read of this partition is forwarded. */
+  begins(partition: number): void {
+    this.#reading ??= { names: new Set(), outdated: new Set() };
+    this.#partitions.add(partition);
+    this.#isFlushed = false;
+  }
+
+  reads(name: string): void {
+    const reading = this.#reading;
+    if (reading?.outdated === null || !name.startsWith(this.#scope)) return;
+    if (reading && reading.names.add(name).size > READ_KEYS_MAX) this.flush();
+    else if (!this.mode.bcast) this.#table.add(name, this.#reader);
+  }
+
+  /** The leader's message might arrive only after the reply, and after the client's next read. */
+  wrote(): void {
+    if (this.mode.noloop) return;
+    for (const name of this.writing) this.#table.invalidate(name, (it) => it !== this.#reader);
+  }
+
+  /** Called after each reply. */
+  answered(isInMulti: boolean): void {
+    const reading = this.#reading;
+    this.caching = this.cachingNext ?? (this.caching && isInMulti);
+    this.cachingNext = this.#reading = undefined;
+    this.writing = [];
+    if (reading !== undefined) this.#send(reading.outdated && [...reading.outdated]);
+    this.#isFlushed = false;
+  }
+
+  invalidate(names: readonly string[]): void {
+    const reading = INJECTED_BUG === "invalidation-overtakes" ? undefined : this.#reading;
+    const due = only(names, reading && ((name) => !reading.names.has(name)));
+    for (const name of due === names ? [] : names) {
+      if (reading?.names.has(name)) reading.outdated?.add(name);
+    }
+    // A read that blocks must not keep what was cached before it alive.
+    this.#send(this.client.unblock ? names : due);
+  }
+
+  /** `writers` has the connection that has changed each key, if there is just one. */
+  broadcast(names: readonly string[], writers: ReadonlyMap<string, number>): void {
+    const own = this.mode.noloop ? this.client.id : -1;
+    const isWanted = (name: string) => name.startsWith(this.#scope) && writers.get(name) !== own;
+    this.invalidate(only(names, this.mode.noloop || this.#scope !== "" ? isWanted : undefined));
+  }
+
+  mayHaveMissed(partition: number): void {
+    const read = this.#partitions;
+    if (this.mode.bcast || read.has(partition) || read.has(ANY_PARTITION)) this.flush();
+  }
+
+  /** Called before a prefix delete. Its keys follow, so one flush serves all its partitions. */
+  deletes(prefix: string): void {
+    const overlaps = prefix.startsWith(this.#scope) || this.#scope.startsWith(prefix);
+    if (overlaps && !this.#isFlushed) this.flush();
+  }
+
+  tokenChanged(): void {
+    const scope = prefixOf(this.client.token);
+    if (scope !== this.#scope && this.#partitions.size + this.prefixes.length > 0) this.flush();
+    this.#scope = scope;
+  }
+
+  flush(): void {
+    this.#reader.tracker = undefined;
+    this.#reader = { tracker: this };
+    this.#partitions.clear();
+    if (this.#reading !== undefined) this.#reading.outdated = null;
+    this.#send(null);
+  }
+
+  close(): void {
+    this.#reader.tracker = undefined;
+    for (const prefix of this.prefixes) this.#table.deletePrefix(prefix, this);
+  }
+
+  /** Only a connection with the same token can be made to receive invalidations. */
+  static targetOf({ server, token }: Connection, id: number): Connection | undefined {
+    const target = server.clients.get(id);
+    return target?.admitted && target.token?.name === token?.name ? target : undefined;
+  }
+
+  #send(names: readonly string[] | null): void {
+    const { client } = this;
+    const { redirect } = this.mode;
+    if (!client.admitted || names?.length === 0) return;
+    this.#isFlushed = names === null;
+    const target = redirect === 0 ? client : Tracker.targetOf(client, redirect);
+    if (target === undefined) {
+      this.isRedirectBroken = true;
+      if (client.protocol === 3) push(client, frameOf(`${BROKEN}:${redirect}\r\n`));
+    } else if (target.protocol === 3 || (redirect !== 0 && target.onlyListens)) {
+      push(target, pushOf(names, target.protocol));
+    }
+  }
+}
+
+/** Returns the same array if all pass, so that its connections share one frame. */
+function only(names: readonly string[], test: ((name: string) => boolean) | undefined) {
+  return test === undefined || names.every(test) ? names : names.filter(test);
+}
+
+let shared: { names: readonly string[] | null; frames: Partial<Record<Protocol, Frame>> };
+
+function pushOf(names: readonly string[] | null, protocol: Protocol): Frame {
+  if (shared?.names !== names) shared = { names, frames: {} };
+  shared.frames[protocol] ??= frameOf(
+    HEADS[protocol] + toBytes(names ? bulks(`*${names.length}\r\n`, names) : nil(protocol)),
+  );
+  return shared.frames[protocol];
+}
+
+function push(to: Connection, frame: Frame): void {
+  if (to.quits) return;
+  to.toSubscriber().mailbox.push(frame);
+  to.server.channels.deliveries.limit();
+}

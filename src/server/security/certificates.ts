@@ -1,0 +1,166 @@
+/** Validates the TLS files at startup, and reloads them whenever they change and are valid. */
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { createSecureContext } from "node:tls";
+import type { Logger } from "#base/logging/log.ts";
+import { TRUST_INTERMEDIATES } from "#base/net/tls-failure.ts";
+import { type FileText, pollFiles } from "./poll-files.ts";
+
+const HOUR_MS = 3_600_000;
+/** Warn during the last tenth of a certificate's validity, but for at most two weeks. */
+const WARNING = { share: 0.1, msMax: 14 * 24 * HOUR_MS };
+
+/** File paths by setting name. TLS_CERT and TLS_KEY are always set together. */
+export type TlsPaths = Readonly<
+  Partial<Record<"TLS_CERT" | "TLS_KEY" | "TLS_CA" | "TLS_CLIENT_CA", string>>
+>;
+
+/** The contents of the TLS files, in PEM format. */
+export interface TlsMaterial {
+  readonly own?: { readonly cert: string; readonly key: string } | undefined;
+  readonly authority?: string | undefined;
+  readonly clientAuthority?: string | undefined;
+}
+
+export interface ServerTls {
+  readonly cert: string;
+  readonly key: string;
+  readonly ca?: string;
+  readonly requestCert?: true;
+  readonly rejectUnauthorized?: true;
+}
+
+/** A TLS file is unusable. `message` names the file and explains how to fix it. */
+export class CertificateError extends Error {}
+
+/** The certificate is not valid yet, which is common after a boot until the clock is set. */
+export class CertificateDateError extends CertificateError {}
+
+export class Certificates implements Disposable {
+  readonly #logger: Logger;
+  readonly #stack = new DisposableStack();
+  readonly #listeners: ((tls: ServerTls) => void)[] = [];
+  #material: TlsMaterial | undefined;
+  #retry: NodeJS.Timeout | undefined;
+
+  /** Throws CertificateError if the files are unusable. */
+  constructor(paths: TlsPaths, logger: Logger) {
+    this.#logger = logger;
+    if (Object.keys(paths).length === 0) return;
+    this.#stack.use(pollFiles(Object.values(paths), (texts) => this.#load(paths, texts)));
+    this.#stack.use(setInterval(() => this.#warnIfExpiring(), HOUR_MS).unref());
+  }
+
+  get material(): TlsMaterial {
+    return this.#material ?? {};
+  }
+
+  /** Undefined if this node has no certificate. Client checks also accept the nodes' CA. */
+  get server(): ServerTls | undefined {
+    const { own, authority = "", clientAuthority } = this.material;
+    if (own === undefined || clientAuthority === undefined) return own;
+    const ca = `${clientAuthority}\n${authority}`;
+    return { ...own, ...TRUST_INTERMEDIATES, ca, requestCert: true, rejectUnauthorized: true };
+  }
+
+  onRenewal(renew: (tls: ServerTls) => void): void {
+    this.#listeners.push(renew);
+  }
+
+  [Symbol.dispose](): void {
+    clearTimeout(this.#retry);
+    this.#stack.dispose();
+  }
+
+  #load(paths: TlsPaths, texts: readonly FileText[], level: keyof Logger = "error"): void {
+    clearTimeout(this.#retry);
+    const before = this.#material;
+    try {
+      this.#material = materialOf(paths, texts);
+      const { server } = this;
+      if (server !== undefined) for (const renew of this.#listeners) renew(server);
+    } catch (error) {
+      if (before === undefined) throw error;
+      this.#material = before;
+      this.#logger[level]("certificate.unusable", { reason: (error as Error).message });
+      // The same files may work later, once the certificate is valid or the listener can be opened.
+      this.#retry = setTimeout(() => this.#load(paths, texts, "debug"), RETRY_MS).unref();
+      return;
+    }
+    const validUntil = this.#own()?.validToDate.toISOString();
+    if (before !== undefined) this.#logger.info("certificate.renewed", { validUntil });
+    this.#warnIfExpiring();
+  }
+
+  #own(): X509Certificate | undefined {
+    const { own } = this.material;
+    return own && new X509Certificate(own.cert);
+  }
+
+  #warnIfExpiring(): void {
+    const own = this.#own();
+    if (own === undefined) return;
+    const [fromMs, toMs] = [own.validFromDate.getTime(), own.validToDate.getTime()];
+    if (toMs - Date.now() > Math.min(WARNING.msMax, WARNING.share * (toMs - fromMs))) return;
+    this.#logger.warn("certificate.expiring", { validUntil: own.validToDate.toISOString() });
+  }
+}
+
+const RETRY_MS = 10_000;
+
+function materialOf(paths: TlsPaths, texts: readonly FileText[]): TlsMaterial {
+  const wrong = (name: keyof TlsPaths, what: string, cause?: unknown) =>
+    new CertificateError(`${name} (${paths[name]}) ${what}.`, { cause });
+  const notYetValid = (what: string) => new CertificateDateError(wrong("TLS_CERT", what).message);
+  function read<T>(name: keyof TlsPaths, parse: (text: string) => T, wanted: string) {
+    const found = texts[Object.keys(paths).indexOf(name)];
+    if (found === undefined) return undefined;
+    if (typeof found !== "string") {
+      const { unreadable: code } = found;
+      throw wrong(name, `can't be read (${code}): check its path and permissions`, { code });
+    }
+    // Windows editors may add a byte order mark.
+    const text = found.trimStart();
+    try {
+      return { text, parsed: parse(text) };
+    } catch {
+      throw wrong(name, `must contain ${wanted}`);
+    }
+  }
+  const whole = "complete PEM certificates (-----BEGIN CERTIFICATE-----)";
+  const authorities = {
+    authority: read("TLS_CA", parseChain, whole)?.text,
+    clientAuthority: read("TLS_CLIENT_CA", parseChain, whole)?.text,
+  };
+  const cert = read("TLS_CERT", parseChain, whole);
+  const key = read("TLS_KEY", createPrivateKey, "a PEM private key without a passphrase");
+  if (cert === undefined || key === undefined) return authorities;
+  const place = cert.parsed.findIndex((one) => one.checkPrivateKey(key.parsed));
+  if (place > 0) {
+    throw wrong(
+      "TLS_CERT",
+      "is in the wrong order: put the certificate of TLS_KEY first, then the CA certificates",
+    );
+  }
+  if (place < 0) {
+    throw wrong(
+      "TLS_KEY",
+      "does not match the first certificate in TLS_CERT: use that certificate's key",
+    );
+  }
+  const { validFromDate: from, validToDate: to } = cert.parsed[0];
+  if (to < new Date()) throw wrong("TLS_CERT", `expired on ${to.toISOString()}: renew it`);
+  if (from > new Date()) {
+    throw notYetValid(`is not valid before ${from.toISOString()}: check the clock`);
+  }
+  const own = { cert: cert.text, key: key.text };
+  read("TLS_KEY", () => createSecureContext(own), "a key that TLS can use: RSA or ECDSA");
+  return { ...authorities, own };
+}
+
+/** Throws unless every certificate parses, because clients would reject a truncated chain. */
+function parseChain(text: string): [X509Certificate, ...X509Certificate[]] {
+  const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----)?/g) ?? [];
+  const [first, ...others] = blocks.map((block) => new X509Certificate(block));
+  if (first === undefined) throw new Error("no certificate");
+  return [first, ...others];
+}

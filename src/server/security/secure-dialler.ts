@@ -1,0 +1,147 @@
+/** Connects to other nodes, with TLS and the PEER_SECRET handshake if they are configured. */
+
+import { randomUUID } from "node:crypto";
+import { isIP, type Socket } from "node:net";
+import { type ConnectionOptions, checkServerIdentity } from "node:tls";
+import type { Logger } from "#base/logging/log.ts";
+import { hostnameOf } from "#base/loopback.ts";
+import { type Connect, DialError, type Dialer, overTls, whyClosed } from "#base/net/dial.ts";
+import { HttpConnection, headerIn, requestTo, signRequests } from "#base/net/http-connection.ts";
+import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "#base/net/tls-failure.ts";
+import { PEER_PATH } from "#core/contracts/forward-port.ts";
+import type { TlsMaterial } from "./certificates.ts";
+import { derive, HANDSHAKE_HEADER, isSameProof, mac, PROOF_HEADER } from "./peer-proof.ts";
+
+export interface SecureDiallerOptions {
+  /** Returns the current contents of the TLS files. */
+  material(): TlsMaterial;
+  /** Whether nodes that use plain HTTP are rejected. */
+  readonly requiresTls: boolean;
+  /** If undefined, the handshake is skipped. */
+  readonly secrets: readonly string[] | undefined;
+  readonly logger: Logger;
+}
+
+/** What another thread needs to dial as this node. */
+export interface DialCredentials extends Pick<SecureDiallerOptions, "requiresTls" | "secrets"> {
+  readonly material: TlsMaterial;
+}
+
+export class SecureDialler implements Dialer {
+  readonly #options: SecureDiallerOptions;
+  /** The last reason for rejecting each address, so that it is logged only once. */
+  readonly #refused = new Map<string, string>();
+
+  constructor(options: SecureDiallerOptions) {
+    this.#options = options;
+  }
+
+  tlsFor(address: string): ConnectionOptions | undefined {
+    const { own, authority } = this.#options.material();
+    if (authority === undefined) return undefined;
+    const name = hostnameOf(address);
+    return {
+      ...own,
+      ...TRUST_INTERMEDIATES,
+      ca: authority,
+      rejectUnauthorized: true,
+      ...(isIP(name) === 0 && { servername: name }),
+      // Verify the configured name, not the IP address that the connection was made to.
+      checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
+    };
+  }
+
+  async open(address: string, connect: Connect, signal: AbortSignal): Promise<Socket> {
+    const { secrets, logger } = this.#options;
+    let socket: Socket | undefined;
+    const destroy = () => socket?.destroy();
+    signal.addEventListener("abort", destroy);
+    try {
+      socket = await this.#connect(address, connect);
+      if (secrets !== undefined) await shakeHands(socket, address, secrets);
+      this.#refused.delete(address);
+      return socket;
+    } catch (error) {
+      destroy();
+      signal.throwIfAborted();
+      if (error instanceof DialError && this.#refused.get(address) !== error.message) {
+        this.#refused.set(address, error.message);
+        logger.warn("peer.untrusted", { address, reason: error.message });
+      }
+      throw error;
+    } finally {
+      signal.removeEventListener("abort", destroy);
+    }
+  }
+
+  async #connect(address: string, connect: Connect): Promise<Socket> {
+    const { requiresTls } = this.#options;
+    const { host } = new URL(address);
+    const tls = this.tlsFor(address);
+    if (tls === undefined && requiresTls) {
+      throw new DialError(
+        `this node can't verify ${host}: set TLS_CA to the CA certificate of the nodes`,
+      );
+    }
+    try {
+      return await connect(tls);
+    } catch (error) {
+      const failure = tlsFailureOf(error);
+      if (failure === undefined) throw error;
+      if (failure !== "plain") throw new DialError(whyUntrusted(failure, address, "TLS_CA"));
+      if (!requiresTls) return connect(undefined);
+      throw new DialError(
+        `${host} uses plain HTTP: give it TLS_CERT and TLS_KEY, or set TLS_LINKS=optional ` +
+          "here until then",
+      );
+    }
+  }
+}
+
+/** An upper limit. Callers time out sooner by closing the socket. */
+const STEP_MS_MAX = 10_000;
+
+/**
+ * Resolves once both ends have proved that they share a secret. Later requests on this socket carry
+ * a proof. Rejects with DialError if either end rejects the other.
+ */
+async function shakeHands(
+  socket: Socket,
+  target: string,
+  secrets: readonly string[],
+): Promise<void> {
+  const connection = new HttpConnection(socket);
+  const { host } = new URL(target);
+  async function send(message: string) {
+    const call = { method: "GET", path: PEER_PATH, headers: [`${HANDSHAKE_HEADER}: ${message}`] };
+    const exchange = await connection.exchange(requestTo(target, call), STEP_MS_MAX);
+    if (exchange.kind !== "answer") throw await whyClosed(target, socket);
+    return { message: headerIn(exchange.head, HANDSHAKE_HEADER), body: exchange.body };
+  }
+
+  const { message: challenge } = await send("hello");
+  if (challenge === undefined) {
+    if (secrets.includes("")) return connection.release();
+    throw new DialError(
+      `${host} has no PEER_SECRET: set the same secret there, or add a trailing comma to ` +
+        "this node's secret until then",
+    );
+  }
+  const transcript = { challenge, nonce: randomUUID(), target, overTls: overTls(socket) };
+  const proofs = secrets.map((secret) => derive(secret, "dialler", transcript));
+  const { message = "", body } = await send(
+    [challenge, transcript.nonce, target, ...proofs].join(" "),
+  );
+  const secret = secrets.find((each) => isSameProof(message, derive(each, "listener", transcript)));
+  if (secret === undefined) {
+    throw new DialError(
+      body.includes("ADDRESS")
+        ? `the node at ${host} does not recognize that address as its own: set its ADDRESS to it`
+        : `${host} and this node have no PEER_SECRET in common: use the same secret on all nodes`,
+    );
+  }
+  const key = derive(secret, "requests", transcript);
+  let number = 0;
+  signRequests(socket, () => `${PROOF_HEADER}: ${++number} ${mac(key, String(number))}`);
+  connection.release();
+}

@@ -1,0 +1,112 @@
+/** What Redis commands need on every node. A leader runs them even without a Redis port. */
+
+import { formatDuration } from "#base/duration.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { hostAndPort } from "#base/loopback.ts";
+import { type Budgets, createBudgets } from "#base/memory/budgets.ts";
+import { CLIENT_FILES } from "#base/net/open-files.ts";
+import { size } from "#base/words.ts";
+import type { KvService } from "#core/contracts/service.ts";
+import { EVENT_FLAGS_KEY } from "#core/engine/key-events.ts";
+import type { Node } from "#core/replication/node.ts";
+import { requestTimeoutOf } from "#core/replication/options.ts";
+import type { Mesh } from "#core/routing/peers/mesh.ts";
+import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
+import { createInterpreter } from "../redis/interpreter/interpreter.ts";
+import { Channels } from "../redis/pubsub/channels.ts";
+import { Notifier } from "../redis/pubsub/notifier.ts";
+import { Scripts } from "../redis/scripts/scripts.ts";
+import { endpointOf } from "../redis/sentinel/endpoint.ts";
+import type { Client } from "../redis/session/client.ts";
+import { Counts } from "../redis/session/counts.ts";
+import type { RedisParts } from "../redis/session/parts.ts";
+import { Tracking } from "../redis/tracking/tracking.ts";
+import { createDiscovery } from "./discovery.ts";
+
+const CHECK_EVERY_MS = 1_000;
+/** Redis connections stay open, so they must leave some file descriptors to HTTP clients. */
+const REDIS_SHARE = 7 / 8;
+
+export interface CommandParts extends Pick<RedisParts, "stalls" | "version" | "durable"> {
+  readonly settings: GroupNodeSettings | WorkerSettings;
+  readonly service: KvService;
+  readonly node: Node;
+  readonly peers: Mesh;
+  readonly logger: Logger;
+}
+
+/** `server` is for the Redis port, and `interpreter` for the node's engines. */
+export function createCommands(options: CommandParts) {
+  const { settings, service, node, peers, logger, stalls, version, durable } = options;
+  const { clock } = node;
+  const budgets = createBudgets(settings, clock);
+  const parts = { ...settings, peers, logger, clock, budgets };
+  const channels = new Channels(parts);
+  const storedFlags = () => node.groups.values().next().value?.replica.get(EVENT_FLAGS_KEY)?.value;
+  const clients = new Map<number, Client>();
+  const notifier = new Notifier({ ...parts, channels, clients, storedFlags });
+  const server = {
+    service,
+    peers,
+    clock,
+    stalls,
+    version,
+    durable,
+    port: settings.redisPort ?? 0,
+    maxConnections: Math.min(settings.maxConnections, Math.floor(REDIS_SHARE * CLIENT_FILES)),
+    clients,
+    budgets,
+    counts: new Counts(),
+    maxValueBytes: settings.maxValueBytes,
+    requestTimeoutMs: requestTimeoutOf(settings),
+    scripts: new Scripts(parts),
+    channels,
+    notifier,
+    tracking: createTracking(options, budgets),
+    discovery: createDiscovery(node, { ...parts, channels, own: endpointOf(settings) }),
+  };
+  const partitionOf = (key: string) => service.partitioned?.partitionOf(key) ?? 0;
+  const interpreter = { ...createInterpreter({ server, partitionOf }), eventSink: notifier };
+  return { server, interpreter };
+}
+
+function createTracking({ node, service, peers }: CommandParts, budgets: Budgets): Tracking {
+  const { clock, groups, groupChanged } = node;
+  const leaders = () => [...groups.values()].flatMap(({ leader }) => leader?.proposer ?? []);
+  const countPartitions = () => service.partitioned?.countPartitions() ?? 1;
+  const tracking = new Tracking({ peers, clock, budgets, leaders, countPartitions });
+  node.groupChanged = (group) => {
+    groupChanged(group);
+    tracking.changes.report(groups.get(group)?.leader?.proposer);
+  };
+  return tracking;
+}
+
+/** Tells the clients of a Redis port when the leader changes or the node is isolated. */
+export function watchGroup(node: Node, server: ReturnType<typeof createCommands>["server"]) {
+  const { peers, channels, discovery } = server;
+  const close = node.clock.every(CHECK_EVERY_MS, () => {
+    peers.probe();
+    server.budgets.backlogs.usedBytes = peers.backlogBytes;
+    server.counts.sample(node.clock.nowMs());
+    channels.dropIfIsolated(discovery.isolation);
+    server.notifier.check();
+    discovery.check();
+  });
+  return { close };
+}
+
+export function redisSetup(settings: CommandParts["settings"]) {
+  const own = endpointOf(settings);
+  return {
+    address: own ? hostAndPort(own.host, Number(own.port)) : null,
+    settings: {
+      ...(own && { SENTINEL_NAME: settings.sentinelName }),
+      // A leader without a Redis port also applies these, to the commands of other nodes.
+      NOTIFY_KEYSPACE_EVENTS: settings.notifyKeyspaceEvents || "none",
+      SCRIPT_TIMEOUT: formatDuration(settings.scriptTimeoutMs),
+      SCRIPT_MEMORY: size(settings.scriptMemoryBytes),
+      EVICTION: settings.eviction,
+    },
+  };
+}

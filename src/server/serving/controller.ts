@@ -1,0 +1,93 @@
+/** Runs a controller process until it is asked to stop. */
+
+import { refusal } from "#base/errors.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { systemRandom } from "#base/random.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import type { ControllerService } from "#core/contracts/controller-service.ts";
+import type { ControllerStore } from "#core/contracts/controller-store.ts";
+import { Controller } from "#core/controller/controller.ts";
+import { ElectedController } from "#core/controller/election/service.ts";
+import { ControllerView } from "#core/controller/service.ts";
+import { EtcdStore } from "#core/storage/etcd/store.ts";
+import { hasControllerStore, openControllerStore } from "#core/storage/sqlite-controller.ts";
+import { version } from "../../../package.json";
+import type { EtcdSettings } from "../config/controller-store.ts";
+import { withListeningPort } from "../config/read-settings.ts";
+import type { ControllerSettings } from "../config/settings.ts";
+import { createControllerApp } from "../http/controller/app.ts";
+import { ControllerMetrics } from "../http/metrics/controller.ts";
+import { errorAnswer } from "../http/response/answers.ts";
+import { injectFaults } from "./faults.ts";
+import { type Application, type ServeInput, serveProcess } from "./process.ts";
+import { failStartup, startupStep } from "./start-failure.ts";
+
+const SYSTEM = { clock: systemClock, random: systemRandom };
+const STARTING = "The controller is connecting to etcd; try again in a few seconds.";
+
+/** Throws CommandError if the port, the directory or a setting is unusable. */
+export function serveController(options: ServeInput<ControllerSettings>): Promise<void> {
+  const { configured, logger, onLinkRules } = options;
+  injectFaults(onLinkRules);
+  return serveProcess({
+    ...options,
+    requestMsMax: configured.replicationTimeoutMs,
+    whileStarting: () => errorAnswer(refusal("controller_unavailable", STARTING)),
+    async start({ port, connections, security, stalls, closeLast }) {
+      const parts = { settings: withListeningPort(configured, port), logger, closeLast };
+      const { service, end } =
+        configured.etcd === undefined
+          ? startupStep(() => startEmbedded(parts))
+          : await startOnEtcd(parts, configured.etcd).catch(failStartup);
+      const { fetch } = createControllerApp({
+        service,
+        logger,
+        maxValueBytes: configured.maxValueBytes,
+        pendingBytes: configured.pendingBytes,
+        forwardTimeoutMs: configured.replicationTimeoutMs,
+        version,
+        connections,
+        stalls,
+        access: security.access,
+        overTls: security.certificates.server !== undefined,
+        metrics: new ControllerMetrics(logger.counts),
+      });
+      return { fetch, end };
+    },
+  });
+}
+
+interface StartParts {
+  readonly settings: ControllerSettings;
+  readonly logger: Logger;
+  closeLast(store: { close(): void }): void;
+}
+
+interface Started extends Pick<Application, "end"> {
+  readonly service: ControllerService;
+}
+
+function startEmbedded(parts: StartParts): Started {
+  const { settings, logger } = parts;
+  const controller = new Controller({ ...SYSTEM, settings, logger, store: openDirectory(parts) });
+  controller.start();
+  return { service: new ControllerView(controller), end: () => controller.stop() };
+}
+
+async function startOnEtcd(parts: StartParts, etcd: EtcdSettings): Promise<Started> {
+  const { settings, logger, closeLast } = parts;
+  const { address, cluster, dataDirectory: directory } = settings;
+  const own = hasControllerStore(directory) ? openDirectory(parts) : undefined;
+  const former = own && { directory, records: [...own.load()], commit: own.commit.bind(own) };
+  const store = new EtcdStore(etcd, cluster);
+  closeLast(store);
+  const service = new ElectedController({ ...SYSTEM, settings, logger, address, store, former });
+  await service.start();
+  return { service, end: () => service.stop() };
+}
+
+function openDirectory({ settings, closeLast }: StartParts): ControllerStore {
+  const store = openControllerStore({ directory: settings.dataDirectory, nodeId: settings.nodeId });
+  closeLast(store);
+  return store;
+}

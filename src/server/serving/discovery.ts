@@ -1,0 +1,77 @@
+/** Connects Sentinel discovery to a node. */
+import { votersOf } from "#core/entries/membership.ts";
+import type { Group } from "#core/replication/group.ts";
+import type { Node } from "#core/replication/node.ts";
+import { Discovery, type DiscoveryOptions, type Standing } from "../redis/sentinel/discovery.ts";
+
+type Parts = Pick<DiscoveryOptions, "own" | "sentinelName" | "peers" | "channels">;
+
+/** The node's service must exist, because it replaces the callbacks that this extends. */
+export function createDiscovery(node: Node, parts: Parts): Discovery {
+  const { role, failoverMs } = node.settings;
+  const isWorker = role === "worker";
+  const standing = () => (isWorker ? ofWorker(node, parts) : ofMember(node));
+  const discovery = new Discovery({ ...parts, standing, isWorker, failoverMs, clock: node.clock });
+  const { groupChanged, followed, leaderDisconnected } = node;
+  node.groupChanged = (group) => {
+    groupChanged(group);
+    discovery.changed();
+  };
+  node.followed = () => {
+    followed();
+    discovery.changed();
+  };
+  node.leaderDisconnected = () => {
+    leaderDisconnected();
+    discovery.changed();
+  };
+  return discovery;
+}
+
+function ofMember(node: Node): Standing {
+  const { leader, follower, roster } = node.group;
+  const isMember = !node.removed && (node.notMember ?? node.secondGroup) === undefined;
+  return {
+    id: roster.own?.address ?? node.settings.address,
+    fault: diskFault(node) ?? (isMember ? undefined : "is not a member of its group"),
+    epoch: (leader ?? follower.leadership)?.epoch ?? 0,
+    leads: leader !== undefined,
+    commits: leader?.reachesQuorum ?? false,
+    voters: roster.voterAddresses,
+    mayCommitWithout: (addresses) => mayCommitWithout(node.group, addresses),
+  };
+}
+
+/** A change of the quorum or the members may have been completed or lost, so either side counts. */
+function mayCommitWithout({ quorum, roster, blank }: Group, addresses: readonly string[]): boolean {
+  const { unmoved: membership, members } = roster;
+  // An empty node knows only the quorum that the group was created with.
+  if (quorum === undefined || membership === undefined || blank) return true;
+  const others = members.filter(({ address }) => !addresses.includes(address));
+  const voters = { slots: votersOf(membership), writeQuorum: quorum.elections };
+  return [voters, membership.outgoing ?? voters].some(
+    ({ slots, writeQuorum }) =>
+      others.filter(({ slot }) => slots.includes(slot)).length > writeQuorum,
+  );
+}
+
+function ofWorker(node: Node, { peers }: Parts): Standing {
+  const leader = node.groups.values().find((group) => group.leader !== undefined)?.leader;
+  return {
+    id: node.settings.nodeId,
+    fault: diskFault(node),
+    epoch: 0,
+    leads: false,
+    commits: leader?.quorum.writes === 0,
+    voters: [],
+    // Partitions move to whichever workers remain, so all of them count.
+    mayCommitWithout(ids) {
+      const quorum = node.groups.values().find((group) => group.quorum !== undefined)?.quorum;
+      return quorum === undefined || peers.count + 1 - ids.length > quorum.writes;
+    },
+  };
+}
+
+function diskFault({ journal }: Node): string | undefined {
+  return journal.failure && "has a full or failing disk";
+}

@@ -1,0 +1,57 @@
+/** Runs a leader or follower process until it is asked to stop. */
+
+import { poll } from "#base/clock.ts";
+import { MembershipCheck } from "#core/replication/membership-check.ts";
+import { Node } from "#core/replication/node.ts";
+import { createForwardingService, createRedirectingService } from "#core/routing/group/service.ts";
+import { groupDirectory } from "#core/routing/peers/directory.ts";
+import type { GroupNodeSettings } from "../config/settings.ts";
+import { createForward } from "./forward.ts";
+import { DRAIN_MS, servePeerNode } from "./peer-node.ts";
+import type { ServeInput } from "./process.ts";
+
+/** How long a stopping leader waits for its handover to complete. */
+const HAND_OVER_MS = 2_000;
+/** How long it waits for its own writes, such as expiry, without which it can't leave an image. */
+const OWN_WRITES_MS = 200;
+
+/** Throws CommandError if the port, the directory or a setting is unusable. */
+export function serveGroupNode(options: ServeInput<GroupNodeSettings>): Promise<void> {
+  const { configured } = options;
+  const autoFailover = configured.failoverMs !== undefined;
+  return servePeerNode({
+    ...options,
+    create: (parts) => {
+      const node = new Node(parts);
+      const forward = createForward(node, parts.network);
+      const anyKey = createForwardingService(node, { forward, clock: parts.clock });
+      const overTls = configured.security.tls.TLS_CERT !== undefined;
+      const membership = new MembershipCheck({ ...parts, node, overTls });
+      return {
+        node,
+        directory: groupDirectory(node),
+        here: anyKey.here,
+        service: autoFailover ? anyKey : createRedirectingService(node, anyKey),
+        anyKey,
+        prepare(closeLast) {
+          membership.start();
+          // If the start fails, the check's timer must not keep the process alive.
+          closeLast({ close: () => membership.stop() });
+          closeLast({ close: anyKey.watchOutages() });
+          // No group knows a port that the system has just chosen.
+          return configured.port === 0 ? undefined : membership.listen();
+        },
+        start: () => node.start(),
+        end: async () => {
+          membership.stop();
+          await node.handOver(HAND_OVER_MS);
+          await node.drain(DRAIN_MS);
+          const isSettled = () => node.group.leader === undefined || !node.group.replica.isDirty;
+          await poll(parts.clock, isSettled, { timeoutMs: OWN_WRITES_MS });
+          node.stop();
+          forward.close();
+        },
+      };
+    },
+  });
+}

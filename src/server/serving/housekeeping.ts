@@ -1,0 +1,152 @@
+/**
+ * Returns memory and disk space to the system after deletes, whether or not more writes arrive.
+ * Once a second it starts a pass over the replicas and one over the storage. Each runs in short
+ * slices, and rests as long as it has worked. After a start from an image, it also verifies the
+ * rows.
+ */
+
+import type { Cancel, Clock } from "#base/clock.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { UnusedMemory } from "#base/memory/unused-memory.ts";
+import type { YoungGarbage } from "#base/memory/young-garbage.ts";
+import { residentBytes } from "#base/net/open-files.ts";
+import { SLICE_MS } from "#base/scheduling/time-slice.ts";
+import { StorageError } from "#core/contracts/storage.ts";
+import type { Node } from "#core/replication/node.ts";
+import type { NodeStorage } from "./load-storage.ts";
+
+const CHECK_EVERY_MS = 1_000;
+/** Data that changes by more than this share between two checks has not settled. */
+const SETTLED_SHARE = 1 / 1_000;
+const SETTLED_MIN_BYTES = 16 * 1024;
+/** Less garbage than this between two checks means a few hundred requests at most. */
+const QUIET_GARBAGE_BYTES = 1_000_000;
+/** Reading a row leaves this multiple of its size as garbage. */
+const ROW_GARBAGE = 4;
+/** How many checks leave the disk alone after it has failed. */
+const CHECKS_AFTER_FAILURE = 60;
+
+export interface HousekeepingParts {
+  readonly node: Node;
+  readonly storage: NodeStorage;
+  readonly garbage: YoungGarbage;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+type Task = "memory" | "disk" | "verification";
+
+export class Housekeeping {
+  readonly #parts: HousekeepingParts;
+  readonly #unused = new UnusedMemory();
+  readonly #stopChecking: Cancel;
+  readonly #running = new Map<Task, Cancel>();
+  #dataBytes = 0;
+  #garbageBytes = 0;
+  #diskChecksToSkip = 0;
+  #verificationsToSkip = 0;
+  #lacksRoom = false;
+
+  constructor(parts: HousekeepingParts) {
+    this.#parts = parts;
+    this.#stopChecking = parts.clock.every(CHECK_EVERY_MS, () => this.#check());
+  }
+
+  /** Call this before the storage is closed. */
+  close(): void {
+    this.#stopChecking();
+    for (const cancel of this.#running.values()) cancel();
+    this.#running.clear();
+  }
+
+  #check(): void {
+    const { node, garbage } = this.#parts;
+    const { dataBytes } = node.memory;
+    const change = dataBytes - this.#dataBytes;
+    const isSettled = Math.abs(change) <= Math.max(SETTLED_MIN_BYTES, SETTLED_SHARE * dataBytes);
+    const hasTraffic = garbage.totalBytes - this.#garbageBytes >= QUIET_GARBAGE_BYTES;
+    this.#dataBytes = dataBytes;
+    this.#garbageBytes = garbage.totalBytes;
+    const reading = { dataBytes, residentBytes: residentBytes() };
+    this.#unused.observe(reading);
+    if (--this.#verificationsToSkip <= 0) this.#start("verification", this.#verifyRows());
+    // Anything that is moved during a mass delete would probably be deleted next.
+    if (!isSettled && change < 0) return;
+    this.#diskChecksToSkip -= 1;
+    if (this.#diskChecksToSkip <= 0) {
+      this.#start("disk", this.#compactDisk(isSettled ? dataBytes : undefined));
+    }
+    this.#start("memory", this.#compactMemory(hasTraffic));
+  }
+
+  *#verifyRows(): Generator<undefined> {
+    const { node, storage, garbage, logger } = this.#parts;
+    try {
+      for (const bytes of storage.verifying?.() ?? []) {
+        garbage.made(ROW_GARBAGE * bytes);
+        yield;
+      }
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      logger.error("storage.unverified", { reason: error.message });
+      this.#verificationsToSkip = CHECKS_AFTER_FAILURE;
+      // After damage this commit fails, so that even an idle node stops being ready.
+      for (const group of node.groups.values()) group.storeRecord();
+    }
+  }
+
+  *#compactMemory(hasTraffic: boolean): Generator<undefined> {
+    const { node } = this.#parts;
+    for (const { replica } of node.groups.values()) {
+      yield* replica.compacting();
+      yield;
+    }
+    this.#unused.check({
+      dataBytes: node.memory.dataBytes,
+      residentBytes: residentBytes(),
+      isQuiet: !hasTraffic && !this.#running.has("disk"),
+    });
+  }
+
+  *#compactDisk(liveBytes: number | undefined): Generator<undefined> {
+    const { storage, logger } = this.#parts;
+    try {
+      const result = yield* storage.compacting?.(liveBytes) ?? [];
+      if (result?.type === "rewritten") {
+        const { beforeBytes, afterBytes } = result;
+        logger.info("storage.compacted", { beforeBytes, afterBytes });
+        this.#lacksRoom = false;
+      } else if (result?.type === "no-room" && !this.#lacksRoom) {
+        const mebibytes = Math.ceil(result.neededBytes / 1024 ** 2);
+        const reason = `The database can shrink only with ${mebibytes} MiB of free disk space.`;
+        logger.warn("storage.uncompacted", { reason });
+        this.#lacksRoom = true;
+      }
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      logger.warn("storage.uncompacted", { reason: error.message });
+      this.#diskChecksToSkip = CHECKS_AFTER_FAILURE;
+    }
+  }
+
+  /** Runs the steps, unless the previous pass of this task is still in progress. */
+  #start(task: Task, steps: Generator<undefined>): void {
+    const { clock } = this.#parts;
+    const runSlice = () => {
+      const startedAtMs = clock.nowMs();
+      while (steps.next().done !== true) {
+        const elapsedMs = clock.nowMs() - startedAtMs;
+        if (elapsedMs >= SLICE_MS) {
+          const cancel = clock.after(elapsedMs, runSlice);
+          this.#running.set(task, () => {
+            cancel();
+            steps.return(undefined);
+          });
+          return;
+        }
+      }
+      this.#running.delete(task);
+    };
+    if (!this.#running.has(task)) runSlice();
+  }
+}

@@ -1,0 +1,129 @@
+/** Opens a node's storage. A large directory is loaded in slices, so that `/health` answers. */
+
+import type { Logger } from "#base/logging/log.ts";
+import type { YoungGarbage } from "#base/memory/young-garbage.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import type { Storage, StoredGroup } from "#core/contracts/storage.ts";
+import type { Replica } from "#core/entries/replica.ts";
+import { LoadedEntries, loadInSteps } from "#core/replication/holding.ts";
+import { storedBytes } from "#core/storage/data-directory.ts";
+import { createMemoryStorage } from "#core/storage/memory.ts";
+import {
+  type DiskStorage,
+  openSqliteStorage,
+  openSqliteStorageInSteps,
+} from "#core/storage/sqlite.ts";
+import { RestartImage } from "./restart-image.ts";
+
+/**
+ * A smaller directory loads in about a tenth of a second. That happens in one piece, so that a
+ * script that waits for `/health` finds such a node started.
+ */
+const LARGE_BYTES = 4 * 1024 * 1024;
+/** Only health checks wait for a slice, so it can be longer than usual. */
+const LOAD_SLICE_MS = 10;
+/** The garbage from reading one row, besides the two copies of its value. */
+const ROW_GARBAGE_BYTES = 400;
+
+export interface LoadOptions {
+  readonly directory: string | undefined;
+  readonly nodeId: string;
+  readonly maxMemoryBytes: number;
+  readonly logger: Logger;
+  readonly garbage: YoungGarbage;
+  /** Ends the load, which then rejects with the signal's reason. */
+  readonly signal: AbortSignal;
+  /** Receives the progress, as a phrase. */
+  report(progress: string): void;
+}
+
+export interface NodeStorage extends Storage {
+  /** Verifies the rows that an image has left unread. Throws StorageError. */
+  verifying?(): Generator<number>;
+  /** Leaves an image of these replicas, which must equal what was committed for their groups. */
+  close(replicas?: Map<number, Replica>): void;
+}
+
+/** Uses memory storage if there is no directory. Rejects with StorageError if it is unusable. */
+export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
+  const { directory, nodeId, maxMemoryBytes, logger, signal, report } = options;
+  if (directory === undefined) return createMemoryStorage();
+  const bytes = storedBytes(directory);
+  const image = new RestartImage(directory, options);
+  const serving = (storage: DiskStorage, load = () => storage.load()): NodeStorage => ({
+    durable: true,
+    load,
+    commit: (changes) => storage.commit(changes),
+    staged: (group) => storage.staged(group),
+    compacting: (liveBytes) => storage.compacting(liveBytes),
+    verifying: () => image.verifying(storage),
+    close: (replicas) =>
+      storage.close((isIntact) => {
+        if (replicas === undefined || storedBytes(directory) < LARGE_BYTES) return;
+        image.save(isIntact ? replicas : new Map());
+      }),
+  });
+  if (bytes < LARGE_BYTES) return serving(openSqliteStorage({ directory, nodeId, maxMemoryBytes }));
+
+  const slice = systemClock.scheduler.slice(LOAD_SLICE_MS);
+  async function run(steps: Iterable<unknown>): Promise<void> {
+    for (const _ of steps) {
+      if (slice.over) await slice.next();
+      signal.throwIfAborted();
+    }
+  }
+
+  logger.info("node.loading", { directory, bytes });
+  report("reading the image");
+  const storage = await openSqliteStorageInSteps(
+    { directory, nodeId, maxMemoryBytes },
+    {
+      signal,
+      async loadImage() {
+        await run(image.loading());
+        report("checking the database");
+        return image.replicas.size > 0;
+      },
+      replay(steps) {
+        report("replaying the commit log");
+        return run(steps);
+      },
+    },
+  );
+  const groups: StoredGroup[] = [];
+  try {
+    await run(loadGroups(storage, groups, { ...options, image }));
+  } catch (error) {
+    storage.close();
+    throw error;
+  }
+  return serving(storage, () => groups.splice(0));
+}
+
+/** Adds every stored group to `groups`, with its entries in memory. */
+function* loadGroups(
+  storage: Storage,
+  groups: StoredGroup[],
+  { garbage, report, image }: LoadOptions & { readonly image: RestartImage },
+) {
+  let loaded = 0;
+  for (const stored of storage.load()) {
+    const replica = image.replicas.get(stored.group);
+    if (replica !== undefined) {
+      image.replicas.delete(stored.group);
+      groups.push({ ...stored, entries: new LoadedEntries(replica) });
+      continue;
+    }
+    const steps = loadInSteps(stored.entries);
+    let step = steps.next();
+    for (; !step.done; step = steps.next()) {
+      const { entries, bytes } = step.value;
+      loaded += entries;
+      report(`${loaded} entries so far`);
+      // Otherwise the garbage would grow as large as the data.
+      garbage.made(2 * bytes + ROW_GARBAGE_BYTES * entries);
+      yield;
+    }
+    groups.push({ ...stored, entries: step.value });
+  }
+}

@@ -1,0 +1,234 @@
+/** Serves a node that holds replicas and has links to other nodes: a group member or a worker. */
+
+import type { Logger } from "#base/logging/log.ts";
+import { ResidentLimit } from "#base/memory/resident-limit.ts";
+import {
+  BUSY_MS_GARBAGE_BYTES,
+  MESSAGE_GARBAGE_BYTES,
+  REQUEST_GARBAGE_BYTES,
+  YoungGarbage,
+} from "#base/memory/young-garbage.ts";
+import { residentBytes } from "#base/net/open-files.ts";
+import { useMemoryCheck } from "#base/progress.ts";
+import { systemRandom } from "#base/random.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import type { CreateEngine } from "#core/contracts/engine.ts";
+import { FORWARD_MARGIN_MS } from "#core/contracts/forward-port.ts";
+import type { KvService } from "#core/contracts/service.ts";
+import { SlowLog } from "#core/contracts/slow-log.ts";
+import { createEngine } from "#core/engine/engine.ts";
+import type { Node, NodeParts } from "#core/replication/node.ts";
+import { requestTimeoutOf } from "#core/replication/options.ts";
+import { Callee } from "#core/routing/calls/callee.ts";
+import { PacedCalls } from "#core/routing/calls/paced-calls.ts";
+import type { Directory } from "#core/routing/peers/directory.ts";
+import { Mesh } from "#core/routing/peers/mesh.ts";
+import { filesIn } from "#core/storage/draft-file.ts";
+import { version } from "../../../package.json";
+import { withListeningPort } from "../config/read-settings.ts";
+import { adviceForRedisFiles } from "../config/redis-files.ts";
+import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
+import { createApp } from "../http/app.ts";
+import { Metrics } from "../http/metrics/metrics.ts";
+import { SMALL_BODY_BYTES } from "../http/request/body-memory.ts";
+import { answerWhileLoading } from "../http/server/loading.ts";
+import { RedisListener, type RedisListenerOptions } from "../redis/connection/listener.ts";
+import type { LinkFaults } from "../transport/link-faults.ts";
+import {
+  createPeerSockets,
+  createWebSocketNetwork,
+  type LinkMeter,
+} from "../transport/web-socket-network.ts";
+import { createCommands, redisSetup, watchGroup } from "./commands.ts";
+import { injectFaults } from "./faults.ts";
+import { Housekeeping } from "./housekeeping.ts";
+import { loadStorage } from "./load-storage.ts";
+import { type ServeInput, serveProcess } from "./process.ts";
+import type { Recipient } from "./progress/thread.ts";
+import { failStartup, startupStep } from "./start-failure.ts";
+import { sharpenSleeps } from "./timer-slack.ts";
+
+/** How long a stopping node waits for requests in progress. */
+export const DRAIN_MS = 1_500;
+/** How long it then waits for other nodes to receive the replies to their calls. */
+const LAST_REPLIES_MS = 500;
+
+const SYSTEM = { clock: systemClock, random: systemRandom, residentBytes };
+
+export interface Served {
+  readonly node: Node;
+  readonly directory: Directory;
+  /** The addresses of a worker's controllers. */
+  readonly controllers?: readonly string[];
+  /** The service for forwarded requests, which never forwards them again. */
+  readonly here: KvService;
+  readonly service: KvService;
+  /** The service for the Redis port. It forwards to the leader even if `service` would refuse. */
+  readonly anyKey: KvService;
+  /** Resolves when the node may start. Links are accepted in the meantime, and requests wait. */
+  prepare?(closeLast: (part: { close(): void }) => void): Promise<void> | undefined;
+  start(): void;
+  /** Shuts down gracefully, finishing the requests in progress. */
+  end(): Promise<void>;
+}
+
+export interface ServeOptions<S> extends ServeInput<S> {
+  create(parts: Omit<NodeParts, "settings"> & { readonly settings: S }): Served;
+}
+
+/** Serves until asked to stop. Throws CommandError if a port, directory or setting is unusable. */
+export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings>(
+  options: ServeOptions<S>,
+): Promise<void> {
+  const { configured, logger, owner, create } = options;
+  sharpenSleeps();
+  let served: Served | undefined;
+  let progress = "";
+  const metrics = new Metrics({ ...configured, events: logger.counts });
+  const slowLog = new SlowLog(configured.slowlogThresholdMs, systemClock);
+  const garbage = createGarbage(configured.maxMemoryBytes);
+  const meter = collecting(garbage, metrics.links);
+  const faults = injectFaults(options.onLinkRules);
+  const sockets = createPeerSockets((link) => (served as Served).node.accept(link), meter, faults);
+  const { redisPort, dataDirectory: directory } = configured;
+  return serveProcess({
+    ...options,
+    requestMsMax: longestRequestMs(configured),
+    // A loading node accepts no links, so the others consider it down.
+    peers: { ...sockets, upgrade: (...asked) => served !== undefined && sockets.upgrade(...asked) },
+    whileStarting: (request) => (served ? undefined : answerLoading(request, configured, progress)),
+    async start({ port, connections, security, stalls, stopping: signal, closeLast }) {
+      const report = (phrase: string) => (progress = phrase);
+      const loading = { ...configured, directory, logger, garbage, signal, report };
+      const storage = await loadStorage(loading).catch(failStartup);
+      closeLast({ close: () => storage.close(served?.node.storedReplicas) });
+      const settings = withListeningPort(configured, port);
+      const network = createWebSocketNetwork(meter, faults);
+      // The interpreter needs the node, which needs an engine only once it has started.
+      const engine: CreateEngine = (leader) => createEngine(leader, interpreter);
+      const files = { storage: metrics.storage.measure(storage), createFile: filesIn(directory) };
+      const parts = { ...SYSTEM, ...files, settings, network, logger, createEngine: engine };
+      served = startupStep(() => create(parts));
+      const { node, here, anyKey, end } = served;
+      const peers = new Mesh({ ...served, network, clock: systemClock, logger });
+      closeLast(peers);
+      const shared = { ...settings, logger, stalls, slowLog, version, redis: redisSetup(settings) };
+      const about = { settings, logger, stalls, version, durable: directory !== undefined };
+      const { server, interpreter } = createCommands({ ...about, node, service: anyKey, peers });
+      const { budgets, counts } = server;
+      const paced = new PacedCalls(systemClock, settings.replicationTimeoutMs, budgets.calls);
+      const callee = new Callee({ ...shared, service: here, node, clock: systemClock, paced });
+      connections.redisClients = () => server.clients.size;
+      connections.callLinks = () => callee.links + peers.links;
+      const app = createApp({
+        ...shared,
+        service: served.service,
+        budgets,
+        metrics: metrics.sharing(counts),
+        connections,
+        recentEvents: logger.recent,
+        madeGarbage: (bytes) => garbage.made(bytes),
+        redisClients: (limit) => redis?.clients(limit),
+        access: security.access,
+        overTls: security.certificates.server !== undefined,
+        forwardTimeoutMs: settings.replicationTimeoutMs,
+      });
+      const madeGarbage = (bytes: number) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes);
+      const redisParts = { ...shared, ...security, ...server, meter: metrics, madeGarbage };
+      await served.prepare?.(closeLast);
+      const redis = openRedis(redisPort, redisParts);
+      if (redis !== undefined) {
+        closeLast(redis);
+        closeLast(watchGroup(node, server));
+        metrics.addRedis(() => redis.counts());
+      }
+      served.start();
+      warnOfRedisFiles(settings, served, logger);
+      closeLast(new Housekeeping({ node, storage, garbage, clock: systemClock, logger }));
+      owner?.started({ service: anyKey, port, redisPort: redis?.port });
+      return {
+        audience: { node, recipients: () => recipientsOf(served as Served, faults) },
+        fetch: (request) => fetchInTurn(app, request, garbage),
+        end() {
+          server.discovery.stop();
+          return Promise.all([redis?.drain(), end().then(() => callee.stop(LAST_REPLIES_MS))]);
+        },
+      };
+    },
+  });
+}
+
+function openRedis(port: number | undefined, parts: Omit<RedisListenerOptions, "port">) {
+  return port === undefined ? undefined : startupStep(() => new RedisListener({ ...parts, port }));
+}
+
+function warnOfRedisFiles(
+  settings: GroupNodeSettings | WorkerSettings,
+  served: Served,
+  logger: Logger,
+) {
+  const { dataDirectory, redisPort, role, address } = settings;
+  // Redis uses the working directory by default. A local group shares it, so only one node looks.
+  const places = [dataDirectory, redisPort !== undefined && role !== "follower" && "."];
+  const reason = places.map((place) => place && adviceForRedisFiles(place, address)).find(Boolean);
+  if (reason && served.here.status().keys === 0) logger.warn("redis.files_ignored", { reason });
+}
+
+/** Those who would take this node's silence for a failure. */
+function recipientsOf(served: Served, faults: LinkFaults | undefined): Recipient[] {
+  const { node, directory, controllers = [] } = served;
+  if (directory.isRemoved?.()) return [];
+  return [
+    ...directory.addresses().map((address) => ({ address, knownAs: node.hello.instance })),
+    ...controllers.map((address) => ({ address, knownAs: node.settings.nodeId })),
+  ].filter(({ address }) => !faults?.isCut(address));
+}
+
+/** A request first waits for a leader, and then for its response. */
+function longestRequestMs(settings: GroupNodeSettings | WorkerSettings): number {
+  return requestTimeoutOf(settings) + settings.replicationTimeoutMs + FORWARD_MARGIN_MS;
+}
+
+function answerLoading(
+  request: Request,
+  { nodeId, role }: GroupNodeSettings | WorkerSettings,
+  progress: string,
+) {
+  const shown = role === "worker" ? "worker" : "follower";
+  return answerWhileLoading(request, { node: nodeId, role: shown, progress });
+}
+
+/** Supervisors and load balancers take a late response to these for a failure. */
+const PROBE = /\/(health|ready|metrics|status)(\?|$)/;
+
+/** Serves the request in the time that the scheduler has for clients. */
+function fetchInTurn(app: ReturnType<typeof createApp>, request: Request, garbage: YoungGarbage) {
+  const scheduler = systemClock.scheduler;
+  garbage.made(REQUEST_GARBAGE_BYTES);
+  if (scheduler.hasTime() || PROBE.test(request.url)) return app.fetch(request);
+  // While it waited, the runtime would buffer a body that has no reservation.
+  if (Number(request.headers.get("content-length")) > SMALL_BODY_BYTES) return app.fetch(request);
+  return scheduler.turn().then(() => app.fetch(request));
+}
+
+function createGarbage(limitBytes: number): YoungGarbage {
+  const garbage = new YoungGarbage(systemClock);
+  garbage.limit = new ResidentLimit({ limitBytes });
+  useMemoryCheck((droppedBytes) => garbage.limit?.check(droppedBytes));
+  systemClock.scheduler.onBusyTurn = (ms) => garbage.made(ms * BUSY_MS_GARBAGE_BYTES);
+  return garbage;
+}
+
+/** Wraps a meter to report each message to `garbage`, as every message soon becomes garbage. */
+function collecting(garbage: YoungGarbage, meter: LinkMeter): LinkMeter {
+  return {
+    sent(bytes) {
+      garbage.made(MESSAGE_GARBAGE_BYTES + bytes);
+      meter.sent(bytes);
+    },
+    received(bytes) {
+      garbage.made(MESSAGE_GARBAGE_BYTES + bytes);
+      meter.received(bytes);
+    },
+  };
+}

@@ -1,0 +1,145 @@
+/** What all server processes share: the port, the signal handling and the shutdown sequence. */
+
+import type { Server } from "bun";
+import type { CountingLogger } from "#base/logging/log.ts";
+import type { Listeners } from "#base/net/listeners.ts";
+import { checkMemory } from "#base/progress.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import { stopSignals } from "#base/stop-signals.ts";
+import type { OnLinkRules } from "#core/contracts/link-rules.ts";
+import type { KvService } from "#core/contracts/service.ts";
+import type { ReadStalls } from "#core/contracts/status.ts";
+import { version } from "../../../package.json";
+import { type ReadSettings, redisUrlOf } from "../config/read-settings.ts";
+import type { CommonSettings } from "../config/settings.ts";
+import { Connections } from "../http/connections.ts";
+import { listen, type PeerSockets } from "../http/server/server.ts";
+import { type Audience, ProgressReports } from "./progress/progress-reports.ts";
+import { type Security, startSecurity } from "./security.ts";
+import { StallMonitor } from "./stall-monitor.ts";
+import { startupStep } from "./start-failure.ts";
+
+/** How long the last responses get before the remaining client connections are closed. */
+const LAST_ANSWERS_MS = 100;
+
+/** The inputs for starting a node of one role. */
+export interface ServeInput<S> {
+  readonly configured: S;
+  readonly described: ReadSettings["described"];
+  readonly logger: CountingLogger;
+  /** Set if the node is one of several in this process. It then ignores signals. */
+  readonly owner?: Owner | undefined;
+  /** Supplies link faults, if fault injection is enabled. */
+  readonly onLinkRules?: OnLinkRules | undefined;
+}
+
+/** The ports and the service through which a node can be reached. */
+export interface Endpoints {
+  readonly port: number;
+  readonly redisPort: number | undefined;
+  readonly service: KvService;
+}
+
+/** The code that runs a node inside its own process. */
+export interface Owner {
+  started(endpoints: Endpoints): void;
+  /** Resolves when the node should stop. */
+  readonly stops: Promise<void>;
+}
+
+/** The application that handles requests on the port. */
+export interface Application {
+  fetch(request: Request): Response | Promise<Response>;
+  /** Shuts down gracefully, finishing the requests in progress. The result is awaited. */
+  end(): unknown;
+  /** Who must hear of a long command. Undefined if the process runs no commands. */
+  readonly audience?: Audience;
+}
+
+export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
+  /** The longest time that a request may take. */
+  readonly requestMsMax: number;
+  /** Undefined if the process accepts no links. */
+  readonly peers?: PeerSockets<Link>;
+  /** Answers requests until `start` has resolved. A request without an answer waits for that. */
+  readonly whileStarting?: (request: Request) => Response | undefined;
+  /** Called once the port is bound. */
+  start(parts: {
+    readonly port: number;
+    readonly connections: Connections;
+    readonly security: Security;
+    readonly stalls: ReadStalls;
+    /** Aborts when the process is asked to stop. `start` may then reject with its reason. */
+    readonly stopping: AbortSignal;
+    /** Registers something to close after the server stops, even on an error. Newest first. */
+    closeLast(store: { close(): void }): void;
+  }): Application | Promise<Application>;
+}
+
+/** Serves until the process is asked to stop. Throws CommandError if the port is unusable. */
+export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<void> {
+  const { configured, described, logger, owner, start, whileStarting, ...others } = options;
+  const { host, port, idleTimeoutMs, maxConnections } = configured;
+  const connections = new Connections({ connectionsMax: maxConnections, logger });
+  const started = Promise.withResolvers<void>();
+  let answer: Application["fetch"] = (request) =>
+    whileStarting?.(request) ?? started.promise.then(() => answer(request));
+  const fetch = (request: Request) => answer(request);
+  using security = startupStep(() => startSecurity(configured, logger, (): number => server.port));
+  const { certificates, access } = security;
+  const server = startupStep(() =>
+    listen({ ...others, host, port, idleTimeoutMs, connections, certificates, access, fetch }),
+  );
+  using stalls = new StallMonitor({ clock: systemClock, logger });
+  const stores: { close(): void }[] = [];
+  const stopping = new AbortController();
+  const stopSignal = owner?.stops ?? nextStopSignal();
+  void stopSignal.then(() => stopping.abort());
+  try {
+    const application = await start({
+      port: server.port,
+      security,
+      connections,
+      stalls: stalls.read,
+      stopping: stopping.signal,
+      closeLast: (store) => stores.push(store),
+    });
+    answer = (request) => application.fetch(request);
+    started.resolve();
+    const audience = owner ? undefined : application.audience;
+    const reports = audience && new ProgressReports({ ...security, ...audience, logger });
+    if (reports !== undefined) stores.push(reports);
+    stalls.start(() => {
+      reports?.tick();
+      checkMemory();
+    });
+    const urls = { url: server.newest.url.href, redis: redisUrlOf(configured) };
+    logger.info("node.started", { version, ...urls, ...described });
+    security.warn();
+    logger.info("node.stopping", { signal: await stopSignal });
+    await application.end();
+  } catch (error) {
+    if (!stopping.signal.aborted || error !== stopping.signal.reason) throw error;
+    logger.info("node.stopping", { signal: await stopSignal });
+  } finally {
+    await endServer(server, connections);
+    for (const store of stores.toReversed()) store.close();
+  }
+  logger.info("node.stopped");
+}
+
+function nextStopSignal(): Promise<NodeJS.Signals> {
+  return new Promise((resolve) => {
+    for (const signal of stopSignals()) process.once(signal, resolve);
+  });
+}
+
+/** Waits briefly for the last responses, and then closes all remaining connections. */
+export async function endServer<D>(
+  server: Listeners<Server<D>>,
+  connections: Connections,
+): Promise<void> {
+  connections.stop();
+  await Promise.race([server.stop(), Bun.sleep(LAST_ANSWERS_MS)]);
+  await server.stop(true);
+}

@@ -1,0 +1,101 @@
+/** Has a thread report this node's long work. The thread exists only while it is needed. */
+
+import type { Logger } from "#base/logging/log.ts";
+import { observeProgress } from "#base/progress.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import type { DialCredentials } from "../../security/secure-dialler.ts";
+import type { Recipient, ReportOrder } from "./thread.ts";
+import { type Reporter, TurnWatch } from "./turn-watch.ts";
+
+/** The bundled thread.ts. Defined in release builds (scripts/program.ts) only. */
+declare const KVNODE_PROGRESS_THREAD: string | undefined;
+
+/** How long an unused thread is kept. */
+const LINGER_MS = 60_000;
+const TICKS_PER_REFRESH = 5;
+
+export interface Audience {
+  readonly node: { readonly featureLevel: number };
+  recipients(): readonly Recipient[];
+}
+
+export interface ProgressReportsParts extends Audience {
+  readonly logger: Logger;
+  credentials(): DialCredentials;
+}
+
+export class ProgressReports implements Reporter {
+  readonly #parts: ProgressReportsParts;
+  readonly #watch = new TurnWatch(systemClock, this);
+  readonly #steps = new Int32Array(new SharedArrayBuffer(4));
+  /** Read in advance, because the members are stored in the replica that the work is changing. */
+  #recipients: readonly Recipient[] = [];
+  #ticks = 0;
+  #url: string | undefined;
+  #thread: Worker | undefined;
+  #linger: Timer | undefined;
+
+  constructor(parts: ProgressReportsParts) {
+    this.#parts = parts;
+    observeProgress(() => {
+      Atomics.add(this.#steps, 0, 1);
+      this.#watch.step();
+    });
+  }
+
+  /** See `TurnWatch.tick`. */
+  readonly tick = (): void => {
+    Atomics.add(this.#steps, 0, 1);
+    this.#watch.tick();
+    const isDue = this.#ticks++ % TICKS_PER_REFRESH === 0 || this.#recipients.length === 0;
+    if (isDue) this.#recipients = this.#parts.recipients();
+  };
+
+  start(): void {
+    // A long command is allowed from the moment that the level rises.
+    const recipients = this.#parts.node.featureLevel < 2 ? [] : this.#recipients;
+    if (recipients.length === 0 && this.#thread === undefined) return;
+    clearTimeout(this.#linger);
+    const credentials = this.#parts.credentials();
+    const order: ReportOrder = { steps: this.#steps, recipients, credentials };
+    try {
+      this.#thread ??= this.#startThread();
+      this.#thread.postMessage(order);
+    } catch (error) {
+      // The work that this call interrupts must not be left half done.
+      this.#failed(String(error));
+    }
+  }
+
+  stop(): void {
+    if (this.#thread === undefined) return;
+    this.#thread.postMessage(null);
+    this.#linger = setTimeout(() => this.#endThread(), LINGER_MS).unref();
+  }
+
+  close(): void {
+    observeProgress(undefined);
+    this.#endThread();
+  }
+
+  #startThread(): Worker {
+    this.#url ??=
+      typeof KVNODE_PROGRESS_THREAD === "undefined"
+        ? new URL("thread.ts", import.meta.url).href
+        : URL.createObjectURL(new Blob([KVNODE_PROGRESS_THREAD], { type: "text/javascript" }));
+    const thread = new Worker(this.#url, { smol: true });
+    thread.addEventListener("error", ({ message }) => this.#failed(message));
+    thread.unref();
+    return thread;
+  }
+
+  #failed(reason: string): void {
+    this.#parts.logger.error("progress.failed", { reason });
+    this.#endThread();
+  }
+
+  #endThread(): void {
+    this.#thread?.terminate();
+    this.#thread = undefined;
+  }
+}

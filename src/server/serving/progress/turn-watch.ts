@@ -1,0 +1,76 @@
+/** Notices from within a turn of the event loop that it has become long work. */
+
+import type { LongWork } from "#base/scheduling/long-work.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+
+/** A turn is long once it has worked for this time. */
+const LONG_MS = 100;
+/** A longer gap between steps may be a slow disk or a paused process, which is not work. */
+const GAP_MS_MAX = 25;
+/** How long a node settles after a long turn, as a share of that turn. */
+const SETTLING = { share: 1 / 4, msMax: 2_000 };
+/** A transfer has ended or is stuck if it has not advanced for this time. */
+const TRANSFER_GAP_MS = 500;
+
+export interface Reporter {
+  /** Called in the middle of each long turn, and when a transfer becomes long. */
+  start(): void;
+  stop(): void;
+}
+
+export class TurnWatch {
+  readonly #clock: ProcessClock;
+  readonly #work: LongWork;
+  readonly #reporter: Reporter;
+  #steppedAtMs: number;
+  #workedMs = 0;
+  #blockedAtMs = 0;
+  #settledAtMs = 0;
+  #transferSinceMs: number | undefined;
+
+  constructor(clock: ProcessClock, reporter: Reporter) {
+    this.#clock = clock;
+    this.#work = clock.longWork;
+    this.#reporter = reporter;
+    this.#steppedAtMs = clock.nowMs();
+  }
+
+  step(): void {
+    if (this.#work.phase === "blocked") return;
+    const nowMs = this.#clock.nowMs();
+    this.#workedMs += Math.min(GAP_MS_MAX, nowMs - this.#steppedAtMs);
+    this.#steppedAtMs = nowMs;
+    if (this.#workedMs < LONG_MS) return;
+    this.#blockedAtMs = nowMs;
+    this.#work.enter("blocked");
+    this.#reporter.start();
+  }
+
+  /** Called by a frequent timer, which shows that the event loop turns. */
+  tick(): void {
+    const nowMs = this.#clock.nowMs();
+    this.#workedMs = 0;
+    this.#steppedAtMs = nowMs;
+    this.#watchTransfer(nowMs);
+    if (this.#work.phase === "blocked") {
+      const settlingMs = Math.min(SETTLING.msMax, SETTLING.share * (nowMs - this.#blockedAtMs));
+      this.#settledAtMs = Math.max(this.#settledAtMs, nowMs + settlingMs);
+      this.#work.enter("settling");
+    } else if (this.#work.phase === "settling" && nowMs >= this.#settledAtMs) {
+      this.#work.enter("idle");
+      this.#reporter.stop();
+    }
+  }
+
+  /** The other end of a link hears nothing until a message is complete. */
+  #watchTransfer(nowMs: number): void {
+    const { transferredAtMs, phase } = this.#work;
+    const endsAtMs = transferredAtMs + TRANSFER_GAP_MS;
+    this.#transferSinceMs = nowMs < endsAtMs ? (this.#transferSinceMs ?? nowMs) : undefined;
+    if (transferredAtMs - (this.#transferSinceMs ?? nowMs) < LONG_MS) return;
+    this.#settledAtMs = Math.max(this.#settledAtMs, endsAtMs);
+    if (phase !== "idle") return;
+    this.#work.enter("settling");
+    this.#reporter.start();
+  }
+}

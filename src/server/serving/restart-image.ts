@@ -1,0 +1,97 @@
+/**
+ * Decides whether a node loads and saves an image, and logs why; see src/core/storage/DESIGN.md.
+ */
+import { join } from "node:path";
+import type { Logger } from "#base/logging/log.ts";
+import { StorageError } from "#core/contracts/storage.ts";
+import type { Replica } from "#core/entries/replica.ts";
+import { DATABASE_FILE } from "#core/storage/data-directory.ts";
+import { toStorageError } from "#core/storage/disk-error.ts";
+import { type ImageContext, readImage, writeImage } from "#core/storage/image-file.ts";
+import { NoImage } from "#core/storage/image-stream.ts";
+import type { DiskStorage } from "#core/storage/sqlite.ts";
+import { buildId } from "./build-id.ts";
+
+/** Counted from the stop signal. Docker kills a process after 10 s, and the others later. */
+const STOP_MS_MAX = 8_000;
+/** Saving may take this long for each million entries, and for fewer. */
+const SAVE_MS = 1_000;
+/** After this many starts in a row that were too short to verify the rows, they are loaded. */
+export const UNVERIFIED_STARTS_MAX = 5;
+
+export interface ImageOptions {
+  readonly maxMemoryBytes: number;
+  readonly logger: Logger;
+  /** Aborts when the process is asked to stop. */
+  readonly signal: AbortSignal;
+}
+
+export class RestartImage {
+  /** What `loading` has found, by group. */
+  replicas = new Map<number, Replica>();
+  readonly #context: ImageContext;
+  readonly #logger: Logger;
+  /** How many entries the image had for each group whose rows are not verified yet. */
+  readonly #unverified = new Map<number, number>();
+  #unverifiedStarts = 0;
+  #stopByMs = Number.POSITIVE_INFINITY;
+
+  constructor(directory: string, { maxMemoryBytes, logger, signal }: ImageOptions) {
+    const databasePath = join(directory, DATABASE_FILE);
+    this.#context = { databasePath, maxMemoryBytes, build: buildId() };
+    this.#logger = logger;
+    signal.addEventListener("abort", () => (this.#stopByMs = performance.now() + STOP_MS_MAX));
+  }
+
+  *loading(): Generator<undefined> {
+    try {
+      const { replicas, unverifiedStarts } = yield* readImage(this.#context);
+      this.replicas = replicas;
+      this.#unverifiedStarts = unverifiedStarts + 1;
+      for (const [group, { size }] of replicas) this.#unverified.set(group, size);
+      this.#logger.info("image.loaded", { entries: entriesIn(replicas) });
+    } catch (error) {
+      this.#logger.info("image.unused", { reason: this.#reasonFor(error) });
+      // Memory may be too small for both the rows and most of a damaged image.
+      Bun.gc(true);
+    }
+  }
+
+  /** Does nothing once it has succeeded; see `DiskStorage.verifying`. */
+  *verifying(storage: DiskStorage): Generator<number> {
+    if (this.#unverifiedStarts === 0) return;
+    for (const [group, entries] of this.#unverified) yield* storage.verifying(group, entries);
+    this.#unverifiedStarts = 0;
+    this.#logger.info("storage.verified");
+  }
+
+  /** The replicas must equal their rows in the closed database. */
+  save(replicas: Map<number, Replica>): void {
+    const unverifiedStarts = this.#unverifiedStarts;
+    const entries = entriesIn(replicas);
+    const startedMs = performance.now();
+    const endMs = Math.min(this.#stopByMs, startedMs + SAVE_MS * Math.max(1, entries / 1e6));
+    try {
+      if (entries === 0) throw new NoImage("No data in memory is known to equal the disk's.");
+      if (unverifiedStarts >= UNVERIFIED_STARTS_MAX) {
+        throw new NoImage("The last runs were too short to verify the database.");
+      }
+      const isLate = () => performance.now() > endMs;
+      const bytes = writeImage({ replicas, unverifiedStarts }, this.#context, isLate);
+      const elapsedMs = Math.round(performance.now() - startedMs);
+      this.#logger.info("image.saved", { entries, bytes, elapsedMs });
+    } catch (error) {
+      this.#logger.info("image.unsaved", { reason: this.#reasonFor(error) });
+    }
+  }
+
+  #reasonFor(error: unknown): string {
+    const known = toStorageError(error, this.#context.databasePath);
+    if (known instanceof NoImage || known instanceof StorageError) return known.message;
+    throw error;
+  }
+}
+
+function entriesIn(replicas: Map<number, Replica>): number {
+  return replicas.values().reduce((sum, { size }) => sum + size, 0);
+}

@@ -1,0 +1,63 @@
+/** Sets up a process's TLS, tokens and peer secret from its settings. */
+
+import type { Logger } from "#base/logging/log.ts";
+import { useDialer } from "#base/net/dial.ts";
+import { systemClock as clock } from "#base/scheduling/system-clock.ts";
+import { withListeningPort } from "../config/read-settings.ts";
+import { securityWarnings } from "../config/security.ts";
+import type { CommonSettings } from "../config/settings.ts";
+import type { Access } from "../security/access.ts";
+import { AuthFailures } from "../security/auth-failures.ts";
+import { Certificates } from "../security/certificates.ts";
+import { isOwnAddress, PeerSessions } from "../security/peer-sessions.ts";
+import { type DialCredentials, SecureDialler } from "../security/secure-dialler.ts";
+import { Tokens } from "../security/tokens.ts";
+
+/** The share of MAX_CONNECTIONS that delayed authentication failures may occupy. */
+const WAITING_SHARE = 0.25;
+
+export interface Security extends Disposable {
+  readonly certificates: Certificates;
+  /** Undefined if authentication is disabled. */
+  readonly access: Access | undefined;
+  credentials(): DialCredentials;
+  /** Logs a warning for each security gap in the settings. */
+  warn(): void;
+}
+
+/** Also secures this process's outgoing connections from now on. Throws CertificateError. */
+export function startSecurity(
+  configured: CommonSettings,
+  logger: Logger,
+  port: () => number,
+): Security {
+  const { tls, requiresTls, tokensFile, peerSecrets } = configured.security;
+  const stack = new DisposableStack();
+  const certificates = stack.use(new Certificates(tls, logger));
+  const tokens = tokensFile === undefined ? undefined : stack.use(new Tokens(tokensFile, logger));
+  // With only tokens, nodes must still be distinguished from clients, so they use the empty secret.
+  const secrets = peerSecrets ?? (tokens && [""]);
+  const material = () => certificates.material;
+  useDialer(new SecureDialler({ material, requiresTls, secrets, logger }));
+  const waitingMax = Math.floor(WAITING_SHARE * configured.maxConnections);
+  const access = secrets && {
+    tokens,
+    authFailures: new AuthFailures({ clock, logger, waitingMax }),
+    peers: new PeerSessions({
+      secrets,
+      // Either end may start a long command in the middle of a handshake.
+      clock: clock.longWork.sharedClock,
+      overTls: certificates.server !== undefined,
+      isOwnAddress: (target) => isOwnAddress(withListeningPort(configured, port()), target),
+    }),
+  };
+  return {
+    certificates,
+    access,
+    credentials: () => ({ material: material(), requiresTls, secrets }),
+    warn() {
+      for (const reason of securityWarnings(configured)) logger.warn("access.open", { reason });
+    },
+    [Symbol.dispose]: () => stack.dispose(),
+  };
+}

@@ -1,0 +1,78 @@
+/**
+ * Detects stalls of the event loop, during which the process answers nobody: long computations,
+ * disk commits, garbage collection, or a machine that withholds the CPU.
+ *
+ * A stall is a gap between two ticks of a timer. So none is missed, and each is overestimated by at
+ * most one interval. Requests pay nothing for the measurement.
+ */
+
+import type { Cancel, Clock } from "#base/clock.ts";
+import type { Logger } from "#base/logging/log.ts";
+import type { StallStatus } from "#core/contracts/status.ts";
+
+const TICK_EVERY_MS = 20;
+const STALL_MS = 100;
+/** A stall this long may cause an election, so it is logged as a warning. */
+const SEVERE_MS = 1_000;
+/** How long a stall counts as recent, and the least time between two log lines of one level. */
+const RECENT_MS = 60_000;
+
+export interface StallMonitorParts {
+  readonly clock: Pick<Clock, "nowMs" | "every">;
+  readonly logger: Logger;
+}
+
+export class StallMonitor {
+  readonly #parts: StallMonitorParts;
+  #stop: Cancel = () => {};
+  #tickedMs = 0;
+  #count = 0;
+  #totalMs = 0;
+  /** The recent stalls, oldest first; at most RECENT_MS / STALL_MS. */
+  #recent: { readonly endedMs: number; readonly durationMs: number }[] = [];
+  readonly #loggedMs = { info: Number.NEGATIVE_INFINITY, warn: Number.NEGATIVE_INFINITY };
+
+  constructor(parts: StallMonitorParts) {
+    this.#parts = parts;
+  }
+
+  /** `onTick` shares the timer, which saves an idle process as many wake-ups. */
+  start(onTick?: () => void): void {
+    const { clock } = this.#parts;
+    this.#tickedMs = clock.nowMs();
+    this.#stop = clock.every(TICK_EVERY_MS, () => {
+      this.#tick();
+      onTick?.();
+    });
+  }
+
+  [Symbol.dispose](): void {
+    this.#stop();
+  }
+
+  readonly read = (): StallStatus => {
+    this.#dropOld(this.#parts.clock.nowMs());
+    const longestMs = this.#recent.reduce((max, { durationMs }) => Math.max(max, durationMs), 0);
+    return { count: this.#count, totalMs: this.#totalMs, longestMs };
+  };
+
+  #tick(): void {
+    const nowMs = this.#parts.clock.nowMs();
+    const durationMs = Math.floor(nowMs - this.#tickedMs);
+    this.#tickedMs = nowMs;
+    if (durationMs < STALL_MS) return;
+    this.#count += 1;
+    this.#totalMs += durationMs;
+    this.#dropOld(nowMs);
+    this.#recent.push({ endedMs: nowMs, durationMs });
+    const level = durationMs >= SEVERE_MS ? "warn" : "info";
+    if (nowMs - this.#loggedMs[level] >= RECENT_MS) {
+      this.#loggedMs[level] = nowMs;
+      this.#parts.logger[level]("node.stalled", { durationMs, stalls: this.#count });
+    }
+  }
+
+  #dropOld(nowMs: number): void {
+    this.#recent = this.#recent.filter(({ endedMs }) => nowMs - endedMs < RECENT_MS);
+  }
+}

@@ -1,0 +1,52 @@
+/**
+ * Chooses the exit code of a process that can't start. A service manager should keep restarting it
+ * if the cause may clear up by itself, and give up if the settings have to change.
+ */
+
+import { CommandError, EXIT } from "#base/exit-code.ts";
+import { PortError } from "#base/net/listeners.ts";
+import { StorageError } from "#core/contracts/storage.ts";
+import { ClusterSettingError } from "#core/controller/identity.ts";
+import { OtherClusterError } from "#core/worker/other-cluster.ts";
+import { CertificateDateError, CertificateError } from "../security/certificates.ts";
+
+const EXPECTED = [
+  PortError,
+  CertificateError,
+  StorageError,
+  ClusterSettingError,
+  OtherClusterError,
+];
+
+/**
+ * System and SQLite codes for a wrong path, missing permissions or a damaged file. Every other code
+ * counts as temporary, because a needless restart costs less than a node that stays down.
+ */
+const PERMANENT =
+  /^(EACCES|EPERM|EEXIST|ENOTDIR|EISDIR|ELOOP|ENAMETOOLONG|SQLITE_(CORRUPT.*|NOTADB|ERROR|PERM))$/;
+
+/** Runs one startup step, and turns its expected errors into a CommandError. */
+export function startupStep<T>(start: () => T): T {
+  try {
+    return start();
+  } catch (error) {
+    return failStartup(error);
+  }
+}
+
+/** Throws the error of a startup step, as a CommandError if it is an expected one. */
+export function failStartup(error: unknown): never {
+  if (!(error instanceof Error) || !EXPECTED.some((kind) => error instanceof kind)) throw error;
+  throw new CommandError(error.message, isTemporary(error) ? EXIT.temporary : EXIT.usage);
+}
+
+function isTemporary(error: Error): boolean {
+  if (error instanceof CertificateDateError) return true;
+  const code = (error.cause as { code?: unknown } | undefined)?.code;
+  if (typeof code !== "string") return false;
+  // Exit code 2 for a port in use is part of the public interface.
+  if (code === "EADDRINUSE") return false;
+  // The data directory is created if it is missing, so there ENOENT means a missing mount.
+  if (code === "ENOENT") return error instanceof StorageError;
+  return !PERMANENT.test(code);
+}

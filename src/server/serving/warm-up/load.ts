@@ -1,0 +1,80 @@
+/** The warm-up's clients. Each sends its next request as soon as it receives any data. */
+
+import type { Socket } from "bun";
+import { KvError } from "#base/errors.ts";
+import { requestTo } from "#base/net/http-connection.ts";
+import type { Writes } from "#core/contracts/service.ts";
+import { transactionOf } from "#core/contracts/transaction.ts";
+
+const KEYS = 6_000;
+/** One in this many requests is a read. */
+const READ_EVERY = 5;
+
+/** Encodes a write, or a read if there is no value. */
+type Calls = (key: string, value: string | undefined) => string | Uint8Array;
+
+export const HTTP_CALLS: Calls = (key, value) => {
+  const call =
+    value === undefined ? { method: "GET" } : { method: "PUT", body: `{"value":"${value}"}` };
+  return requestTo("http://127.0.0.1", { ...call, path: `/kv/${key}`, headers: [] });
+};
+
+/** The key's last digit varies the write, so that the paths of TTLs and counters get warm too. */
+export const REDIS_CALLS: Calls = (key, value) => {
+  if (value === undefined) return command("GET", key);
+  if (key.endsWith("2")) return command("INCR", key);
+  if (key.endsWith("0")) return command("SET", key, value, "EX", "60");
+  return command("SET", key, value) + command("WAIT", "1", "10");
+};
+
+/** Resolves once the signal has aborted and every client has received its last response. */
+export async function load(
+  port: number,
+  calls: Calls,
+  clients: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const made: ReturnType<Calls>[] = [];
+  function next(socket: Socket): void {
+    const number = Math.floor(Math.random() * KEYS);
+    const reads = number % READ_EVERY === 1;
+    made[number] ??= reads
+      ? calls(`key-${number - 1}`, undefined)
+      : calls(`key-${number}`, "x".repeat(number % 200));
+    if (signal.aborted) socket.end();
+    else socket.write(made[number]);
+  }
+  const client = async () => {
+    const { promise, resolve } = Promise.withResolvers<unknown>();
+    const socket = { open: next, data: next, close: resolve };
+    await Bun.connect({ hostname: "127.0.0.1", port, socket });
+    await promise;
+  };
+  await Promise.all(Array.from({ length: clients }, client));
+}
+
+/** Like `load`, but calls the service directly and only writes. */
+export async function writeDirectly(
+  service: Writes,
+  clients: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const client = async () => {
+    while (!signal.aborted) {
+      const number = Math.floor(Math.random() * KEYS);
+      try {
+        const value = `"${"x".repeat(number % 200)}"`;
+        await service.execute(transactionOf({ do: "put", key: `key-${number}`, value }));
+      } catch (error) {
+        // The group is not ready yet, or the machine is too busy.
+        if (!(error instanceof KvError)) throw error;
+        await Bun.sleep(1);
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: clients }, client));
+}
+
+function command(...words: readonly string[]): string {
+  return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
+}

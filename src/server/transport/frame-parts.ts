@@ -1,0 +1,268 @@
+/** Codecs shared by several kinds of frames. The frame layout is described in frames.ts. */
+
+import {
+  COUNT,
+  type Codec,
+  checked,
+  constant,
+  EPOCH,
+  FLAG,
+  FrameError,
+  fields,
+  list,
+  NAME,
+  NUMBER,
+  optional,
+  PACKED_KEY,
+  UINT32,
+} from "#base/codec.ts";
+import { tryParse } from "#base/json-text.ts";
+import type { DiskStatus } from "#core/contracts/disk.ts";
+import type {
+  EndedEpoch,
+  GroupIdentity,
+  IncarnationRecord,
+  KnownPositions,
+  MemberPosition,
+  RolledBackState,
+} from "#core/contracts/group-record.ts";
+import { STORED_KEY_UNITS_MAX } from "#core/contracts/keys.ts";
+import type {
+  Acknowledgement,
+  Building,
+  CatchUpPage,
+  Provenance,
+  VoteState,
+} from "#core/contracts/replica-state.ts";
+import { isValidBody } from "#core/entries/body.ts";
+import type { Entry } from "#core/entries/entry.ts";
+import type { KeyUse } from "#core/entries/key-usage.ts";
+import { isMembership, type Membership } from "#core/entries/membership.ts";
+import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "#core/entries/packed-entry.ts";
+import { QUORUM_KEY, type QuorumState, type QuorumTerms } from "#core/entries/quorum-entry.ts";
+import { SEALED_ENTRY } from "./legacy/protocol-3.ts";
+
+const KEY_TOO_LONG = "a key is too long";
+
+/** The minimum encoded size of each type. */
+const SMALLEST_ENTRY_BYTES = 21;
+const SMALLEST_TEXT_BYTES = 4;
+const SMALLEST_INCARNATION_RECORD_BYTES = 24;
+const SMALLEST_POSITION_BYTES = 32;
+const ENDED_EPOCH_BYTES = 24;
+const COUNT_BYTES = 8;
+
+const ENTRY: Codec<Entry> = {
+  write(to, entry) {
+    to.epoch(entry.epoch);
+    to.count(entry.sequence);
+    to.key(entry.key);
+    const start = to.open(bodyLengthMaxOf(entry));
+    to.close(writeBodyOf(entry, to.bytes, start));
+  },
+  read(from) {
+    const epoch = from.epoch();
+    const sequence = from.count();
+    const keyLength = from.uint32();
+    const keyStart = from.skipKey(keyLength);
+    const bodyLength = from.uint32();
+    const bodyStart = from.skip(bodyLength);
+    const bodyEnd = bodyStart + bodyLength;
+    const packed = { bytes: from.bytes, keyStart, keyLength, bodyStart, bodyEnd };
+    if (!isValidBody(packed)) {
+      throw new FrameError("an entry's body is invalid");
+    }
+    return new PackedEntry(packed, epoch, sequence);
+  },
+};
+
+function validated({ write, read }: Codec<Entry>): Codec<Entry> {
+  return {
+    write,
+    read(from) {
+      const entry = read(from);
+      const keyLength = entry instanceof PackedEntry ? entry.keyLength : entry.key.length;
+      if (keyLength > STORED_KEY_UNITS_MAX && entry.key.length > STORED_KEY_UNITS_MAX) {
+        throw new FrameError(KEY_TOO_LONG);
+      }
+      if (keyLength === QUORUM_KEY.length && !isQuorum(entry.value)) {
+        throw new FrameError("the quorum entry is invalid");
+      }
+      return entry;
+    },
+  };
+}
+
+/**
+ * The quorum entry is validated here, because every node parses it whenever it reports its state.
+ */
+function isQuorum(value: string | undefined): boolean {
+  const match = QUORUM_VALUE.exec(value ?? "");
+  const hasValidMembers = match?.[4] === undefined || isMembership(tryParse(match[4]));
+  return match !== null && Number(match[2]) <= Number(match[1]) && hasValidMembers;
+}
+
+const QUORUM_VALUE = new RegExp(
+  [
+    /^\{"writes":(\d{1,2}),"takeovers":(\d{1,2}),"target":(\d{1,2})/,
+    /(?:,"revert":\{"target":[1-9]?\d,"defaultQuorum":(?:true|false)\})?/,
+    /(?:,"defaultQuorum":true|,"membership":(.+))?\}$/,
+  ]
+    .map(({ source }) => source)
+    .join(""),
+  "s",
+);
+
+/** The same JSON as in the quorum entry. */
+export const MEMBERSHIP = optional<Membership>({
+  write: (to, membership) => to.text(JSON.stringify(membership)),
+  read(from) {
+    const membership = tryParse(from.text());
+    if (!isMembership(membership)) {
+      throw new FrameError("a membership is invalid");
+    }
+    return membership;
+  },
+});
+
+/** A list of entries, in the current protocol or in the old one. */
+export const ENTRIES = list(validated(ENTRY), SMALLEST_ENTRY_BYTES);
+export const OLD_ENTRIES = list(validated(SEALED_ENTRY), SMALLEST_ENTRY_BYTES);
+
+/** The empty key is the quorum entry's; see entries/quorum-entry.ts. */
+const KEY = checked(PACKED_KEY, (key) => key.length <= STORED_KEY_UNITS_MAX, KEY_TOO_LONG);
+
+/** A list of keys or other short strings. */
+export const TEXTS = list(KEY, SMALLEST_TEXT_BYTES);
+
+export const USAGE = {
+  databases: list(UINT32, 4),
+  uses: list(fields<KeyUse>({ key: KEY, mark: UINT32 }), SMALLEST_TEXT_BYTES + 4),
+};
+
+function identityOf(defaultQuorum: Codec<boolean | undefined>): Codec<GroupIdentity> {
+  return checked(
+    fields<GroupIdentity>({ groupId: NAME, members: TEXTS, firstQuorum: UINT32, defaultQuorum }),
+    ({ firstQuorum, members }) => firstQuorum < Math.max(1, members.length),
+    "the quorum is larger than its group",
+  );
+}
+
+export const IDENTITY = identityOf(optional(FLAG));
+export const OLD_IDENTITY = identityOf(constant(undefined));
+
+export const INCARNATION_RECORDS = list(
+  fields<IncarnationRecord>({ slot: UINT32, incarnation: NAME, epoch: EPOCH, sequence: COUNT }),
+  SMALLEST_INCARNATION_RECORD_BYTES,
+);
+
+/** A count that protocol 3 lacks. If it is absent, it is sent as 0. */
+export const NEW_COUNT: Codec<number | undefined> = {
+  write: (to, count) => to.count(count ?? 0),
+  read: COUNT.read,
+};
+
+const POSITIONS = list(
+  fields<MemberPosition>({
+    slot: UINT32,
+    incarnation: NAME,
+    promised: EPOCH,
+    synced: EPOCH,
+    sequence: COUNT,
+  }),
+  SMALLEST_POSITION_BYTES,
+);
+
+export const KNOWN_POSITIONS = fields<KnownPositions>({ groupId: NAME, members: POSITIONS });
+
+export const HISTORY = list(
+  fields<EndedEpoch>({ epoch: EPOCH, complete: COUNT, last: COUNT }),
+  ENDED_EPOCH_BYTES,
+);
+
+const PROVENANCE = fields<Provenance>({
+  slot: UINT32,
+  positions: POSITIONS,
+  history: HISTORY,
+  rolledBack: optional(
+    fields<RolledBackState>({ synced: EPOCH, watermark: COUNT, commitWatermark: COUNT }),
+  ),
+});
+
+const QUORUM_FIELDS = { writes: UINT32, elections: UINT32, target: UINT32 };
+
+const VOTE_FIELDS = {
+  blank: FLAG,
+  incarnation: NAME,
+  before: EPOCH,
+  led: EPOCH,
+  synced: EPOCH,
+  watermark: COUNT,
+  commitWatermark: COUNT,
+  sequence: COUNT,
+  forcedEpoch: EPOCH,
+  quorum: fields(QUORUM_FIELDS),
+  incarnationRecords: INCARNATION_RECORDS,
+};
+
+export const OLD_VOTE_STATE = fields<Omit<VoteState, "horizon" | "provenance">>(VOTE_FIELDS);
+export const VOTE_STATE = fields<VoteState>({
+  ...VOTE_FIELDS,
+  quorum: fields<Omit<QuorumState, keyof QuorumTerms>>({
+    ...QUORUM_FIELDS,
+    membership: MEMBERSHIP,
+  }),
+  horizon: NEW_COUNT,
+  provenance: optional(PROVENANCE),
+});
+
+const DURATION = checked(NUMBER, (ms) => ms >= 0, "a duration is invalid");
+
+export const DISK = optional(fields<DiskStatus>({ commitMs: DURATION, slow: FLAG }));
+
+export const BUILDING = optional(
+  fields<Building>({ epoch: EPOCH, watermark: COUNT, pagedTo: COUNT }),
+);
+
+const PAGE_FIELDS = { from: COUNT, upTo: COUNT, needs: COUNT, reset: FLAG, last: FLAG };
+
+export const OLD_PAGE = fields<Omit<CatchUpPage, "horizon" | "commitWatermark">>({
+  ...PAGE_FIELDS,
+  entries: OLD_ENTRIES,
+});
+export const PAGE = fields<CatchUpPage>({
+  ...PAGE_FIELDS,
+  entries: ENTRIES,
+  horizon: NEW_COUNT,
+  commitWatermark: NEW_COUNT,
+});
+
+const ABOVE = list(COUNT, COUNT_BYTES);
+
+export const OLD_ACK = fields<Omit<Acknowledgement, "storedCommit">>({
+  synced: FLAG,
+  watermark: COUNT,
+  pagedTo: COUNT,
+  round: COUNT,
+  above: ABOVE,
+});
+
+/** Written by hand for speed, because every write is acknowledged. */
+export const ACK: Codec<Acknowledgement> = {
+  write(to, { synced, watermark, pagedTo, round, above, storedCommit = 0 }) {
+    to.flag(synced);
+    to.count(watermark);
+    to.count(pagedTo);
+    to.count(round);
+    ABOVE.write(to, above);
+    to.count(storedCommit);
+  },
+  read: (from) => ({
+    synced: from.flag(),
+    watermark: from.count(),
+    pagedTo: from.count(),
+    round: from.count(),
+    above: ABOVE.read(from),
+    storedCommit: from.count(),
+  }),
+};

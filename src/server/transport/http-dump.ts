@@ -1,0 +1,69 @@
+/** Reads another node's `GET /dump` as it arrives, because it may hold millions of keys. */
+
+import { keyIn } from "#base/binary-keys.ts";
+import { endOfCompleteMembers, memberTexts } from "#base/json-text.ts";
+import { streamFrom } from "#base/net/http-stream.ts";
+import type { Sent } from "#core/contracts/forward-port.ts";
+import type { Entry } from "#core/entries/entry.ts";
+import type { HttpSender } from "./http-sender.ts";
+import { within } from "./http-watch.ts";
+
+/** See ForwardPort.dump. */
+export async function* dumpOverHttp(
+  to: string,
+  partition: number,
+  http: HttpSender,
+): AsyncGenerator<Sent<readonly Entry[]>> {
+  const request = { method: "GET", path: `/dump?partition=${partition}` };
+  const connection = new AbortController();
+  const stream = streamFrom(to, { ...request, headers: [http.mark] }, connection.signal);
+  const reader = new DumpReader();
+  try {
+    for (;;) {
+      const { done, value: bytes } = await within(http.timeoutMs, stream.next(), connection);
+      yield { kind: "answer", answer: reader.take(bytes ?? undefined) };
+      if (done) return;
+    }
+  } catch {
+    // A short dump and an error do not come as a stream.
+    const isLost = reader.started || connection.signal.aborted;
+    yield isLost ? { kind: "lost" } : await http.send(to, request, readDump);
+  } finally {
+    connection.abort();
+  }
+}
+
+/** Parses a dump that arrives in pieces. */
+export class DumpReader {
+  readonly #decoder = new TextDecoder();
+  /** What is not parsed yet. It starts with the opening brace or a comma. */
+  #text = "";
+  /** The text is searched again at this length, so that a large value is not searched often. */
+  #searchAt = 0;
+  started = false;
+
+  /** Returns entries that are complete. Undefined marks the end, and returns all the others. */
+  take(bytes: Uint8Array | undefined): Entry[] {
+    this.started = true;
+    this.#text += this.#decoder.decode(bytes, { stream: bytes !== undefined });
+    if (bytes !== undefined && this.#text.length < this.#searchAt) return [];
+    const body = this.#text.slice(1);
+    const end = endOfCompleteMembers(body);
+    if (end >= 0) this.#text = body.slice(end);
+    this.#searchAt = 2 * this.#text.length;
+    return end < 0 ? [] : readDump(`{${body.slice(0, end)}}`);
+  }
+}
+
+function readDump(body: string): Entry[] {
+  return [...memberTexts(body)].map(([key, text]) => {
+    const members = memberTexts(text);
+    const number = (name: string) => Number(members.get(name));
+    return {
+      key: members.has("keyBase64") ? keyIn(members) : key,
+      value: members.get("value"),
+      epoch: number("epoch"),
+      sequence: number("version"),
+    };
+  });
+}

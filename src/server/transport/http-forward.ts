@@ -1,0 +1,100 @@
+/** Forwards the requests that are not on single keys over the regular HTTP API. */
+
+import { exactKey, fromKeyCursor, toKeyCursor } from "#base/binary-keys.ts";
+import { inDatabase } from "#base/databases.ts";
+import { readMs } from "#base/duration.ts";
+import { invariant } from "#base/invariant.ts";
+import { elementTexts, memberTexts } from "#base/json-text.ts";
+import { renamedPage } from "#core/contracts/database-service.ts";
+import type { KeyForward, LeaderForward, Sent } from "#core/contracts/forward-port.ts";
+import { prefixEntry } from "#core/contracts/prefixes.ts";
+import type { CurrentConfig, ListPage } from "#core/contracts/service.ts";
+import { clientKey, databaseOf, storedKey } from "#core/entries/databases.ts";
+import { compareKeys } from "#core/entries/key-order.ts";
+import type { ListOptions } from "#core/entries/replica.ts";
+import { dumpOverHttp } from "./http-dump.ts";
+import { type HttpSender, tooOld } from "./http-sender.ts";
+import { watchOverHttp } from "./http-watch.ts";
+import { readEntry } from "./read-entry.ts";
+
+export function createHttpForward(
+  http: HttpSender,
+): Omit<LeaderForward, keyof KeyForward | "block" | "confirm" | "close"> {
+  const post = (to: string, path: string, call: object) =>
+    http.sendIfSupported(to, { method: "POST", path, body: JSON.stringify(call) }, JSON.parse);
+  return {
+    configure: (to, { writeQuorum, minDelayMs: minDelay, maxDelayMs: maxDelay }, options) => {
+      const how = { force: options.force || undefined, revertAfter: options.revertAfterMs };
+      const body = JSON.stringify({ writeQuorum, minDelay, maxDelay, ...how });
+      return http.send(to, { method: "PATCH", path: "/config", body }, readConfig);
+    },
+    list: (to, options) => list(http, to, options),
+    usagePage: (to, step) => post(to, "/steps/usage", step),
+    deleteBatch: (to, step) => post(to, "/steps/delete", step),
+    dump: (to, partition) => dumpOverHttp(to, partition, http),
+    hold: (to, call) => post(to, "/hold", call),
+    watch: (to, options) => watchOverHttp(to, options, http),
+  };
+}
+
+function readConfig(body: string): CurrentConfig {
+  const { writeQuorum, minDelay, maxDelay, revert } = JSON.parse(body);
+  const config = { writeQuorum, minDelayMs: delayMsOf(minDelay), maxDelayMs: delayMsOf(maxDelay) };
+  if (revert === undefined) return config;
+  const [afterMs, minDelayMs, maxDelayMs] = [revert.after, revert.minDelay, revert.maxDelay].map(
+    (text) => (text === undefined ? undefined : delayMsOf(text)),
+  );
+  const pending = { afterMs, writeQuorum: revert.writeQuorum, minDelayMs, maxDelayMs };
+  return { ...config, revert: pending };
+}
+
+function delayMsOf(text: string): number {
+  const ms = readMs(text, "ms");
+  invariant(ms !== undefined, "a node reports its delays as durations");
+  return ms;
+}
+
+/** Older nodes reject the parameters that they do not know. */
+async function list(http: HttpSender, to: string, options: ListOptions): Promise<Sent<ListPage>> {
+  const database = databaseOf(options.prefix);
+  const request = { method: "GET", path: listPath(options, database) };
+  const sent = await http.send(to, request, (body) => readListPage(body, database));
+  if (sent.kind !== "error" || sent.error.code !== "invalid_request") return sent;
+  const isNew = options.values === false || options.delimiters !== undefined || database > 0;
+  return isNew ? tooOld(to) : sent;
+}
+
+function listPath(options: ListOptions, database: number): string {
+  const { prefix, after, limit, delimiters = [], values } = options;
+  const encoded = (stored: string) =>
+    encodeURIComponent(toKeyCursor(database > 0 ? clientKey(stored) : stored));
+  const parameters = [
+    `prefix=${encoded(prefix)}`,
+    ...(after === null ? [] : [`after=${encoded(after)}`]),
+    `limit=${limit}`,
+    ...delimiters.map((delimiter) => `delimiter=${encodeURIComponent(delimiter)}`),
+    ...(values === false ? ["values=false"] : []),
+  ];
+  return inDatabase(`/kv?${parameters.join("&")}`, database);
+}
+
+function readListPage(body: string, database: number): ListPage {
+  const members = memberTexts(body);
+  const items = elementTexts(members.get("items") ?? "[]").map((item) => {
+    const fields = memberTexts(item);
+    const bytes = fields.get("bytes");
+    const entry = readEntry(fields);
+    const isWhole = bytes === undefined || fields.has("type");
+    return isWhole ? entry : { ...entry, value: "", valueBytes: Number(bytes) };
+  });
+  const listOf = (name: string): string[] => JSON.parse(members.get(name) ?? "[]");
+  const encoded = listOf("prefixesBase64");
+  const prefixes = listOf("prefixes").map((shown, at) => exactKey(shown, encoded[at]));
+  const next: string | null = JSON.parse(members.get("next") ?? "null");
+  const page = {
+    items: [...items, ...prefixes.map(prefixEntry)].sort((a, b) => compareKeys(a.key, b.key)),
+    next: next && fromKeyCursor(next),
+    partitions: JSON.parse(members.get("partitions") ?? "[]"),
+  };
+  return database === 0 ? page : renamedPage(page, (key) => storedKey(database, key));
+}

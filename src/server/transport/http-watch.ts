@@ -1,0 +1,108 @@
+/** Watches another worker's replicas over a single line-delimited stream (`POST /watch`). */
+
+import { elementTexts, memberTexts } from "#base/json-text.ts";
+import { streamFrom } from "#base/net/http-stream.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import type { ReplicaEvent, ReplicasWatch, ReplicasWatchOptions } from "#core/contracts/watch.ts";
+import { EVERY_DATABASE } from "#core/entries/internal-keys.ts";
+import type { ReadEntry } from "#core/entries/reading.ts";
+import type { HttpSender } from "./http-sender.ts";
+import { readEntry } from "./read-entry.ts";
+
+/** The other worker sends a keep-alive every 2 s. */
+const SILENCE_MS_MAX = 10_000;
+
+type Sender = Pick<HttpSender, "mark" | "timeoutMs">;
+
+export function watchOverHttp(
+  to: string,
+  asked: ReplicasWatchOptions,
+  http: Sender,
+): ReplicasWatch {
+  const connection = new AbortController();
+  const events = readEvents(to, asked, http, connection);
+  return {
+    async next() {
+      try {
+        const { value, done } = await events.next();
+        return done ? [] : value;
+      } catch {
+        connection.abort();
+        return [];
+      }
+    },
+    close: () => connection.abort(),
+  };
+}
+
+/** Reads only on demand, so that a slow client's backpressure reaches the other worker. */
+async function* readEvents(
+  to: string,
+  { after, requireLeader, ...asked }: ReplicasWatchOptions,
+  { mark, timeoutMs }: Sender,
+  connection: AbortController,
+): AsyncGenerator<readonly ReplicaEvent[], void> {
+  const isOfAll = asked.prefix === EVERY_DATABASE;
+  const prefix = isOfAll ? "" : asked.prefix;
+  const body = JSON.stringify({ ...asked, prefix, after: Object.fromEntries(after) });
+  // The flags go in the query string, because older workers reject unknown fields in the body.
+  const flags = [...(requireLeader ? [] : ["stale=true"]), ...(isOfAll ? ["all=true"] : [])];
+  const path = flags.length === 0 ? "/watch" : `/watch?${flags.join("&")}`;
+  const request = { method: "POST", path, headers: [mark], body };
+  const stream = streamFrom(to, request, connection.signal);
+  const decoder = new TextDecoder();
+  let rest: string[] = [];
+  for (let limitMs = timeoutMs; ; limitMs = SILENCE_MS_MAX) {
+    const { done, value: bytes } = await within(limitMs, stream.next(), connection);
+    if (done) {
+      return;
+    }
+    const piece = decoder.decode(bytes, { stream: true });
+    rest.push(piece);
+    if (piece.includes("\n")) {
+      const lines = rest.join("").split("\n");
+      rest = [lines.pop() ?? ""];
+      const events = lines.filter((line) => line !== "").map(readEvent);
+      if (events.length > 0) {
+        yield events;
+      }
+    }
+  }
+}
+
+function readEvent(line: string): ReplicaEvent {
+  if (!line.includes('"items":')) {
+    return JSON.parse(line) as ReplicaEvent;
+  }
+  const members = memberTexts(line);
+  const items = elementTexts(members.get("items") ?? "[]");
+  return {
+    type: "changes",
+    partition: Number(members.get("partition")),
+    position: Number(members.get("position")),
+    entries: items.map(readItem),
+  };
+}
+
+/** A backup gets a collection's metadata as it is stored. */
+function readItem(text: string): ReadEntry {
+  const members = memberTexts(text);
+  const type = members.get("metadataOf");
+  const stored = readEntry(members);
+  const entry = type === undefined ? stored : { ...stored, type: JSON.parse(type) };
+  return members.has("initial") ? { ...entry, isInitial: true } : entry;
+}
+
+/** Awaits the promise, and closes the connection if that takes longer than the limit. */
+export async function within<T>(
+  limitMs: number,
+  promise: Promise<T>,
+  connection: AbortController,
+): Promise<T> {
+  const cancelTimer = systemClock.longWork.sharedClock.after(limitMs, () => connection.abort());
+  try {
+    return await promise;
+  } finally {
+    cancelTimer();
+  }
+}

@@ -1,0 +1,153 @@
+/** `kvnode check`: verifies that all nodes hold the same keys, values and versions. */
+import type { Command } from "commander";
+import { CommandError, EXIT } from "#base/exit-code.ts";
+import { leaderAmong, type Member, nameOf } from "#server/diagnosis/group.ts";
+import { checkCluster } from "./check/check-cluster.ts";
+import {
+  areEqual,
+  countDifferences,
+  type Differences,
+  fetchDigest,
+  findDifferences,
+  printDifferences,
+  type Replica,
+  showCounts,
+} from "./check/compare.ts";
+import { addClientOptions, type ClientOptions, clientOf, waitOption } from "./client-options.ts";
+import { findGroup, findPartitioned } from "./nodes/discovery.ts";
+import type { NodeClient } from "./nodes/node-client.ts";
+import { pollUntil } from "./nodes/retry.ts";
+import { colors, count, printJson, printLine, printTable } from "./output.ts";
+
+interface CheckOptions extends ClientOptions {
+  readonly wait: number;
+}
+
+type Digested = Member & Replica & { readonly node: string };
+
+/** The differences of each node, except the reference and unreachable nodes. */
+type AllDifferences = ReadonlyMap<Digested, Differences>;
+
+/** A hung node must not delay the result for the others. */
+const STATUS_TIMEOUT_MS = 2_000;
+
+export function addCheck(program: Command): void {
+  const command = program
+    .command("check")
+    .summary("check that all replicas are equal")
+    .description(
+      "Compares the digests of all nodes, even without a leader, and waits briefly for " +
+        "replication to catch up. If they still differ, it compares every key with the leader " +
+        "(or the most up-to-date node) and lists missing, extra and stale keys. Concurrent " +
+        "writes show up as differences. In a partitioned cluster, it gets the placement from " +
+        "the controller or any worker and compares the replicas of each partition.",
+    )
+    .addOption(waitOption("how long to wait for the nodes to respond and converge", "5s"))
+    .action(check);
+  const examples = [
+    "kvnode check",
+    "kvnode check --wait 30s",
+    "kvnode check --json",
+    "kvnode check --node 127.0.0.1:8000",
+  ];
+  addClientOptions(command, examples, STATUS_TIMEOUT_MS);
+}
+
+async function check(options: CheckOptions): Promise<void> {
+  const startedAtMs = performance.now();
+  const client = clientOf(options, { acceptsController: true });
+  const find = () => findPartitioned(client);
+  const cluster = await pollUntil(options.wait, find, () => true);
+  const wait = Math.max(0, options.wait - (performance.now() - startedAtMs));
+  if (cluster === undefined) return checkGroup(client, { ...options, wait });
+  return checkCluster(cluster, { waitMs: wait, json: options.json ?? false });
+}
+
+async function checkGroup(client: NodeClient, options: CheckOptions): Promise<void> {
+  const nodes = await pollUntil(options.wait, () => fetchDigests(client), hasConverged);
+  const silent = nodes.filter(({ digest }) => digest === undefined);
+  const equal = areEqual(nodes);
+  const differences: AllDifferences = equal ? new Map() : await compareAll(nodes);
+  if (options.json) {
+    const shown = nodes.map((node) => toJson(node, differences.get(node)));
+    printJson({ equal: equal && silent.length === 0, nodes: shown });
+  } else printComparison(nodes, differences);
+  if (!equal) throw new CommandError("The nodes differ.");
+  if (silent.length > 0) {
+    const names = silent.map(({ node, address }) => `${node} (${address})`).join(", ");
+    const advice = silent.every(({ isHostUnknown }) => isHostUnknown)
+      ? " from here: run this where their host names resolve (docker compose exec)"
+      : "";
+    throw new CommandError(
+      `The reachable nodes are equal, but ${names} can't be reached${advice}.`,
+      EXIT.unreachable,
+    );
+  }
+  if (!options.json) {
+    const all = nodes.length === 1 ? "The only node has" : `All ${nodes.length} nodes are equal:`;
+    printLine(`${all} ${count(nodes[0]?.keys ?? 0, "key")}.`);
+  }
+}
+
+async function fetchDigests(client: NodeClient): Promise<readonly Digested[]> {
+  const { members } = await findGroup(client);
+  const digested = members.map(async ({ problem: _, ...member }) => {
+    const node = nameOf(member);
+    return { ...member, node, ...(await fetchDigest(node, client.at(member.url))) };
+  });
+  return Promise.all(digested);
+}
+
+/** Whether waiting longer is pointless. A host name that does not resolve will not start to. */
+function hasConverged(nodes: readonly Digested[]): boolean {
+  const all = nodes.every(({ digest, isHostUnknown }) => digest !== undefined || isHostUnknown);
+  return all && areEqual(nodes) && !nodes.every(({ status }) => status?.blank);
+}
+
+/** The reference is the leader, or else the most up-to-date node. */
+async function compareAll(nodes: readonly Digested[]): Promise<AllDifferences> {
+  const leader = leaderAmong(nodes);
+  const rankOf = (node: Digested) => (node === leader ? Infinity : (node.status?.watermark ?? 0));
+  const [reference, ...others] = nodes
+    .filter(({ digest }) => digest !== undefined)
+    .sort((a, b) => rankOf(b) - rankOf(a));
+  return reference === undefined ? new Map() : findDifferences(reference, others);
+}
+
+function printComparison(nodes: readonly Digested[], differences: AllDifferences): void {
+  const headings = ["NODE", "ADDRESS", "KEYS", "MISSING", "EXTRA", "STALE", "DIGEST"];
+  const rows = nodes.map((one) => {
+    const { node, address, keys, digest } = one;
+    if (digest === undefined) return [node, address, colors.red("unreachable")];
+    const counts = showCounts([differences.get(one) ?? []].flat());
+    return [node, address, String(keys), ...counts, digest.slice(0, 12)];
+  });
+  printTable(headings, rows);
+  for (const one of nodes) {
+    const found = differences.get(one);
+    if (found === undefined) continue;
+    printDifferences(`${one.node} `, found);
+    if (countDifferences(found) === 0) {
+      printLine(
+        `${one.node}: the keys converged during the comparison, or differ only in their epochs ` +
+          "or in the members of collections.",
+      );
+    }
+  }
+}
+
+function toJson(digested: Digested, differences: Differences | undefined): unknown {
+  const { node, address, keys = null, digest = null, problem } = digested;
+  const { missing = [], extra = [], stale = [] } = differences ?? {};
+  return {
+    node,
+    address,
+    reachable: digest !== null,
+    keys,
+    digest,
+    missing,
+    extra,
+    stale,
+    problem,
+  };
+}

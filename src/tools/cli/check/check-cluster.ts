@@ -1,0 +1,212 @@
+/** `kvnode check` for a partitioned cluster: compares the replicas of each partition. */
+
+import { CommandError, EXIT } from "#base/exit-code.ts";
+import type { ControllerStatus, PartitionView, WorkerView } from "#core/contracts/status.ts";
+import { type PartitionedCluster, reachWorkers, readCluster } from "../nodes/discovery.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
+import { pollUntil } from "../nodes/retry.ts";
+import { colors, count, printJson, printLine, printNote, printTable } from "../output.ts";
+import {
+  areEqual,
+  countDifferences,
+  type Differences,
+  fetchDigest,
+  findDifferences,
+  printDifferences,
+  type Replica,
+  showCounts,
+} from "./compare.ts";
+
+interface PartitionReplica extends Replica {
+  /** The worker's ID. */
+  readonly worker: string;
+  readonly primary: boolean;
+}
+
+/** A partition as the controller and its members describe it. */
+interface ComparedPartition extends Pick<PartitionView, "partition" | "state" | "missing"> {
+  readonly copies: readonly PartitionReplica[];
+}
+
+interface ComparedCluster {
+  readonly workers: readonly WorkerView[];
+  readonly partitions: readonly ComparedPartition[];
+}
+
+/** The limit on concurrent requests: high enough to be fast, low enough not to add load. */
+const REQUESTS_MAX = 32;
+
+/** How each replica differs from its partition's reference replica. */
+type AllDifferences = ReadonlyMap<PartitionReplica, Differences>;
+
+/** How many partitions are compared key by key at the same time. */
+const DUMPS_MAX = 4;
+const PARTITIONS_NAMED = 10;
+
+/** Throws CommandError if replicas differ or are unreachable, or if a partition is lost. */
+export async function checkCluster(
+  cluster: PartitionedCluster,
+  { waitMs, json }: { readonly waitMs: number; readonly json: boolean },
+): Promise<void> {
+  if (cluster.status.partitions.length === 0) {
+    throw new CommandError(
+      "The partitions have not been placed yet: the controller is waiting for its workers.",
+    );
+  }
+  const compared = await comparePartitions(cluster, waitMs);
+  const differing = compared.partitions.filter(({ copies }) => !areEqual(copies));
+  const found = await atMost(DUMPS_MAX, differing, compareDumpsOf);
+  const differences = new Map(found.flatMap((each) => [...each]));
+  if (json) printJson(toJson(compared, differences));
+  else printCluster(compared, differences);
+  refuseUnequal(cluster.status, compared.partitions);
+  if (!json) printEqual(cluster.status, compared.partitions);
+}
+
+function refuseUnequal({ advice }: ControllerStatus, partitions: readonly ComparedPartition[]) {
+  const lost = partitions.filter(({ state }) => state === "lost");
+  if (lost.length > 0) {
+    throw new CommandError(
+      `${count(lost.length, "partition")} (${listOf(lost)}) can't serve requests: more ` +
+        "replicas are missing than the write quorum tolerates. " +
+        (advice ?? "Start the missing workers with their data directories."),
+    );
+  }
+  const differing = partitions.filter(({ copies }) => !areEqual(copies));
+  if (differing.length > 0) {
+    throw new CommandError(
+      `The replicas of ${count(differing.length, "partition")} differ (${listOf(differing)}).`,
+    );
+  }
+  const silent = partitions.flatMap(({ copies }) => copies.filter(({ problem }) => problem));
+  if (silent.length > 0) {
+    const names = [...new Set(silent.map(({ worker }) => worker))].sort().join(", ");
+    throw new CommandError(
+      `The reachable replicas are equal, but ${names} can't be reached.`,
+      EXIT.unreachable,
+    );
+  }
+}
+
+function printEqual(status: ControllerStatus, partitions: readonly ComparedPartition[]): void {
+  const copies = partitions.reduce((sum, each) => sum + each.copies.length, 0);
+  const keys = partitions.reduce((sum, each) => sum + (each.copies[0]?.keys ?? 0), 0);
+  const all =
+    partitions.length === 1 ? "The only partition is" : `All ${partitions.length} partitions are`;
+  printLine(`${all} equal in all ${count(copies, "replica")}: ${count(keys, "key")}.`);
+  const replicas = status.cluster?.replicas ?? 0;
+  const few = partitions.filter((each) => each.copies.length < replicas);
+  if (few.length > 0) {
+    printNote(
+      `${count(few.length, "partition")} of ${partitions.length} have fewer than ` +
+        `${count(replicas, "replica")}: start another worker.`,
+      colors.yellow,
+    );
+  }
+}
+
+function listOf(partitions: readonly ComparedPartition[]): string {
+  const shown = partitions.slice(0, PARTITIONS_NAMED).map(({ partition }) => partition);
+  return shown.join(", ") + (partitions.length > shown.length ? ", …" : "");
+}
+
+/** The reference is the primary or, if that did not respond, the first replica that did. */
+async function compareDumpsOf({ copies }: ComparedPartition): Promise<AllDifferences> {
+  const answered = copies.filter(({ digest }) => digest !== undefined);
+  const reference = answered.find(({ primary }) => primary) ?? answered[0];
+  if (reference === undefined) return new Map();
+  const others = answered.filter(({ digest }) => digest !== reference.digest);
+  return findDifferences(reference, others);
+}
+
+function printCluster({ workers, partitions }: ComparedCluster, differences: AllDifferences): void {
+  const rows = workers.map((worker) => rowOf(worker, partitions, differences));
+  printTable(["WORKER", "ADDRESS", "COPIES", "KEYS", "MISSING", "EXTRA", "STALE", "STATE"], rows);
+  for (const [{ worker, partition }, found] of differences) {
+    const where = `${worker}, partition ${partition}`;
+    printDifferences(`${where}, `, found);
+    if (countDifferences(found) === 0) {
+      printLine(
+        `${where}: the keys converged during the comparison, or differ only in their epochs.`,
+      );
+    }
+  }
+}
+
+function rowOf(
+  { id, address, status }: WorkerView,
+  partitions: readonly ComparedPartition[],
+  differences: AllDifferences,
+): string[] {
+  const copies = partitions.flatMap((each) => each.copies.filter(({ worker }) => worker === id));
+  const counts = showCounts(copies.flatMap((copy) => differences.get(copy) ?? []));
+  const keys = copies.reduce((sum, copy) => sum + (copy.keys ?? 0), 0);
+  const silent = copies.some(({ problem }) => problem !== undefined);
+  const state = silent ? colors.red("unreachable") : status;
+  return [id, address, String(copies.length), String(keys), ...counts, state];
+}
+
+function toJson({ workers, partitions }: ComparedCluster, differences: AllDifferences): unknown {
+  return {
+    equal: partitions.every((each) => isComplete(each) && each.state !== "lost"),
+    workers: workers.map(({ id, address, status }) => ({ id, address, status })),
+    partitions: partitions.map(({ partition, state, missing, copies }) => ({
+      partition,
+      state,
+      missing,
+      copies: copies.map((copy) => {
+        const { worker, primary, keys, digest, problem } = copy;
+        return { worker, primary, keys, digest, problem, ...differences.get(copy) };
+      }),
+    })),
+  };
+}
+
+/** Requests the digest of every replica, and repeats that for partitions that differ. */
+function comparePartitions(cluster: PartitionedCluster, waitMs: number): Promise<ComparedCluster> {
+  const found = new Map<number, ComparedPartition>();
+  let first: PartitionedCluster | undefined = cluster;
+  const poll = async (): Promise<ComparedCluster> => {
+    const now = first ?? (await readCluster(cluster.controller));
+    first = undefined;
+    const { workers, partitions } = now.status;
+    const clients = new Map((await reachWorkers(now)).map(({ id, client }) => [id, client]));
+    const open = partitions.filter(({ partition }) => !isComplete(found.get(partition)));
+    const compared = await atMost(REQUESTS_MAX, open, (each) => digestsOf(each, clients));
+    for (const each of compared) found.set(each.partition, each);
+    return { workers, partitions: [...found.values()] };
+  };
+  return pollUntil(waitMs, poll, ({ partitions }) => partitions.every(isComplete));
+}
+
+/** Whether every member has returned the same digest. */
+function isComplete(compared: ComparedPartition | undefined): boolean {
+  const { copies } = compared ?? {};
+  return copies?.every(({ digest }) => digest !== undefined) === true && areEqual(copies);
+}
+
+async function digestsOf(
+  { partition, primary, members, state, missing }: PartitionView,
+  clients: ReadonlyMap<string, NodeClient>,
+): Promise<ComparedPartition> {
+  // Learners are still catching up, and absent members do not count.
+  const counted = members.filter(({ role }) => role === "primary" || role === "replica");
+  const copies = await Promise.all(
+    counted.map(async ({ id }) => {
+      const replica = await fetchDigest(id, clients.get(id), partition);
+      return { worker: id, primary: id === primary, ...replica };
+    }),
+  );
+  return { partition, state, missing, copies };
+}
+
+/** Maps the items with at most `limit` calls in flight. The results keep the items' order. */
+async function atMost<T, R>(limit: number, items: readonly T[], map: (item: T) => Promise<R>) {
+  const results: R[] = [];
+  const queue = items.entries();
+  const work = async () => {
+    for (const [index, item] of queue) results[index] = await map(item);
+  };
+  await Promise.all(Array.from({ length: limit }, work));
+  return results;
+}

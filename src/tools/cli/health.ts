@@ -1,0 +1,102 @@
+/** `kvnode health`: a health check for containers, so that the image does not need curl. */
+import type { Command } from "commander";
+import { CommandEnd, EXIT } from "#base/exit-code.ts";
+import { withHttps } from "#base/loopback.ts";
+import { readSettings } from "#server/config/read-settings.ts";
+import type { TlsFlags } from "#server/diagnosis/note.ts";
+import { addTlsOptions, firstGiven, readPair, readTls, readToken } from "./access/credentials.ts";
+import { exampleHelp, nodeOption, refuseEndpointUrl, timeoutOption } from "./client-options.ts";
+import { asFailure } from "./nodes/errors.ts";
+import { NodeClient } from "./nodes/node-client.ts";
+import { ClientTransport, useTransport } from "./nodes/transport.ts";
+import { printJson, printLine, printNote } from "./output.ts";
+
+interface HealthOptions extends TlsFlags {
+  readonly node?: readonly string[];
+  readonly ready?: boolean;
+  readonly timeout: number;
+  readonly json?: boolean;
+}
+
+export function addHealth(program: Command): void {
+  const command = program
+    .command("health")
+    .summary("check whether a node is alive or ready")
+    .description(
+      "Checks whether a node is alive or, with --ready, whether it can serve requests. " +
+        "Without --node, it checks the local node given by the PORT and HOST environment " +
+        "variables, as in a container, and uses TLS if TLS_CERT is set. With several " +
+        "nodes, it checks each one and succeeds only if all do.",
+    )
+    .addOption(nodeOption())
+    .option("--ready", "check readiness: a leader has enough followers, or a follower is synced")
+    .addOption(timeoutOption(2_000))
+    .option("--json", "print the result as JSON")
+    .addHelpText(
+      "after",
+      `${exampleHelp([
+        "kvnode health",
+        "kvnode health --ready --node http://127.0.0.1:5003",
+      ])}\nExit codes: 0 healthy, 1 unhealthy or unreachable, 2 invalid usage.\n`,
+    )
+    .action(health);
+  addTlsOptions(command);
+}
+
+async function health(options: HealthOptions): Promise<void> {
+  const nodes = options.node ?? [ownNode(process.env)];
+  const tls = (options.node === undefined ? ownTls : readTls)(options, process.env);
+  // Nodes need no token for this, but a proxy in front of a remote node might.
+  const token = options.node === undefined ? undefined : readToken(process.env);
+  useTransport(new ClientTransport({ nodes, token, tls }));
+  const findings = await Promise.all(nodes.map((node) => checkNode(node, options)));
+  for (const { url, ok, sentence, json } of findings) {
+    if (!options.json) {
+      if (ok) printLine(sentence);
+    } else if (nodes.length === 1) printLine(json);
+    else printJson({ url, ...JSON.parse(json) });
+  }
+  const failed = findings.filter(({ ok }) => !ok);
+  for (const { sentence } of failed) printNote(`kvnode: ${sentence}`);
+  // An unreachable node is unhealthy too. Docker expects exit code 1 for that and reserves 2.
+  if (failed.length > 0) throw new CommandEnd(EXIT.no);
+}
+
+/** `json` is the node's response, if there was one. */
+async function checkNode(url: string, { ready, timeout }: HealthOptions) {
+  const state = ready ? "ready" : "healthy";
+  try {
+    await refuseEndpointUrl(url, timeout);
+    const path = ready ? "/ready" : "/health";
+    const { ok, body, text } = await new NodeClient(url, timeout).request({ path });
+    const sentence = ok
+      ? `${url} is ${state}${body.loading === true ? " and is loading its data" : ""}`
+      : `${url} is not ${state}: ${body.reason ?? body.message ?? "no reason given"}`;
+    return { url, ok, sentence, json: text.trim() };
+  } catch (error) {
+    return { url, ok: false, sentence: asFailure(error).message, json: '{"error":"unreachable"}' };
+  }
+}
+
+/** Derives the local node's URL from its own settings. Empty variables count as unset. */
+function ownNode({ HOST, PORT, TLS_CERT }: NodeJS.ProcessEnv): string {
+  const env = { ...(HOST?.trim() ? { HOST } : {}), ...(PORT?.trim() ? { PORT } : {}) };
+  const { address } = readSettings({ env }).settings;
+  return TLS_CERT?.trim() ? withHttps(address) : address;
+}
+
+/**
+ * Verification is relaxed: the certificate need not list 127.0.0.1, and a single node may have no
+ * CA configured. No secret is sent. If a client certificate is required, the node's own is used.
+ */
+function ownTls(flags: TlsFlags, env: NodeJS.ProcessEnv): BunFetchRequestInitTLS {
+  const { TLS_CERT, TLS_KEY, TLS_CLIENT_CA } = env;
+  const given = readTls(flags, env);
+  const own = TLS_CLIENT_CA && given.cert === undefined ? firstGiven({ TLS_CERT }) : undefined;
+  return {
+    ...given,
+    ...(own && readPair(own, firstGiven({ TLS_KEY }))),
+    rejectUnauthorized: given.ca !== undefined,
+    checkServerIdentity: () => undefined,
+  };
+}

@@ -1,0 +1,91 @@
+/** `kvnode import`: writes the entries of a file, or the keys of a running Redis. */
+
+import { type Command, Option } from "commander";
+import { UsageError } from "#base/exit-code.ts";
+import { addKeyOptions, parseCount } from "./client-options.ts";
+import { type FollowOptions, followRedis } from "./import/follow/follow.ts";
+import { type FileImportOptions, importFile } from "./import/import-file.ts";
+import { importRedis } from "./import/redis/import-redis.ts";
+import { formatOption } from "./transfer/formats.ts";
+import { durationOption } from "./writes.ts";
+
+interface ImportOptions extends FileImportOptions, FollowOptions {
+  readonly from?: string;
+  readonly follow?: boolean;
+}
+
+export function addImport(program: Command): void {
+  const command = program
+    .command("import")
+    .summary("import keys from a file or a running Redis")
+    .description(
+      "Imports CSV, TSV, JSON or JSON Lines, including the output of kvnode list --json, " +
+        "etcdctl get -w json and consul kv export. The whole file is checked before anything is " +
+        "written. With --from, copies the keys of a running Redis and their TTLs. An " +
+        "interrupted import is safe to rerun. With --follow, applications may keep writing to " +
+        "Redis: stop them, press Ctrl-C, and start them at kvnode.",
+    )
+    .argument("[file]", "the file, compressed or not, or - for standard input")
+    .option("--dry-run", "show the first entries, let --node check all, and write nothing")
+    .option("--skip-unsupported", "accept that some Redis, etcd or Consul keys are left out");
+  for (const option of fileOptions()) command.addOption(option.conflicts("from"));
+  command
+    .option("--from <url>", "redis[s]://[user:password@]host[:port][/db] (env: REDISCLI_AUTH)")
+    .addOption(new Option("--follow", "keep the copy current until Ctrl-C").conflicts("dryRun"))
+    .option("--replace", "with --follow, remove the keys here that Redis does not have")
+    .option("--from-ca <file>", "the CA certificate of a rediss:// server")
+    .option("--from-cert <file>", "a client certificate for a rediss:// server")
+    .option("--from-key <file>", "the private key of --from-cert")
+    .action((file: string | undefined, options: ImportOptions) =>
+      runImport(file, { ...options, hasNode: command.getOptionValueSource("node") !== "default" }),
+    );
+  addKeyOptions(command, [
+    "kvnode import users.csv --dry-run",
+    "kvnode import users.csv --key-column id --value-column email",
+    "kvnode import old.csv --encoding windows-1252",
+    'etcdctl get "" --prefix -w json | kvnode import -',
+    "kvnode import --from redis://127.0.0.1:6379/0",
+    "kvnode import --from redis://127.0.0.1:6379/3 --db 3",
+    "kvnode import --from redis://old-redis:6379 --follow --node db1:5000",
+  ]);
+}
+
+function fileOptions(): Option[] {
+  return [
+    formatOption(),
+    new Option("--encoding <name>", "the encoding of a non-Unicode file, such as windows-1252"),
+    new Option("--key-column <name>", "the column or JSON field with the keys (default: key)"),
+    new Option(
+      "--value-column <name>",
+      "the column or JSON field with the values (default: value)",
+    ),
+    new Option("--ttl-column <name>", "the column or JSON field with the TTLs (default: ttl)"),
+    new Option("--no-ttl-column", "ignore a column named ttl"),
+    new Option("--skip-lines <count>", "ignore this many lines at the top").argParser(
+      parseCount(0, 1_000_000),
+    ),
+    new Option(
+      "--plain-object",
+      "store each member of a JSON object, even if it looks like an export",
+    ),
+    durationOption("--lease-ttl <duration>", "the TTL for etcd keys that have a lease"),
+  ];
+}
+
+async function runImport(file: string | undefined, options: ImportOptions): Promise<void> {
+  const { from, follow, replace } = options;
+  // Caught here because a message about a missing file would repeat the password.
+  if (file !== undefined && /^(rediss?|valkeys?):\/\//i.test(file)) {
+    throw new UsageError("To import from Redis, put --from before its URL.");
+  }
+  if (replace && !follow) throw new UsageError("--replace needs --follow.");
+  if (follow && from === undefined)
+    throw new UsageError("--follow needs --from redis://HOST:PORT.");
+  if (from !== undefined && file === undefined) {
+    return follow ? followRedis(from, options) : importRedis(from, options);
+  }
+  if (from === undefined && file !== undefined) return importFile(file, options);
+  throw new UsageError(
+    "Specify one source: a file, - for standard input, or --from redis://HOST:PORT.",
+  );
+}

@@ -1,0 +1,112 @@
+/** `kvnode import --follow` as its operator sees it: refusals, progress, signals and the result. */
+import { CommandError, EXIT } from "#base/exit-code.ts";
+import { stopSignals } from "#base/stop-signals.ts";
+import { duration } from "#base/words.ts";
+import { clientOf } from "../../client-options.ts";
+import { selectedDatabase } from "../../database.ts";
+import { asFailure } from "../../nodes/errors.ts";
+import { Progress, printNote } from "../../output.ts";
+import { BulkWriter } from "../../transfer/bulk-writer.ts";
+import { SkippedKeys, showKeyBytes } from "../input-file.ts";
+import { showAddress } from "../redis/connection.ts";
+import { EntrySink } from "../redis/entry-sink.ts";
+import { type RedisImportOptions, refuseSkipped, targetOf } from "../redis/import-redis.ts";
+import { openServers } from "../redis/servers.ts";
+import { printImported } from "../report.ts";
+import { CopiedNames } from "./copied-names.ts";
+import { bytesOf } from "./mirror.ts";
+import { Passes, showNames } from "./passes.ts";
+import { Source } from "./source.ts";
+import { Target } from "./target.ts";
+
+const TICK_MS = 250;
+const INCOMPLETE =
+  "The copy is incomplete, and was kept. If Redis still has its data, rerun with --replace.";
+
+export interface FollowOptions extends RedisImportOptions {
+  readonly replace?: boolean;
+}
+
+export async function followRedis(url: string, options: FollowOptions): Promise<void> {
+  using cleanup = new DisposableStack();
+  const from = await targetOf(url, options);
+  const servers = cleanup.adopt(await openServers(from), (it) => it.close());
+  const sources = servers.connections.map((redis) => new Source(redis, servers));
+  for (const source of sources) await cleanup.adopt(source, (it) => it.close()).track();
+  const target = await Target.open(clientOf(options));
+  if (!(await target.names().next()).done) refuseUsedTarget(servers.keyCount, options);
+  // The nodes would otherwise keep ten minutes of results, which can outgrow the data.
+  const headers = { prefer: "return=minimal" };
+  const writer = await BulkWriter.at(target.client, { distinct: true, headers });
+
+  const progress = new Progress(servers.keyCount);
+  const note = (text: string) => {
+    progress.end(0);
+    printNote(text);
+  };
+  const stop = stopOnSignal(note);
+  for (const text of servers.notes) note(text);
+  const reasons = new Set<string>();
+  const passes = new Passes(sources, {
+    target,
+    sink: new EntrySink(writer),
+    copied: options.replace ? undefined : new CopiedNames(),
+    stop,
+    note,
+    onSkipped(key, reason) {
+      if (!reasons.has(reason)) note(`Skipping ${showKeyBytes(key)} and keys like it: ${reason}.`);
+      reasons.add(reason);
+    },
+  });
+  const tick = () => {
+    if (passes.scanned === undefined) progress.showText(passes.describe());
+    else progress.show(passes.scanned);
+    // Redis may close a connection that idles while a large key is written. A pass sees any error.
+    for (const { redis } of sources) redis.call("ping").catch(() => {});
+  };
+  cleanup.adopt(setInterval(tick, TICK_MS), clearInterval);
+  const late = await passes.run().catch(async (error: unknown) => {
+    await writer.drain();
+    note(INCOMPLETE);
+    // The other exit codes would claim that nothing was done, or that one write is in doubt.
+    throw new CommandError(asFailure(error).message);
+  });
+
+  const skipped = new SkippedKeys();
+  let keys = 0;
+  for (const mirror of passes.mirrors) {
+    for (const [name, reason] of mirror.skipped) skipped.add(bytesOf(name), reason);
+    keys += Number(await mirror.source.redis.call("dbsize"));
+  }
+  note(
+    late.length === 0
+      ? "No key was written during the last pass, so the copy is current."
+      : `Keys were still being written, so the copy lacks the last changes to ${showNames(late)}.`,
+  );
+  const took = `; the last pass took ${duration(performance.now() - stop.reason)}`;
+  const outcome = { entries: keys - skipped.total, skipped, json: options.json };
+  printImported({ from: showAddress(from), stillWritten: late.length }, took, outcome);
+  refuseSkipped(skipped, options);
+}
+
+function refuseUsedTarget(sourceKeys: number, { replace }: FollowOptions): void {
+  if (replace && sourceKeys > 0) return;
+  const advice = replace
+    ? "but that of Redis is empty, so --replace would remove them all; check the URL"
+    : "and --follow needs an empty one; use --db, or --replace if an earlier attempt left them";
+  throw new CommandError(`Database ${selectedDatabase()} of kvnode has keys, ${advice}.`);
+}
+
+/** Its reason is the time of the signal. A closed terminal does not mean that writers stopped. */
+function stopOnSignal(note: (text: string) => void): AbortSignal {
+  const stop = new AbortController();
+  for (const signal of stopSignals()) {
+    process.on(signal, () => {
+      const aborts = stop.signal.aborted || signal === "SIGHUP";
+      note(aborts ? INCOMPLETE : "Copying the remaining keys. Press Ctrl-C again to abort.");
+      if (aborts) process.exit(EXIT.no);
+      stop.abort(performance.now());
+    });
+  }
+  return stop.signal;
+}

@@ -1,0 +1,128 @@
+/** One Redis primary, and the names of the keys that have changed there; see ../DESIGN.md. */
+import { CommandError } from "#base/exit-code.ts";
+import { DisconnectedError, type RedisCommand, RedisConnection } from "../redis/connection.ts";
+import type { RedisServers } from "../redis/servers.ts";
+
+const CHANNEL = "__redis__:invalidate";
+/** Beyond this, the names are dropped in favor of a full pass. */
+const NAMES_BYTES_MAX = 64 * 1024 * 1024;
+const NAME_OVERHEAD_BYTES = 64;
+const RECONNECT_EVERY_MS = 200;
+
+/** Facts in INFO, and what has happened if one changes. Tracking reports none of these. */
+const IDENTITY = [
+  [/^run_id:\w+/m, "has restarted or was replaced"],
+  [/^role:\w+/m, "is no longer the primary"],
+  [/^master_replid2:0*[1-9a-f]\w*/m, "was a replica for a while"],
+  [/^cmdstat_swapdb:calls=[1-9]\d*/m, "has run SWAPDB"],
+] as const;
+
+export class Source {
+  redis: RedisConnection;
+  /** Names as byte strings. They are only hints, because all databases report them. */
+  changed = new Set<string>();
+  /** Why `changed` is incomplete, so that every key must be compared. */
+  gap: string | undefined;
+  readonly #servers: RedisServers;
+  #tracker: RedisConnection | undefined;
+  #changedBytes = 0;
+  #firstInfo: string | undefined;
+
+  constructor(redis: RedisConnection, servers: RedisServers) {
+    this.redis = redis;
+    this.#servers = servers;
+  }
+
+  async track(): Promise<void> {
+    await this.check();
+    const tracker = await RedisConnection.open(this.redis.target);
+    this.#tracker = tracker;
+    tracker.onMessage((names) => {
+      if (Array.isArray(names)) for (const name of names) this.mark(name.toString("latin1"));
+      else this.gap = "A database was flushed";
+    });
+    // In RESP2, the names arrive only at a subscriber, which may be the same connection.
+    const [id] = await demand(tracker, ["client", "id"]);
+    await demand(tracker, ["client", "tracking", "on", "redirect", String(id), "bcast"]);
+    await demand(tracker, ["subscribe", CHANNEL]);
+  }
+
+  mark(name: string): void {
+    if (this.changed.has(name)) return;
+    this.changed.add(name);
+    this.#changedBytes += name.length + NAME_OVERHEAD_BYTES;
+    if (this.#changedBytes <= NAMES_BYTES_MAX) return;
+    this.gap = "Too many keys changed to remember their names";
+    this.takeChanged();
+  }
+
+  takeChanged(): string[] {
+    const names = [...this.changed];
+    [this.changed, this.#changedBytes] = [new Set(), 0];
+    return names;
+  }
+
+  /** Waits for the names of all earlier writes. A PONG can overtake those of its own turn. */
+  async sync(): Promise<void> {
+    await this.#tracker?.call("ping");
+    await this.#tracker?.call("ping");
+    await this.check();
+  }
+
+  /** Throws unless everything that was read so far came from the same primary as at the start. */
+  async check(): Promise<void> {
+    const { redis } = this;
+    const sections = ["server", "replication", "commandstats"];
+    const info = String(await demand(redis, ...sections.map((it) => ["info", it] as const)));
+    this.#firstInfo ??= info;
+    const first = this.#firstInfo;
+    if (!/^role:master/m.test(first)) {
+      throw new CommandError(`${redis.name} is a replica; --follow needs the primary's address.`);
+    }
+    for (const [fact, event] of IDENTITY) {
+      if (!fact.test(info) || fact.exec(info)?.[0] === fact.exec(first)?.[0]) continue;
+      throw new CommandError(`${redis.name} ${event}; check its data before you import again.`);
+    }
+    await this.#servers.checkUnchanged(redis);
+  }
+
+  /** Tries for as long as --timeout. */
+  async reconnect(): Promise<void> {
+    const { target } = this.redis;
+    this.gap = "The connection to Redis was lost";
+    for (const endMs = performance.now() + target.timeoutMs; ; ) {
+      this.close();
+      await Bun.sleep(RECONNECT_EVERY_MS);
+      try {
+        this.redis = await RedisConnection.open(target);
+        return await this.track();
+      } catch (error) {
+        if (!(error instanceof DisconnectedError)) throw error;
+        if (performance.now() < endMs) continue;
+        throw new CommandError(
+          `${this.redis.name} is gone; import again once it has its data back.`,
+        );
+      }
+    }
+  }
+
+  close(): void {
+    this.redis.close();
+    this.#tracker?.close();
+  }
+}
+
+/** Runs commands that only --follow needs, and explains a refusal. */
+async function demand(redis: RedisConnection, ...commands: RedisCommand[]): Promise<unknown[]> {
+  return (await redis.pipeline(commands)).map((reply) => {
+    if (!(reply instanceof Error && /^(NOPERM|ERR)/.test(reply.message)))
+      return redis.expect(reply);
+    const need = reply.message.startsWith("NOPERM")
+      ? `the ACL rules +@connection +info +subscribe &${CHANNEL}; add them`
+      : "Redis 6 or later, with INFO and CLIENT TRACKING; upgrade it";
+    throw new CommandError(
+      `${redis.name} replied "${reply.message.slice(0, 100)}", and --follow needs ${need}, or ` +
+        "stop the writers and import without --follow.",
+    );
+  });
+}

@@ -1,0 +1,111 @@
+/** The group or cluster that receives a copy: which keys it has, and whether it keeps them. */
+
+import { bytesOfKey, exactKey } from "#base/binary-keys.ts";
+import { CommandError, EXIT } from "#base/exit-code.ts";
+import type { StatusAnswer, WorkerStatus } from "#core/contracts/status.ts";
+import { pathWith } from "../../../client/keys.ts";
+import { NodeOrder } from "../../../client/rounds.ts";
+import { selectedDatabase } from "../../database.ts";
+import { DeniedError, ForbiddenError, ignoreFailure } from "../../nodes/errors.ts";
+import { listPages, NodeClient } from "../../nodes/node-client.ts";
+import { clientForAddress } from "../../nodes/reach.ts";
+import { discoverNodes, retry } from "../../nodes/retry.ts";
+import { RETRY } from "../../transfer/bulk-writer.ts";
+
+/** A frozen node must not keep the writers waiting. */
+const SURVEY_MS = 500;
+
+type Status = StatusAnswer & Partial<Pick<WorkerStatus, "cluster" | "primaries">>;
+
+interface Listing {
+  readonly items: readonly { readonly key: string; readonly keyBase64?: string }[];
+  readonly next: string | null;
+}
+
+export class Target {
+  /** It knows all nodes, and so survives the one in --node. */
+  readonly client: NodeClient;
+  /** The last status of each node, by name. */
+  readonly #seen = new Map<string, Status>();
+
+  private constructor(client: NodeClient) {
+    this.client = client;
+  }
+
+  static async open(given: NodeClient): Promise<Target> {
+    await given.status().catch((error: unknown) => {
+      if (!(error instanceof ForbiddenError)) throw error;
+      throw new ForbiddenError("--follow watches the nodes' status: use a token without a prefix.");
+    });
+    // This explains a controller's address, or a node without databases.
+    await listPages(given, { limit: 1, values: false }).next();
+    const nodes = new NodeOrder([given.url]);
+    await discoverNodes(nodes, given);
+    const target = new Target(new NodeClient([...nodes.known], given.timeoutMs));
+    await target.check();
+    return target;
+  }
+
+  /** Yields the names of all keys as byte strings, in pages that are not empty. */
+  async *names(): AsyncGenerator<string[]> {
+    for (let after: string | null | undefined; after !== null; ) {
+      const path = pathWith("/kv", { limit: 1_000, values: false, after });
+      const { items, next }: Listing = await this.#atLeader((node) => node.get(path));
+      if (items.length > 0) yield items.map((it) => bytesOfKey(exactKey(it.key, it.keyBase64)));
+      after = next;
+    }
+  }
+
+  /** Throws if keys that were confirmed may be gone. */
+  async check(): Promise<void> {
+    for (const status of await this.#atLeader((node) => this.#survey(node))) {
+      const loss = lossBetween(this.#seen.get(status.node) ?? status, status);
+      if (loss !== undefined) throw new CommandError(`The node ${status.node} ${loss}.`);
+      this.#seen.set(status.node, status);
+    }
+  }
+
+  /** Only leaders evict, so each of them must answer. */
+  async #survey(node: NodeClient): Promise<Status[]> {
+    const own = await node.status<Status>();
+    const ask = (url: string) => node.at(url, SURVEY_MS).status<Status>().catch(ignoreFailure);
+    const all = [own, ...(await Promise.all(this.client.urls.map(ask)))].flatMap((it) => it ?? []);
+    const statuses = [...new Map(all.map((it) => [it.node, it])).values()];
+    const led = statuses.reduce((sum, { primaries = 0 }) => sum + primaries, 0);
+    if (led >= (own.cluster?.partitions ?? 0)) return statuses;
+    throw new CommandError("Some partitions have no primary that responds: see kvnode status.");
+  }
+
+  /** A follower may lack keys that were confirmed. Like a write, this waits out a failover. */
+  #atLeader<T>(read: (node: NodeClient) => Promise<T>): Promise<T> {
+    const { client } = this;
+    const attempt = async () => {
+      const { role, leader } = await client.status();
+      const node =
+        role === "follower" && leader
+          ? await clientForAddress(client, leader)
+          : client.at(client.url);
+      const result = await read(node);
+      if (/leader|worker/.test((await node.status()).role)) return result;
+      throw new CommandError("The group has no leader: see kvnode status.", EXIT.unreachable);
+    };
+    return retry(new NodeOrder([client.url]), attempt, {
+      pauseMs: RETRY.everyMs,
+      endMs: performance.now() + RETRY.forMs,
+      isTransient: (error) => !(error instanceof DeniedError),
+    });
+  }
+}
+
+function lossBetween(before: Status, now: Status): string | undefined {
+  const { evictedKeys = 0, evictionDatabases } = now.memory ?? {};
+  const isEvictable = evictionDatabases?.includes(selectedDatabase()) ?? true;
+  if (isEvictable && evictedKeys > 0 && evictedKeys !== before.memory?.evictedKeys) {
+    return "is full and has evicted keys; raise MAX_MEMORY";
+  }
+  const [oldId, id] = [before, now].map((it) => it.groupId ?? it.cluster?.id);
+  const isUnsafe = now.writeQuorum === 0 && now.members?.length > 1 && now.epoch !== before.epoch;
+  const hasLoss = now.possibleLoss.some((loss) => !before.possibleLoss.includes(loss));
+  if (!(isUnsafe || hasLoss || (oldId && id && oldId !== id))) return undefined;
+  return "may have lost keys in a restart or failover; use DATA_DIR and a write quorum";
+}

@@ -1,0 +1,248 @@
+/** Turns JSON records into entries: kvnode's own, those with selected fields, and foreign ones. */
+
+import { KEY_BYTES_MAX, keyFromBase64 } from "#base/binary-keys.ts";
+import {
+  COLLECTION_TYPES,
+  type CollectionType,
+  DESCRIPTORS,
+  hasIds,
+  hasPositions,
+} from "#base/collection-types.ts";
+import { LAST_DATABASE, parseDatabase } from "#base/databases.ts";
+import { parentOf } from "#core/entries/collections/group-records.ts";
+import { exampleFor, isRecord, memberFromJson } from "#core/entries/collections/member-json.ts";
+import {
+  HISTORY_FIELDS,
+  HISTORY_RULE,
+  historyFromJson,
+  readHistory,
+} from "#core/entries/collections/stream-history.ts";
+import type { Contents } from "../transfer/operations.ts";
+import { ttlProblem, withTtlUnit } from "./check-entries.ts";
+import { foreignEntry, foreignStoreOf } from "./foreign-records.ts";
+import {
+  type FileEntry,
+  type InputFile,
+  quote,
+  quoteAll,
+  selectsColumns,
+  WrongFile,
+} from "./input-file.ts";
+import { fieldOf, type JsonRecord } from "./json-record.ts";
+
+/** `version`, `epoch`, `node` and `warning` are what kvnode's own responses add to an entry. */
+const OWN_FIELDS = [
+  "key",
+  "keyBase64",
+  "db",
+  "value",
+  "base64",
+  "ttl",
+  "version",
+  "epoch",
+  "node",
+  "warning",
+];
+
+/** Collects the entries of one file. Records are recognized one by one, so `jq` may unwrap them. */
+export class RecordEntries {
+  readonly #file: InputFile;
+  readonly #entries: FileEntry[] = [];
+  readonly #ignoredFields = new Set<string>();
+  readonly #etcd = { keys: 0, values: 0 };
+  #hasTtlField = false;
+
+  constructor(file: InputFile) {
+    this.#file = file;
+  }
+
+  add(record: JsonRecord): void {
+    const file = this.#file;
+    const store = foreignStoreOf(record);
+    if (store === undefined) {
+      this.#entries.push(selectsColumns(file.options) ? this.#selected(record) : this.#own(record));
+      return;
+    }
+    if (store.name === "etcd") {
+      this.#etcd.keys += 1;
+      if (record.fields.has("value")) this.#etcd.values += 1;
+    }
+    const entry = foreignEntry(file, record, store);
+    if (entry !== undefined) this.#entries.push(entry);
+  }
+
+  end(): FileEntry[] {
+    // etcd exports empty and omitted values identically, so an import could erase every value.
+    if (this.#etcd.keys > 0 && this.#etcd.values === 0) {
+      throw new WrongFile(
+        "no key in this etcd export has a value; export it without --keys-only, or add " +
+          '"value":"" to a key if the values really are empty.',
+      );
+    }
+    const { ttlColumn } = this.#file.options;
+    if (typeof ttlColumn === "string" && !this.#hasTtlField && this.#entries.length > 0) {
+      const what = `no entry has the field ${quote(ttlColumn)}; check --ttl-column.`;
+      throw new WrongFile(what);
+    }
+    if (this.#ignoredFields.size > 0) {
+      this.#file.notes.add(`Ignored the fields ${quoteAll([...this.#ignoredFields])}.`);
+    }
+    return this.#entries;
+  }
+
+  #own(record: JsonRecord): FileEntry {
+    const { fields, line } = record;
+    const fail = (problem: string) => new WrongFile(problem, line);
+    const isDelete = fields.size === (fields.has("db") ? 3 : 2) && fields.get("deleted") === "true";
+    const hasValue = fields.has("value") || fields.has("base64");
+    const type = COLLECTION_TYPES.find((name) => name === fieldOf(record, "type"));
+    if (type !== undefined && (hasValue || !(fields.has("members") || fields.has("size")))) {
+      throw fail(
+        `a ${type} needs "members":[${DESCRIPTORS[type].example}, …] and no "value"; to store a ` +
+          'plain value, remove "type".',
+      );
+    }
+    const isCollection = (fields.has("type") || fields.has("members")) && !hasValue;
+    for (const name of fields.keys()) {
+      if (isCollection && COLLECTION_FIELDS.includes(name)) continue;
+      if (isDelete && name === "deleted") continue;
+      if (OWN_FIELDS.includes(name)) continue;
+      throw fail(
+        `the field ${quote(name)} is unknown here; an entry has key, optionally ttl, and ` +
+          "either value, or type and members for a collection. To choose fields and ignore the " +
+          "others, use --key-column and --value-column.",
+      );
+    }
+    const named = binaryKeyOf(record) ?? { key: fieldOf(record, "key") };
+    const { key } = named;
+    if (typeof key !== "string") throw fail('expected a string in the field "key".');
+    const db = parseDatabase(fields.get("db")?.trim() ?? "0");
+    if (db === undefined) throw fail(`expected 0 to ${LAST_DATABASE} in the field "db".`);
+    const place = { ...named, key, ...(fields.has("db") && { db }) };
+    if (isDelete) return { ...place, value: "null", deleted: true, line };
+    if (isCollection) {
+      const collection = readContents(record, fail);
+      return { ...place, value: "null", collection, ...expiryOf(record, "ttl"), line };
+    }
+    const [value, base64] = [fields.get("value"), fields.get("base64")];
+    if ((value === undefined) === (base64 === undefined)) {
+      throw fail('expected either the field "value" or, for raw bytes, "base64".');
+    }
+    const raw = base64 === undefined ? undefined : ({ raw: true } as const);
+    return { ...place, value: value ?? base64 ?? "", ...raw, ...expiryOf(record, "ttl"), line };
+  }
+
+  #selected(record: JsonRecord): FileEntry {
+    const { options, notes } = this.#file;
+    const { keyColumn = "key", valueColumn = "value", ttlColumn } = options;
+    const { fields, line } = record;
+    const isRaw = options.valueColumn === undefined && !fields.has("value") && fields.has("base64");
+    const valueField = isRaw ? "base64" : valueColumn;
+    const [keyText, value] = [fields.get(keyColumn), fields.get(valueField)];
+    if (keyText === undefined || value === undefined) {
+      const expected = `expected the fields ${quote(keyColumn)} and ${quote(valueColumn)}`;
+      throw new WrongFile(`${expected}, but found ${quoteAll([...fields.keys()])}.`, line);
+    }
+    // A numeric id becomes the key as it is written, with all its digits.
+    const key = /^-?\d/.test(keyText) ? keyText : fieldOf(record, keyColumn);
+    if (typeof key !== "string") {
+      throw new WrongFile(`expected a string or number in the field ${quote(keyColumn)}.`, line);
+    }
+    const ttlField = ttlColumn ?? (keyColumn !== "ttl" && valueColumn !== "ttl" && "ttl");
+    const expiry = ttlField === false ? undefined : expiryOf(record, ttlField);
+    if (expiry !== undefined && ttlColumn === undefined) {
+      notes.add('The field "ttl" sets the TTLs; use --no-ttl-column to ignore it.');
+    }
+    if (ttlField !== false && fields.has(ttlField)) this.#hasTtlField = true;
+    for (const field of fields.keys()) {
+      if (![keyColumn, valueField, ttlField].includes(field)) this.#ignoredFields.add(field);
+    }
+    const exact = keyColumn === "key" && binaryKeyOf(record);
+    return { key, ...exact, value, ...(isRaw && { raw: true }), ...expiry, line };
+  }
+}
+
+function expiryOf(record: JsonRecord, field: string): { ttl: string } | undefined {
+  const ttl = fieldOf(record, field);
+  if (ttl === null) return undefined;
+  return { ttl: withTtlUnit(typeof ttl === "string" ? ttl : JSON.stringify(ttl)) };
+}
+
+/** The last four are in the response of `GET /kv/{key}`. */
+const COLLECTION_FIELDS = [
+  "type",
+  "members",
+  ...HISTORY_FIELDS,
+  "size",
+  "offset",
+  "next",
+  "groups",
+];
+
+type Fail = (problem: string) => Error;
+
+function readContents(record: JsonRecord, fail: Fail): Contents {
+  const type = COLLECTION_TYPES.find((name) => name === fieldOf(record, "type"));
+  if (type === undefined) {
+    throw fail(`expected one of ${COLLECTION_TYPES.join(", ")} in the field "type".`);
+  }
+  const [listed, size] = [fieldOf(record, "members"), fieldOf(record, "size")];
+  const isPart = size !== null && size !== (Array.isArray(listed) ? listed.length : undefined);
+  if (isPart || fieldOf(record, "next") !== null || record.fields.has("groups")) {
+    throw fail(`this ${type} lacks members; import the output of kvnode export instead.`);
+  }
+  if (!Array.isArray(listed)) throw fail('expected an array in the field "members".');
+  if (listed.length === 0 && !hasIds(type)) {
+    throw fail(`a ${type} can't be empty; to delete the key, use "deleted": true.`);
+  }
+  const highest = checkMembers(type, listed, fail);
+  const members = listed.map((json) => JSON.stringify(json));
+  const history = readHistory(record.fields);
+  const loaded = historyFromJson(type, history);
+  if (loaded === null) throw fail(`${HISTORY_RULE}.`);
+  if (loaded && loaded.lastId < highest)
+    throw fail('"lastId" must be no lower than those of its members.');
+  return { type, members, ...history };
+}
+
+/** Returns the highest name, apart from those of group records. */
+function checkMembers(type: CollectionType, listed: readonly unknown[], fail: Fail): string {
+  const numbers = new Map<string, number>();
+  const parents = new Map<string | undefined, number>();
+  let highest = "";
+  for (const [at, json] of listed.entries()) {
+    const member = memberFromJson(type, json);
+    // JSON.stringify would turn a score that overflows into null.
+    const isHuge = Math.abs((json as { score?: number } | null)?.score ?? 0) === Infinity;
+    if (member === undefined || (hasPositions(type) && member.name !== "") || isHuge) {
+      const found = quote(JSON.stringify(json));
+      throw fail(`member ${at + 1} must look like ${exampleFor(type, json)}, but is ${found}.`);
+    }
+    const problem = member.ttlMs && ttlProblem((json as { ttl: string }).ttl);
+    if (problem) throw fail(`in member ${at + 1}, ${problem}.`);
+    if (hasPositions(type)) continue;
+    const { name } = member;
+    const first = numbers.get(name);
+    if (first !== undefined) {
+      throw fail(`member ${at + 1} repeats member ${first}; keep only one of them.`);
+    }
+    numbers.set(name, at + 1);
+    if (isRecord(type, member)) parents.set(parentOf(member), at + 1);
+    else if (name > highest) highest = name;
+  }
+  for (const [parent, number] of parents) {
+    if (parent === undefined || numbers.has(parent)) continue;
+    throw fail(`member ${number} names a group or consumer that is not a member; add it.`);
+  }
+  return highest;
+}
+
+/** `keyBase64` takes precedence over `key`, which is then only a printable form. */
+function binaryKeyOf(record: JsonRecord) {
+  const base64 = fieldOf(record, "keyBase64");
+  if (base64 === null) return undefined;
+  const key = typeof base64 === "string" ? keyFromBase64(base64) : undefined;
+  if (key !== undefined) return { key, isBinary: true } as const;
+  const what = `expected the base64 of at most ${KEY_BYTES_MAX} bytes in the field "keyBase64".`;
+  throw new WrongFile(what, record.line);
+}

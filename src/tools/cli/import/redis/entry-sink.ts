@@ -1,0 +1,161 @@
+/** Writes a stream of entries whose sizes are not known in advance. */
+
+import { hasIds } from "#base/collection-types.ts";
+import { keyOfBytes } from "#core/contracts/keys.ts";
+import { type BulkOperation, type BulkWriter, TooLargeError } from "../../transfer/bulk-writer.ts";
+import {
+  type Chunk,
+  chunksOf,
+  largestMemberOf,
+  loadOperation,
+  putText,
+  type StoredEntry,
+  type Target,
+  valueBytesOf,
+} from "../../transfer/operations.ts";
+import type { PreviewEntry } from "../report.ts";
+import { liveMembers } from "./field-ttls.ts";
+import { LongNameError } from "./group-pages.ts";
+import { type ScannedCollection, type ScannedKey, VALUE_TOO_LARGE } from "./scan.ts";
+
+/**
+ * The writer fills a batch for each partition. Flushing them bounds the memory they take, and the
+ * time by which waiting in one extends a TTL.
+ */
+const FLUSH = { everyMs: 1_000, bytes: 32 * 1024 * 1024 };
+
+export class EntrySink {
+  readonly #writer: BulkWriter;
+  /** The node does not publish MAX_VALUE_BYTES, so it is narrowed down from both sides. */
+  #acceptedBytes = 0;
+  #limitBytes = Number.POSITIVE_INFINITY;
+  #bufferedBytes = 0;
+  #flushedAtMs = performance.now();
+
+  constructor(writer: BulkWriter) {
+    this.#writer = writer;
+  }
+
+  /** False if the value is too large for the node. */
+  add(entry: StoredEntry): Promise<boolean> {
+    return this.#write({ key: entry.key, text: putText(entry) }, valueBytesOf(entry));
+  }
+
+  /** Like `add`. Unless the chunk is the whole collection, it is written before this resolves. */
+  addChunk(target: Target, chunk: Chunk, isWhole: boolean): Promise<boolean> {
+    const { bytes } = largestMemberOf({ type: target.type, members: chunk.members });
+    return this.#write(loadOperation(target, chunk), bytes, isWhole);
+  }
+
+  async remove(key: string): Promise<void> {
+    await this.#writer.add({ key, text: JSON.stringify({ delete: key }), continues: true });
+  }
+
+  async #write(operation: BulkOperation, bytes: number, mayWait = true): Promise<boolean> {
+    if (bytes > this.#limitBytes) return false;
+    if (mayWait && bytes <= this.#acceptedBytes) {
+      await this.#writer.add(operation);
+      this.#bufferedBytes += operation.text.length;
+      return true;
+    }
+    // The keys before a large collection must not wait for all of its chunks.
+    await this.flushIfDue();
+    // The largest value so far goes alone, so that its rejection takes no other key with it.
+    try {
+      await this.#writer.writeAlone(operation);
+      this.#acceptedBytes = Math.max(this.#acceptedBytes, bytes);
+      return true;
+    } catch (error) {
+      if (!(error instanceof TooLargeError)) throw error;
+      // A chunk can also exceed the size of a batch, which says nothing about other values.
+      if (bytes > this.#acceptedBytes)
+        this.#limitBytes = Math.min(error.maxValueBytes ?? bytes, bytes - 1);
+      return false;
+    }
+  }
+
+  /** Sends the partly filled batches if they have waited too long or grown too large. */
+  async flushIfDue(): Promise<void> {
+    const waitedMs = performance.now() - this.#flushedAtMs;
+    if (waitedMs >= FLUSH.everyMs || this.#bufferedBytes >= FLUSH.bytes) await this.flush();
+  }
+
+  /** Batches overtake each other, so this must come between two writes of one key. */
+  async flush(): Promise<void> {
+    await this.#writer.end();
+    this.#bufferedBytes = 0;
+    this.#flushedAtMs = performance.now();
+  }
+}
+
+export type Copied = PreviewEntry | "gone" | { readonly skipped: string };
+
+/** Without a sink, it only reads. */
+export async function copyKey(scanned: ScannedKey, sink: EntrySink | undefined): Promise<Copied> {
+  if (scanned.kind === "string") return copyString(scanned, sink);
+  if (scanned.kind === "collection") return copyCollection(scanned, sink);
+  return scanned.kind === "gone" ? "gone" : { skipped: scanned.reason };
+}
+
+async function copyString(
+  { key, stored, expiresAtMs }: ScannedKey & { kind: "string" },
+  sink: EntrySink | undefined,
+): Promise<Copied> {
+  const ttl = ttlUntil(expiresAtMs);
+  if (ttl === null) return "gone";
+  const entry = { key: keyOfBytes(key.toString("latin1")), ...stored, ...(ttl && { ttl }) };
+  return (await sink?.add(entry)) === false ? { skipped: VALUE_TOO_LARGE } : entry;
+}
+
+/** The TTL that is left. Null if the key has expired. */
+function ttlUntil(expiresAtMs: number | undefined): string | null | undefined {
+  if (expiresAtMs === undefined) return undefined;
+  const leftMs = Math.ceil(expiresAtMs - performance.now());
+  return leftMs > 0 ? `${leftMs}ms` : null;
+}
+
+/** A collection that can't be completed is not left in part. */
+async function copyCollection(
+  scanned: ScannedCollection,
+  sink: EntrySink | undefined,
+): Promise<Copied> {
+  const { type, history, expiresAtMs } = scanned;
+  const key = keyOfBytes(scanned.key.toString("latin1"));
+  let [isFirst, size] = [true, 0];
+  let ttl: string | undefined;
+  const giveUp = async (reason: Copied) => {
+    if (!isFirst) await sink?.remove(key).then(() => sink.flush());
+    return reason;
+  };
+  try {
+    for await (const { members, isLast } of chunksIn(scanned)) {
+      size += members.length;
+      const left = ttlUntil(expiresAtMs);
+      if (left === null || (isLast && size === 0 && !hasIds(type))) return giveUp("gone");
+      ttl = left;
+      const chunk = { members, isFirst, ...(isLast && { ttl, ...history }) };
+      const isWritten = (await sink?.addChunk({ key, type }, chunk, isFirst && isLast)) ?? true;
+      if (!isWritten) return giveUp({ skipped: "a member is larger than MAX_VALUE_BYTES" });
+      isFirst = false;
+    }
+  } catch (error) {
+    if (error instanceof LongNameError) return giveUp({ skipped: error.message });
+    throw error;
+  }
+  return { key, value: "null", collection: { type, members: [] }, size, ...(ttl && { ttl }) };
+}
+
+async function* chunksIn({ first, fetch, groups }: ScannedCollection) {
+  for (let page = first; ; page = await fetch(page.next)) {
+    for (const { members, isLast } of chunksOf(liveMembers(page))) {
+      yield { members, isLast: isLast && page.next === undefined && groups === undefined };
+    }
+    if (page.next === undefined) break;
+  }
+  if (groups === undefined) return;
+  for await (const page of groups) {
+    const texts = page.map((record) => JSON.stringify(record));
+    for (const { members } of chunksOf(texts)) yield { members, isLast: false };
+  }
+  yield { members: [], isLast: true };
+}

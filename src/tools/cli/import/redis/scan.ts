@@ -1,0 +1,202 @@
+/** Reads the keys of one Redis server with their TTLs, a few megabytes at a time. */
+
+import { COLLECTION_TYPES, type CollectionType, hasIds } from "#base/collection-types.ts";
+import { fromBytes, type JsonValue } from "#base/value-bytes.ts";
+import { TTL_MS_MAX, TTL_YEARS_MAX } from "#core/contracts/transaction.ts";
+import type { HistoryJson } from "#core/entries/collections/stream-history.ts";
+import { keyBytesProblem } from "../check-entries.ts";
+import {
+  COUNT,
+  type Page,
+  type Position,
+  pageCommand,
+  parsePage,
+  SMALL_BYTES,
+  type Source,
+  startOf,
+} from "./collection-pages.ts";
+import { isKeyChanged, type RedisCommand, type RedisConnection } from "./connection.ts";
+import { readFieldTtls } from "./field-ttls.ts";
+import { streamPartsOf } from "./group-pages.ts";
+
+const SCAN_COUNT = "1000";
+/** Values are fetched in groups of about this size. */
+const FETCH_BYTES = 4 * 1024 * 1024;
+/** The highest MAX_VALUE_BYTES that a node can have; larger values are not even fetched. */
+const VALUE_BYTES_MAX = 64 * 1024 * 1024;
+const RECENT_KEYS = 20_000;
+const PTTL = { missing: -2, persistent: -1 };
+
+export const VALUE_TOO_LARGE = "the value is larger than MAX_VALUE_BYTES";
+
+export type ScannedKey = { readonly key: Buffer } & (
+  | {
+      readonly kind: "string";
+      readonly stored: JsonValue;
+      /** On the clock of `performance.now()`; undefined if the key has no TTL. */
+      readonly expiresAtMs: number | undefined;
+    }
+  | {
+      readonly kind: "collection";
+      readonly type: CollectionType;
+      /** The members are fetched as they are needed, after the first page. */
+      readonly first: Page;
+      readonly fetch: (from: Position) => Promise<Page>;
+      readonly history: HistoryJson;
+      readonly groups: AsyncIterable<object[]> | undefined;
+      readonly expiresAtMs: number | undefined;
+    }
+  | { readonly kind: "unsupported"; readonly reason: string }
+  /** Expired or deleted before its value was read. */
+  | { readonly kind: "gone" }
+);
+
+export type ScannedCollection = Extract<ScannedKey, { readonly kind: "collection" }>;
+type Sized = Pick<Source, "key" | "bytes">;
+
+/** Yields every key that exists throughout the scan, a group at a time. */
+export async function* scanKeys(redis: RedisConnection): AsyncGenerator<ScannedKey[]> {
+  const isNew = duplicateFilter();
+  let cursor = "0";
+  do {
+    const reply = await redis.call("scan", cursor, "COUNT", SCAN_COUNT);
+    const [next, page] = reply as [Buffer, Buffer[]];
+    cursor = next.toString();
+    yield* readKeys(redis, page.filter(isNew));
+  } while (cursor !== "0");
+}
+
+/**
+ * SCAN repeats keys when Redis shrinks its hash table, and then those just before the cursor.
+ * Remembering the recent keys is enough to drop them; one that slips through is written twice.
+ */
+export function duplicateFilter(): (key: Buffer) => boolean {
+  let [older, recent] = [new Set<string>(), new Set<string>()];
+  return (key) => {
+    const name = key.toString("latin1");
+    if (recent.has(name) || older.has(name)) return false;
+    if (recent.size === RECENT_KEYS) [older, recent] = [recent, new Set()];
+    recent.add(name);
+    return true;
+  };
+}
+
+/** Yields each of these keys once, a group at a time. */
+export async function* readKeys(
+  redis: RedisConnection,
+  keys: Buffer[],
+): AsyncGenerator<ScannedKey[]> {
+  const lengths = await redis.pipeline(keys.map((key) => ["strlen", key]));
+  const otherTypes: Buffer[] = [];
+  const unsupported: ScannedKey[] = [];
+  const strings: Sized[] = [];
+  for (const [index, key] of keys.entries()) {
+    if (isKeyChanged(lengths[index])) {
+      otherTypes.push(key);
+      continue;
+    }
+    const bytes = Number(redis.expect(lengths[index]));
+    if (bytes <= VALUE_BYTES_MAX) strings.push({ key, bytes });
+    else unsupported.push({ kind: "unsupported", key, reason: VALUE_TOO_LARGE });
+  }
+  for (const group of inGroups(strings)) yield await readStrings(redis, group);
+  const { sources, others } = await findCollections(redis, otherTypes);
+  for (const group of inGroups(sources)) yield await readCollections(redis, group);
+  if (unsupported.length + others.length > 0) yield [...unsupported, ...others];
+}
+
+function* inGroups<Key extends Sized>(keys: Key[]): Generator<Key[]> {
+  let [start, total] = [0, 0];
+  for (const [at, { bytes = SMALL_BYTES }] of keys.entries()) {
+    if (at > start && total + bytes > FETCH_BYTES) {
+      yield keys.slice(start, at);
+      [start, total] = [at, 0];
+    }
+    total += bytes;
+  }
+  if (keys.length > 0) yield keys.slice(start);
+}
+
+async function readStrings(redis: RedisConnection, keys: Sized[]): Promise<ScannedKey[]> {
+  // PTTL comes second: a key that expires in between must not look like one without a TTL.
+  const replies = await redis.pipeline(
+    keys.flatMap(({ key }): RedisCommand[] => [
+      ["get", key],
+      ["pttl", key],
+    ]),
+  );
+  const nowMs = performance.now();
+  return keys.map(({ key }, index): ScannedKey => {
+    const reply = replies[2 * index];
+    if (isKeyChanged(reply)) return { kind: "unsupported", key, reason: "no longer a string" };
+    const value = redis.expect(reply) as Buffer | null;
+    const ttlMs = Number(redis.expect(replies[2 * index + 1]));
+    if (value === null) return { kind: "gone", key };
+    const expiresAtMs = ttlMs === PTTL.persistent ? undefined : nowMs + ttlMs;
+    return problemOf(key, ttlMs) ?? { kind: "string", key, stored: fromBytes(value), expiresAtMs };
+  });
+}
+
+async function findCollections(redis: RedisConnection, keys: Buffer[]) {
+  const replies = await redis.pipeline(
+    keys.flatMap((key): RedisCommand[] => [
+      ["type", key],
+      ["memory", "usage", key, "SAMPLES", `${COUNT.most}`],
+    ]),
+  );
+  const others: ScannedKey[] = [];
+  const sources: Source[] = [];
+  for (const [index, key] of keys.entries()) {
+    const [name, usage] = [String(redis.expect(replies[2 * index])), replies[2 * index + 1]];
+    const type = COLLECTION_TYPES.find((each) => each === name);
+    if (name === "none") others.push({ kind: "gone", key });
+    else if (type === undefined) others.push({ kind: "unsupported", key, reason: `type ${name}` });
+    else sources.push({ key, type, bytes: typeof usage === "number" ? usage : undefined });
+  }
+  return { sources, others };
+}
+
+async function readCollections(redis: RedisConnection, sources: Source[]): Promise<ScannedKey[]> {
+  const commands = sources.map((source): RedisCommand[] => [
+    pageCommand(source, startOf(source)),
+    ["pttl", source.key],
+    ...(hasIds(source.type) ? [["xinfo", "stream", source.key] as const] : []),
+  ]);
+  const replies = await redis.pipeline(commands.flat());
+  const read = sources.map((source, index) =>
+    collectionOf(redis, source, replies.splice(0, commands[index]?.length)),
+  );
+  const pages = read.flatMap((it) => ("first" in it ? { key: it.key, page: it.first } : []));
+  await readFieldTtls(redis, pages);
+  return read;
+}
+
+function collectionOf(redis: RedisConnection, source: Source, replies: unknown[]): ScannedKey {
+  const { key, type } = source;
+  const [page, pttl, info = []] = replies;
+  const ttlMs = Number(redis.expect(pttl));
+  const problem = problemOf(key, ttlMs);
+  if (problem !== undefined) return problem;
+  if (replies.some(isKeyChanged))
+    return { kind: "unsupported", key, reason: `no longer a ${type}` };
+  return {
+    kind: "collection",
+    key,
+    type,
+    first: parsePage(type, redis.expect(page), startOf(source)),
+    async fetch(from) {
+      const page = parsePage(type, await redis.call(...pageCommand(source, from)), from);
+      await readFieldTtls(redis, [{ key, page }]);
+      return page;
+    },
+    ...streamPartsOf(redis, key, redis.expect(info)),
+    expiresAtMs: ttlMs === PTTL.persistent ? undefined : performance.now() + ttlMs,
+  };
+}
+
+function problemOf(key: Buffer, ttlMs: number): ScannedKey | undefined {
+  if (ttlMs === PTTL.missing) return { kind: "gone", key };
+  const reason =
+    ttlMs > TTL_MS_MAX ? `the TTL is longer than ${TTL_YEARS_MAX} years` : keyBytesProblem(key);
+  return reason === undefined ? undefined : { kind: "unsupported", key, reason };
+}

@@ -1,0 +1,115 @@
+/** Finds the servers that hold the keys: the one in the URL, or every primary of its cluster. */
+import { CommandError, UsageError } from "#base/exit-code.ts";
+import { selectedDatabase } from "../../database.ts";
+import { count } from "../../output.ts";
+import { type RedisAddress, RedisConnection, type RedisTarget, showAddress } from "./connection.ts";
+
+const CLUSTER_SLOTS = 16_384;
+
+/** What to say if INFO matches. */
+const OMISSIONS: readonly (readonly [RegExp, string])[] = [
+  [/^$/, "Redis refuses INFO; add the ACL rule +info to learn of other databases and functions."],
+  [
+    /^number_of_libraries:[1-9]/m,
+    "Function libraries are not copied, because kvnode has no FCALL; run their code with EVAL.",
+  ],
+  [
+    /^master_link_status:down/m,
+    "This Redis is a replica that is cut off from its primary; its data may be stale.",
+  ],
+];
+
+/** A row of CLUSTER SLOTS, up to its primary. */
+type SlotRange = [first: number, last: number, primary: [host: Buffer | null, port: number]];
+
+export type RedisServers = Awaited<ReturnType<typeof openServers>>;
+
+/** Connects to all of them, so that an unreachable one is found before anything is written. */
+export async function openServers(target: RedisTarget) {
+  const first = await RedisConnection.open(target);
+  const opened = [first];
+  const close = () => {
+    for (const connection of opened) connection.close();
+  };
+  try {
+    const info = await readInfo(first);
+    if (info.mode === "sentinel") {
+      const message = `${first.name} is a Sentinel; use the address of the Redis primary.`;
+      throw new UsageError(message);
+    }
+    const cluster = info.mode === "cluster" ? await readCluster(first, target) : undefined;
+    for (const address of cluster?.primaries ?? []) {
+      opened.push(await RedisConnection.open({ ...target, ...address }));
+    }
+    // Their keys do not overlap.
+    const connections = cluster === undefined ? [first] : opened.slice(1);
+    let keyCount = 0;
+    for (const connection of connections) keyCount += Number(await connection.call("dbsize"));
+    // A scan may miss keys if a cluster moves slots meanwhile.
+    const checkUnchanged = async (at = connections.at(-1) ?? first) => {
+      if (cluster === undefined) return;
+      const now = await readCluster(at, target);
+      if (now.layout === cluster.layout) return;
+      throw new CommandError(
+        "The Redis cluster moved slots or failed over, so keys may be missing; import it again.",
+      );
+    };
+    const infos = await Promise.all(connections.map(readInfo));
+    const notes = notesOf(infos.map(({ text }) => text).join(""), target);
+    return { connections, keyCount, notes, checkUnchanged, close };
+  } catch (error) {
+    close();
+    throw error;
+  }
+}
+
+/** An ACL may forbid INFO and Redis 5 lacks HELLO, so both are asked for the mode. */
+async function readInfo(connection: RedisConnection) {
+  const [hello, info] = await connection.pipeline([["hello", "2"], ["info"]]);
+  const text = Buffer.isBuffer(info) ? info.toString() : "";
+  const fields = Array.isArray(hello) ? hello.map(String) : [];
+  const mode = fields.includes("mode")
+    ? fields[fields.indexOf("mode") + 1]
+    : /^redis_mode:(\w+)/m.exec(text)?.[1];
+  return { mode, text };
+}
+
+async function readCluster(connection: RedisConnection, target: RedisTarget) {
+  const [reply] = await connection.pipeline([["cluster", "slots"]]);
+  if (reply instanceof Error && reply.message.startsWith("NOPERM")) {
+    const message = `${connection.name} is a cluster; add the ACL rule +cluster|slots to the user.`;
+    throw new CommandError(message);
+  }
+  const primaries = new Map<string, RedisAddress>();
+  const ranges: string[] = [];
+  let slots = 0;
+  for (const [first, last, [host, port]] of connection.expect(reply) as SlotRange[]) {
+    // A node that does not know its own address reports none.
+    const address = { host: host?.toString() || target.host, port };
+    primaries.set(showAddress(address), address);
+    ranges.push(`${first}-${last} ${showAddress(address)}`);
+    slots += last - first + 1;
+  }
+  if (slots < CLUSTER_SLOTS) {
+    throw new CommandError(
+      `The Redis cluster serves only ${slots} of ${CLUSTER_SLOTS} slots; repair it first.`,
+    );
+  }
+  return { primaries: [...primaries.values()], layout: ranges.sort().join() };
+}
+
+/** Sentences about where the keys go and what stays behind, given the INFO of every primary. */
+function notesOf(info: string, { database = 0 }: RedisTarget): string[] {
+  const to = selectedDatabase();
+  const advice = to === database ? "" : `; use --db ${database} to keep its number`;
+  const notes = [`Database ${database} of Redis goes to database ${to} of kvnode${advice}.`];
+  for (const [db, rows] of Map.groupBy(info.matchAll(/^db(\d+):keys=(\d+)/gm), ([, db]) => db)) {
+    if (Number(db) === database) continue;
+    const keys = rows.reduce((sum, row) => sum + Number(row[2]), 0);
+    notes.push(
+      `Database ${db} has ${count(keys, "key")}; to import it, ` +
+        `end the URL with /${db}, and choose where it goes with --db.`,
+    );
+  }
+  return [...notes, ...OMISSIONS.flatMap(([sign, note]) => (sign.test(info) ? note : []))];
+}

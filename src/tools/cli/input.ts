@@ -1,0 +1,106 @@
+/** Reads files, standard input and streams. */
+import { type CommandError, UsageError } from "#base/exit-code.ts";
+
+/** Decodes the bytes and removes a trailing line break. `source` names the input in the error. */
+export function textOf(bytes: Uint8Array, source: string): string {
+  try {
+    const text = new TextDecoder(markedEncoding(bytes), { fatal: true }).decode(bytes);
+    return text.replace(/\r?\n$/, "");
+  } catch {
+    throw new UsageError(`${source} is not UTF-8 text: save the file as UTF-8.`);
+  }
+}
+
+/** Checks the byte-order mark, because PowerShell's `>` writes UTF-16. */
+export function markedEncoding([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
+  if (first === 0xff && second === 0xfe) return "utf-16le";
+  return first === 0xfe && second === 0xff ? "utf-16be" : undefined;
+}
+
+/** How messages refer to a file, at the start of a sentence. */
+export function nameOfInput(file: string): string {
+  return file === "-" ? "The standard input" : file;
+}
+
+/** Reads a file, or all of standard input for `-`. */
+export function readInput(file: string): Promise<Uint8Array> {
+  return file === "-" ? Bun.stdin.bytes() : readBytes(file);
+}
+
+const REASONS: Readonly<Record<string, string>> = {
+  ENOENT: "there is no such file",
+  EISDIR: "it is a directory",
+  EACCES: "permission denied",
+};
+
+export async function readBytes(file: string): Promise<Uint8Array> {
+  try {
+    return await Bun.file(file).bytes();
+  } catch (error) {
+    throw unreadable(file, error);
+  }
+}
+
+export function unreadable(file: string, error: unknown): CommandError {
+  const { code, message } = error as NodeJS.ErrnoException;
+  return new UsageError(`${file} can't be read: ${REASONS[code ?? ""] ?? message}.`);
+}
+
+/** Only a line feed ends a line, and it is removed. */
+export async function* linesOf(
+  stream: AsyncIterable<Uint8Array>,
+  { fatal = true } = {},
+): AsyncGenerator<string> {
+  const decoder = new TextDecoder("utf-8", { fatal, ignoreBOM: true });
+  let rest = "";
+  for await (const bytes of stream) {
+    const lines = decoder.decode(bytes, { stream: true }).split("\n");
+    // Splitting only the new text keeps a long line from being copied for each chunk.
+    lines[0] = rest + lines[0];
+    rest = lines.pop() ?? "";
+    yield* lines;
+  }
+  if (rest !== "") yield rest;
+}
+
+/**
+ * The timeout is counted in ticks, so that the time a process spends suspended (Ctrl-Z) is not
+ * mistaken for a silent sender.
+ */
+const TICKS = 10;
+
+/** Throws `silence()` after waiting `timeoutMs` for data. The caller's time does not count. */
+export async function* untilSilent(
+  stream: ReadableStream<Uint8Array>,
+  timeoutMs: number,
+  silence: () => Error,
+): AsyncGenerator<Uint8Array> {
+  const reader = stream.getReader();
+  let timer: NodeJS.Timeout | undefined;
+  try {
+    for (;;) {
+      const { done, value } = await new Promise<Awaited<ReturnType<typeof reader.read>>>(
+        (resolve, reject) => {
+          let ticks = 0;
+          timer = setInterval(() => {
+            if (++ticks === TICKS) reject(silence());
+          }, timeoutMs / TICKS);
+          reader.read().then(resolve, reject);
+        },
+      );
+      clearInterval(timer);
+      if (done) return;
+      yield value;
+    }
+  } finally {
+    clearInterval(timer);
+    reader.cancel().catch(() => {});
+  }
+}
+
+export function compressionByMagic(start: Buffer): "gzip" | "zstd" | undefined {
+  const magic = start.toString("hex", 0, 4);
+  if (magic.startsWith("1f8b")) return "gzip";
+  // A zstd file may start with a skippable frame, as those of pzstd do.
+  return /^(28b52ffd|5.2a4d18)/.test(magic) ? "zstd" : undefined;
+}

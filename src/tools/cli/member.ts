@@ -1,0 +1,86 @@
+/** `kvnode member`: lists, adds, removes and replaces the members of a group. */
+import type { Command } from "commander";
+import { count, duration } from "#base/words.ts";
+import type { MemberList, MemberStatus } from "#core/contracts/members.ts";
+import { parseAddress, parseMember } from "#server/config/address.ts";
+import {
+  addClientOptions,
+  addExamples,
+  asOption,
+  type ClientOptions,
+  waitOption,
+} from "./client-options.ts";
+import { add, remove, replace } from "./member/changes.ts";
+import { MemberClient } from "./member/member-client.ts";
+import { printJson, printLine, printTable } from "./output.ts";
+
+/** A removal may include a handover and an election. */
+const TIMEOUT_MS = 20_000;
+const WAIT = "how long to wait while the node makes no progress";
+const NODE = ["<node>", "the member's name or address", asOption(parseMember)] as const;
+const NEW_NODE = ["<url>", "the address of a running, empty node", asOption(parseAddress)] as const;
+const EXAMPLES = [
+  "kvnode member list",
+  "kvnode member add db4:5000 --node db1:5000",
+  "kvnode member add db5:5000 --read-only",
+  "kvnode member remove node2",
+  "kvnode member replace node2 db4:5000",
+];
+
+export function addMember(program: Command): void {
+  const member = program
+    .command("member")
+    .summary("list, add, remove and replace members")
+    .description(
+      "Changes the members of a group while it runs, one at a time. The commands work at any " +
+        "member, and are safe to repeat.",
+    );
+  member.command("list").description("show names, addresses, roles, states and lag").action(list);
+  member
+    .command("add")
+    .description("add a node, and wait until it has caught up and votes")
+    .argument(...NEW_NODE)
+    .option("--read-only", "it serves reads and forwards writes, but never votes or leads")
+    .addOption(waitOption(WAIT, "1m"))
+    .action(add);
+  member
+    .command("remove")
+    .description("remove a member, which may be down; a leader hands over first")
+    .argument(...NODE)
+    .action(remove);
+  member
+    .command("replace")
+    .description("add a node, and then remove a member, which may be down")
+    .argument(...NODE)
+    .argument(...NEW_NODE)
+    .addOption(waitOption(WAIT, "1m"))
+    .action(replace);
+  for (const each of member.commands) {
+    const examples = EXAMPLES.filter((line) => line.startsWith(`kvnode member ${each.name()}`));
+    addClientOptions(each, examples, TIMEOUT_MS);
+  }
+  addExamples(member, EXAMPLES);
+}
+
+async function list(options: ClientOptions): Promise<void> {
+  const listed = await new MemberClient(options).listOnce();
+  if (options.json) return printJson(listed);
+  printTable(["NAME", "ADDRESS", "ROLE", "STATE", "LAG"], listed.members.map(rowOf));
+  printLine(`\n${summaryOf(listed)}`);
+}
+
+function rowOf(member: MemberStatus): string[] {
+  const { name, address, role, state, leaving, progress, lagEntries, lagMs } = member;
+  const percent = progress === null ? "" : ` (${Math.floor(100 * progress)}%)`;
+  const age = lagEntries && lagMs ? ` (${duration(lagMs)})` : "";
+  const lag = lagEntries === null ? "-" : `${lagEntries.toLocaleString("en")}${age}`;
+  return [name ?? "-", address, leaving ? `${role}, leaving` : role, state + percent, lag];
+}
+
+function summaryOf({ members, writeQuorum, defaultQuorum }: MemberList): string {
+  const why = defaultQuorum ? ", the default for this many voters" : "";
+  const unknown = members.some(({ state }) => state === "unknown")
+    ? " No leader reported the state of the other members; see kvnode status."
+    : "";
+  return `Writes need ${count(writeQuorum, "follower")}${why}.${unknown}`;
+}

@@ -1,0 +1,156 @@
+/** `kvnode member add`, `remove` and `replace`, and the wait for a new member to catch up. */
+
+import { CommandError, EXIT } from "#base/exit-code.ts";
+import { isSamePlace, withoutHttps } from "#base/loopback.ts";
+import { codeOfSignal, stopSignals } from "#base/stop-signals.ts";
+import { count, duration, list } from "#base/words.ts";
+import type { MemberChange, MemberList, MemberStatus } from "#core/contracts/members.ts";
+import { memberCommand } from "#server/diagnosis/note.ts";
+import type { ClientOptions } from "../client-options.ts";
+import { asFailure } from "../nodes/errors.ts";
+import { POLL_MS } from "../nodes/retry.ts";
+import { printJson, printLine, printNote } from "../output.ts";
+import { MemberClient } from "./member-client.ts";
+
+export interface AddOptions extends ClientOptions {
+  readonly readOnly?: boolean;
+  /** In ms. */
+  readonly wait: number;
+}
+
+export async function add(url: string, options: AddOptions): Promise<void> {
+  const client = new MemberClient(options);
+  await client.connect();
+  const added = await join(client, url, options);
+  report(added, describeAdded(added), options);
+}
+
+export async function remove(node: string, options: ClientOptions): Promise<void> {
+  const client = new MemberClient(options);
+  const before = await client.connect();
+  const removed = await client.remove(node);
+  report(removed, describeRemoved(node, removed, before), options);
+}
+
+export async function replace(node: string, url: string, options: AddOptions): Promise<void> {
+  const client = new MemberClient(options);
+  await client.connect();
+  const before = await client.list();
+  const named = before.members.filter((member) => member.name === node || isAt(member, node));
+  // The new node may have the old one's name, or its address.
+  const [old = named[0], ...more] = named.filter((member) => !isAt(member, url));
+  if (more.length > 0) {
+    throw new CommandError(`Several members are named ${node}; give the address.`);
+  }
+  // This changes nothing, and fails unless the node is a former member.
+  if (old === undefined) await client.remove(node);
+  const model = old ?? before.members.find((member) => isAt(member, url));
+  const added = await join(client, url, { ...options, readOnly: model?.role === "read-only" });
+  if (old === undefined || old.address === added.address) {
+    return report(added, describeAdded(added), options);
+  }
+  if (!options.json) printLine(describeAdded(added));
+  const removed = await client.remove(old.address);
+  const change = { ...removed, changed: added.changed || removed.changed, address: added.address };
+  report(change, describeRemoved(node, removed, before), options);
+}
+
+/** Adds the node and waits until it has caught up. */
+async function join(client: MemberClient, url: string, options: AddOptions): Promise<MemberChange> {
+  const { readOnly = false, wait: waitMs } = options;
+  const change = await client.add(url, readOnly);
+  const address = change.address ?? url;
+  const cancel = memberCommand({ ...options, node: options.node.join(",") }, "remove", address);
+  const advice = `repeat this command to keep waiting, or cancel with ${cancel}`;
+  if (change.changed) printNote(`${address} has joined and is copying the data.`);
+  const interrupted = (signal: NodeJS.Signals) => {
+    printNote(`kvnode: ${address} is still being added; ${advice}.`);
+    process.exit(codeOfSignal(signal));
+  };
+  for (const signal of stopSignals()) process.on(signal, interrupted);
+  try {
+    return { ...change, ...(await awaitCatchUp(client, address, waitMs, advice)) };
+  } finally {
+    for (const signal of stopSignals()) process.off(signal, interrupted);
+  }
+}
+
+function isAt({ address }: MemberStatus, url: string): boolean {
+  return isSamePlace(withoutHttps(address), url);
+}
+
+function describeAdded({ members, address, changed }: MemberChange): string {
+  const member = members.find((each) => each.address === address);
+  const role = member?.role === "read-only" ? "a read-only member" : "a voter";
+  return `${member ? labelOf(member) : address} is ${changed ? "now" : "already"} ${role}.`;
+}
+
+function describeRemoved(node: string, change: MemberChange, before: MemberList): string {
+  const member = before.members.find(({ address }) => address === change.address);
+  if (member === undefined && !change.changed) return `${node} was already removed.`;
+  return `${member ? labelOf(member) : node} was removed and can be stopped.`;
+}
+
+function report(change: MemberChange, sentence: string, { json }: ClientOptions): void {
+  const voters = change.members.filter(({ role }) => role === "leader" || role === "voter");
+  const needs = `writes need ${count(change.writeQuorum, "follower")}`;
+  if (json) printJson(change);
+  else printLine(`${sentence} The group has ${count(voters.length, "voter")}, and ${needs}.`);
+}
+
+const PROGRESS_MS = 1_000;
+/** How often the progress is repeated while it does not change. */
+const REMIND_MS = 10_000;
+
+/** `node4 (http://db4:5000)`. */
+function labelOf({ name, address }: Pick<MemberStatus, "name" | "address">): string {
+  return name === null ? address : `${name} (${address})`;
+}
+
+/**
+ * Resolves with the list in which the member is up, and is no longer a learner. It may make no
+ * progress for up to `waitMs`. `advice` says how to resume or cancel.
+ */
+async function awaitCatchUp(client: MemberClient, address: string, waitMs: number, advice: string) {
+  const unfinished = (why: string) => new CommandError(`${why}; ${advice}.`, EXIT.indeterminate);
+  let reported = { text: "", atMs: performance.now() };
+  let last = { member: undefined as MemberStatus | undefined, progressAtMs: performance.now() };
+  for (;;) {
+    const listed = await client.list().catch((error: unknown) => {
+      printNote(asFailure(error).message);
+      throw unfinished(`The progress of ${address} is unknown`);
+    });
+    const member = listed.members.find((each) => each.address === address);
+    if (member === undefined || member.leaving) {
+      throw new CommandError(`${address} was removed before it had caught up.`);
+    }
+    const isAdded = member.role !== "learner" && listed.changing !== address;
+    if (isAdded && member.state === "up") return listed;
+    const nowMs = performance.now();
+    last = { member, progressAtMs: hasAdvanced(member, last.member) ? nowMs : last.progressAtMs };
+    const text = `${labelOf(member)} ${stateOf(member, listed)}`;
+    if (nowMs - last.progressAtMs >= waitMs) {
+      throw unfinished(`${text}, and has made no progress for ${duration(waitMs)}`);
+    }
+    if (nowMs - reported.atMs >= (text === reported.text ? REMIND_MS : PROGRESS_MS)) {
+      printNote(text === reported.text ? `${text}, without progress; ${advice}.` : `${text}.`);
+      reported = { text, atMs: nowMs };
+    }
+    await Bun.sleep(POLL_MS);
+  }
+}
+
+function hasAdvanced(now: MemberStatus, before: MemberStatus | undefined): boolean {
+  return now.state === "catching up" && (now.progress ?? 0) > (before?.progress ?? 0);
+}
+
+function stateOf({ state, progress, lagEntries }: MemberStatus, { members }: MemberList): string {
+  if (state === "catching up") {
+    const behind = lagEntries ? `, ${count(lagEntries, "write")} behind` : "";
+    return `is catching up: ${Math.floor(100 * (progress ?? 0))}%${behind}`;
+  }
+  if (state !== "up") return "is not connected to the leader";
+  const down = members.filter((each) => each.role === "voter" && each.state !== "up");
+  const awaited = down.length === 0 ? "the write quorum" : list(down.map(labelOf));
+  return `has caught up and is waiting for ${awaited}`;
+}

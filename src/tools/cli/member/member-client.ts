@@ -1,0 +1,133 @@
+/**
+ * Sends the requests of `kvnode member`. They are safe to repeat, so while the leader changes they
+ * are retried, at another member if the given node has stopped or was removed.
+ */
+
+import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
+import type { MemberChange, MemberList } from "#core/contracts/members.ts";
+import type { NodeRequest, Reply } from "../../client/exchange.ts";
+import { type ClientOptions, clientOf } from "../client-options.ts";
+import { asFailure, isAccessError } from "../nodes/errors.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
+import { clientForAddress } from "../nodes/reach.ts";
+import { refusal } from "../nodes/replies.ts";
+import { printLine, printNote } from "../output.ts";
+
+const RETRY_MS = 100;
+const NOTE_AFTER_MS = 3_000;
+/** A frozen node must not use up the time that the other members need. */
+const LIST_MS_MAX = 3_000;
+/** The errors that a change of leader can cause. */
+const TRANSIENT = new Set([
+  "not_leader",
+  "leader_unreachable",
+  "leader_changed",
+  "forward_lost",
+  "recovering",
+  "stopping",
+]);
+
+export class MemberClient {
+  readonly #entry: NodeClient;
+  readonly #json: boolean;
+  #current: NodeClient;
+  /** The members' addresses in the last answer. */
+  #known: string[] = [];
+  #turn = 0;
+
+  constructor(options: ClientOptions) {
+    this.#entry = clientOf(options);
+    this.#json = options.json ?? false;
+    this.#current = this.#entry;
+  }
+
+  /** Returns the list of the given node, even if it has no leader. */
+  async listOnce(): Promise<MemberList> {
+    return this.#accept(await this.#entry.request({ path: "/members" }));
+  }
+
+  /**
+   * Finds the members. A removed node names its former group, so a command can be repeated there.
+   */
+  async connect(): Promise<MemberList> {
+    const reply = await this.#entry.request({ path: "/members" });
+    const { members } = reply.body;
+    if (reply.ok || !Array.isArray(members)) return this.#accept(reply);
+    this.#known = members.map(String);
+    return this.list();
+  }
+
+  /** Returns the leader's list. Call `connect` first. */
+  list(): Promise<MemberList> {
+    return this.#send({ path: "/members" });
+  }
+
+  add(address: string, readOnly: boolean): Promise<MemberChange> {
+    return this.#send({ method: "POST", path: "/members", body: { address, readOnly } });
+  }
+
+  remove(node: string): Promise<MemberChange> {
+    return this.#send({ method: "DELETE", path: `/members/${encodeURIComponent(node)}` });
+  }
+
+  async #send<T extends MemberList>(request: NodeRequest): Promise<T> {
+    let failedAtMs: number | undefined;
+    let failure: CommandError | undefined;
+    let inDoubt = false;
+    let noted = false;
+    for (;;) {
+      const result = await this.#attempt<T>(request);
+      if (!(result instanceof CommandError)) return result;
+      inDoubt ||= result.exitCode === EXIT.indeterminate;
+      // What a member says explains more than the silence of another.
+      if (failure === undefined || result.exitCode !== EXIT.unreachable) failure = result;
+      failedAtMs ??= performance.now();
+      const waitedMs = performance.now() - failedAtMs;
+      if (waitedMs >= this.#entry.timeoutMs) throw inDoubt ? unconfirmed() : failure;
+      if (waitedMs >= NOTE_AFTER_MS && !noted) {
+        noted = true;
+        printNote("Waiting for the group to have a leader.");
+      }
+      await Bun.sleep(RETRY_MS);
+      const address = this.#known[this.#turn++ % this.#known.length] ?? this.#entry.url;
+      this.#current = await clientForAddress(this.#entry, address).catch(() => this.#entry);
+    }
+  }
+
+  /** Returns an error that is worth retrying, and throws any other. */
+  async #attempt<T extends MemberList>(request: NodeRequest): Promise<T | CommandError> {
+    const isList = request.method === undefined;
+    const { timeoutMs } = this.#entry;
+    const client = this.#current.within(isList ? Math.min(timeoutMs, LIST_MS_MAX) : timeoutMs);
+    const reply = await client.request(request).catch(asFailure);
+    if (isAccessError(reply)) throw reply;
+    if (reply instanceof CommandError) return reply;
+    if (TRANSIENT.has(String(reply.body.error))) return refusal(reply);
+    const answer = this.#accept<T>(reply);
+    if (!isList || answer.members.every(({ state }) => state !== "unknown")) return answer;
+    return new CommandError("The group has no leader; see kvnode status.");
+  }
+
+  #accept<T extends MemberList>(reply: Reply): T {
+    if (!reply.ok && this.#json) printLine(reply.text.trim());
+    if (!reply.ok) throw errorOf(reply);
+    const answer = reply.body as unknown as T;
+    this.#known = answer.members.map(({ address }) => address);
+    return answer;
+  }
+}
+
+function errorOf(reply: Reply): CommandError {
+  const { error, message, partitioned } = reply.body;
+  if (partitioned === true) return new UsageError(String(message));
+  if (error !== "not_found") return refusal(reply);
+  return new CommandError("The node runs an earlier release; upgrade all members first.");
+}
+
+function unconfirmed(): CommandError {
+  return new CommandError(
+    "The change is not confirmed and may still take effect; see kvnode status, and then repeat " +
+      "this command.",
+    EXIT.indeterminate,
+  );
+}

@@ -1,0 +1,70 @@
+/** The kinds of request failure that commands handle differently. */
+import { CommandError, EXIT } from "#base/exit-code.ts";
+
+/** No kvnode responded, and the request changed nothing. */
+export class UnreachableError extends CommandError {
+  /** A few words, for a message that lists several nodes. */
+  readonly reason: string;
+
+  constructor(message: string, reason: string) {
+    super(message, EXIT.unreachable);
+    this.reason = reason;
+  }
+}
+
+export class NeverSentError extends UnreachableError {
+  constructor(message: string, reason = "can't connect") {
+    super(message, reason);
+  }
+}
+
+/** The host name does not resolve here, though it may on the nodes' own network. */
+export class UnknownHostError extends NeverSentError {
+  constructor(message: string) {
+    super(message, "no such host");
+  }
+}
+
+/** TLS failed: a certificate was rejected, or only one side uses TLS. */
+export class UntrustedError extends NeverSentError {
+  /** `why` is a clause that completes the message. */
+  constructor(why: string) {
+    super(`The request was not sent because ${why}.`, why);
+  }
+}
+
+/** The node is running, but is still loading its data directory. */
+export class LoadingError extends CommandError {}
+
+/** The token is missing or invalid. */
+export class DeniedError extends CommandError {}
+
+/** The token is valid but does not permit this request. */
+export class ForbiddenError extends DeniedError {}
+
+/** Whether TLS or the token was rejected, so that retrying the same node is pointless. */
+export function isAccessError(error: unknown): boolean {
+  return error instanceof UntrustedError || error instanceof DeniedError;
+}
+
+/** Whether no node responded, for a reason that may pass. */
+export function isUnreachable(error: unknown): boolean {
+  return (
+    error instanceof CommandError && error.exitCode === EXIT.unreachable && !isAccessError(error)
+  );
+}
+
+export function isIndeterminate(error: unknown): error is CommandError & { exitCode: 4 } {
+  return error instanceof CommandError && error.exitCode === EXIT.indeterminate;
+}
+
+/** For `catch`: returns a CommandError, and throws anything else, which is a bug. */
+export function asFailure(error: unknown): CommandError {
+  if (error instanceof CommandError) return error;
+  throw error;
+}
+
+/** For `catch`, if the reason of a CommandError does not matter. */
+export function ignoreFailure(error: unknown): undefined {
+  asFailure(error);
+}

@@ -1,0 +1,157 @@
+/**
+ * Sends a command's requests to the node in --node, or to one of several. A read is repeated at the
+ * next node. A write is repeated only if it was never sent.
+ */
+
+import { inDatabase } from "#base/databases.ts";
+import { type CommandError, EXIT, UsageError } from "#base/exit-code.ts";
+import type { StatusAnswer } from "#core/contracts/status.ts";
+import {
+  type Answer,
+  exchange,
+  type NodeRequest,
+  openStream,
+  type Reply,
+  type Send,
+} from "../../client/exchange.ts";
+import { pathOfKey, pathWith, type Query } from "../../client/keys.ts";
+import { selectedDatabase } from "../database.ts";
+import { type ChoiceOptions, chooseNode } from "./choose-node.ts";
+import { ForbiddenError } from "./errors.ts";
+import { errorOfReply, noReply, refusal } from "./replies.ts";
+import { transport } from "./transport.ts";
+
+export interface CommandRequest extends NodeRequest {
+  /** The database of a request on keys. By default, that of --db. */
+  readonly db?: number;
+}
+
+/** Every request ends within `timeoutMs`, and throws CommandError if no kvnode replies. */
+export class NodeClient {
+  readonly urls: readonly string[];
+  readonly timeoutMs: number;
+  readonly #options: ChoiceOptions;
+  /** Shared with the clients from `within`. It is valid from when `url` responds until it fails. */
+  #choice: { url: string; isValid: boolean };
+
+  constructor(urls: string | readonly string[], timeoutMs: number, options: ChoiceOptions = {}) {
+    this.urls = [urls].flat();
+    this.timeoutMs = timeoutMs;
+    this.#options = options;
+    this.#choice = { url: this.urls[0] ?? "", isValid: false };
+  }
+
+  /** The node in use. If there are several, it is only meaningful after a request or `connect`. */
+  get url(): string {
+    return this.#choice.url;
+  }
+
+  at(url: string, timeoutMs = this.timeoutMs): NodeClient {
+    return new NodeClient(url, timeoutMs);
+  }
+
+  /** Returns a client for the same nodes, with another timeout. */
+  within(timeoutMs: number): NodeClient {
+    const client = new NodeClient(this.urls, timeoutMs, this.#options);
+    client.#choice = this.#choice;
+    return client;
+  }
+
+  /** Chooses the node to use, if there are several. */
+  async connect(signal?: AbortSignal, failures = new Map<string, CommandError>()): Promise<string> {
+    if (this.urls.length === 1 || (this.#choice.isValid && !failures.has(this.url)))
+      return this.url;
+    const nodes = this.urls.map((url) => this.at(url));
+    const url = await chooseNode(nodes, failures, { ...this.#options, signal });
+    Object.assign(this.#choice, { url, isValid: true });
+    return url;
+  }
+
+  request(request: CommandRequest): Promise<Reply> {
+    return this.#send(request, exchange);
+  }
+
+  /** Opens a streaming response, unless the node refuses. The timeout applies only to its start. */
+  open(path: string): Promise<ReadableStream<Uint8Array> | Reply> {
+    return this.#send({ path }, openStream);
+  }
+
+  post(path: string, body: object): Promise<Reply> {
+    return this.request({ method: "POST", path, body });
+  }
+
+  /** Returns the body of a GET response. Throws if the node refuses. */
+  async get<Body = Answer>(path: string, signal?: AbortSignal): Promise<Body> {
+    const reply = await this.request({ path, signal });
+    if (!reply.ok) throw refusal(reply);
+    return reply.body as Body;
+  }
+
+  status<Status = StatusAnswer>(signal?: AbortSignal): Promise<Status> {
+    return this.get("/status?data=false", signal);
+  }
+
+  async #send<T>(
+    request: CommandRequest,
+    run: (send: Send, request: NodeRequest, limitMs: number) => Promise<T>,
+  ): Promise<T> {
+    const { method, db = selectedDatabase(), signal } = request;
+    const { timeoutMs } = this;
+    for (const failures = new Map<string, CommandError>(); ; ) {
+      const url = await this.connect(signal, failures);
+      const send: Send = (path, options) => transport().send(url + inDatabase(path, db), options);
+      try {
+        return await run(send, request, timeoutMs);
+      } catch (thrown) {
+        const error = noReply(thrown, { url, timeoutMs, isWrite: method !== undefined });
+        if (this.urls.length === 1 || signal?.aborted) throw error;
+        if (this.url === url) this.#choice.isValid = false;
+        // A write that may have arrived fails as indeterminate instead.
+        if (error.exitCode !== EXIT.unreachable) throw error;
+        failures.set(url, error);
+      }
+    }
+  }
+}
+
+/** Sends a request for keys. Throws CommandError if the node is a controller, which has none. */
+export async function requestKeys(client: NodeClient, request: CommandRequest): Promise<Reply> {
+  const reply = await client.request(request);
+  await refuseController(client, reply);
+  return reply;
+}
+
+/** Throws CommandError if the reply is a 404 because the node is a controller. */
+export async function refuseController(client: NodeClient, reply: Reply): Promise<void> {
+  // A 404 for a missing key includes that key.
+  if (reply.body.error !== "not_found" || reply.body.key !== undefined) return;
+  const { role, workers } = await client.get("/status").catch((error: unknown) => {
+    if (error instanceof ForbiddenError) return client.get("/health");
+    throw error;
+  });
+  if (role !== "controller") return;
+  const [first] = (Array.isArray(workers) ? workers : []) as { address?: unknown }[];
+  const example = typeof first?.address === "string" ? `, such as --node ${first.address}` : "";
+  throw new UsageError(
+    `${client.url} is a controller and stores no keys: use one of its workers${example}.`,
+  );
+}
+
+export function keyPath(key: string, query: Query = {}): string {
+  if (query.keyEncoding) return pathWith("/kv/", { key, ...query });
+  if (key === "") throw new UsageError("The key is empty.");
+  if (!key.isWellFormed()) throw new UsageError("The key is not valid Unicode.");
+  return pathWith(pathOfKey(key), query);
+}
+
+/** Yields the pages of `GET /kv`, each when it is asked for. */
+export async function* listPages(client: NodeClient, query: Query): AsyncGenerator<Reply> {
+  for (let { after } = query; ; ) {
+    const path = pathWith("/kv", { ...query, after });
+    const reply = await requestKeys(client, { path });
+    if (!reply.ok) throw errorOfReply(reply, path);
+    yield reply;
+    if (typeof reply.body.next !== "string") return;
+    after = reply.body.next;
+  }
+}

@@ -1,0 +1,85 @@
+/** The one mapping from failed requests and a node's refusals to messages and exit codes. */
+import { CommandError, EXIT } from "#base/exit-code.ts";
+import { isUnknownHost, wasNeverSent } from "#base/never-sent.ts";
+import { ForeignResponse, type Reply } from "../../client/exchange.ts";
+import { isFromOlderNode, lacksDatabases, lacksFeature } from "../../client/legacy/older-nodes.ts";
+import {
+  DeniedError,
+  ForbiddenError,
+  LoadingError,
+  NeverSentError,
+  UnknownHostError,
+  UnreachableError,
+} from "./errors.ts";
+import { transport } from "./transport.ts";
+
+export interface Attempt {
+  readonly url: string;
+  readonly timeoutMs: number;
+  readonly isWrite: boolean;
+}
+
+export function noReply(error: unknown, { url, timeoutMs, isWrite }: Attempt): CommandError {
+  if (error instanceof CommandError) return error;
+  if (error instanceof ForeignResponse) {
+    const message = `The server at ${url} is not a kvnode (${error.message}): check the address.`;
+    return new UnreachableError(message, `not a kvnode, ${error.message}`);
+  }
+  if (isUnknownHost(error)) {
+    return new UnknownHostError(
+      `Can't connect to ${url} (no such host): use --node URL to select another node.`,
+    );
+  }
+  if (wasNeverSent(error)) {
+    const portless = new URL(url).port ? "" : " (the URL has no port; nodes use 5000 by default)";
+    return new NeverSentError(
+      `Can't connect to ${url}${portless}: start the node, or use --node URL to select another.`,
+    );
+  }
+  const reason =
+    (error as Error).name === "TimeoutError"
+      ? `did not respond within ${timeoutMs} ms`
+      : "closed the connection without responding";
+  if (!isWrite) return new UnreachableError(`${url} ${reason}.`, reason);
+  return new CommandError(
+    `${url} ${reason}; the write may or may not have been applied: read the key to check.`,
+    EXIT.indeterminate,
+  );
+}
+
+export function refusal({ status, body }: Reply): CommandError {
+  const { error, message, outcome } = body;
+  const sentence =
+    typeof message === "string" ? message : `The node returned ${status} ${error ?? ""}.`;
+  if (body.loading === true) return new LoadingError(sentence);
+  if (lacksDatabases(body)) return olderNode("has only database 0");
+  if (error === "forbidden") return new ForbiddenError(sentence);
+  if (error === "unauthenticated") {
+    return new DeniedError(
+      transport().hasToken
+        ? "The token is unknown to this node or was revoked: set KVNODE_TOKEN to a valid one."
+        : "This node requires a token: set KVNODE_TOKEN, or KVNODE_TOKEN_FILE to a file that " +
+            "contains it.",
+    );
+  }
+  if (outcome === "indeterminate") return new CommandError(sentence, EXIT.indeterminate);
+  return new CommandError(sentence, error === "invalid_request" ? EXIT.usage : EXIT.no);
+}
+
+/**
+ * Like `refusal`, for a request that an older node may not know. That node's message would name
+ * fields that the user never typed. A listing or a prefix delete must pass its `path`.
+ */
+export function errorOfReply(reply: Reply, path = ""): CommandError {
+  const isOld = lacksFeature(reply.body) || isFromOlderNode(path, reply.body);
+  return isOld ? olderNode("does not support this") : refusal(reply);
+}
+
+function olderNode(lack: string): CommandError {
+  return new CommandError(`The node runs an older kvnode that ${lack}: upgrade it first.`);
+}
+
+/** Whether the token was missing, invalid or not permitted. */
+export function isDenial({ body }: Reply): boolean {
+  return body.error === "unauthenticated" || body.error === "forbidden";
+}

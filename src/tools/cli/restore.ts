@@ -1,0 +1,161 @@
+/** `kvnode restore`: checks a backup, and writes it into an empty group or cluster. */
+import type { Command } from "commander";
+import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
+import { type BackupEnd, isMemberLine } from "#core/contracts/backup.ts";
+import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
+import { linesOf } from "./input.ts";
+import { isIndeterminate } from "./nodes/errors.ts";
+import type { NodeClient } from "./nodes/node-client.ts";
+import { requestAtLeader } from "./nodes/reach.ts";
+import { errorOfReply } from "./nodes/replies.ts";
+import { count, printable, printJson, printLine, printNote } from "./output.ts";
+import { BackupCollections, type Numbered } from "./transfer/backup-collections.ts";
+import {
+  BackupCheck,
+  type BackupEntry,
+  countsOf,
+  RESET,
+  readBackupEntry,
+  ttlAt,
+} from "./transfer/backup-format.ts";
+import { BackupSource } from "./transfer/backup-source.ts";
+import { type BulkOperation, BulkWriter } from "./transfer/bulk-writer.ts";
+import { putText } from "./transfer/operations.ts";
+
+interface RestoreOptions extends ClientOptions {
+  readonly verify?: boolean;
+}
+
+export function addRestore(program: Command): void {
+  const command = program
+    .command("restore")
+    .summary("restore a backup into an empty group or cluster")
+    .description(
+      "Writes a backup into a running group or cluster that has no keys. The whole backup is " +
+        "checked before anything is written. Keys get the TTL that they had left at the time of " +
+        "the backup, and new versions.",
+    )
+    .argument("<file>", "the backup (plain, gzip or zstd), or - for standard input")
+    .option("--verify", "only check the backup; needs no node and no token")
+    .action(restore);
+  addClientOptions(command, [
+    "kvnode restore monday.kvbackup --node 127.0.0.1:5000",
+    "kvnode restore --verify monday.kvbackup",
+    "ssh vault cat monday.kvbackup.zst | kvnode restore -",
+  ]);
+}
+
+async function restore(file: string, options: RestoreOptions): Promise<void> {
+  const source = new BackupSource(file, { timeoutMs: options.timeout, twice: !options.verify });
+  const check = new BackupCheck(source.name);
+  for await (const bytes of source.read()) check.add(bytes);
+  const end = check.end();
+  const { made, stale } = check.head ?? {};
+  if (stale) printNote("Warning: this backup was made with --stale and may lack some writes.");
+  if (options.verify) {
+    const entries = countsOf(end);
+    if (options.json) printJson({ file, entries: end.entries, members: end.members, made, stale });
+    else printLine(printable(`${source.name} is a complete backup: ${entries}, made ${made}.`));
+    return;
+  }
+  const client = clientOf(options);
+  await refuseUnlessEmpty(client);
+  const entries = await writeAll(client, source, end);
+  if (options.json) printJson({ file, entries });
+  else printNote(`Restored ${count(entries, "entry", "entries")}.`);
+}
+
+async function refuseUnlessEmpty(client: NodeClient): Promise<void> {
+  const request = { method: "POST", path: "/restore" } as const;
+  const reply = await requestAtLeader(client, request).catch((error: unknown) => {
+    // The request is a POST, but it writes nothing.
+    if (!isIndeterminate(error)) throw error;
+    throw new CommandError(
+      `${client.url} did not respond, and nothing was restored: check kvnode status.`,
+      EXIT.unreachable,
+    );
+  });
+  if (!reply.ok) throw errorOfReply(reply);
+}
+
+/** Leaves nothing behind. A store that can't hold fields with a TTL refuses it, and stays empty. */
+const FIELD_TTL_PROBE: BulkOperation = {
+  key: "k",
+  text: '{"load":"k","type":"hash","members":[{"field":"","value":"","ttl":"1s"}]},{"delete":"k"}',
+  continues: true,
+};
+
+/** Resolves with the number of entries written. */
+async function writeAll(client: NodeClient, source: BackupSource, end: BackupEnd): Promise<number> {
+  const writer = await BulkWriter.at(client, { distinct: false });
+  if (end.expiring) await writer.writeAlone(FIELD_TTL_PROBE);
+  try {
+    for await (const operation of operationsIn(source, end)) await writer.add(operation);
+    await writer.end();
+    return writer.written;
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    if (writer.written === 0 && error.exitCode !== EXIT.indeterminate) throw error;
+    // Advice for a single write does not apply.
+    const [cause] = error.message.split(/; |\.$/);
+    throw new CommandError(
+      `The restore stopped after ${count(writer.written, "entry", "entries")} (${cause}): ` +
+        "start again with an empty store.",
+      error.exitCode,
+    );
+  }
+}
+
+async function* operationsIn(source: BackupSource, end: BackupEnd): AsyncGenerator<BulkOperation> {
+  const collections = new BackupCollections(end.moment);
+  // Every collection has a line that starts with "db" or "keyBase64".
+  if (end.others ?? end.binary) await collections.plan(linesIn(source, end));
+  for await (const numbered of linesIn(source, end)) {
+    const [line] = numbered;
+    if (isMemberLine(line)) {
+      for (const operation of collections.add(numbered)) yield operation;
+      continue;
+    }
+    const entry = readBackupEntry(line);
+    if (!collections.has(entry)) yield operationOf(entry, end.moment);
+  }
+  yield* collections.end();
+}
+
+/** The lines between the last reset and the trailer. */
+async function* linesIn(source: BackupSource, end: BackupEnd): AsyncGenerator<Numbered> {
+  const last = 1 + end.entries + (end.members ?? 0) + (end.replaced ?? 0);
+  let [number, resets] = [0, 0];
+  for await (const line of linesOf(unchanged(source, end))) {
+    number += 1;
+    if (number === 1 || number > last) continue;
+    if (line === RESET) resets += 1;
+    else if (resets === end.resets) yield [line, number];
+  }
+}
+
+/** A later pass; throws if the file was overwritten in place since the first. */
+async function* unchanged(source: BackupSource, end: BackupEnd): AsyncGenerator<Uint8Array> {
+  const check = new BackupCheck(source.name);
+  for await (const bytes of source.read()) {
+    check.add(bytes);
+    yield bytes;
+  }
+  if (check.end().sha256 !== end.sha256) {
+    throw new UsageError(`${source.name} changed while it was read.`);
+  }
+}
+
+/**
+ * A key that had expired by the time of the backup is deleted, because an earlier line may have put
+ * it.
+ */
+function operationOf(entry: BackupEntry, momentMs: number): BulkOperation {
+  const { db, key, value } = entry;
+  const expiry = ttlAt(momentMs, entry);
+  const isGone = value === undefined || expiry === null;
+  const text = isGone
+    ? `{"delete":${JSON.stringify(key)}}`
+    : putText({ key, value, ...(entry.raw && { raw: true }), ...expiry });
+  return { db, key, text };
+}

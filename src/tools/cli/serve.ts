@@ -1,0 +1,82 @@
+/** `kvnode serve`, the default command: runs one node. */
+
+import { type Command, Option } from "commander";
+import type { OnLinkRules } from "#core/contracts/link-rules.ts";
+import { type ReadSettings, readSettings } from "#server/config/read-settings.ts";
+import { SettingError } from "#server/config/setting.ts";
+import {
+  flagOf,
+  SETTINGS,
+  type SettingName,
+  settingNames,
+  variablesOf,
+} from "#server/config/table.ts";
+import { exampleHelp } from "./client-options.ts";
+import { ignoreClosedOutput } from "./output.ts";
+import { listenToParent } from "./parent.ts";
+
+/**
+ * Runs a node until it is stopped, and throws user errors as CommandError. `onLinkRules` delivers
+ * the link faults that `kvnode cluster` injects.
+ */
+export type Serve = (read: ReadSettings, onLinkRules?: OnLinkRules) => Promise<void>;
+
+export function addServe(program: Command, serve: Serve): void {
+  const command = program
+    .command("serve", { isDefault: true })
+    .summary("run one node (the default command)")
+    .description(
+      "Runs one node. Each setting can be given as an environment variable or as the flag " +
+        "of the same name; the flag takes precedence. On SIGTERM or Ctrl-C, the node finishes " +
+        "the requests in progress and stops.",
+    )
+    .action(async () => {
+      ignoreClosedOutput();
+      const flags = variablesOf(command.opts());
+      const terminal = Boolean(process.stdout.isTTY);
+      const read = readSettings({ env: process.env, flags, terminal });
+      const parent = listenToParent(() => process.kill(process.pid, "SIGTERM"));
+      try {
+        await serve(read, parent?.onLinkRules);
+      } finally {
+        parent?.release();
+      }
+    });
+  for (const name of settingNames()) addSetting(command, name);
+  const examples = exampleHelp([
+    "kvnode serve --host 127.0.0.1 --redis-port 6379 --data-dir ./data",
+    "kvnode serve --role follower --port 5001",
+    "kvnode serve --followers 127.0.0.1:5001,127.0.0.1:5002 --write-quorum 2",
+    "ROLE=leader FOLLOWERS=follower1:5000 WRITE_QUORUM=1 DATA_DIR=data/leader kvnode",
+  ]);
+  command.addHelpText(
+    "after",
+    `${examples}
+Exit codes:
+  0   stopped on request
+  2   invalid usage or setting, the port is in use, or the data directory is in use or damaged
+  70  internal error (a bug in kvnode)
+  75  a temporary failure such as a full disk: start it again later
+`,
+  );
+}
+
+function addSetting(command: Command, name: SettingName): void {
+  const { aliases, placeholder, meaning, defaultText, secret } = SETTINGS[name];
+  const variables = [name, ...aliases].join(", ");
+  const text = `${meaning} (${variables}; default: ${defaultText})`;
+  if (secret) {
+    command.addHelpText("after", `\n${name}: ${meaning}`);
+    // The parser's own error would repeat the secret.
+    command.addOption(new Option(`${flagOf(name)} [${placeholder}]`).hideHelp());
+    command.on(`option:${flagOf(name).slice(2)}`, () => {
+      const names = [name, `${name}_FILE`].filter((each) => each in SETTINGS).join(" or ");
+      throw new SettingError(`A flag would expose this secret in the process list: set ${names}.`);
+    });
+    return;
+  }
+  command.addOption(new Option(`${flagOf(name)} <${placeholder}>`, text));
+  for (const alias of aliases) {
+    command.addOption(new Option(`${flagOf(alias)} <${placeholder}>`).hideHelp());
+  }
+}

@@ -1,0 +1,74 @@
+/** What `kvnode status` shows for groups and clusters alike: the table of resources, and notes. */
+
+import { duration, size } from "#base/words.ts";
+import type { MemoryStatus } from "#core/contracts/memory.ts";
+import type { Note } from "#core/contracts/overview.ts";
+import {
+  hasManyTombstones,
+  isHigh,
+  type NodeResources,
+  percentOf,
+  RESOURCE_FIELDS,
+  STALL_LONG_MS,
+} from "#server/diagnosis/resources.ts";
+import { transport } from "../nodes/transport.ts";
+import { colors, printable, printLine, printNote, printTable } from "../output.ts";
+
+const HEADINGS = ["NODE", "MEMORY", "TOMBSTONES", "EVICTED", "REFUSED", "COMMIT", "STALL"];
+
+/** Prints the table after an empty line, unless no node reports these figures. */
+export function printResources(nodes: readonly NodeResources[]): void {
+  const rows = nodes.flatMap((node) => (node.memory ? [rowOf(node, node.memory)] : []));
+  if (rows.length === 0) return;
+  printLine("");
+  printTable(HEADINGS, rows);
+}
+
+function rowOf(resources: NodeResources, memory: MemoryStatus): string[] {
+  const { node, durable, tombstones = 0, tombstoneBytes = 0, disk, stalls } = resources;
+  const { limitBytes, evictedKeys, refusedWrites } = memory;
+  const share = `${percentOf(memory)}% of ${size(limitBytes)}`;
+  const longestMs = stalls?.longestMs ?? 0;
+  return [
+    node,
+    mark(isHigh(memory), share),
+    mark(
+      hasManyTombstones(resources),
+      tombstones === 0 ? "0" : `${tombstones} (${size(tombstoneBytes)})`,
+    ),
+    String(evictedKeys),
+    String(refusedWrites),
+    durable && disk ? mark(disk.slow, duration(disk.commitMs)) : "no disk",
+    longestMs === 0 ? "none" : mark(longestMs >= STALL_LONG_MS, duration(longestMs)),
+  ];
+}
+
+function mark(needsAttention: boolean, text: string): string {
+  return needsAttention ? colors.yellow(text) : text;
+}
+
+/** The figures for `--json`. They are null if the node did not report them. */
+export function resourcesJson(node: NodeResources | undefined): Record<string, unknown> {
+  return Object.fromEntries(RESOURCE_FIELDS.map((field) => [field, node?.[field] ?? null]));
+}
+
+const WIDTH_MAX = 100;
+
+/** Prints each command on a line of its own, so that it can be copied. */
+export function printNotes(notes: readonly Note[]): void {
+  if (notes.length > 0 && process.stderr.isTTY) printNote("");
+  for (const { message, commands } of notes) {
+    printNote(wrapped(message), colors.yellow);
+    for (const command of commands) printNote(`  ${command}`);
+  }
+  if (transport().hasToken && notes.some(({ commands }) => commands.length > 0)) {
+    printNote("The suggested commands need a token with the role admin.");
+  }
+}
+
+/** In a pipe, a note stays on one line for `grep`. */
+function wrapped(message: string): string {
+  const { isTTY, columns } = process.stderr;
+  if (!isTTY) return message;
+  return Bun.wrapAnsi(printable(message), Math.min(columns || WIDTH_MAX, WIDTH_MAX));
+}

@@ -1,0 +1,146 @@
+/** The output of `kvnode status` for a group. */
+
+import { duration } from "#base/words.ts";
+import type { Note } from "#core/contracts/overview.ts";
+import { votingFollowers } from "#core/contracts/quorum-risk.ts";
+import type { FollowerStatus, StatusAnswer } from "#core/contracts/status.ts";
+import { type Group, type Member, nameOf } from "#server/diagnosis/group.ts";
+import { notesOf } from "#server/diagnosis/group-advice.ts";
+import { votersOf } from "#server/diagnosis/recovery.ts";
+import type { ClientOptions } from "../client-options.ts";
+import { colors, printJson, printLine, printTable } from "../output.ts";
+import { printNotes, printResources, resourcesJson } from "./common.ts";
+
+const HEADINGS = ["NODE", "ADDRESS", "ROLE", "EPOCH", "KEYS", "WATERMARK", "LAG", "STATE"];
+
+export function showGroup(group: Group, options: ClientOptions, silent: Note[] = []): void {
+  const notes = [...silent, ...notesOf(group, options)];
+  const shown = [...group.members, ...(group.removed ? [group.removed] : [])];
+  if (options.json) {
+    const leader = group.leader?.address ?? group.reportedLeader;
+    printJson({ leader, nodes: shown.map((member) => toJson(member, group)), notes });
+    return;
+  }
+  const leader = group.leader?.status;
+  if (leader) {
+    printLine(
+      `write quorum ${leader.writeQuorum} of ${votingFollowers(leader).length}, ` +
+        `delay ${asDelay(leader.minDelay)}–${asDelay(leader.maxDelay)}, ` +
+        `epoch ${leader.epoch}, committed up to ${leader.commitWatermark}\n`,
+    );
+  }
+  const rows = shown.map((member) => rowOf(member, group));
+  printTable(HEADINGS, rows);
+  printResources(group.members.flatMap(({ status }) => status ?? []));
+  printNotes(notes);
+}
+
+function rowOf(member: Member, group: Group): string[] {
+  const { address, status: own, follower } = member;
+  const known = lastLeaderEpoch(member, group);
+  const isLeaderKnown = (group.leader ?? witnessOf(group)) !== undefined;
+  const assumed = known !== undefined ? "leader" : isLeaderKnown ? "follower" : "?";
+  const role = nonVoterRole(member, group) ?? own?.role ?? assumed;
+  const watermark = own?.watermark ?? (follower?.connected ? follower.watermark : "");
+  const lag = follower === undefined ? "" : lagOf(follower);
+  const state = own === undefined ? stateByLeader(member) : stateOf(member, own, group);
+  const texts = [role, own?.epoch ?? known ?? "", own?.keys ?? "", watermark].map(String);
+  return [nameOf(member), address, ...texts, lag, state];
+}
+
+/** Why the member does not vote, according to the leader or the most up-to-date node. */
+function nonVoterRole({ address, status }: Member, group: Group) {
+  if (status?.removed) return "removed";
+  const { readOnly, learners } = group.leader?.status ?? witnessOf(group) ?? status ?? {};
+  if (readOnly?.includes(address)) return "read-only";
+  return learners?.includes(address) ? "learner" : undefined;
+}
+
+/** If the member is unreachable and was the last leader, returns the epoch that it led. */
+function lastLeaderEpoch({ address, status }: Member, group: Group): number | undefined {
+  if (status !== undefined || group.leader !== undefined) return undefined;
+  const witness = witnessOf(group);
+  return witness?.leader === address ? witness.epoch : undefined;
+}
+
+/** The most up-to-date member that remembers a leader. */
+function witnessOf({ members }: Group): StatusAnswer | undefined {
+  return votersOf(members).find(({ status }) => status.leader !== null)?.status;
+}
+
+/** Formats a follower's lag, which is unknown while it is disconnected. */
+function lagOf({ connected, lagEntries, lagMs }: FollowerStatus): string {
+  if (!connected) return "unknown";
+  return lagEntries === 0 ? "none" : `${lagEntries} (${duration(lagMs)})`;
+}
+
+/** The state of a node that is unreachable from here, as far as its leader knows it. */
+function stateByLeader({ follower, isHostUnknown, isLoading }: Member): string {
+  if (isLoading) return colors.yellow("loading its data");
+  const answer = isHostUnknown ? "host not found" : "unreachable";
+  if (!follower?.connected) return colors.red(answer);
+  const state = follower.synced ? "synced" : "catching up";
+  return colors.yellow(`${state} according to its leader; ${answer} from here`);
+}
+
+function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
+  const { follower } = member;
+  if (own.removed) return colors.red("not a member");
+  if (own.storageFailed) return colors.red("disk failed");
+  if (member === leader) {
+    return own.ready === false ? colors.red("rejects writes") : colors.green("leading");
+  }
+  if (own.role === "leader") return colors.yellow("in an older epoch");
+  if (own.rolledBack) return colors.red("rolled back");
+  if (own.role === "candidate") return colors.yellow("requesting votes");
+  if (own.rebuilding) return colors.yellow("rebuilding");
+  if (own.blank) return colors.yellow("empty: no data yet");
+  if (leader === undefined) {
+    return own.ready
+      ? colors.green(`following ${own.leader}`)
+      : colors.yellow("waiting for a leader");
+  }
+  if (!follower) return colors.yellow("unknown to leader");
+  if (!follower.connected) return colors.yellow("not connected");
+  return follower.synced && own.ready !== false
+    ? colors.green("synced")
+    : colors.yellow("catching up");
+}
+
+/** The status fields that `--json` includes. They are null for an unreachable node. */
+const JSON_FIELDS = [
+  "leader",
+  "epoch",
+  "synced",
+  "ready",
+  "reason",
+  "blank",
+  "keys",
+  "watermark",
+  "commitWatermark",
+  "upgraded",
+] as const;
+
+function toJson(member: Member, group: Group): unknown {
+  const { address, status: own, problem, follower, lastName } = member;
+  const { node, address: _address, ...asSeenByLeader } = follower ?? { node: null, address };
+  return {
+    node: own?.node ?? node ?? lastName ?? null,
+    address,
+    reachable: own !== undefined,
+    loading: member.isLoading ?? false,
+    role: own?.role ?? (follower ? "follower" : null),
+    membership: nonVoterRole(member, group) ?? (own?.members.length === 0 ? null : "voter"),
+    ...Object.fromEntries(JSON_FIELDS.map((field) => [field, own?.[field] ?? null])),
+    ...resourcesJson(own),
+    possibleLoss: own?.possibleLoss ?? [],
+    repairedKeys: own?.repairedKeys ?? 0,
+    ledEpoch: lastLeaderEpoch(member, group),
+    ...(follower ? { asSeenByLeader } : {}),
+    problem,
+  };
+}
+
+function asDelay(delay: number | string): string {
+  return typeof delay === "number" ? `${delay}ms` : delay;
+}

@@ -1,0 +1,209 @@
+/** Reads a backup's lines, and checks that it is complete, undamaged and in a known format. */
+
+import { createHash } from "node:crypto";
+import { keyIn } from "#base/binary-keys.ts";
+import type { CollectionType } from "#base/collection-types.ts";
+import { UsageError } from "#base/exit-code.ts";
+import { memberTexts } from "#base/json-text.ts";
+import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "#core/contracts/backup.ts";
+import { TTL_MS_MAX } from "#core/contracts/transaction.ts";
+import { AFTER_CHUNK } from "#core/entries/collections/member-chunks.ts";
+import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
+import type { TimedMember } from "#core/entries/collections/member-json.ts";
+import { ID_LENGTH, typeOfId } from "#core/entries/collections/metadata.ts";
+import type { HistoryJson } from "#core/entries/collections/stream-history.ts";
+import { parseObject } from "../../client/exchange.ts";
+import { count } from "../output.ts";
+
+export interface BackupEntry {
+  readonly db: number;
+  readonly key: string;
+  /** JSON text, or base64 in a JSON string for raw bytes. Undefined for a delete or collection. */
+  readonly value: string | undefined;
+  readonly raw?: true;
+  /** When the key expires, in ms after the start of the backup. */
+  readonly endsMs?: number;
+  readonly collection?: BackupCollection;
+}
+
+export interface BackupCollection extends HistoryJson {
+  readonly id: string;
+  readonly type: CollectionType;
+}
+
+export interface BackupMember {
+  readonly id: string;
+  /** As JSON text. */
+  readonly member: string | undefined;
+  /** The part that the member is in. It starts with a character that no name has. */
+  readonly part: string | undefined;
+  /** The short name of a member, or a part, whose earlier lines no longer count. */
+  readonly removed: string | undefined;
+  readonly endsMs: number | undefined;
+}
+
+type Ending = { readonly endsMs?: number | null | undefined };
+export type EndingMember = CollectionMember & Ending;
+
+/** This line invalidates all entries before it. */
+export const RESET = '{"reset":true}';
+
+export function readBackupEntry(line: string): BackupEntry {
+  const members = memberTexts(line);
+  const key = keyIn(members);
+  const [base64, ends] = [members.get("base64"), members.get("ends")];
+  return {
+    db: Number(members.get("db") ?? 0),
+    key,
+    value: base64 ?? members.get("value"),
+    ...(base64 !== undefined && { raw: true }),
+    ...(ends !== undefined && { endsMs: endsOf(ends, line) }),
+    ...(members.has("id") && { collection: JSON.parse(line) as BackupCollection }),
+  };
+}
+
+export function readBackupMember(line: string): BackupMember {
+  const members = memberTexts(line);
+  const removed = members.get("removed");
+  const part = members.get("part") ?? members.get("replaces");
+  const [id, ends] = [JSON.parse(members.get("in") ?? "") as string, members.get("ends")];
+  if (ends !== undefined && typeOfBackupId(id) !== "hash") {
+    throw wrongLine(line, "only the fields of a hash can expire");
+  }
+  return {
+    id,
+    endsMs: ends === undefined ? undefined : endsOf(ends, line),
+    member: members.get("member"),
+    part: part && AFTER_CHUNK + part,
+    removed: removed ? atob(removed.slice(1, -1)) : part && AFTER_CHUNK + part,
+  };
+}
+
+function endsOf(text: string, line: string): number {
+  if (Number.isNaN(Number(text))) throw wrongLine(line, '"ends" must be a number');
+  return Number(text);
+}
+
+function wrongLine(line: string, rule: string): UsageError {
+  return new UsageError(`The backup's line ${line.slice(0, 100)} is wrong: ${rule}.`);
+}
+
+export function typeOfBackupId(id: string): CollectionType {
+  return typeOfId(id.slice(-ID_LENGTH));
+}
+
+/**
+ * Returns the TTL that was left at `momentMs`, in the API's format. The result has no `ttl` if the
+ * key never expires, and is null if the key had expired.
+ */
+export function ttlAt(momentMs: number, { endsMs }: Ending): { ttl?: string } | null {
+  if (typeof endsMs !== "number") return {};
+  return endsMs > momentMs ? { ttl: `${Math.min(TTL_MS_MAX, endsMs - momentMs)}ms` } : null;
+}
+
+/** Yields the members that had not expired at `momentMs`, with the TTLs that they had left. */
+export function* membersAt(momentMs: number, all: Iterable<EndingMember>): Generator<TimedMember> {
+  for (const { name, value, endsMs } of all) {
+    const ttlMs = typeof endsMs === "number" ? Math.min(TTL_MS_MAX, endsMs - momentMs) : undefined;
+    if (ttlMs === undefined || ttlMs > 0) yield { name, value, ttlMs };
+  }
+}
+
+const LINE_FEED = 0x0a;
+const RESET_LINE = Buffer.from(RESET);
+/** The header line is shorter than this. Other kinds of file may have no line break at all. */
+const HEAD_BYTES_MAX = 1_024;
+
+/** Checks a backup as a stream, without buffering it. */
+export class BackupCheck {
+  readonly #source: string;
+  readonly #checksum = createHash("sha256");
+  /** The first line, once it has been read. */
+  head: BackupHead | undefined;
+  /** Lines before the last one, and the resets among them. */
+  readonly #seen = { lines: 0, resets: 0 };
+  /** The last line so far, which may be incomplete. The checksum covers all lines before it. */
+  #last: Buffer<ArrayBufferLike> = Buffer.alloc(0);
+  /** More of that line. A long one is joined only once, when it is complete. */
+  readonly #more: Buffer[] = [];
+
+  /** `source` names the backup at the start of error messages. */
+  constructor(source: string) {
+    this.#source = source;
+  }
+
+  /** Adds the next bytes. Throws CommandError if they are not part of a backup. */
+  add(bytes: Uint8Array): void {
+    const chunk = Buffer.from(bytes);
+    this.#more.push(chunk);
+    const continues = this.head !== undefined && this.#last.at(-1) !== LINE_FEED;
+    if (continues && !chunk.includes(LINE_FEED)) return;
+    const all = Buffer.concat([this.#last, ...this.#more.splice(0)]);
+    if (this.head === undefined && (all.includes(LINE_FEED) || all.length > HEAD_BYTES_MAX)) {
+      this.head = this.#readHead(all);
+    }
+    // A line feed at the very end belongs to the last line.
+    const end = all.lastIndexOf(LINE_FEED, all.length - 2) + 1;
+    this.#checksum.update(all.subarray(0, end));
+    this.#count(all.subarray(0, end));
+    this.#last = all.subarray(end);
+  }
+
+  #count(lines: Buffer): void {
+    for (let start = 0; start < lines.length; ) {
+      const end = lines.indexOf(LINE_FEED, start);
+      const isReset = end - start === RESET.length && RESET_LINE.equals(lines.subarray(start, end));
+      this.#seen.lines += 1;
+      if (isReset) this.#seen.resets += 1;
+      start = end + 1;
+    }
+  }
+
+  /**
+   * Returns the trailer line, with the keys of all databases in `entries` and all kinds of members
+   * in `members`. Throws CommandError if it is missing or does not match the content.
+   */
+  end(): BackupEnd {
+    if (this.#last.length === 0) throw this.#wrong("is empty: check the command that produced it");
+    this.head ??= this.#readHead(this.#last);
+    const end = parseObject(this.#last.toString("utf8")) as Partial<BackupEnd> | undefined;
+    if (end?.sha256 === undefined || this.#last.at(-1) !== LINE_FEED) {
+      throw this.#wrong("is truncated: use a complete copy or another backup");
+    }
+    // The checksum does not cover the last line, whose counts decide what is restored.
+    const { lines, resets } = this.#seen;
+    const others = (end.others ?? 0) + (end.binary ?? 0);
+    const members = (end.members ?? 0) + (end.groups ?? 0) + (end.expiring ?? 0);
+    const entries = lines - 1 - members - (end.replaced ?? 0);
+    const fits =
+      end.entries === entries - others && end.resets === resets && Number.isInteger(end.moment);
+    if (!fits || end.sha256 !== this.#checksum.copy().digest("hex")) {
+      throw this.#wrong("was changed or damaged after it was made: use another copy or backup");
+    }
+    return { ...end, entries, ...(members > 0 && { members }) } as BackupEnd;
+  }
+
+  #readHead(bytes: Buffer): BackupHead {
+    const line = bytes.toString("utf8", 0, HEAD_BYTES_MAX);
+    const head = parseObject(line.split("\n")[0] ?? "") as Partial<BackupHead> | undefined;
+    if (head?.kvnode !== "backup") {
+      throw this.#wrong(
+        "is not a kvnode backup (plain, gzip or zstd); for JSON, CSV and TSV use kvnode import",
+      );
+    }
+    if (Number(head.format) > BACKUP_FORMAT) {
+      throw this.#wrong("was made by a newer kvnode: use that version to restore it");
+    }
+    return head as BackupHead;
+  }
+
+  #wrong(what: string): UsageError {
+    return new UsageError(`${this.#source} ${what}.`);
+  }
+}
+
+/** Such as `4 entries and 10 members`. */
+export function countsOf({ entries, members }: BackupEnd): string {
+  const rest = members === undefined ? "" : ` and ${count(members, "member")}`;
+  return count(entries, "entry", "entries") + rest;
+}

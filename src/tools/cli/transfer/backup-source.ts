@@ -1,0 +1,137 @@
+/**
+ * The input of `kvnode restore`, which is read several times: first to check it, and last to write
+ * it. What can be read only once, such as a pipe, is kept in a temporary file in between.
+ */
+import { randomUUID } from "node:crypto";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { formatDuration } from "#base/duration.ts";
+import { CommandError, UsageError } from "#base/exit-code.ts";
+import { writeError } from "../files.ts";
+import { compressionByMagic, nameOfInput, unreadable, untilSilent } from "../input.ts";
+import { writeAll } from "./save-as.ts";
+
+const CHUNK_BYTES = 256 * 1024;
+
+const readSome = promisify(fs.read);
+
+export class BackupSource {
+  /** The name to use at the start of a message. */
+  readonly name: string;
+  readonly #file: string;
+  readonly #timeoutMs: number;
+  readonly #twice: boolean;
+  /** Stays open, so that both passes see the same file even if a new backup takes its name. */
+  #fd: number | undefined;
+
+  /** A pipe may stay silent for `timeoutMs`. `twice` says whether `read` will be called again. */
+  constructor(file: string, { timeoutMs, twice }: { timeoutMs: number; twice: boolean }) {
+    if (file === "-" && process.stdin.isTTY) {
+      throw new UsageError(
+        "The standard input is a terminal: pipe a backup into it, or name a file.",
+      );
+    }
+    this.name = nameOfInput(file);
+    this.#file = file;
+    this.#timeoutMs = timeoutMs;
+    this.#twice = twice;
+  }
+
+  /** The backup from its start, decompressed; throws CommandError. */
+  read(): AsyncIterable<Uint8Array> {
+    return decompressed(this.name, this.#readRaw());
+  }
+
+  async *#readRaw(): AsyncGenerator<Uint8Array> {
+    try {
+      if (this.#fd === undefined && this.#file !== "-") {
+        const stats = fs.statSync(this.#file);
+        // Reading a directory gives the right error.
+        if (stats.isFile() || stats.isDirectory()) this.#fd = fs.openSync(this.#file, "r");
+      }
+      yield* this.#fd === undefined ? this.#readStream() : chunksOf(this.#fd);
+    } catch (error) {
+      throw error instanceof CommandError ? error : unreadable(this.name, error);
+    }
+  }
+
+  async *#readStream(): AsyncGenerator<Uint8Array> {
+    const timeoutMs = this.#timeoutMs;
+    // The standard input may be a socket, which can't be opened by name.
+    const isStdin = ["-", "/dev/stdin", "/dev/fd/0"].includes(this.#file);
+    const stream = (isStdin ? Bun.stdin : Bun.file(this.#file)).stream();
+    const silence = () =>
+      new UsageError(
+        `${this.name} was silent for ${formatDuration(timeoutMs)}: check the command that ` +
+          "writes to it, or raise --timeout.",
+      );
+    for await (const bytes of untilSilent(stream, timeoutMs, silence)) {
+      if (this.#twice) await this.#keep(bytes);
+      yield bytes;
+    }
+  }
+
+  async #keep(bytes: Uint8Array): Promise<void> {
+    try {
+      if (this.#fd === undefined) {
+        const path = join(tmpdir(), `kvnode-restore-${randomUUID()}`);
+        this.#fd = fs.openSync(path, "wx+", 0o600);
+        // Without a name it disappears with the process, however that ends.
+        fs.unlinkSync(path);
+      }
+      await writeAll(this.#fd, bytes);
+    } catch (error) {
+      throw writeError(`a temporary file in ${tmpdir()} (TMPDIR)`, error);
+    }
+  }
+}
+
+async function* chunksOf(fd: number): AsyncGenerator<Uint8Array> {
+  for (let position = 0; ; ) {
+    const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+    const { bytesRead } = await readSome(fd, buffer, 0, CHUNK_BYTES, position);
+    if (bytesRead === 0) return;
+    position += bytesRead;
+    yield buffer.subarray(0, bytesRead);
+  }
+}
+
+const MAGIC_BYTES = 4;
+
+/** The first bytes identify the compression, as a pipe has no name. Plain input passes through. */
+async function* decompressed(
+  name: string,
+  input: AsyncGenerator<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  try {
+    let start = Buffer.alloc(0);
+    while (start.length < MAGIC_BYTES) {
+      const { done, value } = await input.next();
+      if (done) break;
+      start = Buffer.concat([start, value]);
+    }
+    const format = start.length < MAGIC_BYTES ? undefined : compressionByMagic(start);
+    if (format === undefined) {
+      yield start;
+      yield* input;
+      return;
+    }
+    const compressed = new ReadableStream({
+      start: (controller) => controller.enqueue(start),
+      async pull(controller) {
+        const { done, value } = await input.next();
+        if (done) controller.close();
+        else controller.enqueue(value);
+      },
+    });
+    // Unlike node:zlib, this reports a truncated zstd frame.
+    yield* compressed.pipeThrough(new DecompressionStream(format));
+  } catch (error) {
+    if (error instanceof CommandError) throw error;
+    throw new UsageError(`${name} is truncated or damaged: use a complete copy or another backup.`);
+  } finally {
+    void input.return(undefined);
+  }
+}

@@ -1,0 +1,218 @@
+/**
+ * Writes many entries in batches. After a transient failure a batch is retried with the same
+ * idempotency key, so it is applied only once.
+ */
+
+import { randomUUID } from "node:crypto";
+import { isBinaryKey, keyToBase64 } from "#base/binary-keys.ts";
+import { CommandError, EXIT } from "#base/exit-code.ts";
+import { partitionIn } from "#core/contracts/placement.ts";
+import type { WorkerStatus } from "#core/contracts/status.ts";
+import { BATCH_BYTES_MAX } from "#core/contracts/transaction.ts";
+import type { Reply } from "../../client/exchange.ts";
+import { NodeOrder } from "../../client/rounds.ts";
+import { selectedDatabase } from "../database.ts";
+import { ForbiddenError, isIndeterminate, isUnreachable } from "../nodes/errors.ts";
+import type { CommandRequest, NodeClient } from "../nodes/node-client.ts";
+import { requestAtLeader } from "../nodes/reach.ts";
+import { errorOfReply } from "../nodes/replies.ts";
+import { retry } from "../nodes/retry.ts";
+
+/** One operation of a batch, as JSON text. */
+export interface BulkOperation {
+  /** By default, the database of --db. */
+  readonly db?: number | undefined;
+  readonly key: string;
+  /** The key must be the value of its first member. */
+  readonly text: string;
+  /** How many members of a collection it has. */
+  readonly members?: number;
+  /** It writes more of a key that is already counted in `written`. */
+  readonly continues?: boolean;
+}
+
+/** A node accepts up to 1,000 operations per batch, and always 4 MiB. */
+const BATCH_MAX = { operations: 1_000, bytes: 1024 * 1024, members: 2_000 };
+/** The most batches in flight per lane, if all keys are distinct. */
+const LANE_IN_FLIGHT_MAX = 4;
+/** The most batches in flight overall. With more, workers get so busy that their links time out. */
+export const IN_FLIGHT_MAX = 8;
+export const RETRY = { everyMs: 200, forMs: 30_000 };
+
+/** The buffered operations of one database, for one partition or for the whole group. */
+interface Lane {
+  readonly db: number;
+  buffer: ReturnType<typeof emptyBuffer>;
+  /** Batches that have not been confirmed. */
+  readonly inFlight: Set<Promise<void>>;
+}
+
+const emptyBuffer = () => ({ operations: [] as BulkOperation[], bytes: 0, members: 0 });
+
+/** The node rejected a batch because a value exceeds MAX_VALUE_BYTES. */
+export class TooLargeError extends CommandError {
+  /** The limit, if the node reported it. */
+  readonly maxValueBytes: number | undefined;
+
+  constructor({ message, exitCode }: CommandError, maxValueBytes: unknown) {
+    super(message, exitCode);
+    this.maxValueBytes = typeof maxValueBytes === "number" ? maxValueBytes : undefined;
+  }
+}
+
+type Cluster = WorkerStatus["cluster"] | undefined;
+
+interface WriterOptions {
+  /** No key repeats, so batches may be applied in any order. */
+  readonly distinct: boolean;
+  /** Each batch has preconditions that can't hold, so the node checks it but writes nothing. */
+  readonly dryRun?: boolean | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+export class BulkWriter {
+  readonly #client: NodeClient;
+  readonly #cluster: Cluster;
+  readonly #lanes = new Map<string, Lane>();
+  readonly #inFlight = new Set<Promise<void>>();
+  readonly #laneLimit: number;
+  readonly #dryRun: boolean;
+  readonly #headers: WriterOptions["headers"];
+  #failure: unknown;
+  /** The number of keys whose first operation is confirmed. */
+  written = 0;
+
+  private constructor(client: NodeClient, cluster: Cluster, options: WriterOptions) {
+    this.#client = client;
+    this.#cluster = cluster;
+    this.#laneLimit = options.distinct ? LANE_IN_FLIGHT_MAX : 1;
+    this.#dryRun = options.dryRun ?? false;
+    this.#headers = options.headers;
+  }
+
+  /** Fetches the node's partitioning, because a batch must stay within one partition. */
+  static async at(client: NodeClient, options: WriterOptions): Promise<BulkWriter> {
+    const status = await client.status<WorkerStatus>().catch((error: unknown) => {
+      if (!(error instanceof ForbiddenError)) throw error;
+    });
+    return new BulkWriter(client, status?.cluster, options);
+  }
+
+  /** Resolves when there is room for the next operation. */
+  async add(operation: BulkOperation): Promise<void> {
+    const { db = selectedDatabase(), key, text, members = 0 } = operation;
+    const at = `${db} ${this.#cluster ? partitionIn(this.#cluster, key) : 0}`;
+    const lane = this.#lanes.get(at) ?? { db, buffer: emptyBuffer(), inFlight: new Set() };
+    this.#lanes.set(at, lane);
+    const bytes = Buffer.byteLength(text);
+    if (bytes > BATCH_BYTES_MAX) {
+      // A small node would refuse several of these at once.
+      await this.end();
+      return this.writeAlone(operation);
+    }
+    const isFull =
+      lane.buffer.bytes + bytes > BATCH_MAX.bytes ||
+      lane.buffer.members + members > BATCH_MAX.members;
+    if (lane.buffer.operations.length > 0 && isFull) await this.#flush(lane);
+    lane.buffer.operations.push(operation);
+    lane.buffer.bytes += bytes;
+    lane.buffer.members += members;
+    if (lane.buffer.operations.length === BATCH_MAX.operations) await this.#flush(lane);
+  }
+
+  /** Writes one operation now, in a batch of its own. Its failure does not stop the writer. */
+  async writeAlone(operation: BulkOperation): Promise<void> {
+    this.#check();
+    await this.#send(operation.db ?? selectedDatabase(), [operation]);
+  }
+
+  /** Waits for the batches in flight, whether they succeed or not, and sends no more. */
+  async drain(): Promise<void> {
+    await Promise.all(this.#inFlight);
+  }
+
+  /** Sends what is buffered, and resolves when everything added so far has been confirmed. */
+  async end(): Promise<void> {
+    await Promise.all(
+      [...this.#lanes.values()].map(async (lane) => {
+        if (lane.buffer.operations.length > 0) await this.#flush(lane);
+        await Promise.all(lane.inFlight);
+      }),
+    );
+    this.#check();
+  }
+
+  /** Sends the lane's buffer as soon as the limits allow. Throws if an earlier batch has failed. */
+  async #flush(lane: Lane): Promise<void> {
+    // Start with one batch at a time, so that an error such as an oversized value appears early.
+    const most = () => (this.written === 0 ? 1 : this.#laneLimit);
+    while (lane.inFlight.size >= most() || this.#inFlight.size >= IN_FLIGHT_MAX) {
+      await Promise.race(this.#inFlight);
+    }
+    this.#check();
+    const { operations } = lane.buffer;
+    lane.buffer = emptyBuffer();
+    const sent = this.#send(lane.db, operations)
+      .catch((error: unknown) => {
+        this.#failure ??= error;
+      })
+      .finally(() => {
+        lane.inFlight.delete(sent);
+        this.#inFlight.delete(sent);
+      });
+    this.#inFlight.add(sent);
+    lane.inFlight.add(sent);
+  }
+
+  #check(): void {
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  async #send(db: number, operations: readonly BulkOperation[]): Promise<void> {
+    const headers = this.#dryRun ? {} : { ...this.#headers, "idempotency-key": randomUUID() };
+    const isBinary = operations.some(({ key }) => isBinaryKey(key));
+    const sent = isBinary ? operations.map(inBase64) : operations;
+    const never = [true, false].map((exists) => ({ key: sent[0]?.key, exists }));
+    const conditions = this.#dryRun ? `"if":${JSON.stringify(never)},` : "";
+    const body = `{${conditions}"do":[${sent.map(({ text }) => text).join(",")}]}`;
+    const path = isBinary ? "/batch?keyEncoding=base64" : "/batch";
+    const request = { method: "POST", path, db, body, headers } as const;
+    const reply = await retry(new NodeOrder([this.#client.url]), () => this.#attempt(request), {
+      pauseMs: RETRY.everyMs,
+      endMs: performance.now() + RETRY.forMs,
+      isTransient: (error) => isUnreachable(error) || isIndeterminate(error),
+    });
+    if (reply.body.error === "many_partitions") return this.#sendSingly(db, operations);
+    this.written += operations.filter(({ continues }) => !continues).length;
+  }
+
+  /** The fallback for a token with a prefix, which may not read how keys are partitioned. */
+  async #sendSingly(db: number, operations: readonly BulkOperation[]): Promise<void> {
+    for (let at = 0; at < operations.length; at += this.#laneLimit) {
+      this.#check();
+      await Promise.all(
+        operations.slice(at, at + this.#laneLimit).map((one) => this.#send(db, [one])),
+      );
+    }
+  }
+
+  /** Sends a batch once. A transient refusal is thrown with the exit code `unreachable`. */
+  async #attempt(request: CommandRequest): Promise<Reply> {
+    const reply = await requestAtLeader(this.#client, request);
+    if (reply.ok || reply.body.error === "many_partitions") return reply;
+    if (this.#dryRun && reply.status === 412) return reply;
+    const refusal = errorOfReply(reply);
+    if (reply.status === 413) throw new TooLargeError(refusal, reply.body.maxValueBytes);
+    // This is how an older node refuses a field with a TTL.
+    if (refusal.message.includes('must look like {"field": "name", "value": "text"}')) {
+      throw new CommandError("Hash fields with a TTL need 0.6 or later on every node.");
+    }
+    const mayRetry = reply.status === 503 || (reply.status === 504 && refusal.exitCode === EXIT.no);
+    throw mayRetry ? new CommandError(refusal.message, EXIT.unreachable) : refusal;
+  }
+}
+
+function inBase64({ key, text }: BulkOperation): BulkOperation {
+  const base64 = keyToBase64(key);
+  return { key: base64, text: text.replace(`:${JSON.stringify(key)}`, `:"${base64}"`) };
+}

@@ -1,0 +1,139 @@
+/** Downloads a backup from any node of a group or any worker of a cluster. */
+import { Option } from "commander";
+import { formatDuration } from "#base/duration.ts";
+import { CommandError, EXIT } from "#base/exit-code.ts";
+import type { Reply } from "../../client/exchange.ts";
+import { untilSilent } from "../input.ts";
+import { isUnreachable, NeverSentError } from "../nodes/errors.ts";
+import { type NodeClient, refuseController } from "../nodes/node-client.ts";
+import { clientForAddress, HOPS_MAX } from "../nodes/reach.ts";
+import { errorOfReply, refusal } from "../nodes/replies.ts";
+import { printNote } from "../output.ts";
+import type { BackupCheck } from "./backup-format.ts";
+
+/**
+ * The lines described in src/core/contracts/backup.ts, as bytes; throws unless all of them arrive.
+ */
+export async function* downloadBackup(
+  client: NodeClient,
+  check: BackupCheck,
+  { stale }: StaleOptions,
+): AsyncGenerator<Uint8Array> {
+  const stream = await openAtLeader(client).catch((error: unknown) => {
+    if (!stale || !mayLackLeader(error)) throw error;
+    return openStale(client);
+  });
+  const silence = new CommandError(
+    `${client.url} sent nothing for ${formatDuration(client.timeoutMs)} and the transfer is ` +
+      "incomplete: check kvnode status, or raise --timeout.",
+    EXIT.unreachable,
+  );
+  try {
+    for await (const bytes of untilSilent(stream, client.timeoutMs, () => silence)) {
+      check.add(bytes);
+      yield bytes;
+    }
+  } catch (error) {
+    throw error instanceof CommandError ? error : interrupted(client);
+  }
+  try {
+    check.end();
+  } catch {
+    throw interrupted(client);
+  }
+}
+
+function interrupted({ url }: NodeClient): CommandError {
+  return new CommandError(
+    `The transfer from ${url} ended before it was complete: run the command again.`,
+    EXIT.unreachable,
+  );
+}
+
+/**
+ * A follower redirects to its leader if it can't reach it, or is too old to forward the request.
+ */
+async function openAtLeader(first: NodeClient): Promise<ReadableStream<Uint8Array>> {
+  let answer = await first.open("/backup");
+  for (let hops = 0; !(answer instanceof ReadableStream); hops++) {
+    await refuseController(first, answer);
+    if (!isLeaderless(answer)) throw errorOfReply(answer);
+    const { error, leader } = answer.body;
+    if (error !== "not_leader" || typeof leader !== "string" || hops === HOPS_MAX) {
+      throw new NoLeaderError(first, answer);
+    }
+    answer = await clientForAddress(first, leader)
+      .then((client) => client.open("/backup"))
+      .catch((failure: unknown) => {
+        throw isUnreachable(failure) ? new NoLeaderError(first) : failure;
+      });
+  }
+  return answer;
+}
+
+async function openStale(client: NodeClient): Promise<ReadableStream<Uint8Array>> {
+  const answer = await client.open("/backup?level=local");
+  if (answer instanceof ReadableStream) {
+    warnStale(client);
+    return answer;
+  }
+  if (answer.body.field !== "level") throw refusal(answer);
+  throw new CommandError(
+    `No leader is available, and ${client.url} is too old for --stale: upgrade it first.`,
+  );
+}
+
+/** A node that is waiting for its leader may take longer than --timeout to report that. */
+function mayLackLeader(error: unknown): boolean {
+  return (
+    error instanceof NoLeaderError || (isUnreachable(error) && !(error instanceof NeverSentError))
+  );
+}
+
+export interface StaleOptions {
+  readonly stale?: boolean;
+}
+
+/** Error codes that mean that no leader with a quorum responded. */
+const LEADERLESS = new Set([
+  "not_leader",
+  "recovering",
+  "leader_unreachable",
+  "leader_changed",
+  "worker_unreachable",
+  "not_enough_replicas",
+  "quorum_timeout",
+  "quorum_unreachable",
+  "forward_lost",
+]);
+
+export function staleOption(): Option {
+  return new Option(
+    "--stale",
+    "if no leader is available, read from a follower, which may lack recent writes",
+  );
+}
+
+export function isLeaderless({ body }: Reply): boolean {
+  return LEADERLESS.has(String(body.error));
+}
+
+/** The node is reachable, but its leader is not. */
+export class NoLeaderError extends CommandError {
+  /**
+   * `reply` is the node's refusal. Without one, the leader that it redirected to is unreachable.
+   */
+  constructor({ url }: NodeClient, reply?: Reply) {
+    const { partition } = reply?.body ?? {};
+    const what = typeof partition === "number" ? `leader of partition ${partition}` : "leader";
+    super(
+      `No ${what} with a quorum is reachable through ${url}: see kvnode status, or add ` +
+        "--stale to read from a follower, which may lack recent writes.",
+      reply === undefined ? EXIT.unreachable : EXIT.no,
+    );
+  }
+}
+
+export function warnStale({ url }: NodeClient): void {
+  printNote(`Warning: no leader is available; the data read at ${url} may lack recent writes.`);
+}

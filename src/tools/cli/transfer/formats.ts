@@ -1,0 +1,126 @@
+/** The file formats of import and export. What is exported is imported again exactly. */
+import { Option } from "commander";
+import { type Options, stringify } from "csv-stringify/sync";
+import { isBinaryKey, keyFields, printableKey } from "#base/binary-keys.ts";
+import { UsageError } from "#base/exit-code.ts";
+import { fieldsOf, type StoredEntry } from "./operations.ts";
+
+export const FILE_FORMATS = ["jsonl", "json", "csv", "tsv"] as const;
+export type FileFormat = (typeof FILE_FORMATS)[number];
+
+const BY_EXTENSION: Readonly<Record<string, FileFormat>> = {
+  jsonl: "jsonl",
+  ndjson: "jsonl",
+  json: "json",
+  csv: "csv",
+  txt: "csv",
+  tsv: "tsv",
+  tab: "tsv",
+};
+
+export const COMPRESSED_NAME = /\.(gz|gzip|zst|zstd|br)$/i;
+
+export function formatOfName(name: string): FileFormat | undefined {
+  const plain = name.replace(COMPRESSED_NAME, "").toLowerCase();
+  return BY_EXTENSION[/\.([a-z]+)$/.exec(plain)?.[1] ?? ""];
+}
+
+export function formatOption(...others: string[]): Option {
+  return new Option("--format <format>", "the file format (default: from the extension)").choices([
+    ...FILE_FORMATS,
+    ...others,
+  ]);
+}
+
+/** OWASP's list, plus the full-width characters that some spreadsheets treat the same way. */
+const LIKE_FORMULA = /^[=+\-@\t\r\n\uff1d\uff0b\uff0d\uff20']/;
+
+/**
+ * Prevents CSV formula injection. An export adds an apostrophe to strings that look like a formula
+ * or start with an apostrophe, and an import removes exactly that apostrophe.
+ */
+function guardText(text: string): string {
+  return LIKE_FORMULA.test(text) ? `'${text}` : text;
+}
+
+/** An apostrophe before any other character is part of the data: `'tis` stays unchanged. */
+export function unguardText(text: string): string {
+  return text.startsWith("'") && LIKE_FORMULA.test(text.slice(1)) ? text.slice(1) : text;
+}
+
+const ROWS_TOGETHER = 1_000;
+
+export function writeEntries(format: FileFormat, entries: readonly StoredEntry[]) {
+  if (format === "jsonl") return lines(entries);
+  return format === "json" ? array(entries) : table(entries, format === "csv" ? "," : "\t");
+}
+
+function* lines(entries: readonly StoredEntry[]): Generator<string> {
+  for (const entry of entries) {
+    yield* objectTexts(entry);
+    yield "\n";
+  }
+}
+
+function* array(entries: readonly StoredEntry[]): Generator<string> {
+  yield "[";
+  for (const [index, entry] of entries.entries()) {
+    yield index === 0 ? "\n" : ",\n";
+    yield* objectTexts(entry);
+  }
+  yield "\n]\n";
+}
+
+/** Formats an entry on one line, even if its JSON value contains line breaks. */
+function* objectTexts(entry: StoredEntry): Generator<string> {
+  const { key, ttl, collection } = entry;
+  if (collection === undefined) {
+    const head = JSON.stringify(keyFields(key)).slice(0, -1);
+    yield `${head},${fieldsOf(entry).replace(/[\r\n]+/g, " ")}}`;
+    return;
+  }
+  const { members, ...about } = collection;
+  yield `${JSON.stringify({ ...keyFields(key), ...about, ttl }).slice(0, -1)},"members":[`;
+  for (const [index, member] of members.entries()) yield index === 0 ? member : `,${member}`;
+  yield "]}";
+}
+
+/** The ttl column appears only if at least one entry has a TTL. */
+function* table(entries: readonly StoredEntry[], delimiter: string): Generator<string> {
+  const binary = entries.find((entry) => isBinaryKey(entry.key));
+  if (binary !== undefined) {
+    throw new UsageError(
+      `CSV and TSV can't hold binary keys such as "${printableKey(binary.key).slice(0, 60)}"; ` +
+        "export as JSON or JSON Lines, or select other keys with --prefix.",
+    );
+  }
+  const { key, collection } = entries.find((entry) => entry.collection !== undefined) ?? {};
+  if (collection !== undefined) {
+    throw new UsageError(
+      `CSV and TSV can't hold collections such as the ${collection.type} ${JSON.stringify(key)}; ` +
+        "export as JSON or JSON Lines, or select other keys with --prefix.",
+    );
+  }
+  const hasTtls = entries.some(({ ttl }) => ttl !== undefined);
+  // Readers treat a carriage return as a line break too, so it must be quoted.
+  const options: Options = { delimiter, quoted_match: /[\r\n"]|^\s|\s$|^$/ };
+  yield stringify([["key", "value", "type", ...(hasTtls ? ["ttl"] : [])]], { delimiter });
+  for (let from = 0; from < entries.length; from += ROWS_TOGETHER) {
+    const rows = entries.slice(from, from + ROWS_TOGETHER).map((entry) => {
+      const expiry = hasTtls ? [entry.ttl ?? ""] : [];
+      return [guardText(entry.key), ...cellsOf(entry), ...expiry];
+    });
+    yield stringify(rows, options);
+  }
+}
+
+/**
+ * Returns the value and type cells. A string with unusual escapes is exported as JSON to preserve
+ * them.
+ */
+function cellsOf({ value, raw }: StoredEntry): readonly [string, string] {
+  const text: unknown = value.startsWith('"') ? JSON.parse(value) : undefined;
+  if (typeof text !== "string") return [value, "json"];
+  if (raw) return [guardText(text), "base64"];
+  return JSON.stringify(text) === value ? [guardText(text), "text"] : [value, "json"];
+}

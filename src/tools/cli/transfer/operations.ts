@@ -1,0 +1,109 @@
+/** Turns entries into the operations of batches: a `put`, or the `load`s of a collection. */
+
+import type { CollectionType } from "#base/collection-types.ts";
+import { memberFromJson, partsOf } from "#core/entries/collections/member-json.ts";
+import { type HistoryJson, historyIn } from "#core/entries/collections/stream-history.ts";
+import { sizeOf } from "#core/entries/value.ts";
+import type { BulkOperation } from "./bulk-writer.ts";
+
+export interface Contents extends HistoryJson {
+  readonly type: CollectionType;
+  /** As JSON text, in order; see entries/collections/member-json.ts. */
+  readonly members: readonly string[];
+}
+
+export interface StoredEntry {
+  readonly key: string;
+  /** JSON text, or base64 in a JSON string for raw bytes. */
+  readonly value: string;
+  readonly raw?: true;
+  /** In the API's format, such as `30s`. */
+  readonly ttl?: string;
+  /** Set for a collection, whose `value` is `null`. */
+  readonly collection?: Contents;
+}
+
+export function putText(entry: StoredEntry): string {
+  return `{"put":${JSON.stringify(entry.key)},${fieldsOf(entry)}}`;
+}
+
+/** Everything but the key, as members of a JSON object. */
+export function fieldsOf({ value, raw, ttl }: StoredEntry): string {
+  const expiry = ttl === undefined ? "" : `,"ttl":${JSON.stringify(ttl)}`;
+  return `"${raw ? "base64" : "value"}":${value}${expiry}`;
+}
+
+/** A chunk is atomic, so it must be small enough not to block the node. */
+export const CHUNK_MAX = { members: 2_000, units: 256 * 1024 };
+
+export interface Target {
+  readonly db?: number | undefined;
+  readonly key: string;
+  readonly type: CollectionType;
+}
+
+export interface Chunk extends HistoryJson {
+  /** As JSON text. */
+  readonly members: readonly string[];
+  /** The first chunk replaces the key. */
+  readonly isFirst: boolean;
+  /** Like the history, it belongs in the last chunk, so that the key does not expire earlier. */
+  readonly ttl?: string | undefined;
+}
+
+export function loadOperation({ db, key, type }: Target, chunk: Chunk): BulkOperation {
+  const { members, isFirst, ttl } = chunk;
+  const replace = isFirst || undefined;
+  const head = JSON.stringify({ load: key, type, replace, ...historyIn(chunk), ttl });
+  const text = `${head.slice(0, -1)},"members":[${members.join(",")}]}`;
+  return { db, key, text, members: members.length, continues: !isFirst };
+}
+
+/** Adds a TTL to a field's JSON text. */
+export function withTtl(member: string, ttl: string | undefined): string {
+  return ttl === undefined ? member : `${member.slice(0, -1)},"ttl":"${ttl}"}`;
+}
+
+/** The operations must be applied in order. There is at least one. */
+export function* loadOperations(
+  entry: Omit<Target, "type"> & { readonly ttl?: string | undefined },
+  { type, members: all, ...history }: Contents,
+): Generator<BulkOperation> {
+  const target = { ...entry, type };
+  let isFirst = true;
+  for (const { members, isLast } of chunksOf(all)) {
+    const last = isLast && { ttl: entry.ttl, ...history };
+    yield loadOperation(target, { members, isFirst, ...last });
+    isFirst = false;
+  }
+}
+
+/** The size of the value as MAX_VALUE_BYTES counts it. */
+export function valueBytesOf({ value, raw }: StoredEntry): number {
+  return raw ? Buffer.byteLength(JSON.parse(value), "base64") : sizeOf({ value });
+}
+
+/** The member with the longest string, and the size of that string as MAX_VALUE_BYTES counts it. */
+export function largestMemberOf({ type, members }: Contents) {
+  let largest: { bytes: number; member: string | undefined } = { bytes: 0, member: undefined };
+  for (const member of members) {
+    if (Buffer.byteLength(member) <= largest.bytes) continue;
+    const parsed = memberFromJson(type, JSON.parse(member));
+    for (const { length: bytes } of parsed ? partsOf(type, parsed) : []) {
+      if (bytes > largest.bytes) largest = { bytes, member };
+    }
+  }
+  return largest;
+}
+
+export function* chunksOf(all: readonly string[]) {
+  let [start, units] = [0, 0];
+  for (const [at, { length }] of all.entries()) {
+    if (at - start === CHUNK_MAX.members || (at > start && units + length > CHUNK_MAX.units)) {
+      yield { members: all.slice(start, at), isLast: false };
+      [start, units] = [at, 0];
+    }
+    units += length;
+  }
+  yield { members: all.slice(start), isLast: true };
+}

@@ -1,0 +1,200 @@
+/** Reads all entries for an export: from a backup or, for a token with a prefix, page by page. */
+
+import { pushAll } from "#base/arrays.ts";
+import { isBinaryKey, keyIn, keyToBase64Url } from "#base/binary-keys.ts";
+import { hasScores } from "#base/collection-types.ts";
+import { elementTexts, memberTexts } from "#base/json-text.ts";
+import { isEntryLine, isMemberLine } from "#core/contracts/backup.ts";
+import { type CollectionMember, shortName } from "#core/entries/collections/member-entry.ts";
+import {
+  bytesFromJson,
+  memberFromJson,
+  memberToJson,
+} from "#core/entries/collections/member-json.ts";
+import { historyIn } from "#core/entries/collections/stream-history.ts";
+import type { Query } from "../../client/keys.ts";
+import { selectedDatabase } from "../database.ts";
+import { linesOf } from "../input.ts";
+import { ForbiddenError } from "../nodes/errors.ts";
+import { keyPath, listPages, type NodeClient, requestKeys } from "../nodes/node-client.ts";
+import { requestAtLeader } from "../nodes/reach.ts";
+import { refusal } from "../nodes/replies.ts";
+import { printNote } from "../output.ts";
+import {
+  BackupCheck,
+  type BackupCollection,
+  type BackupEntry,
+  type EndingMember,
+  membersAt,
+  RESET,
+  readBackupEntry,
+  readBackupMember,
+  ttlAt,
+  typeOfBackupId,
+} from "./backup-format.ts";
+import {
+  downloadBackup,
+  isLeaderless,
+  NoLeaderError,
+  type StaleOptions,
+  warnStale,
+} from "./download.ts";
+import type { FileFormat } from "./formats.ts";
+import type { Contents, StoredEntry } from "./operations.ts";
+
+export interface ReadOptions extends StaleOptions {
+  readonly prefix: string;
+}
+
+/** Sorted by key, with values as they were written. */
+export async function readStore(client: NodeClient, options: ReadOptions, format: FileFormat) {
+  const entries = await backedUpEntries(client, options, format).catch((error: unknown) => {
+    if (!(error instanceof ForbiddenError)) throw error;
+    return listedEntries(client, options);
+  });
+  if (format !== "json" && format !== "jsonl") return entries;
+  // A hash whose fields have all expired may not have been removed yet.
+  return entries.filter(({ collection: it }) => it?.type !== "hash" || it.members.length > 0);
+}
+
+/** All entries at one point in time. */
+async function backedUpEntries(client: NodeClient, options: ReadOptions, format: FileFormat) {
+  await client.connect();
+  const check = new BackupCheck(`The response of ${client.url}`);
+  const entries = new Map<string, BackupEntry>();
+  let members = new GatheredMembers();
+  for await (const line of linesOf(downloadBackup(client, check, options))) {
+    if (line === RESET) {
+      entries.clear();
+      members = new GatheredMembers();
+    } else if (isMemberLine(line)) {
+      if (format === "json" || format === "jsonl") members.add(line);
+    } else if (isEntryLine(line)) {
+      const entry = readBackupEntry(line);
+      if (entry.db !== selectedDatabase()) continue;
+      if ((entry.value ?? entry.collection) === undefined) entries.delete(entry.key);
+      else if (entry.key.startsWith(options.prefix)) entries.set(entry.key, entry);
+    }
+  }
+  const { moment } = check.end();
+  return [...entries.values()]
+    .flatMap((entry): StoredEntry[] => {
+      const expiry = ttlAt(moment, entry);
+      const { key, value = "null", raw } = entry;
+      if (expiry === null) return [];
+      const contents = entry.collection && { collection: members.take(entry.collection, moment) };
+      return [{ key, value, ...(raw && { raw }), ...contents, ...expiry }];
+    })
+    .sort((one, other) => (one.key < other.key ? -1 : 1));
+}
+
+async function listedEntries(client: NodeClient, { prefix, stale }: ReadOptions) {
+  const entries: StoredEntry[] = [];
+  for await (const page of listPages(client, { limit: 1000, prefix: prefix || null })) {
+    for (const text of elementTexts(memberTexts(page.text).get("items") ?? "[]")) {
+      const isCollection = memberTexts(text).has("type");
+      const entry = isCollection ? await readCollection(client, text) : entryOf(text);
+      if (entry !== undefined) entries.push(entry);
+    }
+  }
+  const [first] = entries;
+  // A follower lists its own replica without a warning, so test for a leader with a linearizable
+  // read.
+  if (first !== undefined) {
+    const path = pathOfListed(first.key, { level: "linearizable" });
+    const reply = await requestAtLeader(client, { path });
+    if (isLeaderless(reply) && !stale) throw new NoLeaderError(client, reply);
+    if (isLeaderless(reply)) warnStale(client);
+  }
+  printNote(
+    "The token has a prefix, so the keys were read page by page and not at one point in time.",
+  );
+  return entries;
+}
+
+/** Undefined if the key was deleted after it was listed. */
+async function readCollection(client: NodeClient, item: string): Promise<StoredEntry | undefined> {
+  const key = keyIn(memberTexts(item));
+  const { type } = JSON.parse(item) as { type: Contents["type"] };
+  const members: string[] = [];
+  for (let after: string | undefined; ; ) {
+    const reply = await requestKeys(client, { path: pathOfListed(key, { limit: 1000, after }) });
+    if (reply.status === 404) return undefined;
+    if (!reply.ok) throw refusal(reply);
+    if (reply.body.type === undefined) return entryOf(reply.text);
+    if (reply.body.type !== type) return readCollection(client, reply.text);
+    pushAll(members, elementTexts(memberTexts(reply.text).get("members") ?? "[]"));
+    after = (reply.body.next as string | null) ?? undefined;
+    if (after !== undefined) continue;
+    if (reply.body.groups) {
+      for await (const record of readGroups(client, key)) members.push(JSON.stringify(record));
+    }
+    return { ...entryOf(reply.text), collection: { type, members, ...historyIn(reply.body) } };
+  }
+}
+
+/** A group's position is read before its pending entries, so that no delivery falls in between. */
+async function* readGroups(client: NodeClient, key: string): AsyncGenerator<object> {
+  async function* rows(part: string, groupBase64?: string) {
+    for (let after: string | null | undefined; after !== null; ) {
+      const path = pathOfListed(key, { part, groupBase64, limit: 1000, after });
+      const reply = await requestKeys(client, { path });
+      if (reply.status === 404) return;
+      if (!reply.ok) throw refusal(reply);
+      yield* (reply.body.members ?? []) as Record<string, unknown>[];
+      after = (reply.body.next ?? null) as string | null;
+    }
+  }
+  for await (const { group, lastId, entriesRead } of rows("groups")) {
+    yield { group, lastId, entriesRead };
+    const name = btoa(bytesFromJson(group) ?? "");
+    const consumers = new Map<unknown, object>();
+    const see = (consumer: unknown, seenAtMs: unknown) =>
+      consumers.set(bytesFromJson(consumer), { group, consumer, seenAtMs });
+    for await (const { id, consumer, deliveredAtMs, deliveries } of rows("pending", name)) {
+      yield { group, id, consumer, deliveredAtMs, deliveries };
+      // It may be deleted before the consumers are listed.
+      see(consumer, deliveredAtMs);
+    }
+    for await (const { consumer, seenAtMs } of rows("consumers", name)) see(consumer, seenAtMs);
+    yield* consumers.values();
+  }
+}
+
+function pathOfListed(key: string, query: Query): string {
+  if (!isBinaryKey(key)) return keyPath(key, query);
+  return keyPath(keyToBase64Url(key), { ...query, keyEncoding: "base64" });
+}
+
+function entryOf(text: string): StoredEntry {
+  const { ttl } = JSON.parse(text) as { ttl?: string };
+  const members = memberTexts(text);
+  const key = keyIn(members);
+  const value = members.get("base64") ?? members.get("value") ?? "null";
+  return { key, value, ...(members.has("base64") && { raw: true }), ...(ttl && { ttl }) };
+}
+
+/** Collects the members in the lines of a backup. */
+class GatheredMembers {
+  /** By ID, and by short name or part. */
+  readonly #members = new Map<string, Map<string, EndingMember[]>>();
+
+  add(line: string): void {
+    const { id, member: text, part, removed = "", endsMs } = readBackupMember(line);
+    const members = this.#members.getOrInsertComputed(id, () => new Map());
+    const member = text && memberFromJson(typeOfBackupId(id), JSON.parse(text));
+    if (!member) members.delete(removed);
+    else if (part) members.getOrInsert(part, []).push(member);
+    else members.set(shortName(member.name), [{ ...member, endsMs }]);
+  }
+
+  /** Lists, sorted sets and streams are in their own order, and the others sorted by name. */
+  take({ id, type, ...rest }: BackupCollection, momentMs: number): Contents {
+    const sortKey = ({ name, value }: CollectionMember) => (hasScores(type) ? value + name : name);
+    const members = [...membersAt(momentMs, [...(this.#members.get(id)?.values() ?? [])].flat())]
+      .sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1))
+      .map((member) => JSON.stringify(memberToJson(type, member)));
+    this.#members.delete(id);
+    return { type, members, ...historyIn(rest) };
+  }
+}

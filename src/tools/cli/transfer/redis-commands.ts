@@ -1,0 +1,140 @@
+/** An export as the commands that recreate each key in Redis 7. Arguments are byte strings. */
+import { SQLiteError } from "bun:sqlite";
+import { pushAll } from "#base/arrays.ts";
+import { bytesOfKey } from "#base/binary-keys.ts";
+import { CommandError } from "#base/exit-code.ts";
+import { parseRecord } from "#core/entries/collections/group-records.ts";
+import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
+import { isRecord, memberToJson, type TimedMember } from "#core/entries/collections/member-json.ts";
+import { formatId, idOfName, splitFields } from "#core/entries/collections/stream-entry.ts";
+import type { HistoryJson } from "#core/entries/collections/stream-history.ts";
+import { bytesOf, fromJson } from "#core/entries/value.ts";
+import { linesOf } from "../input.ts";
+import { ForbiddenError } from "../nodes/errors.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
+import { printNote } from "../output.ts";
+import { BackupCheck, membersAt, ttlAt } from "./backup-format.ts";
+import { downloadBackup } from "./download.ts";
+import { CHUNK_MAX } from "./operations.ts";
+import type { ReadOptions } from "./read-store.ts";
+import { encoded } from "./save-as.ts";
+import { SortedBackup } from "./sorted-backup.ts";
+
+type Members = Iterable<TimedMember>;
+
+/** Redis refuses to let a field expire after the year 4199. */
+const FIELD_TTL_MS_MAX = 6e13;
+
+const ADDERS = {
+  hash: ["HSET", ({ name, value }) => [name, value]],
+  set: ["SADD", ({ name }) => [name]],
+  zset: ["ZADD", (member) => [`${memberToJson("zset", member).score}`, member.name]],
+  list: ["RPUSH", ({ value }) => [value]],
+} satisfies Record<string, [string, (member: CollectionMember) => string[]]>;
+
+/** Yields only once the backup is complete, so a failed download leaves Redis unchanged. */
+export async function* redisCommands(client: NodeClient, options: ReadOptions, onKey: () => void) {
+  await client.connect();
+  const check = new BackupCheck(`The response of ${client.url}`);
+  try {
+    using backup = new SortedBackup();
+    const lines = linesOf(downloadBackup(client, check, options));
+    for await (const line of lines) backup.add(line, options.prefix);
+    yield* encoded(inResp(commandsOf(backup, check.end().moment, onKey)), "latin1");
+  } catch (error) {
+    if (error instanceof ForbiddenError) {
+      throw new ForbiddenError(
+        "A token with a prefix can't export as RESP: use a token without one, and add --prefix.",
+      );
+    }
+    if (!(error instanceof SQLiteError)) throw error;
+    throw new CommandError(
+      `The export can't be sorted on disk (${error.message}): set TMPDIR to a directory with room.`,
+    );
+  }
+}
+
+function* commandsOf(backup: SortedBackup, momentMs: number, onKey: () => void) {
+  for (const entry of backup.entries()) {
+    const { value, collection } = entry;
+    const [key, expiry] = [bytesOfKey(entry.key), ttlAt(momentMs, entry)];
+    if (expiry === null) continue;
+    const ttlMs = expiry.ttl?.replace("ms", "");
+    if (collection !== undefined) {
+      const { type, id } = collection;
+      yield ["DEL", key];
+      if (type === "stream") yield* streamCommands(key, backup.members(id), collection);
+      else yield* addCommands(key, membersAt(momentMs, backup.members(id)), type);
+      // Set last, so that the key can't expire and then be created again in part.
+      if (ttlMs) yield ["PEXPIRE", key, ttlMs];
+    } else if (value !== undefined) {
+      yield ["SET", key, bytesOf(fromJson({ ...entry, value })), ...(ttlMs ? ["PX", ttlMs] : [])];
+    } else continue;
+    onKey();
+  }
+}
+
+function* addCommands(key: string, members: Members, type: keyof typeof ADDERS) {
+  const [command, argumentsOf] = ADDERS[type];
+  let [waiting, bytes]: [string[], number] = [[], 0];
+  const expiries: string[][] = [];
+  for (const member of members) {
+    if (waiting.length >= CHUNK_MAX.members || bytes >= CHUNK_MAX.units) {
+      yield* [[command, key, ...waiting], ...expiries.splice(0)];
+      [waiting, bytes] = [[], 0];
+    }
+    pushAll(waiting, argumentsOf(member));
+    bytes += member.name.length + member.value.length;
+    const ttlMs = member.ttlMs && Math.min(member.ttlMs, FIELD_TTL_MS_MAX);
+    if (ttlMs) expiries.push(["HPEXPIRE", key, `${ttlMs}`, "FIELDS", "1", member.name]);
+  }
+  if (waiting.length > 0) yield* [[command, key, ...waiting], ...expiries];
+}
+
+/** Redis claims only entries that exist, so a placeholder stands in for a deleted one meanwhile. */
+function* streamCommands(key: string, members: Members, history: HistoryJson) {
+  // This creates an empty stream.
+  yield ["XGROUP", "CREATE", key, "", "0", "MKSTREAM"];
+  yield ["XGROUP", "DESTROY", key, ""];
+  const positions: string[][] = [];
+  let [size, addedId] = [0, ""];
+  let removal: string[][] = [];
+  for (const member of members) {
+    const record = isRecord("stream", member) ? parseRecord(member) : undefined;
+    if (record === undefined) {
+      [size, addedId] = [size + 1, formatId(idOfName(member.name))];
+      yield* removal.splice(0);
+      yield ["XADD", key, addedId, ...splitFields(member.value)];
+    } else if ("id" in record) {
+      const { group, consumer, id, deliveredAtMs, deliveries } = record;
+      if (id !== addedId) {
+        yield* [...removal, ["XADD", key, id, "", ""]];
+        // XDEL raises the greatest deleted ID, which XSETID can't set back to 0-0.
+        [addedId, removal] = [id, [size > 0 ? ["XDEL", key, id] : ["XTRIM", key, "MAXLEN", "0"]]];
+      }
+      const delivery = ["TIME", `${deliveredAtMs}`, "RETRYCOUNT", `${deliveries}`];
+      yield ["XCLAIM", key, group, consumer, "0", id, ...delivery, "FORCE", "JUSTID"];
+    } else if ("consumer" in record) {
+      yield ["XGROUP", "CREATECONSUMER", key, record.group, record.consumer];
+    } else {
+      const { group, lastId, entriesRead = -1 } = record;
+      yield ["XGROUP", "CREATE", key, group, "0"];
+      positions.push(["XGROUP", "SETID", key, group, lastId, "ENTRIESREAD", `${entriesRead}`]);
+    }
+  }
+  yield* removal;
+  const { lastId, entriesAdded = size, maxDeletedId = "0-0" } = history;
+  const counters = ["ENTRIESADDED", `${entriesAdded}`, "MAXDELETEDID", `${maxDeletedId}`];
+  yield* [["XSETID", key, `${lastId}`, ...counters], ...positions];
+}
+
+function* inResp(commands: Iterable<string[]>): Generator<string> {
+  let hasFieldTtls = false;
+  for (const words of commands) {
+    if (words[0] === "HPEXPIRE" && !hasFieldTtls) {
+      hasFieldTtls = true;
+      printNote("This export needs Redis 7.4 or Valkey 9; older servers drop its fields' TTLs.");
+    }
+    yield `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
+  }
+}

@@ -1,0 +1,154 @@
+/**
+ * Saves a stream under a name, compressed if the name ends in .gz or .zst. A regular file is
+ * replaced atomically; anything else is written to directly.
+ */
+
+import * as fs from "node:fs";
+import { basename, dirname, resolve } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { promisify } from "node:util";
+import { constants, createGzip, createZstdCompress } from "node:zlib";
+import { CommandError, UsageError } from "#base/exit-code.ts";
+import { DraftFile, syncIfPossible, targetOf, writeError } from "../files.ts";
+import { onClosedOutput } from "../output.ts";
+
+type Content = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+
+/**
+ * Resolves when everything is written and synced. A regular file keeps its old content until then.
+ * The content is not read before the target is open.
+ */
+export async function saveAs(file: string, content: Content): Promise<void> {
+  if (isStandardOutput(file)) onClosedOutput("fail");
+  try {
+    const target = openTarget(file);
+    try {
+      const { fd } = target;
+      const write = async (pieces: Content) => {
+        for await (const bytes of pieces)
+          await (fd === STDOUT ? writeStdout(bytes) : writeAll(fd, bytes));
+      };
+      const compressor = compressorFor(file);
+      await (compressor === undefined ? write(content) : pipeline(content, compressor, write));
+      target.commit();
+    } finally {
+      target.close();
+    }
+  } catch (error) {
+    throw error instanceof CommandError ? error : writeError(file, error);
+  }
+}
+
+/** For a command that saves its result only after a long run. */
+export function refuseUnwritable(file: string): void {
+  try {
+    checkTarget(file);
+  } catch (error) {
+    if (error instanceof CommandError) throw error;
+    throw new UsageError(writeError(file, error).message);
+  }
+}
+
+function compressorFor(file: string) {
+  if (/\.(gz|gzip)$/i.test(file)) return createGzip({ level: 3 });
+  if (!/\.(zst|zstd)$/i.test(file)) return undefined;
+  // Unlike gzip, zstd has no checksum by default, and a damaged export would import wrong values.
+  return createZstdCompress({ params: { [constants.ZSTD_c_checksumFlag]: 1 } });
+}
+
+const STDOUT = 1;
+const LINKS_MAX = 40;
+/** Directories whose entries stand for open descriptors; the group is the process's ID. */
+const DESCRIPTORS = /^(?:\/dev\/fd|\/proc\/(\d+)(?:\/task\/\d+)?\/fd)$/;
+
+const writeSome = promisify(fs.write);
+
+/** Its methods throw the errors of the file system. */
+interface Target {
+  readonly fd: number;
+  /** Makes what was written durable, and visible under the target's name. */
+  commit(): void;
+  /** Without a commit, a regular file keeps its old content. */
+  close(): void;
+}
+
+/** Waits for a reader if the file is a named pipe. */
+function openTarget(file: string): Target {
+  if (isStandardOutput(file)) {
+    return { fd: STDOUT, commit: () => syncIfPossible(STDOUT), close() {} };
+  }
+  checkTarget(file);
+  if (isReplaced(file)) {
+    const draft = new DraftFile(targetOf(file), 0o666);
+    return { fd: draft.fd, commit: () => draft.commit(), close: () => draft.discard() };
+  }
+  // A regular file behind a descriptor was opened by the shell, perhaps with >>.
+  const { O_WRONLY, O_APPEND } = fs.constants;
+  const fd = fs.openSync(file, fs.statSync(file).isFile() ? O_WRONLY | O_APPEND : O_WRONLY);
+  return { fd, commit: () => syncIfPossible(fd), close: () => fs.closeSync(fd) };
+}
+
+/** Throws if the file can't be written. It opens nothing, which would end a pipe's reader. */
+function checkTarget(file: string): void {
+  if (isStandardOutput(file)) return;
+  if (file === "") throw new UsageError("The file name is empty.");
+  const stats = fs.statSync(file, { throwIfNoEntry: false });
+  if (stats?.isDirectory() || file.endsWith("/")) {
+    throw Object.assign(new Error("is a directory"), { code: "EISDIR" });
+  }
+  if (stats !== undefined) fs.accessSync(file, fs.constants.W_OK);
+  if (isReplaced(file)) fs.accessSync(dirname(targetOf(file)), fs.constants.W_OK);
+}
+
+/** Whether the file is `-`, /dev/stdout or another name for it. */
+export function isStandardOutput(file: string): boolean {
+  const descriptor = descriptorOf(file);
+  return file === "-" || (descriptor?.fd === STDOUT && descriptor.pid === process.pid);
+}
+
+function isReplaced(file: string): boolean {
+  const stats = fs.statSync(file, { throwIfNoEntry: false });
+  return stats === undefined || (stats.isFile() && descriptorOf(file) === undefined);
+}
+
+/** The open descriptor that a path such as /dev/fd/63 leads to. */
+function descriptorOf(file: string): { pid: number; fd: number } | undefined {
+  try {
+    for (let [path, links] = [file, 0]; links < LINKS_MAX; links++) {
+      const directory = fs.realpathSync(dirname(path));
+      const match = DESCRIPTORS.exec(directory);
+      if (match) return { pid: Number(match[1] ?? process.pid), fd: Number(basename(path)) };
+      path = resolve(directory, fs.readlinkSync(path));
+    }
+  } catch {
+    // It is not a link, or the path is wrong, which opening it will report.
+  }
+  return undefined;
+}
+
+export async function writeAll(fd: number, bytes: Uint8Array): Promise<void> {
+  for (let done = 0; done < bytes.length; ) {
+    done += (await writeSome(fd, bytes, done, bytes.length - done, null)).bytesWritten;
+  }
+}
+
+/** The stream copes with a non-blocking descriptor, and its errors are handled in output.ts. */
+function writeStdout(bytes: Uint8Array): Promise<void> {
+  return new Promise((done) => {
+    process.stdout.write(bytes, (error) => {
+      if (!error) done();
+    });
+  });
+}
+
+/** Joins short texts, so that they take few writes. */
+export function* encoded(texts: Iterable<string>, encoding: BufferEncoding): Generator<Uint8Array> {
+  let waiting = "";
+  for (const text of texts) {
+    waiting += text;
+    if (waiting.length < 64 * 1024) continue;
+    yield Buffer.from(waiting, encoding);
+    waiting = "";
+  }
+  yield Buffer.from(waiting, encoding);
+}

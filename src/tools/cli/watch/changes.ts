@@ -1,0 +1,153 @@
+/** Converts the client library's watch stream to the lines that `kvnode watch` prints. */
+import { CommandError } from "#base/exit-code.ts";
+import { elementTexts, memberTexts } from "#base/json-text.ts";
+import { readEvents, type StreamEvent } from "../../client/event-stream.ts";
+import { pathWith } from "../../client/keys.ts";
+import { NodeOrder } from "../../client/rounds.ts";
+import { CATCHING_UP, followWatch, type WatchSource } from "../../client/watch.ts";
+import { DeniedError, UntrustedError } from "../nodes/errors.ts";
+import { type NodeClient, refuseController } from "../nodes/node-client.ts";
+import { errorOfReply } from "../nodes/replies.ts";
+import { discoverNodes } from "../nodes/retry.ts";
+import { printNote } from "../output.ts";
+
+export interface KeyChange {
+  readonly event: "put" | "delete";
+  /** The change as one line of JSON, with the value exactly as it was written. */
+  readonly text: string;
+}
+
+/** `catching-up` and `caught-up` enclose a gap. After `reset` the whole state follows. */
+export interface Marker {
+  readonly event: "catching-up" | "caught-up" | "reset";
+  readonly text: string;
+}
+
+export type Change = KeyChange | Marker;
+
+const BACKOFF = { minMs: 250, maxMs: 250 };
+
+/**
+ * Yields changes forever, after the existing keys if `state` is set. That start counts as a gap,
+ * even if it is empty. After a lost connection it resumes at any reachable node. Throws if the
+ * first request fails, if the token is revoked, or if TLS fails at every node.
+ */
+export async function* watchChanges(
+  client: NodeClient,
+  prefix: string,
+  state: boolean,
+): AsyncGenerator<Change> {
+  const after = state ? undefined : "now";
+  let inGap = true;
+  await client.connect();
+  yield marker("catching-up");
+  for await (const event of followWatch(sourceOf(client, prefix), { after })) {
+    if (event.event === "caught-up" && !inGap) continue;
+    if (event.event === "caught-up" || event.event === "catching-up")
+      inGap = event.event === "catching-up";
+    yield* changesIn(event);
+  }
+}
+
+function sourceOf(client: NodeClient, prefix: string): WatchSource {
+  const nodes = new NodeOrder([client.url]);
+  /** The nodes at which TLS has failed since the last successful connection. */
+  const untrusted = new Set<string>();
+  let hasStarted = false;
+  return {
+    nodes,
+    backoff: BACKOFF,
+    async *eventsAt(node, after) {
+      const stream = await open(client.at(node), prefix, after);
+      untrusted.clear();
+      if (!hasStarted) await discoverNodes(nodes, client);
+      hasStarted = true;
+      yield* eventsWithNotes(node, stream);
+    },
+    classify(node, error) {
+      if (!hasStarted || !(error instanceof CommandError) || error instanceof DeniedError) {
+        return "fatal";
+      }
+      if (error instanceof UntrustedError) untrusted.add(node);
+      return untrusted.size >= nodes.known.size ? "fatal" : "transient";
+    },
+  };
+}
+
+/** Yields the events of one connection, and reports on stderr when it is live and when it ends. */
+async function* eventsWithNotes(node: string, stream: ReadableStream<Uint8Array>) {
+  let isLive = false;
+  try {
+    for await (const event of readEvents(stream)) {
+      if (event.event === "caught-up" && !isLive) printNote(`Watching ${node}.`);
+      isLive ||= event.event === "caught-up";
+      yield event;
+    }
+  } catch {
+    // A broken or silent stream is handled like one that has ended.
+  }
+  printNote(`The connection to ${node} has ended; resuming at any reachable node.`);
+  yield CATCHING_UP;
+}
+
+async function open(client: NodeClient, prefix: string, after: string | undefined) {
+  const answer = await client.open(pathWith("/watch", { prefix: prefix || null, after }));
+  if (answer instanceof ReadableStream) return answer;
+  await refuseController(client, answer);
+  throw errorOfReply(answer);
+}
+
+function changesIn({ event: name, data }: StreamEvent): readonly Change[] {
+  switch (name) {
+    case "put":
+    case "delete":
+      return [changeOf(name, data)];
+    case "batch":
+      return elementTexts(memberTexts(data).get("changes") ?? "[]").map((text, index, all) => {
+        const members = memberTexts(text);
+        const event = ["value", "base64", "type"].some((field) => members.has(field))
+          ? "put"
+          : "delete";
+        return withMore(changeOf(event, text), index < all.length - 1);
+      });
+    case "catching-up":
+    case "caught-up":
+    case "reset":
+      return [marker(name)];
+    default:
+      return [];
+  }
+}
+
+function changeOf(event: "put" | "delete", text: string): KeyChange {
+  return { event, text: `{"event":"${event}",${text.slice(1)}` };
+}
+
+function marker(event: Marker["event"]): Marker {
+  return { event, text: `{"event":"${event}"}` };
+}
+
+const MORE = ',"more":true}';
+
+/** Sets or clears `"more":true`, which means that the next line belongs to the same state. */
+export function withMore({ event, text }: KeyChange, more: boolean): KeyChange {
+  const members = text.slice(0, text.endsWith(MORE) ? -MORE.length : -1);
+  return { event, text: members + (more ? MORE : "}") };
+}
+
+/**
+ * Shows the initial state like one batch, without `catching-up` and `caught-up`: scripts expect
+ * nothing but changes from an undisturbed watch. After a `reset` it is an ordinary gap.
+ */
+export async function* withPlainStart(changes: AsyncGenerator<Change>): AsyncGenerator<Change> {
+  let last: KeyChange | undefined;
+  for (let next = await changes.next(); !next.done; next = await changes.next()) {
+    const change = next.value;
+    if (change.event === "catching-up") continue;
+    if (last !== undefined) yield withMore(last, change.event !== "caught-up");
+    if (change.event === "reset") yield* [marker("catching-up"), change];
+    if (change.event !== "put" && change.event !== "delete") break;
+    last = change;
+  }
+  yield* changes;
+}

@@ -1,0 +1,114 @@
+/**
+ * What the commands that write share: preconditions, TTL, idempotency key, and sending.
+ *
+ * Older nodes ignore the headers for these options and would write anyway. Every request with such
+ * a header therefore also contains something that those nodes reject.
+ */
+import { Option } from "commander";
+import { CommandError, UsageError } from "#base/exit-code.ts";
+import { shellWord } from "#base/words.ts";
+import { parseRequestId } from "#core/contracts/idempotency-key.ts";
+import { TTL_MS_MAX } from "#core/contracts/transaction.ts";
+import { NotAllowed, parseTimeout } from "#server/config/setting.ts";
+import type { Answer, NodeRequest } from "../client/exchange.ts";
+import { asOption, type ClientOptions, clientOf } from "./client-options.ts";
+import { isIndeterminate } from "./nodes/errors.ts";
+import { requestAtLeader } from "./nodes/reach.ts";
+import { errorOfReply } from "./nodes/replies.ts";
+import { printLine, printNote } from "./output.ts";
+
+export interface WriteOptions {
+  /** In ms. */
+  readonly ttl?: number;
+  readonly ifVersion?: string;
+  readonly ifAbsent?: boolean;
+  readonly idempotencyKey?: string | undefined;
+}
+
+export function ttlOption(meaning = "expire the key after this time (default: never)"): Option {
+  return durationOption("--ttl <duration>", meaning);
+}
+
+/** An option for a duration up to the longest TTL, parsed to milliseconds. */
+export function durationOption(flags: string, meaning: string, leastMs = 1): Option {
+  return new Option(flags, meaning).argParser(asOption(parseTimeout(leastMs, TTL_MS_MAX)));
+}
+
+export function ifVersionOption(): Option {
+  return new Option("--if-version <version>", "only if the key has this version").argParser(
+    asOption((text) => {
+      const version = /^"?(\d+\.\d+)"?$/.exec(text)?.[1];
+      if (version !== undefined) return version;
+      throw new NotAllowed("expected a version, such as 1.42");
+    }),
+  );
+}
+
+export function idempotencyKeyOption(): Option {
+  const meaning = "a unique ID for this request, so that repeating it applies it only once";
+  return new Option("--idempotency-key <text>", meaning).argParser(asOption(parseIdempotencyKey));
+}
+
+/** 1 to 64 visible ASCII characters, bare or in double quotes. */
+export function parseIdempotencyKey(text: string): string {
+  if (parseRequestId(text) !== undefined) return text;
+  throw new NotAllowed("expected 1 to 64 visible ASCII characters, such as a UUID");
+}
+
+export function hasWriteOptions(options: WriteOptions): boolean {
+  const { ttl, ifVersion, ifAbsent, idempotencyKey } = options;
+  return (ttl ?? ifVersion ?? ifAbsent ?? idempotencyKey) !== undefined;
+}
+
+/** Returns the headers for the options. Throws CommandError if they conflict. */
+export function headersOf(options: WriteOptions): Record<string, string> {
+  const { ifVersion, ifAbsent, idempotencyKey } = options;
+  if (ifAbsent && ifVersion !== undefined) {
+    throw new UsageError("--if-absent and --if-version cannot be combined: use only one.");
+  }
+  return {
+    ...(ifAbsent ? { "if-none-match": "*" } : {}),
+    ...(ifVersion === undefined ? {} : { "if-match": `"${ifVersion}"` }),
+    ...(idempotencyKey === undefined ? {} : { "idempotency-key": idempotencyKey }),
+  };
+}
+
+/** Formats a duration for the API. JSON and queries leave out an undefined one. */
+export function ttlText(ms: number | undefined): string | undefined {
+  return ms === undefined ? undefined : `${ms}ms`;
+}
+
+/**
+ * Sends a write to the leader and prints the response if --json is set. Throws if the write is
+ * refused or indeterminate. `key` is any key of the write; it appears in the `kvnode settle`
+ * command that the error suggests. `convert` changes the body of a successful response.
+ */
+export async function sendWrite(
+  options: ClientOptions,
+  request: NodeRequest,
+  key: string,
+  convert?: (body: Answer) => Answer,
+): Promise<Answer> {
+  const onHop = (from: string, to: string) => {
+    if (!options.json) printNote(`${from} is a follower; writing to its leader ${to}.`);
+  };
+  const idempotencyKey = request.headers?.["idempotency-key"];
+  try {
+    const reply = await requestAtLeader(clientOf(options), request, onHop);
+    const body = reply.ok ? convert?.(reply.body) : undefined;
+    if (options.json) printLine(body ? JSON.stringify(body) : reply.text.trim());
+    if (!reply.ok) throw errorOfReply(reply);
+    return body ?? reply.body;
+  } catch (error) {
+    if (idempotencyKey === undefined || !isIndeterminate(error)) throw error;
+    const message = error.message.replace(/(, so|:) read the key[^;:]*$|\.$/, "");
+    const flag = "keyEncoding" in options ? "--key-encoding base64 " : "";
+    const settle = `kvnode settle ${flag}${shellWord(key)} ${shellWord(idempotencyKey)}`;
+    throw new CommandError(`${message}: run ${settle} to find out.`, error.exitCode);
+  }
+}
+
+/** For example, `confirmed by 3 followers (required 3)`. */
+export function confirmation({ acks, required }: Answer): string {
+  return `confirmed by ${acks} follower${acks === 1 ? "" : "s"} (required ${required})`;
+}

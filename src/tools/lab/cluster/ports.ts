@@ -1,0 +1,132 @@
+/** Checks that a local cluster's ports are free, and finds the processes that hold those in use. */
+import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { attempt } from "#base/attempt.ts";
+import { UsageError } from "#base/exit-code.ts";
+import { count } from "../../cli/output.ts";
+import type { NodePlan } from "./node-plan.ts";
+
+export interface PortHolder {
+  readonly pid: number;
+  readonly command: string;
+}
+
+/** The LISTEN state in `/proc/net/tcp`. */
+const LISTENS = "0A";
+
+/** Throws CommandError if any port of these nodes is already in use. */
+export function refuseTakenPorts(
+  nodes: readonly Pick<NodePlan, "port" | "redisPort">[],
+  host: string,
+): void {
+  const ports = nodes.map(({ port }) => port);
+  const redisPorts = nodes.flatMap(({ redisPort }) => redisPort ?? []);
+  const twice = redisPorts.find((port) => ports.includes(port));
+  if (twice !== undefined) {
+    throw new UsageError(
+      `Port ${twice} would serve both HTTP and Redis. Set --port and --redis-port further apart.`,
+    );
+  }
+  refuseTaken(ports, host, "--port");
+  refuseTaken(redisPorts, host, "--redis-port");
+}
+
+function refuseTaken(wanted: readonly number[], host: string, flag: string): void {
+  const taken = findTakenPorts(host, wanted);
+  const [first] = taken;
+  if (first === undefined) return;
+  if (first.reason !== "EADDRINUSE") {
+    throw new UsageError(`Can't listen on ${host}:${first.port} (${first.reason}).`);
+  }
+  const ports = taken.map(({ port }) => port);
+  const [holder, ...others] = holdersOf(ports);
+  const who = holder === undefined ? "Another process" : showHolder(holder);
+  const alone = others.length === 0;
+  const listen = alone ? "is" : `and ${count(others.length, "other")} are`;
+  throw new UsageError(
+    `${who} ${listen} already listening on port ${ports.join(", ")}. Stop ` +
+      `${alone ? "it" : "them"}, or use other ports with ${flag} ${(wanted[0] ?? 0) + 1000}.`,
+  );
+}
+
+/** Returns the ports that can't be bound on this host, each with the error code. */
+export function findTakenPorts(
+  host: string,
+  ports: readonly number[],
+): readonly { readonly port: number; readonly reason: string }[] {
+  return ports.flatMap((port) => {
+    const reason = whyTaken(host, port);
+    return reason === undefined ? [] : [{ port, reason }];
+  });
+}
+
+function whyTaken(host: string, port: number): string | undefined {
+  try {
+    Bun.listen({ hostname: host, port, socket: { data() {} } }).stop(true);
+    return undefined;
+  } catch (error) {
+    const { code } = error as { code?: unknown };
+    return typeof code === "string" ? code : "EADDRINUSE";
+  }
+}
+
+/**
+ * Returns each process that holds one of these ports. Other users' processes are omitted, and the
+ * result is empty if the system does not provide this information.
+ */
+export function holdersOf(ports: readonly number[]): readonly PortHolder[] {
+  const holders = new Map<number, PortHolder>();
+  for (const port of ports) {
+    const holder = process.platform === "linux" ? holderInProc(port) : holderByLsof(port);
+    if (holder !== undefined) holders.set(holder.pid, holder);
+  }
+  return [...holders.values()];
+}
+
+/** For example, `process 123 (kvnode serve)`. */
+export function showHolder({ pid, command }: PortHolder): string {
+  return `process ${pid} (${command})`;
+}
+
+function holderInProc(port: number): PortHolder | undefined {
+  const sockets = new Set(
+    ["/proc/net/tcp", "/proc/net/tcp6"].flatMap((table) => listeningSockets(table, port)),
+  );
+  if (sockets.size === 0) return undefined;
+  const pids = entriesOf("/proc").filter((name) => /^\d+$/.test(name));
+  const pid = pids.find((one) =>
+    entriesOf(`/proc/${one}/fd`).some((fd) => sockets.has(linkOf(`/proc/${one}/fd/${fd}`))),
+  );
+  if (pid === undefined) return undefined;
+  return { pid: Number(pid), command: showCommand(textOf(`/proc/${pid}/cmdline`)) };
+}
+
+/** The sockets that listen on a port, named as in the symlinks under `/proc/PID/fd`. */
+function listeningSockets(table: string, port: number): string[] {
+  const hex = port.toString(16).toUpperCase().padStart(4, "0");
+  return textOf(table)
+    .split("\n")
+    .map((line) => line.trim().split(/\s+/))
+    .filter(([, local, , state]) => state === LISTENS && local?.endsWith(`:${hex}`))
+    .map((columns) => `socket:[${columns[9]}]`);
+}
+
+function holderByLsof(port: number): PortHolder | undefined {
+  try {
+    const run = (...command: string[]) => Bun.spawnSync(command).stdout.toString().trim();
+    const [pid] = run("lsof", "-nP", `-iTCP:${port}`, "-sTCP:LISTEN", "-t").split("\n");
+    if (!pid) return undefined;
+    return { pid: Number(pid), command: showCommand(run("ps", "-o", "command=", "-p", pid)) };
+  } catch {
+    return undefined;
+  }
+}
+
+function showCommand(text: string): string {
+  const line = text.replaceAll("\0", " ").trim();
+  return line.length > 80 ? `${line.slice(0, 79)}…` : line;
+}
+
+// Reading `/proc` can fail: a process may belong to another user, or exit at any time.
+const entriesOf = (path: string) => attempt(() => readdirSync(path)) ?? [];
+const linkOf = (path: string) => attempt(() => readlinkSync(path)) ?? "";
+const textOf = (path: string) => attempt(() => readFileSync(path, "utf8")) ?? "";

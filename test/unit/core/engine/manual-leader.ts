@@ -1,0 +1,157 @@
+/** The real engine and leader, with a follower whose acknowledgements the test sends. */
+
+import { KvError, refusal } from "#base/errors.ts";
+import type { Engine } from "#core/contracts/engine.ts";
+import type { MemoryPressure } from "#core/contracts/memory.ts";
+import type { Operation } from "#core/contracts/operations.ts";
+import type { Proposer, Waiter } from "#core/contracts/proposer.ts";
+import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol.ts";
+import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
+import { createEngine } from "#core/engine/engine.ts";
+import type { Interpreter } from "#core/engine/view.ts";
+import { ALL_DATABASES } from "#core/entries/databases.ts";
+import type { Entry, Write } from "#core/entries/entry.ts";
+import { isInternal } from "#core/entries/internal-keys.ts";
+import { stableQuorum } from "#core/entries/quorum-entry.ts";
+import { Replica } from "#core/entries/replica.ts";
+import { Leader } from "#core/replication/leader/leader.ts";
+
+export const DEADLINE_MS = 5_000;
+
+export class ManualLeader implements Proposer {
+  readonly replica: Replica;
+  readonly epoch = 2;
+  readonly writeQuorum = 1;
+  readonly partition = undefined;
+  readonly downtime = { totalMs: 0, checkExpiry() {}, fix: () => ({}) };
+  readonly engine: Engine;
+  /** The entries of each proposal, in order. */
+  readonly batches: (readonly Entry[])[] = [];
+  refusal: KvError | undefined;
+  /** Tests set these fields to make the group full. */
+  readonly memory: { -readonly [Name in keyof MemoryPressure]: MemoryPressure[Name] } = {
+    tight: false,
+    full: false,
+    overfull: false,
+    eviction: "none",
+    scope: { databases: ALL_DATABASES, needsTtl: true },
+    roomBytes: Number.POSITIVE_INFINITY,
+    fits: () => false,
+    refuse: () => refusal("out_of_memory", "The group is full."),
+    evicted: () => {},
+    expired: () => {},
+    otherEvictors: () => [],
+    largerEvictor: () => undefined,
+  };
+  nowMs = 1;
+  readonly #leader: Leader<Waiter>;
+
+  /** Everything in the replica counts as committed by an earlier leader. */
+  constructor(replica = new Replica(), interpreter?: Interpreter) {
+    this.replica = replica;
+    const start = { epoch: this.epoch, replica, sequence: replica.newest, inherited: 0 };
+    const quorum = stableQuorum(1);
+    this.#leader = new Leader({ ...start, quorum, followerCount: 1, pageBudget: 1_000 });
+    this.#leader.joined(0, { usable: true, synced: true, watermark: replica.newest, pagedTo: 0 });
+    this.engine = createEngine(this, interpreter);
+  }
+
+  get sequence(): number {
+    return this.#leader.sequence;
+  }
+
+  get commitWatermark(): number {
+    return this.#leader.commitWatermark;
+  }
+
+  /** Sends operations as the Redis port does. */
+  redis(...operations: Operation[]): Promise<TransactionAnswer> {
+    return this.engine.execute({ conditions: [], operations, unversioned: true });
+  }
+
+  /** Sends operations as the HTTP API does. */
+  http(operation: Operation, more?: Partial<Transaction>): Promise<TransactionAnswer> {
+    return this.engine.execute({ conditions: [], operations: [operation], ...more });
+  }
+
+  /** Commits the proposals with these sequence numbers, by default all so far. */
+  commit(...only: number[]): void {
+    const leader = this.#leader;
+    leader.persisted(leader.sequence);
+    const watermark = only.length === 0 ? leader.sequence : 0;
+    const ack = { synced: true, watermark, pagedTo: 0, above: only, round: 0 };
+    for (const { waiter, acks, required } of leader.acknowledged(0, ack)) {
+      waiter?.committed(acks, required);
+    }
+    this.engine.committed();
+  }
+
+  /** Commits until no request is waiting, and resolves to the given outcome. */
+  finish<T>(outcome: Promise<T>): Promise<T> {
+    while (this.#leader.pendingCount > 0) this.commit();
+    return outcome;
+  }
+
+  /** Lets all proposals and waiting requests time out. */
+  timeOut(): void {
+    for (const { waiter } of this.#leader.expired(this.nowMs)) {
+      const message = "No follower confirmed.";
+      waiter.indeterminate(
+        new KvError({ code: "quorum_timeout", message, outcome: "indeterminate" }),
+      );
+    }
+    this.engine.expire(this.nowMs + DEADLINE_MS);
+  }
+
+  propose(writes: readonly Write[], waiter: Waiter | undefined): number {
+    this.batches.push(this.#leader.accept(writes, this.nowMs, waiter));
+    return this.sequence;
+  }
+
+  isCommitted(sequence: number): boolean {
+    return this.#leader.isCommitted(sequence);
+  }
+
+  async confirmLeadership(): Promise<void> {}
+
+  async readCommitted(key: string): Promise<Entry | undefined> {
+    return this.replica.get(key);
+  }
+
+  holdersOf(sequence: number): number {
+    return this.#leader.holdersOf(sequence);
+  }
+
+  checkUpgraded(): void {}
+
+  featureLevel = FEATURE_LEVEL_MAX;
+
+  readonly nextCommit = { startedMs: Number.NaN, endedMs: Number.NaN };
+
+  monotonicMs(): number {
+    return this.nowMs;
+  }
+
+  clockMs(): number {
+    return this.nowMs;
+  }
+
+  timeOfDayMs(): number {
+    return this.nowMs;
+  }
+
+  deadlineMs(): number {
+    return this.nowMs + DEADLINE_MS;
+  }
+
+  after(): () => void {
+    return () => {};
+  }
+}
+
+/** The client keys of each batch, as `key=value`. */
+export function written({ batches }: ManualLeader): string[] {
+  return batches.map((batch) =>
+    batch.flatMap(({ key, value }) => (isInternal(key) ? [] : `${key}=${value}`)).join(" "),
+  );
+}

@@ -1,0 +1,42 @@
+/** A node that is about to break a rule of the protocol crashes, unless a bug is injected. */
+import { expect, onTestFinished, test } from "bun:test";
+import { blankRecord } from "#core/contracts/group-record.ts";
+import { injectBug } from "#core/contracts/injected-bug.ts";
+import { Replica } from "#core/entries/replica.ts";
+import { StateMerge } from "#core/replication/election/state-merge.ts";
+import { assertStep, founders } from "#core/replication/membership/steps.ts";
+import { RecordKeeper } from "#core/replication/record-keeper.ts";
+import { TombstoneDropper } from "#core/replication/tombstone-dropper.ts";
+
+const RECORD = { ...blankRecord("one"), promised: 3, synced: 2 };
+const holding = (epoch: number, commitWatermark: number) => {
+  return { epoch, replica: new Replica(), watermark: 5, commitWatermark };
+};
+
+const MISTAKES: Record<string, () => unknown> = {
+  "a node never takes back a vote": () =>
+    new RecordKeeper(RECORD).update({ ...RECORD, promised: 2 }),
+  "no state replaces one of a later epoch": () => new RecordKeeper(RECORD).describe(holding(1, 5)),
+  "the commit watermark never passes the watermark": () =>
+    new RecordKeeper(RECORD).describe(holding(2, 6)),
+  "no tombstone above the watermark is dropped": () => {
+    const dropper = new TombstoneDropper();
+    dropper.allow({ stableWatermark: 6 });
+    dropper.drop(new Replica(), 5);
+  },
+  "a candidate fetches from every source before it leads": () => {
+    const sources = [{ slot: 1, watermark: 5 }];
+    new StateMerge({ epoch: 3, own: undefined, sources, commitWatermark: 0, sequence: 5 }).finish();
+  },
+  "each joint configuration changes one voter": () => {
+    const three = { ...founders(["a", "b", "c"], true), revision: 1 };
+    assertStep(founders(["a", "b"], true), three, { quorumCommitted: true, quorumHeld: true });
+  },
+};
+
+test.each(Object.entries(MISTAKES))("%s", (rule, mistake) => {
+  expect(mistake).toThrow(`broken invariant: ${rule}`);
+  onTestFinished(() => injectBug(undefined));
+  injectBug("no-fence");
+  expect(mistake).not.toThrow();
+});

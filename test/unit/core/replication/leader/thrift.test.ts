@@ -1,0 +1,74 @@
+/** Thrifty sending in whole groups, on a virtual clock. */
+import { expect, test } from "bun:test";
+import { THRIFT_AFTER_TURNS, THRIFT_WINDOW_MS } from "#core/replication/leader/thrift.ts";
+import {
+  type MemoryClusterOptions,
+  startMemoryCluster,
+} from "../../../../support/memory-cluster.ts";
+
+const MOMENT_MS = 0.01;
+
+async function startGroup(options: Partial<MemoryClusterOptions> = {}) {
+  const group = await startMemoryCluster({ followers: 5, writeQuorum: 3, ...options });
+  await group.clock.advance(100);
+  const acknowledged: string[] = [];
+  const holders = (key: string) =>
+    group.followers.flatMap(({ service }, index) => (service.readLocal(key) ? index : []));
+  /** Writes a key, and returns the followers that have it a moment later. */
+  async function write(key: string, value = "1") {
+    void group.write(key, value).then(() => acknowledged.push(key));
+    await group.clock.advance(MOMENT_MS);
+    return holders(key);
+  }
+  for (let turn = 1; turn < THRIFT_AFTER_TURNS; turn++) {
+    expect(await write(`early ${turn}`)).toHaveLength(5);
+  }
+  await group.clock.advance(THRIFT_WINDOW_MS);
+  expect(await write("begins a window")).toHaveLength(5);
+  return { group, acknowledged, holders, write };
+}
+
+test("under load, a write goes to a quorum at once and to the rest within a window", async () => {
+  const { group, acknowledged, holders, write } = await startGroup();
+  expect(await write("next")).toHaveLength(3);
+  expect(acknowledged).toContain("next");
+  await group.clock.advance(THRIFT_WINDOW_MS);
+  expect(holders("next")).toHaveLength(5);
+});
+
+test("a stalled follower delays writes for one window only", async () => {
+  const { group, acknowledged, write } = await startGroup();
+  const [quick = 0] = await write("next");
+  group.stall(quick);
+  await write("held up");
+  expect(acknowledged).not.toContain("held up");
+  await group.clock.advance(THRIFT_WINDOW_MS);
+  expect(acknowledged).toContain("held up");
+  await write("to all");
+  expect(await write("without it")).toHaveLength(3);
+  expect(acknowledged).toContain("without it");
+});
+
+test("deferred followers immediately replace a follower that is lost", async () => {
+  const { group, acknowledged, write } = await startGroup();
+  const [quick = 0] = await write("next");
+  group.cut(quick);
+  await write("held up");
+  expect(acknowledged).toContain("held up");
+});
+
+test("after a pause, writes go to all followers again", async () => {
+  const { group, write } = await startGroup();
+  await group.clock.advance(100);
+  await write("first");
+  expect(await write("second")).toHaveLength(5);
+});
+
+test.each([
+  ["at a quorum of 0", { writeQuorum: 0 }, "1"],
+  ["with a simulated delay", { maxDelayMs: MOMENT_MS / 2 }, "1"],
+  ["for a large value", {}, JSON.stringify("x".repeat(200_000))],
+])("no follower is deferred %s", async (_, options, value) => {
+  const { write } = await startGroup(options);
+  expect(await write("next", value)).toHaveLength(5);
+});

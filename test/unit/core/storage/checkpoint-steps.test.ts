@@ -1,0 +1,66 @@
+/** How a checkpoint sorts rows into B-tree order, a few at a time. */
+import { expect, test } from "bun:test";
+import fc from "fast-check";
+import {
+  CheckpointBacklog,
+  type CheckpointStep,
+  checkpointSteps,
+  checkpointWeight,
+} from "#core/storage/checkpoint-steps.ts";
+import { forAll } from "../../../support/for-all.ts";
+
+function backlogOf(sides: ReadonlyMap<number, Iterable<string>>): CheckpointBacklog {
+  const backlog = new CheckpointBacklog();
+  for (const [side, keys] of sides) {
+    const nothing = { group: side, side, entries: [], record: undefined };
+    backlog.add({ ...nothing, forgotten: [...keys] });
+  }
+  return backlog;
+}
+
+function keysOf(steps: readonly CheckpointStep[], side: number): string[] {
+  return steps.filter((step) => step.side === side).flatMap(({ keys }) => keys);
+}
+
+test("every key of every snapshot appears once and in order, and the work is as estimated", () => {
+  const keys = fc.uniqueArray(fc.string({ maxLength: 4 }), { maxLength: 700, size: "max" });
+  forAll(50, [keys, keys], (one, two) => {
+    const sides = new Map([one, two].map((side, index) => [index + 3, side]));
+    const backlog = backlogOf(sides);
+    const steps = [...checkpointSteps(backlog)];
+    for (const [side, expected] of sides) {
+      expect(keysOf(steps, side)).toEqual([...expected].sort());
+    }
+    const weight = steps.reduce((sum, step) => sum + step.weight, 0);
+    expect(weight).toBe(checkpointWeight(backlog));
+  });
+});
+
+test("no step does much more than its share, whatever the order of the keys", () => {
+  const count = 128 * 160;
+  const inOrder = Array.from({ length: count }, (_, index) => String(index).padStart(6, "0"));
+  const scattered = inOrder.map((_, index) => Bun.hash(String(index)).toString(16));
+  // The number of keys in a bucket is a multiple of the number of interleaved writers.
+  const byTurns = inOrder.map((key, index) => `user${index % 64}-${key}`);
+  for (const keys of [inOrder, inOrder.toReversed(), scattered, byTurns]) {
+    const steps = [...checkpointSteps(backlogOf(new Map([[1, keys]])))];
+    expect(Math.max(...steps.map((step) => step.keys.length))).toBeLessThanOrEqual(256);
+    // There are also not many more steps than necessary.
+    expect(steps.filter((step) => step.keys.length > 0).length).toBeLessThan(2 * 160);
+    expect(keysOf(steps, 1)).toEqual([...keys].sort());
+  }
+});
+
+test("no step has much more data than one large value", () => {
+  const backlog = new CheckpointBacklog();
+  const entries = Array.from({ length: 300 }, (_, index) => ({
+    key: `key${index}`,
+    value: "x".repeat(50_000),
+    epoch: 1,
+    sequence: index + 1,
+  }));
+  backlog.add({ group: 0, side: 1, forgotten: [], entries, record: undefined });
+  const steps = [...checkpointSteps(backlog)];
+  expect(Math.max(...steps.map((step) => step.keys.length))).toBe(3);
+  expect(keysOf(steps, 1)).toHaveLength(300);
+});

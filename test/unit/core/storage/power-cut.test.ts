@@ -1,0 +1,194 @@
+/**
+ * After failed syncs and a power cut at any moment, the store opens and has everything that was
+ * committed. The disk is emulated below SQLite and all other writers.
+ */
+import { afterAll, describe, expect, test } from "bun:test";
+import fc from "fast-check";
+import type { RecordChange } from "#core/contracts/controller-store.ts";
+import { type GroupChange, levelChange, StorageError } from "#core/contracts/storage.ts";
+import { openSqliteStorage } from "#core/storage/sqlite.ts";
+import { openControllerStore } from "#core/storage/sqlite-controller.ts";
+import { has } from "../../../support/needs.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
+import { byTier, FULL_SUITE } from "../../../support/tier.ts";
+import { byName } from "./controller-contract.ts";
+import { CrashRun, type StoreKind } from "./emulated-disk/crash-run.ts";
+import { interceptSystemCalls, type SystemCalls } from "./emulated-disk/system-calls.ts";
+import { compactEndlessly, EAGER } from "./node-files.ts";
+import {
+  arbitraryChanges,
+  arbitraryRecord,
+  changeOf,
+  entriesOf,
+  keptBy,
+  StorageModel,
+} from "./storage-model.ts";
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+/** The run whose disk is currently emulated. */
+let crashRun: { readonly disk: SystemCalls } | undefined;
+const intercepted = interceptSystemCalls({
+  wrote: (handle, position, length) => crashRun?.disk.wrote(handle, position, length),
+  sync: (handle) => crashRun?.disk.sync(handle) ?? true,
+});
+const canEmulate =
+  process.platform === "linux" && has("disk-emulation", typeof intercepted !== "string");
+afterAll(() => {
+  if (typeof intercepted !== "string") intercepted();
+});
+
+/** The WAL is checkpointed either every few commits or almost never. */
+const arbitraryWal = fc.constantFrom(8, 200);
+
+/** How many files were rewritten, in all runs. */
+let rewrites = 0;
+
+/** `compactionSteps` run before each commit. */
+const nodeStorage = (
+  spanBytesMax: number,
+  checkpointPages: number,
+  compactionSteps = 0,
+): StoreKind<readonly GroupChange[]> => ({
+  open(directory) {
+    const options = { directory, nodeId: "node", spanBytesMax, checkpointPages };
+    const storage = openSqliteStorage({ ...options, ...EAGER });
+    const compact = compactEndlessly(storage);
+    return {
+      commit(changes) {
+        try {
+          rewrites += compact(compactionSteps).length;
+        } catch (error) {
+          if (!(error instanceof StorageError)) throw error;
+        }
+        storage.commit(changes);
+      },
+      found: () => keptBy(storage.load()),
+      close: () => storage.close(),
+    };
+  },
+  keptAfter(steps) {
+    const model = new StorageModel();
+    for (const step of steps) {
+      if (step === "start") model.reopen();
+      else model.commit(step);
+    }
+    return model.kept();
+  },
+});
+
+/** Its state is a list of records, sorted by name. */
+const controllerStore = (checkpointPages: number): StoreKind<readonly RecordChange[]> => ({
+  open(directory) {
+    const store = openControllerStore({ directory, nodeId: "controller", checkpointPages });
+    const found = () => byName(store.load());
+    return { commit: (changes) => store.commit(changes), found, close: () => store.close() };
+  },
+  keptAfter(steps) {
+    const kept: Record<string, unknown> = {};
+    for (const { kind, id, value } of steps.flatMap((step) => (step === "start" ? [] : step))) {
+      if (value === undefined) delete kept[`${kind} ${id}`];
+      else kept[`${kind} ${id}`] = value;
+    }
+    return kept;
+  },
+});
+
+/** A node's most common commits, which go to its commit log. */
+const arbitraryWrites = fc
+  .record({ prefix: fc.constantFrom("a", "b", "c"), count: fc.nat(12), record: arbitraryRecord })
+  .map(({ prefix, count, record }) => [{ ...changeOf(entriesOf(prefix, count)), record }]);
+
+/** A group without a record is not loaded, so every change includes one. */
+const arbitraryOthers = arbitraryChanges.map((changes) =>
+  changes.map((change) => ({ ...changeOf([]), ...change })),
+);
+
+/** Each run starts in the old file format, and gets the upgrade marker at some point. */
+const arbitraryCommits = fc
+  .tuple(
+    fc.array<readonly GroupChange[]>(
+      fc.oneof(
+        { weight: 4, arbitrary: arbitraryWrites },
+        { weight: 1, arbitrary: arbitraryOthers },
+      ),
+      { minLength: 6, maxLength: 16 },
+    ),
+    fc.nat(),
+  )
+  .map(([commits, place]) => commits.toSpliced(place % commits.length, 0, [levelChange(1)]));
+
+const arbitraryRecords = fc.array(
+  fc.array(
+    fc.record({
+      kind: fc.constantFrom("cluster", "worker", "partition", "event"),
+      id: fc.constantFrom("1", "2", "3"),
+      value: fc.option(
+        fc.nat(20_000).map((length) => "é".repeat(length)),
+        { nil: undefined },
+      ),
+    }),
+    { maxLength: 5 },
+  ),
+  { minLength: 4, maxLength: 12 },
+);
+
+/** The files whose syncs fail. "" is the directory. */
+const FAILING: readonly (readonly [string, RegExp])[] = [
+  ["of the log", /log/],
+  ["of the WAL", /-wal$/],
+  ["of the database", /\.db$/],
+  ["of the directory", /^$/],
+  ["of any kind", /^/],
+];
+
+const LIVES = Number(process.env.LIVES ?? byTier({ quick: 4, all: 10 }));
+
+/** Returns how many syncs failed. A failing run prints its seed, which reproduces it. */
+function assertAll<Changes>(
+  files: RegExp,
+  commits: fc.Arbitrary<readonly Changes[]>,
+  kind: fc.Arbitrary<StoreKind<Changes>>,
+  numRuns = LIVES,
+): number {
+  let failures = 0;
+  const share = fc.constantFrom(0.03, 0.1, 0.3);
+  fc.assert(
+    fc.property(commits, kind, share, fc.nat(), (all, each, share, seed) => {
+      const now = new CrashRun({ kind: each, newDirectory, failing: { share, files }, seed });
+      crashRun = now;
+      try {
+        now.run(all);
+      } finally {
+        crashRun = undefined;
+      }
+      failures += now.failures;
+    }),
+    { numRuns, endOnFailure: true, includeErrorInReport: true },
+  );
+  return failures;
+}
+
+describe.if(canEmulate)("after failed syncs and a power cut", () => {
+  for (const [which, files] of FAILING) {
+    test(`${which}, a node has everything that it committed`, () => {
+      // A span size of 0 disables the log, so no log sync could fail.
+      const spans = which === "of the log" ? [4_000, 16_000] : [0, 4_000, 16_000];
+      const nodes = fc.tuple(fc.constantFrom(...spans), arbitraryWal);
+      const kinds = nodes.map(([span, pages]) => nodeStorage(span, pages));
+      expect(assertAll(files, arbitraryCommits, kinds)).toBeGreaterThan(0);
+    });
+  }
+
+  test.if(FULL_SUITE)("during compaction, a node has everything that it committed", () => {
+    const steps = fc.constantFrom(3, 7, 20);
+    const nodes = fc.tuple(fc.constantFrom(0, 4_000, 16_000), arbitraryWal, steps);
+    const kinds = nodes.map((options) => nodeStorage(...options));
+    const runs = Math.ceil(LIVES / FAILING.length);
+    for (const [, files] of FAILING) assertAll(files, arbitraryCommits, kinds, runs);
+    expect(rewrites).toBeGreaterThan(0);
+  });
+
+  test("of any kind, a controller has all its decisions", () => {
+    expect(assertAll(/^/, arbitraryRecords, arbitraryWal.map(controllerStore))).toBeGreaterThan(0);
+  });
+});

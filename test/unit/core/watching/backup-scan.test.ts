@@ -1,0 +1,126 @@
+/** The watch behind a backup: members, and deletes whose tombstones are dropped during its scan. */
+import { expect, test } from "bun:test";
+import { walkForBackup } from "#core/entries/backup-walk.ts";
+import { memberKey, prefixOf } from "#core/entries/collections/member-entry.ts";
+import { collectionId, formatMetadata } from "#core/entries/collections/metadata.ts";
+import { toEntry, type Write } from "#core/entries/entry.ts";
+import { EVERY_DATABASE } from "#core/entries/internal-keys.ts";
+import { Replica } from "#core/entries/replica.ts";
+import { Feed } from "#core/watching/feed.ts";
+import { TurnClock } from "../../../support/turn-clock.ts";
+
+const ID = collectionId("set", 1, 0);
+const METADATA: Write = {
+  key: "set",
+  type: "set",
+  value: formatMetadata({ id: ID, size: 1, bytes: 1, extra: "" }),
+};
+const keyOf = (at: number) => memberKey(prefixOf(ID), String(at));
+
+class Store {
+  readonly replica = new Replica();
+  readonly epoch = 1;
+  readonly compactedTo = 0;
+  readonly historyId = "life";
+  readonly read = <T>(entries: Iterable<T>) => [...entries];
+  readonly feed = new Feed(this, new TurnClock().scheduler);
+  /** The keys that the backup has so far. */
+  readonly saved = new Set<string>();
+  committed = 0;
+
+  /** Starts with a set of this many members. */
+  constructor(size: number) {
+    for (let at = 0; at < size; at++) {
+      this.commit({ key: keyOf(at), value: "", type: "bytes" }, METADATA);
+    }
+  }
+
+  commit(...writes: Write[]): void {
+    this.committed += 1;
+    for (const write of writes) this.replica.apply(toEntry(write, 1, this.committed));
+    this.feed.turn();
+  }
+
+  /** Deletes the first members, and drops their tombstones. */
+  remove(count: number): void {
+    for (let at = 0; at < count; at++) this.commit({ key: keyOf(at), value: undefined }, METADATA);
+    while (this.replica.dropTombstones(this.committed).length > 0);
+  }
+
+  save({ key, value }: Write): void {
+    if (value === undefined) this.saved.delete(key);
+    else this.saved.add(key);
+  }
+
+  /** Calls `meanwhile` after the first page. Returns the number of resets. */
+  async backUp(meanwhile: () => void): Promise<number> {
+    const watch = this.feed.watch({ prefix: EVERY_DATABASE, after: undefined });
+    for (let [pages, resets] = [0, 0]; ; pages++) {
+      for (const event of await watch.next()) {
+        if (event.type === "caught-up") return resets;
+        if (event.type === "reset") resets += 1;
+        for (const entry of event.type === "changes" ? event.entries : []) this.save(entry);
+      }
+      if (pages === 0) meanwhile();
+    }
+  }
+}
+
+test("a backup goes on although more members are deleted than a replica remembers", async () => {
+  const store = new Store(15_000);
+  expect(await store.backUp(() => store.remove(14_998))).toBe(0);
+  expect(store.saved).toEqual(new Set(["set", keyOf(14_998), keyOf(14_999)]));
+});
+
+test("a backup has the members of a collection until its removal is committed", async () => {
+  const store = new Store(5_000);
+  const removal = toEntry({ key: "set", value: undefined }, 1, 5_001);
+  await store.backUp(() => store.replica.apply(removal));
+  expect(store.saved.size).toBe(5_001);
+  store.committed += 1;
+  store.feed.turn();
+  store.saved.clear();
+  await store.backUp(() => {});
+  expect(store.saved.size).toBe(0);
+});
+
+test("a backup ends although clients write several pages between any two of its own", async () => {
+  const store = new Store(0);
+  const overwrite = () => {
+    for (let at = 0; at < 500; at++) store.commit({ key: `k${at}`, value: "1".repeat(1_000) });
+  };
+  overwrite();
+  const watch = store.feed.watch({ prefix: EVERY_DATABASE, after: undefined });
+  for (let pages = 1; !(await watch.next()).some(({ type }) => type === "caught-up"); pages++) {
+    expect(pages).toBeLessThan(20);
+    overwrite();
+  }
+});
+
+test("a backup without a leader ends with what changed while it was read", () => {
+  const store = new Store(100);
+  let seen = 0;
+  for (const entry of walkForBackup(store.replica, () => 0)) {
+    if (entry !== undefined) store.save(entry);
+    if (++seen === 50) store.remove(99);
+  }
+  expect(store.saved).toEqual(new Set(["set", keyOf(99)]));
+});
+
+test("a backup without a leader fails if deletes were forgotten while it was read", () => {
+  const store = new Store(12_000);
+  const walk = walkForBackup(store.replica, () => 0);
+  walk.next();
+  store.remove(11_999);
+  expect(() => [...walk]).toThrow("deleted during the backup");
+});
+
+test("a backup without a leader does not fail because a deleted collection is cleaned up", () => {
+  const store = new Store(12_000);
+  store.commit({ key: "set", value: undefined });
+  const walk = walkForBackup(store.replica, () => 0);
+  walk.next();
+  for (let at = 0; at < 12_000; at++) store.commit({ key: keyOf(at), value: undefined });
+  store.replica.dropTombstones(store.committed, false, Number.POSITIVE_INFINITY);
+  expect([...walk].filter((entry) => entry?.value !== undefined)).toEqual([]);
+});

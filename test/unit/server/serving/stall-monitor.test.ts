@@ -1,0 +1,48 @@
+/** What counts as a stall, how long it stays recent, and how often it is logged. */
+import { expect, test } from "bun:test";
+import { type Logger, silentLogger } from "#base/logging/log.ts";
+import { StallMonitor } from "#server/serving/stall-monitor.ts";
+
+function startMonitor() {
+  let nowMs = 0;
+  let tick = () => {};
+  const lines: string[] = [];
+  const log = (level: string): Logger["info"] => {
+    return (_, fields) => lines.push(`${level} ${fields?.durationMs}`);
+  };
+  const every = (_: number, run: () => void) => {
+    tick = run;
+    return () => {};
+  };
+  const logger = { ...silentLogger, info: log("info"), warn: log("warn") };
+  const monitor = new StallMonitor({ clock: { nowMs: () => nowMs, every }, logger });
+  monitor.start();
+  const tickAfter = (...gapsMs: number[]) => {
+    for (const gapMs of gapsMs) {
+      nowMs += gapMs;
+      tick();
+    }
+  };
+  const idle = (ms: number) => tickAfter(...Array<number>(ms / 20).fill(20));
+  return { read: monitor.read, lines, tickAfter, idle };
+}
+
+test("gaps of 100 ms or more are counted, and the longest is shown for a minute", () => {
+  const { read, tickAfter, idle } = startMonitor();
+  tickAfter(20, 99, 300);
+  idle(30_000);
+  tickAfter(100);
+  expect(read()).toEqual({ count: 2, totalMs: 400, longestMs: 300 });
+  idle(30_000);
+  expect(read().longestMs).toBe(100);
+  idle(30_000);
+  expect(read()).toEqual({ count: 2, totalMs: 400, longestMs: 0 });
+});
+
+test("stalls are logged once a minute, and short ones do not hide a long one", () => {
+  const { lines, tickAfter, idle } = startMonitor();
+  tickAfter(150, 200, 1_000, 2_000);
+  idle(60_000);
+  tickAfter(120);
+  expect(lines).toEqual(["info 150", "warn 1000", "info 120"]);
+});

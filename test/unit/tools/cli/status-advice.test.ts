@@ -1,0 +1,149 @@
+/** The advice of `kvnode status` in words. status-recovery.test.ts follows it. */
+import { expect, test } from "bun:test";
+import { quorumRisk } from "#core/contracts/quorum-risk.ts";
+import type { ControllerStatus, StatusAnswer } from "#core/contracts/status.ts";
+import { adviceOf } from "#server/diagnosis/cluster-notes.ts";
+import type { Member } from "#server/diagnosis/group.ts";
+import {
+  quorumWarning,
+  recoveryAdvice,
+  slowLeaderAdvice,
+  upgradeNote,
+} from "#server/diagnosis/group-advice.ts";
+
+const ADDRESSES = ["http://a", "http://b", "http://c"];
+type Own = Partial<StatusAnswer> | undefined;
+
+function adviceFor(shared: Own, ...nodes: readonly Own[]): string | undefined {
+  const base = { members: ADDRESSES, leader: "http://a", writeQuorum: 1, durable: true, epoch: 1 };
+  const members = nodes.map((own, at) => {
+    const status = own && { ...base, watermark: 0, followers: [], ...shared, ...own };
+    return { address: ADDRESSES[at], url: ADDRESSES[at], status } as Member;
+  });
+  const advice = recoveryAdvice({ members, leader: undefined, reportedLeader: "http://a" }, {});
+  return advice && [advice.message, ...advice.commands].join(" ");
+}
+
+const AUTOMATIC = { automaticFailover: true };
+const DOWN = undefined;
+const ROLLED_BACK = { blank: true, rolledBack: true } as const;
+
+test.each<[string, Own, Own[], RegExp]>([
+  ["the newest node", {}, [DOWN, {}, { watermark: 5 }], /Start http:..a again.*http:..c$/],
+  ["too few respond", {}, [DOWN, {}, DOWN], /start any one of .*b --force-unclean .* 0 .*force$/],
+  ["a catch-up", {}, [DOWN, { node: "b", catchingUp: true }, DOWN], /lost\. b was in the middle/],
+  ["an empty node", {}, [DOWN, { blank: true }, {}], /start http:..a\..*c --force-unclean/],
+  ["a failed disk", { writeQuorum: 2 }, [DOWN, { storageFailed: true }, {}], /a, and restore/],
+  ["lost disks", { writeQuorum: 0 }, [{ blank: true }, {}, {}], /restore .*--force-unclean$/],
+  ["no disks", { writeQuorum: 0, durable: false }, [{ blank: true }, {}, {}], /may be lost.*b$/],
+  ["only a rolled-back node", {}, [DOWN, ROLLED_BACK, DOWN], /b --force-unclean .* 0 .*force$/],
+  ["all restored", {}, [ROLLED_BACK, ROLLED_BACK, {}], /may be lost.*promote.*c$/],
+  ["an election", AUTOMATIC, [DOWN, {}, {}], /enough nodes are running/],
+  ["no election", { ...AUTOMATIC, writeQuorum: 2 }, [DOWN, {}, {}], /need more nodes: start/],
+  ["a wrong secret", {}, [DOWN, { refusals: { "http://a": "why" } }, {}], /can't be linked[^:]*$/],
+  ["two groups", {}, [DOWN, { groupId: "1" }, { groupId: "2" }], /different groups.*ones\.$/],
+])("%s", (_, shared, nodes, expected) => {
+  expect(adviceFor(shared, ...nodes)).toMatch(expected);
+});
+
+test.each([
+  [{ isLoading: true }, /^Wait for http:..a to finish loading, and run kvnode status again\.$/, 0],
+  [{ isHostUnknown: true }, /^Nodes whose hosts are not found here may be running/, 2],
+])("forcing is not the first advice if a node is %j", (silent, message, commands) => {
+  const status = { members: ADDRESSES, writeQuorum: 1, durable: true, epoch: 1, followers: [] };
+  const members = [silent, {}, { status }].map((own, at) => {
+    return { address: ADDRESSES[at], url: ADDRESSES[at], ...own } as unknown as Member;
+  });
+  expect(recoveryAdvice({ members, leader: undefined, reportedLeader: null }, {})).toEqual({
+    message: expect.stringMatching(message),
+    commands: Array(commands).fill(expect.stringContaining("--force")),
+  });
+});
+
+test("a read-only member does not count when the quorum must be lowered", () => {
+  const followers = [{ connected: false }, { connected: true, learner: true }];
+  const status = { members: ADDRESSES.slice(0, 2), writeQuorum: 1, durable: true, followers };
+  const leader = { address: "http://a", url: "http://a", status } as unknown as Member;
+  const advice = recoveryAdvice({ members: [leader], leader, reportedLeader: "http://a" }, {});
+  expect(advice?.commands).toEqual(["kvnode quorum 0 --node http://a --force"]);
+});
+
+test("nothing is advised if no node has data", () => {
+  expect(adviceFor({ blank: true }, DOWN, {}, {})).toBeUndefined();
+});
+
+test("only quorums that rule out a safe failover cause a warning", () => {
+  const risky = (nodes: number, automaticFailover: boolean) =>
+    [...Array(nodes).keys()].filter((writeQuorum) =>
+      quorumRisk({ nodes, writeQuorum, automaticFailover }),
+    );
+  expect([risky(1, true), risky(2, true), risky(5, true), risky(5, false)]).toEqual([
+    [],
+    [0, 1],
+    [0, 4],
+    [0],
+  ]);
+});
+
+test("a safer quorum is advised only if enough followers are synced for it", () => {
+  const commandsFor = (writeQuorum: number, synced: number) => {
+    const followers = [0, 1].map((at) => ({ connected: at < synced, synced: true }));
+    const status = { ...AUTOMATIC, members: ADDRESSES, writeQuorum, followers };
+    const leader = { url: "http://a", status } as unknown as Member;
+    return quorumWarning({ members: [leader], leader, reportedLeader: null }, {})?.commands;
+  };
+  const fix = ["kvnode quorum 1 --node http://a"];
+  expect([commandsFor(0, 0), commandsFor(0, 1)]).toEqual([[], fix]);
+  expect([commandsFor(2, 1), commandsFor(2, 2)]).toEqual([[], fix]);
+});
+
+test("a quorum that tolerates fewer failures than the group could is corrected", () => {
+  const commandsFor = (nodes: number, writeQuorum: number) => {
+    const followers = Array(nodes - 1).fill({ connected: true, synced: true });
+    const status = { ...AUTOMATIC, members: Array(nodes).fill(""), writeQuorum, followers };
+    const leader = { url: "http://a", status } as unknown as Member;
+    return quorumWarning({ members: [leader], leader, reportedLeader: null }, {})?.commands[0];
+  };
+  const fix = "kvnode quorum 2 --node http://a";
+  expect([1, 2, 3].map((quorum) => commandsFor(5, quorum))).toEqual([fix, undefined, fix]);
+  expect([commandsFor(4, 1), commandsFor(4, 2)]).toEqual([undefined, undefined]);
+});
+
+test("leadership is moved off a slow disk only to a faster one, and only if that is safe", () => {
+  const commandsFor = (writeQuorum: number, ...slow: (boolean | undefined)[]) => {
+    const base = { members: ADDRESSES, writeQuorum, durable: true, ready: true, followers: [] };
+    const members = slow.map((is, at) => {
+      const status = is === undefined ? is : { ...base, epoch: 1, disk: { slow: is } };
+      return { address: ADDRESSES[at], url: ADDRESSES[at], status } as unknown as Member;
+    });
+    return slowLeaderAdvice({ members, leader: members[0], reportedLeader: null }, {})?.commands;
+  };
+  expect(commandsFor(1, true, true, false)).toEqual(["kvnode promote --node http://c"]);
+  expect(commandsFor(1, true, true, true)).toBeUndefined();
+  expect(commandsFor(0, true, false, DOWN)).toBeUndefined();
+});
+
+test("the advice for lost partitions depends on the workers' disks", () => {
+  const status = {
+    advice: "Start any one of a and b with their existing data.",
+    workers: ["a", "b"].map((id) => ({ id, status: "down" })),
+    partitions: [{ state: "lost", missing: ["a", "b"], needed: 1 }],
+  } as unknown as ControllerStatus;
+  const adviceWith = (durable: boolean, ...loading: string[]) =>
+    adviceOf(status, { loading, statuses: new Map([["c", { durable } as never]]) });
+  expect(adviceWith(true)).toMatch(/any one of a and b .* restore a backup/);
+  expect(adviceWith(true, "b")).toContain("Wait for b to finish loading");
+  expect(adviceWith(false)).toContain("Start or reconnect a and b.");
+});
+
+test("an incomplete upgrade names the members that are old or down", () => {
+  const noteFor = (...nodes: readonly Own[]) => {
+    const members = nodes.map((status, at) => ({ address: ADDRESSES[at], status }) as Member);
+    return upgradeNote({ members, leader: undefined, reportedLeader: null })?.message;
+  };
+  expect(noteFor({ upgraded: false }, {}, DOWN)).toContain(
+    "upgrade or start http://b and http://c",
+  );
+  expect(noteFor({ upgraded: true }, { upgraded: false }, DOWN)).toBeUndefined();
+  expect(noteFor({}, {}, {})).toBeUndefined();
+});
