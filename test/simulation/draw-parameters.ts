@@ -13,7 +13,6 @@ const LOSING = 0.3;
 const FOR_SCHEDULES = {
   durable: true,
   failoverMs: undefined,
-  oldProtocolNodes: 0,
   limits: {},
   replicationTimeoutMs: 2_000,
   linkQueueBytes: 16 * 1024 * 1024,
@@ -42,5 +41,5 @@ function mayLoseWrites(drawn: Parameters): Parameters {
   if (random === undefined) return drawn;
   const nodes = pick(random, [2, 3, 3, 3, 4, 5]);
   const writeQuorum = between(random, 0, nodes - 2);
-  return withLoss({ ...drawn, nodes, writeQuorum, oldProtocolNodes: 0 }, random);
+  return withLoss({ ...drawn, nodes, writeQuorum }, random);
 }

@@ -101,8 +101,6 @@ export interface Parameters extends RunParameters<FaultName> {
   readonly failoverMs?: number | undefined;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
-  /** The links of this many nodes use protocol 3. */
-  readonly oldProtocolNodes: number;
   readonly transactions: TransactionParameters;
   readonly hotKeys: HotKeyParameters;
   /** Whether a client reads behind read barriers; see fresh-reads.ts. */
@@ -133,7 +131,6 @@ export function drawFreely(seed: number): Parameters {
     minDelayMs: maxDelayMs * random.next(),
     maxDelayMs,
     clockDrift: chance(random, 0.7) ? 0 : logUniform(random, 0.001, 0.2),
-    oldProtocolNodes: drawOldNodes(createStream(seed, "old protocol"), nodes),
     limits: drawLimits(createStream(seed, "limits")),
     network: drawNetwork(random),
     clients: drawClients(random),
@@ -164,7 +161,6 @@ export function withMemberChanges(drawn: Parameters, random: Random): Parameters
     ...drawn,
     nodes,
     writeQuorum,
-    oldProtocolNodes: 0,
     rates: Object.fromEntries(rates),
     faultsMs: logUniform(random, 2_000, 10_000),
     membership: { spares: between(random, 1, 3), defaultQuorum },
@@ -233,10 +229,6 @@ function drawHotKeys(random: Random): HotKeyParameters {
     versionedShare: pick(random, [0, 0.1, 0.4]),
     replaceShare: pick(random, [0.03, 0.2, 0.5]),
   };
-}
-
-function drawOldNodes(random: Random, nodes: number): number {
-  return chance(random, 0.85) ? 0 : between(random, 1, nodes - 1);
 }
 
 /**

@@ -184,7 +184,7 @@ export class FaultyNetwork implements Carrier {
     }
     end.hasSentCalls ||= said.type === "calls";
     sent(said, host.slot, slot);
-    const bytes = host.encoder.encode(said, end.protocol);
+    const bytes = host.encoder.encode(said);
     const packet: Packet = { kind: "frame", bytes, sentAtMs: host.gate.nowMs };
     if (!this.noisy || !chance(random, parameters.loss)) {
       this.#carry(wire, packet);

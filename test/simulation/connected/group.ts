@@ -5,10 +5,10 @@ import type { World } from "../world/world.ts";
 import { ConnectedClients, drawConnected } from "./clients.ts";
 
 export function connectToGroup(world: World): ConnectedClients<Member> {
-  const { seed, oldProtocolNodes, network, maxDelayMs, replicationTimeoutMs } = world.parameters;
+  const { seed, network, maxDelayMs, replicationTimeoutMs } = world.parameters;
   const hopMs = 2 * network.delayMs * (0.5 + network.spread / 5) + network.gridMs;
-  // Protocol 3 forwards over HTTP, which is not simulated, and a call has half of the timeout.
-  const canForward = oldProtocolNodes === 0 && 4 * hopMs + maxDelayMs < replicationTimeoutMs / 2;
+  // A call has half of the timeout.
+  const canForward = 4 * hopMs + maxDelayMs < replicationTimeoutMs / 2;
   return new ConnectedClients(world, {
     count: canForward ? drawConnected(seed) : 0,
     servedBy: ({ node, forwarding }) => {

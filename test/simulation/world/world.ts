@@ -24,7 +24,6 @@ import { checkStoredReplicas } from "../invariants/stored-replicas.ts";
 import type { Rule } from "../invariants/violation.ts";
 import type { Parameters } from "../parameters.ts";
 import { Member } from "./member.ts";
-import { withOldProtocol } from "./old-protocol.ts";
 import { SimulatedWorld } from "./simulated-world.ts";
 
 /** The key for the final progress check. It is separate so that it cannot mask a lost write. */
@@ -97,7 +96,7 @@ export class World extends SimulatedWorld<Member> {
       parameters: parameters.network,
       random: createStream(seed, "network"),
       sent: (message, from, to) => this.sent(message, from, to),
-      tamper: withOldProtocol(parameters.oldProtocolNodes, sabotage.tamper),
+      tamper: sabotage.tamper,
     });
     this.clientKeys = Array.from({ length: parameters.clients.keys }, (_, index) => `k${index}`);
     this.keys = [...this.clientKeys, PROBE_KEY];
@@ -130,9 +129,7 @@ export class World extends SimulatedWorld<Member> {
   }
 
   forwardingAt(slot: number): Writes {
-    const { service, forwarding } = this.machine(slot).process as SimulatedProcess;
-    // Protocol 3 forwards over HTTP, which is not simulated.
-    return this.parameters.oldProtocolNodes > 0 ? service : forwarding;
+    return (this.machine(slot).process as SimulatedProcess).forwarding;
   }
 
   /** The leader with the highest epoch, if there is one. */
