@@ -55,11 +55,6 @@ export const LISTED = {
     "deploy/",
     "process/recipe/recipe.test.ts",
     "process/recipe/resizing.test.ts",
-    // Upgrades from the releases before the last.
-    "upgrade/from-0.1.test.ts",
-    "upgrade/from-0.2.test.ts",
-    "upgrade/from-0.3.test.ts",
-    "upgrade/from-0.4.test.ts",
     // The lab, the playground and the slowest pages of the console in Chromium.
     "browser/keys.test.ts",
     "browser/lab-faults.test.ts",
@@ -124,7 +119,7 @@ export const EXTENDED = [
   "test/unit/core/entries/image.test.ts",
   "test/unit/core/storage/cheap-check.test.ts",
   "test/unit/core/storage/image.test.ts",
-  "test/upgrade/from-0.5.test.ts",
+  "test/upgrade/rolling.test.ts",
 ];
 
 /**

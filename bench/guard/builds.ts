@@ -1,10 +1,13 @@
 /** Builds the two executables to compare, each in its own directory. */
 import { existsSync } from "node:fs";
-import { copyFile, mkdir, open, symlink } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, open, rename, rm, symlink } from "node:fs/promises";
+import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
 import { describeTree, isChanged, ROOT } from "../runner/working-tree.ts";
-import { RELEASES } from "./releases.ts";
+import { RELEASES, type Version } from "./releases.ts";
+
+const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "kvnode", "releases");
 
 export interface Build {
   /** The commit and its subject, or the path of the executable. */
@@ -26,6 +29,21 @@ export async function takeBuilds(options: Wanted, directory: string) {
 export async function takeOther(options: Wanted, directory: string): Promise<Build> {
   if (options.againstExecutable !== undefined) return given(options.againstExecutable);
   return await buildRevision(await revisionOf(options.against), directory);
+}
+
+/** Returns the executable of a release. It is built once for each version of Bun, and then kept. */
+export async function takeRelease(version: Version): Promise<string> {
+  const cached = join(CACHE, `kvnode-${RELEASES[version]}-bun-${Bun.version}`);
+  if (existsSync(cached)) return cached;
+  await mkdir(CACHE, { recursive: true });
+  const directory = await mkdtemp(join(CACHE, "build-"));
+  try {
+    // Another process may be building the same release, and must not see half a file.
+    await rename((await buildRevision(RELEASES[version], directory)).executable, cached);
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+  return cached;
 }
 
 /** Throws BenchError if both a revision and an executable are given. */

@@ -5,4 +5,7 @@ export const RELEASES = {
   "0.3": "84dc74a3",
   "0.4": "62582fbd",
   "0.5": "e7eb7e23",
+  "0.6": "e07af5e2",
 } as const;
+
+export type Version = keyof typeof RELEASES;

@@ -1,48 +1,21 @@
-/** The deployments that the upgrade tests start, and the releases that they start them with. */
-import { afterEach, beforeAll } from "bun:test";
+/** The deployments that the upgrade tests start. */
+import { afterEach } from "bun:test";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { takeOther } from "../../bench/guard/builds.ts";
-import { RELEASES } from "../../bench/guard/releases.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
-import { has, succeeds } from "../support/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { Fleet, type Place } from "./fleet.ts";
 
-const LEVELS = { "0.1": 0, "0.2": 0, "0.3": 1, "0.4": 2, "0.5": 3 } as const;
-const BUILD_MS = 300_000;
 export const PARTITIONS = 8;
-
-export type Version = keyof typeof RELEASES;
-
-export interface Release {
-  readonly version: Version;
-  readonly featureLevel: number;
-  /** False in a clone without the history. */
-  readonly isAvailable: boolean;
-  readonly command: readonly string[];
-}
 
 /** The directory of the running test file. */
 let root = "";
 const fleets: Fleet[] = [];
 
-/**
- * Builds a release from the git history before the file's tests, and kills the fleets of each test
- * after it. Call it once, at the top of a test file.
- */
-export function releaseOf(version: Version): Release {
-  const against = RELEASES[version];
-  const isAvailable = has("git-history", succeeds("git", "cat-file", "-e", against));
-  const command: string[] = [];
+/** Kills the fleets of each test after it. Call it once, at the top of a test file. */
+export function useFleets(): void {
   root = temporaryDirectories(FAST_ROOT)();
-  // A tmpfs may not allow executables.
-  const build = temporaryDirectories()();
-  beforeAll(async () => {
-    if (isAvailable) command.push((await takeOther({ against }, build)).executable);
-  }, BUILD_MS);
   afterEach(() => Promise.all(fleets.splice(0).map((fleet) => fleet.killAll())));
-  return { version, featureLevel: LEVELS[version], isAvailable, command };
 }
 
 export function newDirectory(): string {

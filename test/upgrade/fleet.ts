@@ -48,7 +48,7 @@ export class Fleet {
     return waitUntil(find, { what: "a leader whose followers are synced" });
   }
 
-  /** Resolves when every node knows that all others can store collections and scripts. */
+  /** Resolves when every node has the highest feature level that it supports. */
   async untilUpgraded(): Promise<void> {
     for (const { id, url } of this.places) {
       await waitUntil(() => isUpgraded(url), { what: `${id} to complete the upgrade` });

@@ -1,11 +1,12 @@
 /** One of each kind of entry, written and read through a given node. */
 import { expect } from "bun:test";
 import { partitionIn } from "#core/contracts/placement.ts";
+import type { Version } from "../../bench/guard/releases.ts";
 import { bulk, OK, times, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { PARTITIONS, type Version } from "./deployments.ts";
+import { PARTITIONS } from "./deployments.ts";
 
 /** Where to send requests. A node of 0.1 has no Redis port. */
 export interface Endpoint {
@@ -44,7 +45,6 @@ const PLAIN: Sample = {
     for (const answer of answers) expect(answer).toMatchObject({ status: 200 });
     if (at.redisPort === undefined) return;
     using wire = new Wire(at.redisPort);
-    // A leader of 0.1 can serve no other Redis command.
     expect(await wire.ask(["SET", keyOf(name, "set"), TEXT])).toBe(OK);
     expect((await read(at, name, "set")).value).toBe(Buffer.from(TEXT, "latin1").toString());
   },
@@ -227,7 +227,6 @@ const CONSUMER_GROUPS: Sample = {
       [`GETRANGE ${key("bitmap")} 99999 -1`]: bulk("\x00\x80end"),
       [`PFCOUNT ${key("visitors")}`]: ":3\r\n",
       [`GET ${key("\xff")}`]: bulk("binary"),
-      // These go to a partition, which an older leader finds only by a key.
       "CONFIG GET notify-keyspace-events": list("notify-keyspace-events", "eE"),
       "WAIT 1 1": expect.stringMatching(/^:/),
     });
@@ -272,6 +271,36 @@ const CHUNKS: Sample = {
   },
 };
 
+const FIELD_TTLS: Sample = {
+  async store(at, name) {
+    await CHUNKS.store(at, name);
+    const key = (kind: string) => keyOf(name, kind);
+    using wire = new Wire(at.redisPort ?? 0);
+    const replies = await wire.pipelined([
+      `HSET ${key("fields")} timed 1 brief 2 lasting 3`,
+      `HEXPIRE ${key("fields")} 3600 FIELDS 1 timed`,
+      `HPEXPIRE ${key("fields")} 200 FIELDS 1 brief`,
+      // This stores a large string as one chunk.
+      ["SET", key("draft"), LARGE],
+      `EXPIRE ${key("draft")} 3600`,
+      `SET ${key("lock")} one`,
+      `SET ${key("lock")} two IFEQ one`,
+    ]);
+    expect(replies.filter((reply) => reply.startsWith("-"))).toEqual([]);
+  },
+  async check(at, name, writer) {
+    await CHUNKS.check(at, name, writer);
+    const key = (kind: string) => keyOf(name, kind);
+    await untilReplies(at, {
+      [`HTTL ${key("fields")} FIELDS 3 timed brief lasting`]: expect.stringMatching(
+        /^\*3\r\n:3\d{3}\r\n:-2\r\n:-1\r/,
+      ),
+      [`GET ${key("draft")}`]: bulk(LARGE),
+      [`GET ${key("lock")}`]: bulk("two"),
+    });
+  },
+};
+
 /** What each release can store. */
 export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.1": PLAIN,
@@ -279,4 +308,5 @@ export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.3": COLLECTIONS,
   "0.4": CONSUMER_GROUPS,
   "0.5": CHUNKS,
+  "0.6": FIELD_TTLS,
 };

@@ -1,0 +1,38 @@
+/** The real executables of the releases, which are built from the git history. */
+import { beforeAll } from "bun:test";
+import { takeRelease } from "../../bench/guard/builds.ts";
+import { RELEASES, type Version } from "../../bench/guard/releases.ts";
+import { has, succeeds } from "../support/needs.ts";
+
+/** The only release from which a rolling upgrade works. */
+export const PREVIOUS: Version = "0.6";
+
+/** The highest feature level of each release. */
+export const LEVELS: Readonly<Record<Version, number>> = {
+  "0.1": 0,
+  "0.2": 0,
+  "0.3": 1,
+  "0.4": 2,
+  "0.5": 3,
+  "0.6": 4,
+};
+
+const BUILD_MS = 300_000;
+
+const executables = new Map<Version, string>();
+
+/** Builds these releases before the file's tests. Returns false in a clone without the history. */
+export function useReleases(versions: readonly Version[]): boolean {
+  const isKnown = (version: Version) => succeeds("git", "cat-file", "-e", RELEASES[version]);
+  if (!has("git-history", versions.every(isKnown))) return false;
+  for (const version of versions) {
+    beforeAll(async () => void executables.set(version, await takeRelease(version)), BUILD_MS);
+  }
+  return true;
+}
+
+export function commandOf(version: Version): readonly string[] {
+  const executable = executables.get(version);
+  if (executable === undefined) throw new Error(`pass ${version} to useReleases`);
+  return [executable];
+}
