@@ -11,7 +11,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { bench, group, summary } from "mitata";
-import { blankRecord } from "#core/contracts/group-record.ts";
+import { emptyRecord } from "#core/contracts/group-record.ts";
 import type { Storage } from "#core/contracts/storage.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
@@ -70,7 +70,7 @@ function committing(storage: Storage, count: number): () => void {
   };
   return () => {
     const entries = Array.from({ length: count }, nextEntry);
-    const record = { ...blankRecord("memory"), watermark: sequence };
+    const record = { ...emptyRecord("memory"), watermark: sequence };
     storage.commit([{ group: 0, entries, record }]);
   };
 }

@@ -28,7 +28,7 @@ export function playRandomly(seed: number, length = 50) {
   const leader = () => (chance(random, 0.8) && world.leaders[0]?.lane) || node();
   const message = () => pick(random, [...world.traffic.flights, { id: "A-B-vote-9" }]).id;
   const emptyWith = (erased = "") =>
-    world.lanes.filter((lane) => lane === erased || world.nodeAt(lane)?.disk?.blank).length;
+    world.lanes.filter((lane) => lane === erased || world.nodeAt(lane)?.disk?.empty).length;
   const kinds = [
     () => `${any("write write delete")} ${any("1 2")} ${leader()} ${any("x y")}`,
     () => `write ${any("1 2")} ${leader()} x`,

@@ -92,7 +92,7 @@ const position = {
   slot: uint32,
   incarnation: name,
   promised: epoch,
-  synced: epoch,
+  syncedEpoch: epoch,
   sequence: count,
 };
 const members = fc.array(fc.record(position), { maxLength: 4 });
@@ -100,16 +100,16 @@ const knownPositions = fc.record({ groupId: name, members });
 const positions = fc.option(knownPositions, { nil: undefined });
 const history = fc.array(fc.record({ epoch, complete: count, last: count }), { maxLength: 4 });
 const rolledBack = fc.option(
-  fc.record({ synced: epoch, watermark: count, commitWatermark: count }),
+  fc.record({ syncedEpoch: epoch, watermark: count, commitWatermark: count }),
   { nil: undefined },
 );
 const provenance = fc.record({ slot: uint32, positions: members, history, rolledBack });
 const voteState = fc.record({
-  blank: fc.boolean(),
+  empty: fc.boolean(),
   incarnation: name,
   before: epoch,
   led: epoch,
-  synced: epoch,
+  syncedEpoch: epoch,
   watermark: count,
   commitWatermark: count,
   sequence: count,
@@ -121,7 +121,7 @@ const voteState = fc.record({
 });
 /** Usually 0, the replica number in a group without a controller. */
 const copy = fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: count });
-const vouching = { vouched: count, forcedEpoch: epoch };
+const ofLeader = { sharedUpTo: count, forcedEpoch: epoch };
 
 const disk = fc.option(fc.record({ commitMs: epoch, slow: fc.boolean() }), { nil: undefined });
 
@@ -158,7 +158,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     identity,
     slot: uint32,
     copy,
-    ...vouching,
+    ...ofLeader,
     history: fc.option(history, { nil: undefined }),
     positions,
     leaderSlot: fc.option(uint32, { nil: undefined }),
@@ -218,7 +218,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     number: count,
     candidate: uint32,
     incarnation: name,
-    blank: fc.boolean(),
+    empty: fc.boolean(),
   }),
   vote: fc.record({
     type: fc.constant("vote"),
@@ -244,7 +244,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     ...scope,
     slot: uint32,
     incarnation: name,
-    blank: fc.boolean(),
+    empty: fc.boolean(),
   }),
   entries: fc.record({
     type: fc.constant("entries"),

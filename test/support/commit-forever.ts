@@ -3,7 +3,7 @@
  * entries and the group record, and its number is printed once it is on disk. It runs until it is
  * killed.
  */
-import { blankRecord } from "#core/contracts/group-record.ts";
+import { emptyRecord } from "#core/contracts/group-record.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 
 const ENTRIES = 10;
@@ -18,7 +18,7 @@ for (let transaction = first; ; transaction++) {
     epoch: 1,
     sequence: transaction,
   }));
-  const record = { ...blankRecord("memory"), watermark: transaction };
+  const record = { ...emptyRecord("memory"), watermark: transaction };
   storage.commit([{ group: 0, entries, record }]);
   process.stdout.write(`${transaction}\n`);
 }

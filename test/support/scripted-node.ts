@@ -18,7 +18,7 @@ export function statusOf(fields: Readonly<Record<string, unknown>>): Record<stri
     leader: null,
     epoch: 1,
     synced: false,
-    blank: false,
+    empty: false,
     watermark: 0,
     commitWatermark: 0,
     writeQuorum: 1,

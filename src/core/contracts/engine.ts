@@ -4,7 +4,7 @@ import type { KvError } from "#base/errors.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { Evictor } from "./memory.ts";
 import type { Proposer } from "./proposer.ts";
-import type { SlotUse } from "./slot.ts";
+import type { SlotUse } from "./retry-slot.ts";
 import type { Timing } from "./timing.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 import type { Wait, Waiting } from "./wait.ts";

@@ -8,6 +8,7 @@ import type { Entry } from "../entries/entry.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Held, HoldCall } from "./hold.ts";
 import type { DeletedBatch, DeleteStep, UsagePage, UsageStep } from "./prefixes.ts";
+import type { Receipt } from "./retry-slot.ts";
 import type {
   ConfigureOptions,
   CurrentConfig,
@@ -16,7 +17,6 @@ import type {
   ListPage,
   ReadLevel,
 } from "./service.ts";
-import type { Receipt } from "./slot.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 import type { Wait, WaitAnswer, Waiting } from "./wait.ts";
 import type { ReplicasWatch, ReplicasWatchOptions } from "./watch.ts";

@@ -2,7 +2,7 @@
  * A replica's persistent metadata: its votes, the epoch that its state comes from, and its
  * watermarks. On disk it is stored in the same transaction as the entries that it describes.
  *
- * Within one incarnation, `promised`, `led` and `synced` only increase. So do the watermarks,
+ * Within one incarnation, `promised`, `led` and `syncedEpoch` only increase. So do the watermarks,
  * except when the replica adopts another leader's state.
  */
 import type { IncarnationRecord } from "../entries/membership.ts";
@@ -38,10 +38,10 @@ export interface ClockReading {
 export interface MemberPosition {
   readonly slot: number;
   readonly incarnation: string;
-  /** `promised` and `synced` are epochs; see GroupRecord. */
+  /** `promised` and `syncedEpoch` are epochs; see GroupRecord. */
   readonly promised: number;
-  readonly synced: number;
-  /** In epoch `synced`, it has stored this sequence number or a higher one. */
+  readonly syncedEpoch: number;
+  /** In epoch `syncedEpoch`, it has stored this sequence number or a higher one. */
   readonly sequence: number;
 }
 
@@ -62,7 +62,7 @@ export interface EndedEpoch {
 }
 
 /** Describes the data that a rolled-back node keeps until it is rebuilt. */
-export type RolledBackState = Pick<GroupRecord, "synced" | "watermark" | "commitWatermark">;
+export type RolledBackState = Pick<GroupRecord, "syncedEpoch" | "watermark" | "commitWatermark">;
 
 export interface GroupRecord {
   /** Undefined until this node has joined a group. */
@@ -82,13 +82,13 @@ export interface GroupRecord {
   /** The last epoch in which it was leader, or 0. */
   readonly led: number;
   /** The epoch of the leader that its state comes from, or 0 if it is empty. */
-  readonly synced: number;
+  readonly syncedEpoch: number;
   /** The replica has every write up to this sequence number. */
   readonly watermark: number;
   /** Every write up to this sequence number is known to be committed. At most `watermark`. */
   readonly commitWatermark: number;
   /** Catch-up was interrupted, so the replica may contain part of a batch. */
-  readonly half?: boolean;
+  readonly partlyApplied?: boolean;
   /** See Replica.horizon. Absent while it is 0. */
   readonly horizon?: number;
   readonly incarnationRecords: readonly IncarnationRecord[];
@@ -109,7 +109,7 @@ export interface GroupRecord {
   readonly featureLevel?: number;
 }
 
-export function blankRecord(incarnation: string, copy = 0): GroupRecord {
+export function emptyRecord(incarnation: string, copy = 0): GroupRecord {
   return {
     identity: undefined,
     slot: -1,
@@ -118,7 +118,7 @@ export function blankRecord(incarnation: string, copy = 0): GroupRecord {
     promised: 0,
     before: 0,
     led: 0,
-    synced: 0,
+    syncedEpoch: 0,
     watermark: 0,
     commitWatermark: 0,
     incarnationRecords: [],

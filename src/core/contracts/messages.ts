@@ -118,7 +118,7 @@ export interface LeadMessage extends OfEpoch {
   /** The receiver's replica number (see AssignedReplica); 0 without a controller. */
   readonly copy: number;
   /** The leader has everything that earlier epochs committed up to this sequence number. */
-  readonly vouched: number;
+  readonly sharedUpTo: number;
   /** See GroupRecord. */
   readonly forcedEpoch: number;
   /** See GroupRecord. Protocol 4 only. */
@@ -200,7 +200,7 @@ export interface RequestVoteMessage extends OfEpoch {
   readonly candidate: number;
   readonly incarnation: string;
   /** Whether the candidate is empty. If so, each voter records its new incarnation. */
-  readonly blank: boolean;
+  readonly empty: boolean;
   /** See LeadMessage. */
   readonly positions?: KnownPositions | undefined;
 }
@@ -245,7 +245,7 @@ export interface IncarnationRecordedMessage extends OfEpoch {
   readonly slot: number;
   readonly incarnation: string;
   /** The sender is empty itself and has recorded nothing. */
-  readonly blank: boolean;
+  readonly empty: boolean;
 }
 
 /** New entries, sent as they are written. */

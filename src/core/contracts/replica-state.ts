@@ -11,12 +11,12 @@ import type {
 
 /** The state that a member reports with its vote. The candidate uses the same for itself. */
 export interface VoteState {
-  readonly blank: boolean;
+  readonly empty: boolean;
   readonly incarnation: string;
-  /** `before`, `led` and `synced` are epochs; see GroupRecord. */
+  /** `before`, `led` and `syncedEpoch` are epochs; see GroupRecord. */
   readonly before: number;
   readonly led: number;
-  readonly synced: number;
+  readonly syncedEpoch: number;
   readonly watermark: number;
   readonly commitWatermark: number;
   /** The highest sequence number that the member holds or has seen in use. */
@@ -41,8 +41,8 @@ export interface Provenance {
 }
 
 /** Whether the member has state, or counts as empty but has kept its data after a rollback. */
-export function hasData({ blank, provenance }: VoteState): boolean {
-  return !blank || provenance?.rolledBack !== undefined;
+export function hasData({ empty, provenance }: VoteState): boolean {
+  return !empty || provenance?.rolledBack !== undefined;
 }
 
 /** Describes the data that a member still has, even if it counts as empty after a rollback. */
@@ -100,7 +100,7 @@ export interface Building {
   readonly pagedTo: number;
 }
 
-/** A list of keys that a follower compares with its new leader; see incoming.ts. */
+/** A list of keys that a follower compares with its new leader; see follower/overlay.ts. */
 export interface Comparison {
   /** How many keys were compared before these. */
   readonly from: number;

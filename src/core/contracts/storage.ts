@@ -8,7 +8,7 @@
  * state that was never adopted is dropped when the storage is opened.
  */
 import type { Entry } from "../entries/entry.ts";
-import { blankRecord, type GroupRecord } from "./group-record.ts";
+import { emptyRecord, type GroupRecord } from "./group-record.ts";
 
 /** One group's changes in one event loop turn. The fields are applied in the order listed. */
 export interface GroupChange {
@@ -35,7 +35,7 @@ export const LEVEL_GROUP = 2 ** 31 - 2;
 
 /** A storage keeps the format of the previous level until it gets this change. */
 export function levelChange(featureLevel: number) {
-  return { group: LEVEL_GROUP, record: { ...blankRecord(""), featureLevel } } satisfies GroupChange;
+  return { group: LEVEL_GROUP, record: { ...emptyRecord(""), featureLevel } } satisfies GroupChange;
 }
 
 /** Throws StorageError if the level is above `levelMax`. */

@@ -8,7 +8,7 @@ import { type PresentValue, sizeOf } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import type { RequestId } from "./idempotency-key.ts";
 import type { Operation, Result } from "./operations.ts";
-import type { SlotAttempt } from "./slot.ts";
+import type { SlotAttempt } from "./retry-slot.ts";
 
 const MIB = 1024 * 1024;
 

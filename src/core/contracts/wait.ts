@@ -4,7 +4,7 @@ import type { CollectionType } from "#base/collection-types.ts";
 import { refusal } from "#base/errors.ts";
 import type { RedisCall } from "./operations.ts";
 import type { Origin } from "./origin.ts";
-import type { SlotAttempt } from "./slot.ts";
+import type { SlotAttempt } from "./retry-slot.ts";
 import type { TransactionAnswer } from "./transaction.ts";
 
 export interface Wait {

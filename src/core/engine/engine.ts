@@ -8,7 +8,7 @@ import { type KvError, refusal } from "#base/errors.ts";
 import type { Engine, Recovery } from "../contracts/engine.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Proposer } from "../contracts/proposer.ts";
-import type { SlotUse } from "../contracts/slot.ts";
+import type { SlotUse } from "../contracts/retry-slot.ts";
 import type { Timing } from "../contracts/timing.ts";
 import type {
   InDoubtRequest,

@@ -5,7 +5,7 @@ import type { Recovery } from "../contracts/engine.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Operation } from "../contracts/operations.ts";
 import type { Proposer } from "../contracts/proposer.ts";
-import { RecordedRefusal, type SlotAttempt } from "../contracts/slot.ts";
+import { RecordedRefusal, type SlotAttempt } from "../contracts/retry-slot.ts";
 import type { Timing } from "../contracts/timing.ts";
 import { keysIn, type Transaction, type TransactionAnswer } from "../contracts/transaction.ts";
 import { type Entry, versionOf } from "../entries/entry.ts";

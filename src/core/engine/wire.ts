@@ -28,8 +28,8 @@ import type {
 } from "../contracts/transaction.ts";
 import type { Attempt, Wait } from "../contracts/wait.ts";
 import type { Version } from "../entries/version.ts";
-import { CALL_HANDLERS, KEYS } from "./operations/calls.ts";
 import { KEY, VALUE } from "./operations/handler.ts";
+import { CALL_HANDLERS, KEYS } from "./operations/redis-calls.ts";
 import { handlerOf, OPERATION_NAMES } from "./operations/table.ts";
 import { absent, type DraftResult } from "./results.ts";
 

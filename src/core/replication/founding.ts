@@ -17,12 +17,12 @@ export function isUnused(
   isEmpty: (slot: number) => boolean,
 ): boolean {
   const positions = states.flatMap(({ provenance }) => provenance?.positions ?? []);
-  const emptied = positions.filter(({ slot, synced }) => synced > 0 && isEmpty(slot));
+  const emptied = positions.filter(({ slot, syncedEpoch }) => syncedEpoch > 0 && isEmpty(slot));
   const lost = new Set(emptied.map(({ slot }) => slot)).size;
   return (
     INJECTED_BUG !== "first-start-stuck" &&
-    states.every(({ blank, sequence, provenance, quorum }) => {
-      const isCovered = blank || lost <= quorum.writes;
+    states.every(({ empty, sequence, provenance, quorum }) => {
+      const isCovered = empty || lost <= quorum.writes;
       return sequence === 0 && provenance?.rolledBack === undefined && isCovered;
     })
   );

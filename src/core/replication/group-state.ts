@@ -8,7 +8,7 @@ import { printableKey } from "#base/binary-keys.ts";
 import { randomId } from "#base/random.ts";
 import type { Assignment, ClusterIdentity } from "../contracts/assignment.ts";
 import {
-  blankRecord,
+  emptyRecord,
   type GroupRecord,
   type IncarnationRecord,
   type KnownPositions,
@@ -22,8 +22,8 @@ import { QUORUM_KEY, type QuorumState, quorumOf, stableQuorum } from "../entries
 import type { Replica } from "../entries/replica.ts";
 import { assertRule } from "./assert-rule.ts";
 import { ClockKeeper } from "./clock/clock-keeper.ts";
-import type { Shown } from "./follower/before.ts";
 import { GroupFollower } from "./follower/group-follower.ts";
+import type { Shown } from "./follower/read-view.ts";
 import { type Room, roomOf } from "./follower/room.ts";
 import { type Holding, holdingOf } from "./holding.ts";
 import type { Participant } from "./journal.ts";
@@ -74,13 +74,13 @@ export class GroupState {
     this.tombstoneLimits = new TombstoneLimits(options);
     this.#room = roomOf({ ...options, stagesOnDisk: options.durable });
     const { stored, random, copy } = options;
-    const blank = blankRecord(randomId(random), copy);
-    const kept = stored === undefined ? blank : { ...blank, ...stored.record };
+    const empty = emptyRecord(randomId(random), copy);
+    const kept = stored === undefined ? empty : { ...empty, ...stored.record };
     const known = INJECTED_BUG === "old-copy-kept" ? { ...kept, copy } : kept;
-    const remembers = (known.rolledBack ?? known).synced > 0 && known.copy === copy;
+    const remembers = (known.rolledBack ?? known).syncedEpoch > 0 && known.copy === copy;
     // A rolled-back node counts as empty, so it gets a new incarnation at each start.
-    const { incarnation } = known.synced > 0 ? known : blank;
-    this.#keeper = new RecordKeeper(remembers ? { ...known, incarnation } : blank, () =>
+    const { incarnation } = known.syncedEpoch > 0 ? known : empty;
+    this.#keeper = new RecordKeeper(remembers ? { ...known, incarnation } : empty, () =>
       this.clock.toStore(),
     );
     const holding = remembers && stored ? holdingOf(stored) : undefined;
@@ -112,10 +112,13 @@ export class GroupState {
 
   startLeading(leader: GroupLeader): void {
     const { epoch } = leader;
-    const { led, synced } = this.record;
+    const { led, syncedEpoch } = this.record;
     assertRule(this.#leader === undefined, "a leader steps down before it leads again");
     assertRule(this.storedPromise === epoch, "a new leader has stored its vote, and no later one");
-    assertRule(led === epoch && synced === epoch, "a new leader has the state of its own epoch");
+    assertRule(
+      led === epoch && syncedEpoch === epoch,
+      "a new leader has the state of its own epoch",
+    );
     this.#leader = leader;
     this.roster.led(undefined);
   }
@@ -148,7 +151,7 @@ export class GroupState {
   }
 
   /** Whether the node is empty: it has never been synced, or has lost its data. */
-  get blank(): boolean {
+  get empty(): boolean {
     return this.holding.epoch === 0;
   }
 
@@ -158,13 +161,13 @@ export class GroupState {
     if (record.rolledBack === undefined || holding.epoch > 0) {
       return holding;
     }
-    const { synced: epoch, watermark, commitWatermark } = record.rolledBack;
+    const { syncedEpoch: epoch, watermark, commitWatermark } = record.rolledBack;
     return { ...holding, epoch, watermark, commitWatermark };
   }
 
   /** Whether this node counts as empty because it was rolled back. */
   get rolledBack(): boolean {
-    return this.record.rolledBack !== undefined && this.blank;
+    return this.record.rolledBack !== undefined && this.empty;
   }
 
   /** The epoch and history of the data that this node has. */
@@ -197,7 +200,7 @@ export class GroupState {
   /** Makes this follower an empty node with a new incarnation. Its entries stay where they are. */
   markRolledBack(): void {
     assertRule(this.#leader === undefined, "a leader that was rolled back steps down");
-    const { epoch: synced, replica, watermark, commitWatermark } = this.holding;
+    const { epoch: syncedEpoch, replica, watermark, commitWatermark } = this.holding;
     const nothing = { watermark: 0, commitWatermark: 0 };
     this.stage(this.#follower.core.takeChange());
     this.resetFollower({ epoch: 0, replica, ...nothing });
@@ -205,11 +208,11 @@ export class GroupState {
       // It may have voted in any generation up to the current one; see Roles.assign.
       ...see(this.record, this.assigned?.assignment.generation ?? 0),
       ...nothing,
-      synced: 0,
-      half: false,
+      syncedEpoch: 0,
+      partlyApplied: false,
       incarnationRecords: [],
       incarnation: randomId(this.options.random),
-      rolledBack: { synced, watermark, commitWatermark },
+      rolledBack: { syncedEpoch, watermark, commitWatermark },
     });
     this.schedule();
   }
@@ -219,7 +222,7 @@ export class GroupState {
     const { promised, before } = this.record;
     assertRule(this.replica.newest === 0, "only a node without entries leaves its group");
     this.resetFollower({ epoch: 0, replica: this.replica, watermark: 0, commitWatermark: 0 });
-    this.update({ ...blankRecord(randomId(this.options.random)), promised, before });
+    this.update({ ...emptyRecord(randomId(this.options.random)), promised, before });
     this.schedule();
   }
 
@@ -243,11 +246,11 @@ export class GroupState {
     const { quorum } = this;
     const inherited = quorum.membership?.incarnationRecords;
     return {
-      blank: epoch === 0,
+      empty: epoch === 0,
       incarnation,
       before,
       led,
-      synced: epoch,
+      syncedEpoch: epoch,
       watermark,
       commitWatermark,
       sequence: Math.max(replica.newest, watermark),

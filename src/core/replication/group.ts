@@ -139,8 +139,8 @@ export class Group implements Participant {
     }
   }
 
-  get blank(): boolean {
-    return this.#state.blank;
+  get empty(): boolean {
+    return this.#state.empty;
   }
 
   /** Whether this replica counts as empty because it was rolled back. It still has its data. */
@@ -163,9 +163,9 @@ export class Group implements Participant {
   }
 
   /** Whether a read could see a partial batch or a partial state here until catch-up completes. */
-  get showsHalf(): boolean {
+  get showsPartlyApplied(): boolean {
     const { view, loading } = this.follower.core;
-    return this.leader === undefined && (loading || view.showsHalf);
+    return this.leader === undefined && (loading || view.showsPartlyApplied);
   }
 
   /** A leader counts the writes of the current turn too. */
@@ -214,7 +214,7 @@ export class Group implements Participant {
     const hasGaps =
       replica.newest > follower.core.view.shownUpTo && INJECTED_BUG !== "read-with-gaps";
     const isWhole =
-      shown === replica ? !this.showsHalf && !hasGaps : INJECTED_BUG === "command-split";
+      shown === replica ? !this.showsPartlyApplied && !hasGaps : INJECTED_BUG === "command-split";
     if (leader === undefined && !isWhole) return undefined;
     const clockMs = this.#hiddenUpToMs;
     return {
@@ -417,10 +417,10 @@ export class Group implements Participant {
   }
 
   report(): ReplicaReport {
-    const { options, record, holding, blank } = this.#state;
+    const { options, record, holding, empty } = this.#state;
     const synced = generationOf(holding.epoch);
     const { copy } = record;
-    return { partition: options.group, copy, blank, synced, leads: this.#leadReport() };
+    return { partition: options.group, copy, blank: empty, synced, leads: this.#leadReport() };
   }
 
   #leadReport(): LeadReport | undefined {

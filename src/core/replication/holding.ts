@@ -81,14 +81,14 @@ export interface Holding {
   readonly watermark: number;
   /** Everything up to this sequence number is known to be committed. */
   readonly commitWatermark: number;
-  /** Set while catch-up is partly applied; see before.ts. */
-  readonly half?: boolean;
+  /** Set while catch-up is partly applied; see follower/read-view.ts. */
+  readonly partlyApplied?: boolean;
 }
 
 export function holdingOf({ record, entries }: StoredGroup): Holding {
   const replica = replicaOf(entries);
-  const { synced: epoch, watermark, commitWatermark, half = false } = record;
+  const { syncedEpoch: epoch, watermark, commitWatermark, partlyApplied = false } = record;
   replica.removals.keys.raise((record.rolledBack ?? record).watermark);
   replica.raiseHorizon(record.horizon ?? 0);
-  return { epoch, replica, watermark, commitWatermark, half };
+  return { epoch, replica, watermark, commitWatermark, partlyApplied };
 }

@@ -21,7 +21,7 @@ export interface Follower {
   /** Whether it is a leader or candidate, or is connected to a leader. */
   readonly led: boolean;
   /** Whether it is empty and so has no data that could be stale. */
-  readonly blank: boolean;
+  readonly empty: boolean;
 }
 
 export class Leaderless {
@@ -40,7 +40,7 @@ export class Leaderless {
    * called.
    */
   check(follower: Follower, nowMs: number): boolean {
-    if (follower.led || follower.blank) {
+    if (follower.led || follower.empty) {
       this.#sinceMs = undefined;
       this.warning = undefined;
       return false;

@@ -71,8 +71,8 @@ export class MembershipCheck {
     this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
     this.#cancel = clock.every(ASK_EVERY_MS, () => this.#tick());
     node.dialed = (address) => {
-      const { blank, roster } = node.group;
-      const mayBeSecond = blank ? node.settings.role === "leader" : roster.recorded === undefined;
+      const { empty, roster } = node.group;
+      const mayBeSecond = empty ? node.settings.role === "leader" : roster.recorded === undefined;
       if (mayBeSecond) this.#askStrangers([address]);
     };
   }
@@ -83,8 +83,8 @@ export class MembershipCheck {
    */
   async listen(): Promise<void> {
     const { clock, node } = this.#parts;
-    const { blank, follower, sightings } = node.group;
-    if (!blank || node.settings.role !== "leader" || node.settings.followers.length > 0) return;
+    const { empty, follower, sightings } = node.group;
+    if (!empty || node.settings.role !== "leader" || node.settings.followers.length > 0) return;
     const isFound = () => (follower.leadership ?? sightings.witness) !== undefined;
     const timeoutMs = isLoopback(node.settings.address) ? LISTEN_LOCALLY_MS : LISTEN_MS;
     await poll(clock, isFound, { timeoutMs });
@@ -107,7 +107,7 @@ export class MembershipCheck {
       return;
     }
     for (const { link, greeted } of this.#peers.values()) if (greeted) link.send(PRE_VOTE);
-    const isAsking = node.group.blank && this.#askStrangers(node.dialers);
+    const isAsking = node.group.empty && this.#askStrangers(node.dialers);
     if (!isAsking && clock.nowMs() >= this.#listenUntilMs) sightings.listening = false;
     if (clock.nowMs() < this.#dialAtMs) return;
     this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
@@ -147,7 +147,7 @@ export class MembershipCheck {
             peer.answered = true;
             this.#checkForOriginal(message);
             node.group.overheard(message);
-            if (node.group.blank) node.group.sightings.saw(address, message.voteState);
+            if (node.group.empty) node.group.sightings.saw(address, message.voteState);
             announceMove(link, message, node);
             peer.verdict = whyNotMember(message, this.#parts);
             this.#report();
@@ -176,9 +176,9 @@ export class MembershipCheck {
    */
   #checkForOriginal(reply: StateMessage): void {
     const { node, logger } = this.#parts;
-    const { record, blank } = node.group;
+    const { record, empty } = node.group;
     const [own, other] = [record.identity, reply.identity];
-    if (blank || reply.voteState.blank || node.secondGroup !== undefined) return;
+    if (empty || reply.voteState.empty || node.secondGroup !== undefined) return;
     if (own === undefined || other === undefined || own.groupId === other.groupId) return;
     const members = addressesIn(reply);
     const isMember = members.some((one) => isSamePlace(one, node.settings.address));
@@ -227,7 +227,7 @@ function announceMove(link: Link, reply: StateMessage, { group, settings }: Node
   const { identity, slot, incarnation } = group.record;
   const { membership } = reply.voteState.quorum;
   const expected = membership ? memberAt(membership, slot)?.address : reply.identity?.members[slot];
-  if (reply.featureLevel < 1 || group.blank || identity === undefined || expected === undefined)
+  if (reply.featureLevel < 1 || group.empty || identity === undefined || expected === undefined)
     return;
   if (hasMoved(expected, settings.address)) {
     link.send({ type: "announce", group: 0, groupId: identity.groupId, slot, incarnation });
@@ -245,7 +245,7 @@ function whyNotMember(reply: StateMessage, parts: MembershipCheckParts): string 
   if (identity === undefined || leader === "" || roster.removed) return undefined;
   const members = addressesIn(reply);
   const verdict = `This node (${address}) is not a member of the group of ${members.join(", ")}`;
-  if (record.synced > 0 && record.identity?.groupId !== identity.groupId) {
+  if (record.syncedEpoch > 0 && record.identity?.groupId !== identity.groupId) {
     return (
       `${verdict}: it holds the data of another group. Correct its DATA_DIR, MEMBERS or ` +
       "FOLLOWERS; only a node with an empty DATA_DIR can join."

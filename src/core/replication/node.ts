@@ -10,7 +10,7 @@ import type { Logger } from "#base/logging/log.ts";
 import { randomId } from "#base/random.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { isMuchFaster } from "../contracts/disk.ts";
-import { blankRecord } from "../contracts/group-record.ts";
+import { emptyRecord } from "../contracts/group-record.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { HelloMessage } from "../contracts/messages.ts";
 import { FEATURE_LEVEL_MAX } from "../contracts/protocol.ts";
@@ -293,7 +293,7 @@ export class Node {
     }
     open?.stop();
     this.#groups.delete(group);
-    const record = blankRecord(randomId(this.#parts.random));
+    const record = emptyRecord(randomId(this.#parts.random));
     this.journal.schedule(once({ group, clearIncoming: true, adopt: true, record }));
   }
 
@@ -408,9 +408,9 @@ export class Node {
 
   /** Returns the state that the warning about a missing leader depends on. Not for workers. */
   asFollower(): Follower {
-    const { leader, follower, waitsFor, record, blank, leaderAddress } = this.group;
+    const { leader, follower, waitsFor, record, empty, leaderAddress } = this.group;
     const led = (leader ?? waitsFor ?? follower.leadership) !== undefined;
-    return { address: this.settings.address, leaderAddress, record, led, blank };
+    return { address: this.settings.address, leaderAddress, record, led, empty };
   }
 
   #lookForLeader(): void {

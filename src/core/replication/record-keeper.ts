@@ -75,7 +75,7 @@ export class RecordKeeper {
     if (record !== this.#record) {
       assertRule(record.promised >= this.promised, "a node never takes back a vote");
       const isSameNode = record.incarnation === this.#record.incarnation;
-      assertRule(isSameNode || record.synced === 0, "a new incarnation starts empty");
+      assertRule(isSameNode || record.syncedEpoch === 0, "a new incarnation starts empty");
       this.#record = record;
       this.#watermark = record.watermark;
       this.#commitWatermark = record.commitWatermark;
@@ -91,19 +91,19 @@ export class RecordKeeper {
 
   /** Updates the record with the state's epoch and watermarks. */
   describe(holding: Holding): void {
-    const { epoch, watermark, commitWatermark, half = false } = holding;
+    const { epoch, watermark, commitWatermark, partlyApplied = false } = holding;
     const { horizon } = holding.replica;
-    assertRule(epoch >= this.#record.synced, "no state replaces one of a later epoch");
+    assertRule(epoch >= this.#record.syncedEpoch, "no state replaces one of a later epoch");
     assertRule(commitWatermark <= watermark, "the commit watermark never passes the watermark");
     if ((this.#record.horizon ?? 0) !== horizon) {
       this.update({ ...this.#record, horizon });
     }
     const record = this.#record;
-    if (record.synced !== epoch || (record.half ?? false) !== half) {
+    if (record.syncedEpoch !== epoch || (record.partlyApplied ?? false) !== partlyApplied) {
       // Having this leader's state implies following it, so older leaders are rejected from now on,
       // even after a restart.
-      const seen = see(record.synced === epoch ? record : this.#succeeded(epoch), epoch);
-      this.update({ ...seen, synced: epoch, watermark, commitWatermark, half });
+      const seen = see(record.syncedEpoch === epoch ? record : this.#succeeded(epoch), epoch);
+      this.update({ ...seen, syncedEpoch: epoch, watermark, commitWatermark, partlyApplied });
     } else {
       this.#watermark = watermark;
       this.#commitWatermark = commitWatermark;
@@ -163,6 +163,6 @@ export class RecordKeeper {
 
 function stored(record: GroupRecord): GroupRecord {
   return INJECTED_BUG === "forget-promise"
-    ? { ...record, promised: record.synced, before: 0 }
+    ? { ...record, promised: record.syncedEpoch, before: 0 }
     : record;
 }

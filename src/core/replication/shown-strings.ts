@@ -5,7 +5,7 @@
 import { INCOMPLETE, joined, outlined } from "../entries/chunks.ts";
 import type { Entry } from "../entries/entry.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
-import type { Shown } from "./follower/before.ts";
+import type { Shown } from "./follower/read-view.ts";
 import type { GroupState } from "./group-state.ts";
 import { requestTimeoutOf } from "./options.ts";
 

@@ -17,7 +17,7 @@ import { compareVersions } from "../entries/version.ts";
 export interface VoteRequest {
   readonly epoch: number;
   /** Set if the candidate is empty: its slot and its new incarnation. */
-  readonly blank?: { readonly slot: number; readonly incarnation: string } | undefined;
+  readonly empty?: { readonly slot: number; readonly incarnation: string } | undefined;
 }
 
 /**
@@ -29,10 +29,10 @@ export function grantVote(record: GroupRecord, requestVote: VoteRequest): GroupR
     return undefined;
   }
   const promised = see(record, requestVote.epoch);
-  return requestVote.blank === undefined
+  return requestVote.empty === undefined
     ? promised
     : withIncarnationRecords(promised, [
-        { ...requestVote.blank, epoch: requestVote.epoch, sequence: 0 },
+        { ...requestVote.empty, epoch: requestVote.epoch, sequence: 0 },
       ]);
 }
 
@@ -54,7 +54,7 @@ export function withIncarnationRecords(
   record: GroupRecord,
   incarnationRecords: readonly IncarnationRecord[],
 ): GroupRecord {
-  if (record.synced === 0) {
+  if (record.syncedEpoch === 0) {
     return record;
   }
   const merged = newestIncarnationRecords([...record.incarnationRecords, ...incarnationRecords]);

@@ -1,5 +1,5 @@
 /** The forwarded requests of one partition that can be sent again when it has a new leader. */
-import { type SlotRouter, Slots } from "./slots.ts";
+import { RetrySlots, type SlotRouter } from "./retry-slots.ts";
 
 export interface Flight {
   /** The URL that it was sent to. */
@@ -10,12 +10,12 @@ export interface Flight {
 }
 
 export class InFlight {
-  readonly slots: Slots;
+  readonly slots: RetrySlots;
   readonly #flights: Flight[] = [];
   #target: unknown;
 
   constructor(router: SlotRouter, partition: number) {
-    this.slots = new Slots(router, partition, "writes");
+    this.slots = new RetrySlots(router, partition, "writes");
   }
 
   add(flight: Flight): void {

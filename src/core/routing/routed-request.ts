@@ -16,7 +16,7 @@ import {
   type Sent,
 } from "../contracts/forward-port.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { SlotAttempt, SlotUse } from "../contracts/slot.ts";
+import type { SlotAttempt, SlotUse } from "../contracts/retry-slot.ts";
 import type { Timing } from "../contracts/timing.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import { requestTimeoutOf } from "../replication/options.ts";

@@ -5,8 +5,8 @@
 import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../contracts/prefixes.ts";
 import type { ReadSource } from "../contracts/proposer.ts";
 import { LEVEL_PENDING } from "../contracts/protocol.ts";
+import { sizeOfResults } from "../contracts/retry-slot.ts";
 import type { FoundEntry, KvService } from "../contracts/service.ts";
-import { sizeOfResults } from "../contracts/slot.ts";
 import { Timing } from "../contracts/timing.ts";
 import {
   type InDoubtRequest,

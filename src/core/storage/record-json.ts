@@ -7,6 +7,8 @@ const STORED_NAMES = new Map([
   ["incarnation", "memory"],
   ["incarnationRecords", "notes"],
   ["forcedEpoch", "severed"],
+  ["syncedEpoch", "synced"],
+  ["partlyApplied", "half"],
 ]);
 const CODE_NAMES = new Map([...STORED_NAMES].map(([name, stored]) => [stored, name]));
 

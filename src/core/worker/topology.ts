@@ -63,7 +63,7 @@ export class WorkerTopology implements Topology {
   /** An empty or incomplete replica serves no reads. */
   replicaOf(partition: number): Group | undefined {
     const group = this.#parts.node.groups.get(partition);
-    return group === undefined || group.blank || group.showsHalf ? undefined : group;
+    return group === undefined || group.empty || group.showsPartlyApplied ? undefined : group;
   }
 
   /** Like `replicaOf`, but throws like `checkReadable` if there is a replica. */
@@ -85,7 +85,7 @@ export class WorkerTopology implements Topology {
     const { map, node } = this.#parts;
     const { address } = node.settings;
     const workers = (map.get(partition)?.members ?? []).map((member) => member.address);
-    return workers.filter((to) => to !== address || node.groups.get(partition)?.blank === false);
+    return workers.filter((to) => to !== address || node.groups.get(partition)?.empty === false);
   }
 
   checkReadable(): void {

@@ -6,7 +6,7 @@
  * replica does in response is stored in the same transaction.
  */
 import { type Assignment, type ClusterIdentity, isNewer } from "../contracts/assignment.ts";
-import { blankRecord } from "../contracts/group-record.ts";
+import { emptyRecord } from "../contracts/group-record.ts";
 import type { HeartbeatAnswer } from "../contracts/heartbeat.ts";
 import type { GroupChange, StoredGroup } from "../contracts/storage.ts";
 import type { Entry } from "../entries/entry.ts";
@@ -105,7 +105,7 @@ export class WorkerMap implements Participant {
     if (entries.length === 0) {
       return [];
     }
-    const record = this.#recordStored ? {} : { record: blankRecord("") };
+    const record = this.#recordStored ? {} : { record: emptyRecord("") };
     this.#recordStored = true;
     return [{ group: MAP_GROUP, entries, ...record }];
   }

@@ -188,8 +188,8 @@ export class Worker {
   /** The assigned primary of each replica that has data and does not follow that primary. */
   #missingPrimaries(): AssignedReplica[] {
     const { nodeId } = this.#parts.settings;
-    return [...this.node.groups.values()].flatMap(({ follower, assignment, blank }) => {
-      if (blank || assignment === undefined || assignment.primary === nodeId) return [];
+    return [...this.node.groups.values()].flatMap(({ follower, assignment, empty }) => {
+      if (empty || assignment === undefined || assignment.primary === nodeId) return [];
       const { generation, members, primary } = assignment;
       const follows = generationOf(follower.leadership?.epoch ?? 0) >= generation;
       if (follows || !members.some(({ worker }) => worker === nodeId)) return [];

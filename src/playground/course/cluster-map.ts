@@ -24,7 +24,7 @@ export function roleAt(
     assignment?.[role].some(({ worker }) => laneOf(worker) === lane);
   if (!world.machine(lane).process) return isAmong("members") ? "down" : undefined;
   if (group?.role !== "follower") return group?.role;
-  if (isAmong("members")) return group.blank ? "copying" : "follower";
+  if (isAmong("members")) return group.empty ? "copying" : "follower";
   return isAmong("learners") ? "copying" : "leaving";
 }
 

@@ -4,7 +4,6 @@ import { silentLogger } from "#base/logging/log.ts";
 import type { AssignedReplica, Assignment } from "#core/contracts/assignment.ts";
 import type { ForwardPort } from "#core/contracts/forward-port.ts";
 import type { HeartbeatAnswer } from "#core/contracts/heartbeat.ts";
-import { Calls, type Returned } from "../simulation/calls.ts";
 import {
   ClusterMachine,
   type ClusterProcess,
@@ -15,6 +14,7 @@ import { ControllerMachine } from "../simulation/controller-machine.ts";
 import { createStream } from "../simulation/draw.ts";
 import type { Host } from "../simulation/faulty-link.ts";
 import { serveCalls } from "../simulation/forwarding.ts";
+import { Calls, type Returned } from "../simulation/http-calls.ts";
 import { linkedForward } from "../simulation/linked-forward.ts";
 import type { Process } from "../simulation/machine.ts";
 import { LETTERS, type MemberSettings, type MemberWorld, NODE_DEFAULTS } from "./member.ts";

@@ -106,7 +106,7 @@ function fateOfAnswer(message: GroupMessage, group: Group, bug?: InjectedBug): F
       return leader?.epoch === epoch ? takes("now replicates to it") : isDeposed;
     case "vote":
       if (!isRunning) return isOver;
-      return message.voteState.blank && bug !== "blank-votes"
+      return message.voteState.empty && bug !== "blank-votes"
         ? takes("knows that an empty node cannot vouch for any write")
         : takes("counts the vote");
     case "fetched":

@@ -243,7 +243,7 @@ function findDivergence(world: SteeredWorld): Finding | undefined {
     for (const { lane: leading, leader } of world.leadersOf(key)) {
       const stray = lanes.find((lane) => {
         const group = world.groupAt(lane, key);
-        const follows = group?.role === "follower" && group.record.synced === leader.epoch;
+        const follows = group?.role === "follower" && group.record.syncedEpoch === leader.epoch;
         const hasAll = follows && group.follower.core.view.shownUpTo >= leader.sequence;
         return (
           hasAll &&

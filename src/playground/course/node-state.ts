@@ -55,7 +55,7 @@ export function nextState(last: NodeState, nodes: Nodes): NodeState {
   for (const key of nodes.history.keys) {
     const group = nodes.groupAt(lane, key);
     try {
-      if (group?.blank === false) values[key] = group.read(key)?.value;
+      if (group?.empty === false) values[key] = group.read(key)?.value;
     } catch (error) {
       // It refuses reads for now, as in the middle of a catch-up.
       if (!(error instanceof KvError)) throw error;
@@ -74,7 +74,7 @@ function replicaOf(group: Group, partition: number, lane: Lane, nodes: Nodes): R
   const candidate = nodes.network.candidateOf(lane, group);
   return {
     partition,
-    role: group.blank ? "empty" : group.role,
+    role: group.empty ? "empty" : group.role,
     epoch: generationOf(group.leader?.epoch ?? promised),
     vote: candidate === undefined ? undefined : { candidate, epoch: generationOf(promised) },
     isCatchingUp: group.role === "follower" && (catchingUp || rebuilding),

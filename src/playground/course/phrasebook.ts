@@ -87,7 +87,7 @@ function wordsOfElection(message: PeerMessage): Words {
     case "requestVote":
       return say(`vote for me in epoch ${generationOf(message.epoch)}`);
     case "vote":
-      return say(message.voteState.blank ? "my vote, but I am empty" : "you have my vote");
+      return say(message.voteState.empty ? "my vote, but I am empty" : "you have my vote");
     case "fenced":
       return say(`no, epoch ${generationOf(message.promised)} has begun`, "bad");
     case "fetch":
@@ -108,7 +108,7 @@ function wordsOfElection(message: PeerMessage): Words {
 }
 
 function wordsOfState({ epoch, leader, voteState }: StateMessage): Words {
-  if (voteState.blank) return say("I am empty");
+  if (voteState.empty) return say("I am empty");
   if (epoch > 0) return say("I follow you");
   return say(leader === "" ? "I have no leader" : `${leader.replace("http://", "")} leads`);
 }

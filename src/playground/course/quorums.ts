@@ -5,7 +5,7 @@ import type { SteeredWorld } from "./steered-world.ts";
 /** Without a leader, any node that has data knows it. */
 export function quorumOf(world: SteeredWorld) {
   const groups = world.lanes.map((lane) => world.groupAt(lane));
-  return world.leaders[0]?.leader.quorum ?? groups.find((group) => group?.blank === false)?.quorum;
+  return world.leaders[0]?.leader.quorum ?? groups.find((group) => group?.empty === false)?.quorum;
 }
 
 /** How many votes a promoted follower needs. A test holds real elections against it. */

@@ -2,9 +2,9 @@
 import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "#core/contracts/heartbeat.ts";
 import type { Callee } from "#core/routing/calls/callee.ts";
 import { Worker, type WorkerParts } from "#core/worker/worker.ts";
-import type { Calls } from "./calls.ts";
 import type { ControllerProcess } from "./controller-machine.ts";
 import type { FaultyNetwork } from "./faulty-network.ts";
+import type { Calls } from "./http-calls.ts";
 import { type Machine, type MachineWorld, NodeMachine, type Process } from "./machine.ts";
 
 /** How long a stopping worker waits for its handovers, and then for its pending writes. */

@@ -3,8 +3,8 @@
 import type { ControllerStore, RecordChange } from "#core/contracts/controller-store.ts";
 import { StorageError } from "#core/contracts/storage.ts";
 import { Controller, type ControllerOptions } from "#core/controller/controller.ts";
-import type { Calls } from "./calls.ts";
 import { commitUnder, type DiskConditions, type DiskUser, diskUserOf } from "./disk.ts";
+import type { Calls } from "./http-calls.ts";
 import { Machine, type MachineWorld, type Process } from "./machine.ts";
 import { MemoryControllerStore } from "./memory-controller-store.ts";
 import { createTraceLogger } from "./trace-logger.ts";

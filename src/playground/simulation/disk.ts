@@ -96,8 +96,8 @@ export class Disk {
   };
 
   /** Whether a node started on this disk would be empty, because it was never synced. */
-  get blank(): boolean {
-    return ![...this.#groups.values()].some(({ record }) => (record?.synced ?? 0) > 0);
+  get empty(): boolean {
+    return ![...this.#groups.values()].some(({ record }) => (record?.syncedEpoch ?? 0) > 0);
   }
 
   sizeOf(group: number): number {
@@ -117,7 +117,7 @@ export class Disk {
   /** The stored record of this group, if the group was ever synced. */
   recordOf(group: number): GroupRecord | undefined {
     const record = this.#groups.get(group)?.record;
-    return record !== undefined && record.synced > 0 ? record : undefined;
+    return record !== undefined && record.syncedEpoch > 0 ? record : undefined;
   }
 
   /** Opens the storage for one process. The disk outlives the process. */

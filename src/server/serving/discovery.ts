@@ -43,10 +43,10 @@ function ofMember(node: Node): Standing {
 }
 
 /** A change of the quorum or the members may have been completed or lost, so either side counts. */
-function mayCommitWithout({ quorum, roster, blank }: Group, addresses: readonly string[]): boolean {
+function mayCommitWithout({ quorum, roster, empty }: Group, addresses: readonly string[]): boolean {
   const { unmoved: membership, members } = roster;
   // An empty node knows only the quorum that the group was created with.
-  if (quorum === undefined || membership === undefined || blank) return true;
+  if (quorum === undefined || membership === undefined || empty) return true;
   const others = members.filter(({ address }) => !addresses.includes(address));
   const voters = { slots: votersOf(membership), writeQuorum: quorum.elections };
   return [voters, membership.outgoing ?? voters].some(

@@ -167,7 +167,7 @@ const POSITIONS = list(
     slot: UINT32,
     incarnation: NAME,
     promised: EPOCH,
-    synced: EPOCH,
+    syncedEpoch: EPOCH,
     sequence: COUNT,
   }),
   SMALLEST_POSITION_BYTES,
@@ -185,18 +185,18 @@ const PROVENANCE = fields<Provenance>({
   positions: POSITIONS,
   history: HISTORY,
   rolledBack: optional(
-    fields<RolledBackState>({ synced: EPOCH, watermark: COUNT, commitWatermark: COUNT }),
+    fields<RolledBackState>({ syncedEpoch: EPOCH, watermark: COUNT, commitWatermark: COUNT }),
   ),
 });
 
 const QUORUM_FIELDS = { writes: UINT32, elections: UINT32, target: UINT32 };
 
 const VOTE_FIELDS = {
-  blank: FLAG,
+  empty: FLAG,
   incarnation: NAME,
   before: EPOCH,
   led: EPOCH,
-  synced: EPOCH,
+  syncedEpoch: EPOCH,
   watermark: COUNT,
   commitWatermark: COUNT,
   sequence: COUNT,

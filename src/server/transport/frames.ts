@@ -151,7 +151,13 @@ const CLOCK = optional(fields<ClockReading>({ epoch: EPOCH, clockMs: COUNT, time
 const LEVEL: Codec<number> = { write: (to, level) => to.byte(level), read: (from) => from.byte() };
 
 /** The fields of `lead` in both protocols. */
-const LEAD = { identity: IDENTITY, slot: UINT32, copy: COUNT, vouched: COUNT, forcedEpoch: EPOCH };
+const LEAD = {
+  identity: IDENTITY,
+  slot: UINT32,
+  copy: COUNT,
+  sharedUpTo: COUNT,
+  forcedEpoch: EPOCH,
+};
 
 /** The fields of `requestVote` in both protocols. */
 const REQUEST_VOTE = {
@@ -161,7 +167,7 @@ const REQUEST_VOTE = {
   number: COUNT,
   candidate: UINT32,
   incarnation: NAME,
-  blank: FLAG,
+  empty: FLAG,
 };
 
 const POSITIONS = { positions: optional(KNOWN_POSITIONS) };
@@ -208,7 +214,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   incarnationRecorded: inEpoch("incarnationRecorded", {
     slot: UINT32,
     incarnation: NAME,
-    blank: FLAG,
+    empty: FLAG,
   }),
   entries: entriesMessage(ENTRIES),
   page: inEpoch("page", { page: PAGE, incarnationRecords: INCARNATION_RECORDS }),

@@ -91,10 +91,10 @@ export class CollectionChecks {
   /** Call it after each step. It checks what a command would read at this node. */
   look(name: string, group: Group): void {
     this.loss.stepped(name, group);
-    if (this.#written.size > 0 && !group.blank && !group.showsHalf)
+    if (this.#written.size > 0 && !group.empty && !group.showsPartlyApplied)
       this.#lookAtStrings(name, group);
     const replica = this.#written.size > 0 ? group.readSource()?.replica : undefined;
-    if (replica === undefined || group.blank) return;
+    if (replica === undefined || group.empty) return;
     const state = `${group.follower.core.holding.epoch} ${replica.newest} ${replica.bytes}`;
     if (this.#checked.get(replica) === state) return;
     this.#checked.set(replica, state);

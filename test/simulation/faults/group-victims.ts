@@ -28,7 +28,7 @@ export class GroupVictims extends Victims<Member> {
     if (writeQuorum >= this.#world.quorumMin) {
       return true;
     }
-    if (this.#blank().length > writeQuorum) {
+    if (this.#empty().length > writeQuorum) {
       return false;
     }
     this.#world.quorumMin = writeQuorum;
@@ -49,7 +49,7 @@ export class GroupVictims extends Victims<Member> {
   mayLoseData(member: Member): boolean {
     // Empty, it would not be recognized, or would take the place of the node whose name it has.
     if (member.moving || this.#world.isAliased(member)) return false;
-    const others = this.#blank().filter((blank) => blank !== member);
+    const others = this.#empty().filter((empty) => empty !== member);
     return !member.counts || others.length < this.#world.quorumMin;
   }
 
@@ -57,8 +57,8 @@ export class GroupVictims extends Victims<Member> {
     return this.#world.machines.some(({ disk }) => disk?.outdated);
   }
 
-  #blank(): Member[] {
-    return this.#world.machines.filter(({ blank, counts }) => blank && counts);
+  #empty(): Member[] {
+    return this.#world.machines.filter(({ empty, counts }) => empty && counts);
   }
 }
 
@@ -70,7 +70,7 @@ export class FirstStartVictims extends GroupVictims {
   losesFounder = false;
 
   override mayLoseData(member: Member): boolean {
-    if (member.blank) return true;
+    if (member.empty) return true;
     return this.losesFounder ? member.process?.name === "node0.0" : super.mayLoseData(member);
   }
 }

@@ -154,10 +154,10 @@ export class Scenarios {
     }
     // An empty node that is not a member would rightly be admitted in place of the missed one.
     const isGuarded = world.parameters.membership !== undefined;
-    if (isGuarded && found.blank) {
+    if (isGuarded && found.empty) {
       return;
     }
-    const aliased = isGuarded ? [missed, found].filter(({ blank }) => !blank) : [];
+    const aliased = isGuarded ? [missed, found].filter(({ empty }) => !empty) : [];
     for (const member of aliased) member.aliases += 1;
     const redial = () => {
       const pair = [missed.slot, found.slot];
@@ -166,7 +166,7 @@ export class Scenarios {
     const corrects = [network.names.misroute(missed.address, found.address)];
     if (chance(random, 0.7)) {
       const elsewhere =
-        chance(random, 0.3) && !(isGuarded && missed.blank) ? missed.address : NOWHERE;
+        chance(random, 0.3) && !(isGuarded && missed.empty) ? missed.address : NOWHERE;
       corrects.push(network.names.misroute(found.address, elsewhere));
     }
     trace.log(`the hostname of node${missed.slot} resolves to node${found.slot}`);

@@ -49,7 +49,7 @@ export class Candidates {
     const { epoch, replica, watermark } = follower.core.holding;
     const other = message.voteState;
     const lag = other.watermark - Math.max(watermark, replica.newest);
-    const isAhead = other.synced > epoch || (other.synced === epoch && lag > FAR_BEHIND);
+    const isAhead = other.syncedEpoch > epoch || (other.syncedEpoch === epoch && lag > FAR_BEHIND);
     // A member that is being added or removed would not campaign.
     const { membership } = other.quorum;
     const mayLead =

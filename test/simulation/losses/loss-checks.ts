@@ -60,8 +60,9 @@ export class LossChecks {
   stepped(name: string, group: Group): void {
     if (this.#struck === undefined || this.#isOver) return;
     this.noteWarnings(group);
-    const { epoch, half, replica, watermark } = group.follower.core.holding;
-    if (epoch <= this.#struck.epoch) this.#midway.set(name, half || replica.newest > watermark);
+    const { epoch, partlyApplied, replica, watermark } = group.follower.core.holding;
+    if (epoch <= this.#struck.epoch)
+      this.#midway.set(name, partlyApplied || replica.newest > watermark);
     else if (epoch === group.record.forcedEpoch && epoch > this.#newestElection) {
       this.#newestElection = epoch;
       this.elections += 1;

@@ -66,7 +66,7 @@ export class Loss {
 
   /** The running machines that have data of the group. */
   get members(): NodeMachine[] {
-    return this.#world.machines.filter((machine) => this.groupOf(machine)?.blank === false);
+    return this.#world.machines.filter((machine) => this.groupOf(machine)?.empty === false);
   }
 
   /** The one with the highest epoch. */

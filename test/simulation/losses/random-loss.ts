@@ -130,7 +130,7 @@ class RandomLoss {
     world.clock.advanceNow(logUniform(random, 0.01, 20));
     if (winner?.disk !== undefined && chance(random, 0.6)) restart(winner);
     for (const victim of victims.filter(({ process }) => !process)) victim.start();
-    const areEmpty = victims.every(({ disk }) => disk?.blank);
+    const areEmpty = victims.every(({ disk }) => disk?.empty);
     this.#stage.promote?.(pick(random, victims), false);
     if (winner === undefined || !areEmpty) return;
     // Until the empty disks have data, no election is safe.

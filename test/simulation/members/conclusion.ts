@@ -59,13 +59,13 @@ function disagreementIn({ leader, processes }: World): string | undefined {
 
 /** Describes what this node has wrong about the membership, if anything. */
 function errorOf({ name, slot, node }: SimulatedProcess, membership: Membership) {
-  const { roster, record, blank } = node.group;
+  const { roster, record, empty } = node.group;
   const machines = membership.members.map(({ address }) => machineAt(address));
   if (machines.includes(slot)) {
-    const agrees = !blank && Bun.deepEquals(roster.unmoved, membership) && !roster.removed;
+    const agrees = !empty && Bun.deepEquals(roster.unmoved, membership) && !roster.removed;
     return agrees ? undefined : `${name} has the members ${JSON.stringify(roster.unmoved)}`;
   }
-  if (blank) return undefined;
+  if (empty) return undefined;
   if (!isRemoved(membership, record.slot)) {
     return `${name} has data and the slot ${record.slot}, but is no member and was not removed`;
   }

@@ -68,7 +68,7 @@ export class Interruptions {
     injector.cut(routesBetween(near, far), "split during a change", logUniform(random, 500, 5_000));
     if (chance(random, 0.5)) this.#operators.remove(process);
     const rivals = world.processes.filter(
-      ({ slot, node }) => far.includes(slot) && !node.group.blank,
+      ({ slot, node }) => far.includes(slot) && !node.group.empty,
     );
     if (rivals.length > 0) operators.promote(pick(random, rivals));
   }

@@ -77,7 +77,7 @@ export class MemberOperators {
   move(): void {
     const { world, random, injector } = this.#parts;
     const member = pick(random, world.machines);
-    const mayMove = member.disk !== undefined && !member.blank && member.process !== undefined;
+    const mayMove = member.disk !== undefined && !member.empty && member.process !== undefined;
     if (!this.#working || !mayMove || world.machines.some(({ moving }) => moving)) return;
     injector.die(member, "process");
     member.moving = true;
@@ -123,9 +123,9 @@ export class MemberOperators {
     const { world, injector } = this.#parts;
     const isForgotten = this.#allOthers(member, (process) => !lists(process, member));
     // An empty ROLE=leader may be looking for empty nodes to create a group with.
-    const mayBootstrap = member.slot > 0 && world.machine(0).blank && !world.machine(0).recycled;
+    const mayBootstrap = member.slot > 0 && world.machine(0).empty && !world.machine(0).recycled;
     if (!isForgotten || mayBootstrap || world.isAliased(member)) return;
-    const isClean = member.blank && !member.counts;
+    const isClean = member.empty && !member.counts;
     Object.assign(member, { counts: false, moving: false, recycled: true });
     if (!isClean) injector.wipe(member);
   }
@@ -146,8 +146,8 @@ export class MemberOperators {
   /** Whether this holds for every other node that has data and believes that it is a member. */
   #allOthers(member: Member, holds: (process: SimulatedProcess) => boolean): boolean {
     return this.#parts.world.machines.every((other) => {
-      const { process, blank, disk } = other;
-      if (other === member || (blank && !disk?.isCopy)) return true;
+      const { process, empty, disk } = other;
+      if (other === member || (empty && !disk?.isCopy)) return true;
       return process !== undefined && (process.node.group.roster.removed || holds(process));
     });
   }

@@ -5,8 +5,8 @@
 
 import type { Random } from "#base/random.ts";
 import type { ControllerOptions } from "#core/controller/controller.ts";
-import type { CallFaults } from "#playground/simulation/calls.ts";
 import { between, chance, createStream, logUniform, pick } from "#playground/simulation/draw.ts";
+import type { CallFaults } from "#playground/simulation/http-calls.ts";
 import { drawCollections } from "../collections/workload.ts";
 import { drawForwarded } from "../forwarded/parameters.ts";
 import {

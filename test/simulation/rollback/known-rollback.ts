@@ -12,7 +12,10 @@ export function isKnownRollback(world: World, member: Member, copy: Disk): boole
   const record = copy.recordOf(0);
   if (record === undefined || world.quorumMax >= world.votersMin - 1) return false;
   if (!member.counts || record.slot !== (member.disk?.recordOf(0) ?? record).slot) return false;
-  const copied = { synced: record.synced, sequence: Math.max(record.watermark, copy.newest(0)) };
+  const copied = {
+    syncedEpoch: record.syncedEpoch,
+    sequence: Math.max(record.watermark, copy.newest(0)),
+  };
   return world.machines.every((other) => {
     const known = other.disk?.recordOf(0)?.positions?.members ?? [];
     const position = known.find(({ slot }) => slot === record.slot);

@@ -77,7 +77,7 @@ class Restores<S extends NodeMachine> {
     const quorum = leader && this.#groupOf(leader)?.quorum;
     if (leader === undefined || !quorum || !this.#stage.running(leader)?.upgraded) return;
     if (quorum.elections === 0 || quorum.writes !== quorum.elections) return;
-    const members = this.#stage.sites.filter((site) => this.#groupOf(site)?.blank === false);
+    const members = this.#stage.sites.filter((site) => this.#groupOf(site)?.empty === false);
     const others = members.filter((site) => site !== leader);
     pick(this.#random, [
       () => this.#restoreOne(members, early),

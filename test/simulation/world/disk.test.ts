@@ -1,13 +1,13 @@
 /** Tests of what the simulated disk keeps and loses. */
 import { describe, expect, test } from "bun:test";
-import { blankRecord } from "#core/contracts/group-record.ts";
+import { emptyRecord } from "#core/contracts/group-record.ts";
 import { StorageError } from "#core/contracts/storage.ts";
 import { Disk } from "#playground/simulation/disk.ts";
 import { ProcessKilled } from "#playground/simulation/process-gate.ts";
 import { describeStorage } from "../../unit/core/storage/storage-contract.ts";
 
 const ENTRY = { key: "k", value: "1", epoch: 1, sequence: 1 };
-const RECORD = { ...blankRecord("memory"), synced: 1, watermark: 1 };
+const RECORD = { ...emptyRecord("memory"), syncedEpoch: 1, watermark: 1 };
 
 function setUp() {
   const disk = new Disk();
@@ -37,12 +37,12 @@ describeStorage("the storage on a simulated disk", {
 describe("a simulated disk", () => {
   test("keeps committed data for the next process that opens it", () => {
     const { disk, store, user } = setUp();
-    expect(disk.blank).toBe(true);
+    expect(disk.empty).toBe(true);
     store.commit([{ group: 0, entries: [ENTRY], record: RECORD }]);
     const [group] = [...disk.open(user).load()];
     expect(group?.record).toEqual(RECORD);
     expect([...(group?.entries ?? [])]).toEqual([ENTRY]);
-    expect(disk.blank).toBe(false);
+    expect(disk.empty).toBe(false);
   });
 
   test("keeps a staged snapshot separate until it is adopted, and drops it on restart", () => {

@@ -57,9 +57,9 @@ export class Member extends GroupMachine {
   }
 
   /** Whether the node is empty, or would be if it were started now. A rollback counts too. */
-  get blank(): boolean {
+  get empty(): boolean {
     if (this.disk?.outdated) return true;
-    return this.process?.service.status().blank ?? this.disk?.blank ?? true;
+    return this.process?.service.status().blank ?? this.disk?.empty ?? true;
   }
 
   override start(): void {

@@ -165,7 +165,7 @@ export class World extends SimulatedWorld<Member> {
     const member = this.machine(slot);
     const { disk } = member;
     member.storedWallErrorMs = Math.min(member.storedWallErrorMs, member.wallErrorMs);
-    member.counts ||= !node.group.blank && node.group.roster.own?.role !== "read-only";
+    member.counts ||= !node.group.empty && node.group.roster.own?.role !== "read-only";
     if (node.group.rolledBack && disk?.isCopy !== true) {
       this.broken("rollback", `${process.name} believes that it was rolled back`);
     }

@@ -4,13 +4,13 @@ import { madeProgress } from "#base/progress.ts";
 import type { Operation } from "../../contracts/operations.ts";
 import { type DraftResult, failed } from "../results.ts";
 import type { View } from "../view.ts";
-import { CALL_HANDLERS } from "./calls.ts";
+import { PAGE_HANDLERS } from "./collection-page.ts";
 import { COUNTER_HANDLERS } from "./counters.ts";
 import type { Handler, Handlers } from "./handler.ts";
 import { INSPECT_HANDLERS } from "./inspect.ts";
 import { KEY_HANDLERS } from "./keys.ts";
 import { LOAD_HANDLERS } from "./load.ts";
-import { MEMBER_HANDLERS } from "./members.ts";
+import { CALL_HANDLERS } from "./redis-calls.ts";
 import { STRING_HANDLERS } from "./strings.ts";
 
 const HANDLERS: Handlers<Operation> = {
@@ -18,7 +18,7 @@ const HANDLERS: Handlers<Operation> = {
   ...STRING_HANDLERS,
   ...COUNTER_HANDLERS,
   ...CALL_HANDLERS,
-  ...MEMBER_HANDLERS,
+  ...PAGE_HANDLERS,
   ...LOAD_HANDLERS,
   ...INSPECT_HANDLERS,
 };

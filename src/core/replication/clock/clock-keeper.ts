@@ -35,7 +35,7 @@ export class ClockKeeper {
   constructor(host: ClockHost) {
     this.#host = host;
     this.#startedUpgraded = host.options.builds.featureLevel >= 1;
-    if (!host.blank || host.rolledBack) {
+    if (!host.empty || host.rolledBack) {
       const metadataMs = metadataOf(host.replica.get(METADATA_KEY)).clockMs;
       this.#restart = { stored: host.record.clock, metadataMs };
     }

@@ -12,7 +12,7 @@ export interface ClockHost {
   readonly options: Pick<GroupOptions, "clock" | "logger" | "builds">;
   readonly record: GroupRecord;
   readonly replica: Replica;
-  readonly blank: boolean;
+  readonly empty: boolean;
   readonly rolledBack: boolean;
   /** Set while this node is the leader. */
   readonly leader: OfEpoch | undefined;

@@ -152,7 +152,7 @@ export class Acceptor {
   }
 
   #onRequestVote(link: Link, address: string, message: RequestVoteMessage): void {
-    const { epoch, identity, candidate, incarnation, blank, number } = message;
+    const { epoch, identity, candidate, incarnation, empty, number } = message;
     const state = this.#state;
     const slot = this.#slotIn(message, address);
     if (this.#isForeign(identity) || isOutside(message)) {
@@ -163,13 +163,13 @@ export class Acceptor {
       state.afterwards(() => this.#sendState(link, 0));
       return;
     }
-    const requestVote = { epoch, blank: blank ? { slot: candidate, incarnation } : undefined };
+    const requestVote = { epoch, empty: empty ? { slot: candidate, incarnation } : undefined };
     const promised = grantVote(state.record, requestVote);
     if (promised === undefined) {
       this.#fences(link, epoch);
       return;
     }
-    state.update(state.follower.core.blank ? { ...promised, identity, slot } : promised);
+    state.update(state.follower.core.empty ? { ...promised, identity, slot } : promised);
     if (INJECTED_BUG !== "no-fence") {
       this.#roles.yieldTo({ link, epoch, address });
     }
@@ -242,20 +242,20 @@ export class Acceptor {
       return;
     }
     const { record, follower } = state;
-    const { blank } = follower.core;
-    const changed = blank || record.slot !== slot || message.copy > 0;
+    const { empty } = follower.core;
+    const changed = empty || record.slot !== slot || message.copy > 0;
     const known = changed ? { ...record, identity, slot } : record;
     const forcedEpoch = Math.max(known.forcedEpoch, message.forcedEpoch);
-    state.update({ ...(blank ? known : see(known, epoch)), forcedEpoch });
+    state.update({ ...(empty ? known : see(known, epoch)), forcedEpoch });
     const successor = { epoch, history: message.history ?? [] };
     const { shared, last } = forkOf(state.lineage, successor);
     // The lost writes may include deletes without a tombstone, which only a full transfer undoes.
     const hasLost = state.holding.commitWatermark > last;
     const isForced = follower.core.holding.epoch < forcedEpoch;
-    const keeps = isForced || hasLost ? 0 : Math.min(message.vouched, shared);
+    const sharedUpTo = isForced || hasLost ? 0 : Math.min(message.sharedUpTo, shared);
     state.expect(successor);
     state.roster.led(message.membership);
-    follower.follow({ link, epoch, address }, keeps);
+    follower.follow({ link, epoch, address }, sharedUpTo);
     this.leaderAddress = address;
     state.afterwards(() => this.#sendState(link, epoch));
     state.options.builds.joined(state.options.clock);
@@ -273,7 +273,7 @@ export class Acceptor {
     if (this.#fences(link, epoch) || leadership?.link !== link || leadership.epoch !== epoch) {
       return;
     }
-    if (!state.follower.core.blank) {
+    if (!state.follower.core.empty) {
       state.update(
         withIncarnationRecords(see(state.record, epoch), [{ slot, incarnation, epoch, sequence }]),
       );
@@ -281,8 +281,8 @@ export class Acceptor {
     state.afterwards(() => {
       if (!this.#fences(link, epoch)) {
         const { group } = state.options;
-        const { blank } = state;
-        link.send({ type: "incarnationRecorded", group, epoch, slot, incarnation, blank });
+        const { empty } = state;
+        link.send({ type: "incarnationRecorded", group, epoch, slot, incarnation, empty });
       }
     });
   }

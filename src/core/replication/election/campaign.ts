@@ -98,7 +98,7 @@ function mayLead({ roster }: GroupView): boolean {
 
 /** Returns this worker's campaign if the controller has assigned it as primary. */
 export function assignedCampaign(state: GroupView): Campaign | undefined {
-  const { assigned, blank, follower, options } = state;
+  const { assigned, empty, follower, options } = state;
   const { node: worker } = options.hello;
   if (assigned === undefined || assigned.assignment.primary !== worker) {
     return undefined;
@@ -122,7 +122,7 @@ export function assignedCampaign(state: GroupView): Campaign | undefined {
     members: [...everyone.values()].map(({ slot, address, worker }) => ({ slot, address, worker })),
     slot: own.slot,
     electorates: configurations.map(({ members }) => members.map(({ slot }) => slot)),
-    bootstrap: blank ? { writeQuorum } : undefined,
+    bootstrap: empty ? { writeQuorum } : undefined,
     assigned: { generation, begun, copies, lastLeader },
   };
 }

@@ -360,7 +360,7 @@ export class Candidate {
       number: this.#voteCount.requestVote(slot),
       candidate: this.campaign.slot,
       incarnation,
-      blank: this.#state.blank,
+      empty: this.#state.empty,
       membership: this.#state.roster.newest,
       positions: this.#state.knownPositions,
     });
@@ -406,7 +406,7 @@ export class Candidate {
     }
     if (decision.step === "wait") return;
     // A forced election had no quorum, so enough votes may still miss its leader's writes.
-    const newest = decision.step === "merge" ? decision.epoch : this.#state.voteState.synced;
+    const newest = decision.step === "merge" ? decision.epoch : this.#state.voteState.syncedEpoch;
     if (!(mayWait && this.#preVote.knowsForcedAfter(newest))) this.#beginFetching(decision);
   }
 

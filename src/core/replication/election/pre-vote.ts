@@ -81,7 +81,9 @@ export class PreVote {
   /** Whether a member that replied has the state of a forced election after this epoch. */
   knowsForcedAfter(epoch: number): boolean {
     const states = [...this.#answers.values()].map(({ voteState }) => voteState);
-    return states.some(({ synced, forcedEpoch = 0 }) => Math.min(synced, forcedEpoch) > epoch);
+    return states.some(
+      ({ syncedEpoch, forcedEpoch = 0 }) => Math.min(syncedEpoch, forcedEpoch) > epoch,
+    );
   }
 
   /** The highest epoch in which a member has voted; 0 if none has replied. */
@@ -143,7 +145,7 @@ export class PreVote {
     const { campaign, state } = this.#options;
     const { manual, assigned } = campaign;
     // A rolled-back node knows its group, and must never create a new one.
-    const isEmpty = state.blank && !state.rolledBack;
+    const isEmpty = state.empty && !state.rolledBack;
     if (assigned !== undefined && !isEmpty) {
       return this.#waitsForLastLeader(assigned) ? undefined : { step: "vote" };
     }
@@ -164,7 +166,9 @@ export class PreVote {
       return this.#begin();
     }
     const { led } = state.record;
-    const ledSince = [...this.#answers.values()].some(({ voteState }) => voteState.synced > led);
+    const ledSince = [...this.#answers.values()].some(
+      ({ voteState }) => voteState.syncedEpoch > led,
+    );
     return manual === undefined && ledSince ? { step: "withdraw" } : this.#dryRun();
   }
 
@@ -224,7 +228,7 @@ export class PreVote {
   #begin(): PreVoteResult | undefined {
     const { campaign, state } = this.#options;
     const { address } = state.options;
-    const required = this.#blankNeeded;
+    const required = this.#emptyNeeded;
     const decision = decideBootstrap(this.#answers, required);
     const witness = this.#witness;
     if (witness !== undefined && (decision.step === "bootstrap" || decision.step === "wait")) {
@@ -242,7 +246,7 @@ export class PreVote {
         return listens ? undefined : { step: "bootstrap", silent };
       }
       case "wait":
-        return { step: "wait", reason: this.#tooFewBlank(decision.blank, required) };
+        return { step: "wait", reason: this.#tooFewEmpty(decision.empty, required) };
       case "recover": {
         const { identity } = decision;
         const ofGroup = [...this.#answers.values()].filter(
@@ -276,14 +280,14 @@ export class PreVote {
    * member may have acknowledged writes on disk, so W empty members are enough only if no write has
    * been acknowledged yet or the nodes have no disks.
    */
-  get #blankNeeded(): number {
+  get #emptyNeeded(): number {
     const { campaign, state } = this.#options;
     const { assigned, members, bootstrap } = campaign;
     const all = assigned?.begun === true && state.options.durable;
     return all ? members.length - 1 : (bootstrap?.writeQuorum ?? 0);
   }
 
-  #tooFewBlank(connected: number, required: number): KvError {
+  #tooFewEmpty(connected: number, required: number): KvError {
     const { campaign, links } = this.#options;
     const missing = this.#silent.flatMap((slot) => {
       const peer = links.at(slot);
@@ -306,7 +310,7 @@ export class PreVote {
         if (!hasData(voteState) || identity?.groupId === own?.groupId) {
           count.addVote(slot, count.requestVote(slot), voteState);
         } else if (own !== undefined && givesWay(reply, own)) {
-          count.addVote(slot, count.requestVote(slot), { ...voteState, blank: true });
+          count.addVote(slot, count.requestVote(slot), { ...voteState, empty: true });
         }
       });
     }
@@ -337,16 +341,16 @@ export function whyUnsafe(
   }
   if (decision.tooFewReachable) {
     const silent = addressesOf(campaign, decision.missing);
-    return tooFewNodes(silent, decision.needed - decision.counted.length - decision.blank.length);
+    return tooFewNodes(silent, decision.needed - decision.counted.length - decision.empty.length);
   }
   const sorted = (slots: readonly number[]) => slots.toSorted((one, other) => one - other);
   const missing = {
     silent: addressesOf(campaign, sorted(decision.missing)),
-    blank: addressesOf(campaign, sorted(decision.blank)),
+    empty: addressesOf(campaign, sorted(decision.empty)),
     needed: decision.needed - decision.counted.length,
     inMemory: !state.options.durable,
     unused: decision.unused,
-    catchingUp: !state.blank && state.follower.core.catchingUp,
+    catchingUp: !state.empty && state.follower.core.catchingUp,
     moved: campaign.moved,
   };
   return unsafeElection(missing, campaign.manual?.force === false);
@@ -393,7 +397,7 @@ export type BootstrapDecision =
   /** Members have stored different groups; an operator must resolve that. */
   | { readonly step: "conflict"; readonly groups: readonly (readonly number[])[] }
   | { readonly step: "bootstrap" }
-  | { readonly step: "wait"; readonly blank: number };
+  | { readonly step: "wait"; readonly empty: number };
 
 /**
  * Decides what an empty node does when it is configured to lead. It creates a new group only if
@@ -403,10 +407,10 @@ export type BootstrapDecision =
  */
 export function decideBootstrap(answers: Answers, writeQuorum: number): BootstrapDecision {
   const groups = new Map<string, { identity: GroupIdentity; slots: number[] }>();
-  let blank = 0;
+  let empty = 0;
   answers.forEach((reply, slot) => {
     if (!hasData(reply.voteState)) {
-      blank += 1;
+      empty += 1;
     } else if (reply.identity !== undefined) {
       const { groupId } = reply.identity;
       const group = groups.get(groupId) ?? { identity: reply.identity, slots: [] };
@@ -426,5 +430,5 @@ export function decideBootstrap(answers: Answers, writeQuorum: number): Bootstra
   if (groups.size > 0) {
     return { step: "conflict", groups: [...groups.values()].map(({ slots }) => slots) };
   }
-  return blank >= writeQuorum ? { step: "bootstrap" } : { step: "wait", blank };
+  return empty >= writeQuorum ? { step: "bootstrap" } : { step: "wait", empty };
 }

@@ -33,14 +33,14 @@ export function advantageOf(other: Contender, own: Contender): Advantage | undef
 
 /** Whether `own` would have to fetch much. It fetches everything if it is older or stale. */
 function isAhead(other: VoteState, own: VoteState): boolean {
-  if (other.synced !== own.synced) {
-    return other.synced > own.synced;
+  if (other.syncedEpoch !== own.syncedEpoch) {
+    return other.syncedEpoch > own.syncedEpoch;
   }
   const isStale = completeUpTo(own) < (other.horizon ?? 0);
   return isStale || completeUpTo(other) - completeUpTo(own) > LAG_MAX;
 }
 
 /** An epoch's leader has no gaps, although the watermark that it stored trails its entries. */
-function completeUpTo({ led, synced, sequence, watermark }: VoteState): number {
-  return led === synced ? sequence : watermark;
+function completeUpTo({ led, syncedEpoch, sequence, watermark }: VoteState): number {
+  return led === syncedEpoch ? sequence : watermark;
 }

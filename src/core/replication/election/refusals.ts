@@ -30,7 +30,7 @@ export interface Missing {
   /** Members that do not reply. */
   readonly silent: readonly string[];
   /** Members that reply but have lost their data. */
-  readonly blank: readonly string[];
+  readonly empty: readonly string[];
   /** How many more members that still have their data must reply. */
   readonly needed: number;
   /** The nodes have no disks, so a restarted node has lost its data. */
@@ -45,7 +45,7 @@ export interface Missing {
 
 /** `asked` is true if an operator started the election. Only then is forcing it suggested. */
 export function unsafeElection(missing: Missing, asked: boolean): KvError {
-  const { silent, blank, needed, moved } = missing;
+  const { silent, empty, needed, moved } = missing;
   // Forcing does not help if the members have moved: the leader could not reach any follower.
   const forceHelps = asked && moved === undefined;
   const orMove = moved === undefined ? "" : `; if they have moved, ${howToMove(moved)}`;
@@ -60,7 +60,7 @@ export function unsafeElection(missing: Missing, asked: boolean): KvError {
   return refusal(
     "unsafe",
     `${problem}: ${whatItTakes(missing)}${orMove}.${forceHelps ? force : ""}`,
-    { missing: [...silent, ...blank], blank, needed, forceHelps },
+    { missing: [...silent, ...empty], blank: empty, needed, forceHelps },
   );
 }
 
@@ -74,8 +74,8 @@ export function tooFewNodes(silent: readonly string[], needed: number): KvError 
   );
 }
 
-function whatItTakes({ silent, blank, needed, inMemory, unused }: Missing): string {
-  const lost = `${list(blank)} lost ${blank.length === 1 ? "its" : "their"} data`;
+function whatItTakes({ silent, empty, needed, inMemory, unused }: Missing): string {
+  const lost = `${list(empty)} lost ${empty.length === 1 ? "its" : "their"} data`;
   if (silent.length === 0) {
     const directories = needed === 1 ? "directory of one node" : `directories of ${needed} nodes`;
     return `${lost}; restore the data ${directories}`;
@@ -88,7 +88,7 @@ function whatItTakes({ silent, blank, needed, inMemory, unused }: Missing): stri
 }
 
 /** An empty node cannot be promoted. */
-export function blankElection(members: readonly string[]): KvError {
+export function emptyElection(members: readonly string[]): KvError {
   return refusal("unsafe", "This node has none of the group's data; promote a node that does.", {
     missing: members,
     needed: 1,

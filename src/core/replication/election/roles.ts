@@ -26,7 +26,7 @@ import { CandidateRole } from "./candidate-role.ts";
 import { ElectionTimer } from "./election-timer.ts";
 import type { RolesHost } from "./hosts.ts";
 import { applyAssignment, LeaderRole } from "./leader-role.ts";
-import { blankElection, notVoter, superseded } from "./refusals.ts";
+import { emptyElection, notVoter, superseded } from "./refusals.ts";
 import { SettingsCheck } from "./settings-check.ts";
 
 /** A deposed leader or failed candidate waits one to two times this long before it campaigns. */
@@ -110,7 +110,7 @@ export class Roles {
     }
     const { identity, slot } = state.record;
     if (state.kept.epoch === 0 || identity === undefined) {
-      throw blankElection(state.roster.voterAddresses);
+      throw emptyElection(state.roster.voterAddresses);
     }
     const { removed, own, electors } = state.roster;
     if (removed && INJECTED_BUG !== "removed-gets-votes") {
@@ -135,8 +135,8 @@ export class Roles {
 
   /** Campaigns at once because the leader has asked for it. If that fails, the leader resumes. */
   #succeed(): void {
-    const { record, roster, leader, blank } = this.#state;
-    if (leader === undefined && !blank && !this.#stopped && !this.#leaderRole.retired) {
+    const { record, roster, leader, empty } = this.#state;
+    if (leader === undefined && !empty && !this.#stopped && !this.#leaderRole.retired) {
       const place = { members: roster.electors, slot: record.slot };
       const campaign = campaignAmong(this.#state, place, { manual: { force: false } });
       this.#candidateRole.promote({ ...campaign, successor: true }).catch(() => {});
@@ -151,7 +151,7 @@ export class Roles {
       return;
     }
     const { generation, primary } = assignment;
-    if (known === undefined && state.blank) {
+    if (known === undefined && state.empty) {
       // Any vote that this node cast before it lost its data was in this generation or an older
       // one. So it must reject the leader of an older generation, even if that one admits it.
       state.update(see(state.record, generation));
@@ -272,7 +272,7 @@ export class Roles {
     const state = this.#state;
     const { record, options, voteState, follower } = state;
     const leader = state.leader ? options.address : (follower.leadership?.address ?? "");
-    if (!state.blank && options.copy === 0 && givesWay({ ...record, voteState, leader }, other)) {
+    if (!state.empty && options.copy === 0 && givesWay({ ...record, voteState, leader }, other)) {
       this.#candidateRole.fail(superseded());
       state.leaveGroup();
     }
@@ -306,7 +306,10 @@ export class Roles {
     if (type !== "state" || state.leader === undefined) {
       return;
     }
-    const known = maxOf(state.knownPositions?.members.map(({ synced }) => synced) ?? [], 0);
+    const known = maxOf(
+      state.knownPositions?.members.map(({ syncedEpoch }) => syncedEpoch) ?? [],
+      0,
+    );
     if (known > state.leader.epoch && INJECTED_BUG !== "no-fence") {
       state.update(see(state.record, known));
       this.#leaderRole.stepDown();

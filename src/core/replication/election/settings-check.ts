@@ -20,9 +20,9 @@ export class SettingsCheck {
   /** Called periodically. Compares the settings as soon as the node has the group's state. */
   run(): void {
     const { bootstrap, logger } = this.#state.options;
-    const { record, blank, quorum } = this.#state;
+    const { record, empty, quorum } = this.#state;
     const { identity } = record;
-    if (this.#done || bootstrap === undefined || identity === undefined || blank) {
+    if (this.#done || bootstrap === undefined || identity === undefined || empty) {
       return;
     }
     this.#done = true;

@@ -59,7 +59,7 @@ export type ElectionDecision =
       /** The slots whose vote is valid. */
       readonly counted: readonly number[];
       /** The slots that replied but are empty. */
-      readonly blank: readonly number[];
+      readonly empty: readonly number[];
       /** The slots that have not replied, or whose vote is in doubt. */
       readonly missing: readonly number[];
       /**
@@ -172,7 +172,7 @@ export class VoteCount {
     ]);
     this.#trackIncarnations(answer.incarnationRecords);
     if (this.#isUnused) {
-      this.#trackIncarnations([...this.#replies.values()].filter(({ blank }) => blank));
+      this.#trackIncarnations([...this.#replies.values()].filter(({ empty }) => empty));
     }
     return [...this.#received]
       .filter(([voter, { answer: given }]) => {
@@ -216,12 +216,12 @@ export class VoteCount {
     const answers = [...counted.values()];
     const voters = new Set(answers.map(({ incarnation }) => incarnation));
     assertRule(voters.size === answers.length, "no incarnation votes twice");
-    assertRule(!answers.some(({ blank }) => blank), "the vote of an empty node does not count");
+    assertRule(!answers.some(({ empty }) => empty), "the vote of an empty node does not count");
     const epoch = maxOf(
-      answers.map((answer) => answer.synced),
+      answers.map((answer) => answer.syncedEpoch),
       0,
     );
-    const newest = [...counted].filter(([, answer]) => answer.synced === epoch);
+    const newest = [...counted].filter(([, answer]) => answer.syncedEpoch === epoch);
     const electorates = this.#electoratesOf(newest);
     const tallies = electorates.map(({ slots, quorums }) => this.#tally(slots, counted, quorums));
     const mayLead = electorates[0]?.slots.includes(this.#slot) || this.#options.assigned;
@@ -258,7 +258,7 @@ export class VoteCount {
     assertSources(sources, counted);
     return {
       step: "merge",
-      epoch: maxOf(sources.map(([, answer]) => answer.synced)),
+      epoch: maxOf(sources.map(([, answer]) => answer.syncedEpoch)),
       sources: sources.map(([slot]) => slot),
       mayLoseWrites,
       missing,
@@ -268,10 +268,10 @@ export class VoteCount {
 
   #wait({ needed, counted }: Pick<Tally, "needed" | "counted">) {
     const missing = this.#missing();
-    const blank = [...this.#received]
-      .filter(([slot, { answer }]) => answer.blank && !missing.includes(slot))
+    const empty = [...this.#received]
+      .filter(([slot, { answer }]) => answer.empty && !missing.includes(slot))
       .map(([slot]) => slot);
-    return { step: "wait", needed, counted, blank, missing, unused: this.#isUnused } as const;
+    return { step: "wait", needed, counted, empty, missing, unused: this.#isUnused } as const;
   }
 
   /** The candidate's state and the latest replies, valid or not, by slot. */
@@ -282,7 +282,7 @@ export class VoteCount {
 
   get #isUnused(): boolean {
     const replies = this.#replies;
-    return isUnused([...replies.values()], (slot) => replies.get(slot)?.blank === true);
+    return isUnused([...replies.values()], (slot) => replies.get(slot)?.empty === true);
   }
 
   #forgetElsewhere(slot: number, incarnation: string): void {
@@ -320,8 +320,10 @@ export class VoteCount {
 
   #missing(): number[] {
     const counted = [...this.#counted()];
-    const epoch = maxOf(counted.map(([, { synced }]) => synced));
-    const electorates = this.#electoratesOf(counted.filter(([, { synced }]) => synced === epoch));
+    const epoch = maxOf(counted.map(([, { syncedEpoch }]) => syncedEpoch));
+    const electorates = this.#electoratesOf(
+      counted.filter(([, { syncedEpoch }]) => syncedEpoch === epoch),
+    );
     return [...new Set(electorates.flatMap(({ slots }) => slots))].filter((slot) => {
       const answer = this.#received.get(slot)?.answer;
       if (answer === undefined) return slot !== this.#slot;
@@ -362,7 +364,7 @@ export class VoteCount {
     const votes = Math.max(1, INJECTED_BUG === "r-minus-1" ? least - 1 : least);
     const copies = maxOf(manual.map((quorum) => quorum.writes)) + 1;
     const recordsNeeded =
-      this.#own.blank && this.#missing().length > 0 && INJECTED_BUG !== "blank-votes";
+      this.#own.empty && this.#missing().length > 0 && INJECTED_BUG !== "blank-votes";
     const together = Math.max(votes, copies);
     const forAgain = Math.min(lessForAgain(copies), votes);
     assertRule(votes + copies > slots.length, "the voters include a holder of every write");
@@ -385,13 +387,13 @@ export class VoteCount {
    * attempt failed, or this node would have led that epoch.
    */
   #ledLast(counted: readonly VoteState[]): boolean {
-    const { blank, led, synced } = this.#own;
+    const { empty, led, syncedEpoch } = this.#own;
     const own = (epoch: number) =>
       this.#options.assigned && generationOf(epoch) <= generationOf(led);
     return (
-      !blank &&
-      synced > 0 &&
-      led === synced &&
+      !empty &&
+      syncedEpoch > 0 &&
+      led === syncedEpoch &&
       counted.every(({ before }) => before <= led || own(before))
     );
   }
@@ -443,7 +445,9 @@ export function newestMembership(states: readonly VoteState[]): Membership | und
   const revisionOf = ({ quorum }: VoteState) => quorum.membership?.revision ?? 0;
   const newest = states
     .map(withKeptData)
-    .sort((one, other) => other.synced - one.synced || revisionOf(other) - revisionOf(one));
+    .sort(
+      (one, other) => other.syncedEpoch - one.syncedEpoch || revisionOf(other) - revisionOf(one),
+    );
   return newest[0]?.quorum.membership;
 }
 
@@ -453,7 +457,7 @@ export function everybody(members: number): readonly (readonly number[])[] {
 }
 
 function hasState(answer: VoteState): boolean {
-  return !answer.blank || INJECTED_BUG === "blank-votes";
+  return !answer.empty || INJECTED_BUG === "blank-votes";
 }
 
 function lessForAgain(copies: number): number {
@@ -481,11 +485,14 @@ function chooseSources(
 }
 
 function assertSources(sources: readonly Source[], counted: ReadonlyMap<number, VoteState>): void {
-  const epoch = minOf(sources.map(([, { synced }]) => synced));
+  const epoch = minOf(sources.map(([, { syncedEpoch }]) => syncedEpoch));
   const merged = new Map(sources);
-  for (const [slot, { synced }] of [...counted, ...sources]) {
-    assertRule(synced <= epoch, "only the states of the newest epoch are merged");
-    assertRule(synced < epoch || merged.has(slot), "every voter of the newest epoch is merged");
+  for (const [slot, { syncedEpoch }] of [...counted, ...sources]) {
+    assertRule(syncedEpoch <= epoch, "only the states of the newest epoch are merged");
+    assertRule(
+      syncedEpoch < epoch || merged.has(slot),
+      "every voter of the newest epoch is merged",
+    );
   }
 }
 
@@ -500,6 +507,6 @@ function withLastResort(
   if (ahead.length === 0) {
     return valid;
   }
-  const epoch = maxOf(ahead.map(([, answer]) => answer.synced));
-  return [...valid, ...ahead].filter(([, answer]) => answer.synced === epoch);
+  const epoch = maxOf(ahead.map(([, answer]) => answer.syncedEpoch));
+  return [...valid, ...ahead].filter(([, answer]) => answer.syncedEpoch === epoch);
 }

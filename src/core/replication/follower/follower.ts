@@ -10,7 +10,7 @@
  *   long-delayed entry therefore cannot revive a key whose tombstone has been dropped.
  *
  * A new leader's state is built *next to* the current state and replaces it only when complete
- * (incoming.ts). The leader may fail halfway, and the next election may depend on the current
+ * (overlay.ts). The leader may fail halfway, and the next election may depend on the current
  * state. For the same reason, the current state never has part of an uncommitted batch
  * (uncommitted-tail.ts).
  *
@@ -35,8 +35,8 @@ import type { Holding } from "../holding.ts";
 import type { Lookup } from "../rollback/missing-writes.ts";
 import { TombstoneDropper } from "../tombstone-dropper.ts";
 import { Changes } from "./changes.ts";
-import { OverlayState } from "./incoming.ts";
 import { KeptRemovals } from "./kept-removals.ts";
+import { Overlay } from "./overlay.ts";
 import { OwnState } from "./own-state.ts";
 import { AMPLE_ROOM, type Room } from "./room.ts";
 import { Snapshot } from "./snapshot.ts";
@@ -51,7 +51,7 @@ export class Follower {
   readonly #dropper = new TombstoneDropper();
   readonly #own: OwnState;
   /** The state that will replace `#own`, while it is being built. */
-  #incoming: Snapshot | OverlayState | undefined;
+  #incoming: Snapshot | Overlay | undefined;
   /** Belongs to the state that votes; see `#votesWith`. */
   #tail = new UncommittedTail();
   /** Belongs to `#own`. */
@@ -76,7 +76,9 @@ export class Follower {
   }
 
   /** What clients read. */
-  get view(): Readonly<Pick<OwnState, "shown" | "showsHalf" | "shownUpTo" | "compactedTo">> {
+  get view(): Readonly<
+    Pick<OwnState, "shown" | "showsPartlyApplied" | "shownUpTo" | "compactedTo">
+  > {
     return this.#own;
   }
 
@@ -91,8 +93,8 @@ export class Follower {
     return (built ?? 0) + this.#own.viewBytes + this.#tail.bytes + this.#removals.bytes;
   }
 
-  get #overlay(): OverlayState | undefined {
-    return this.#incoming instanceof OverlayState ? this.#incoming : undefined;
+  get #overlay(): Overlay | undefined {
+    return this.#incoming instanceof Overlay ? this.#incoming : undefined;
   }
 
   get #unstaged(): SortedStaging | undefined {
@@ -100,12 +102,12 @@ export class Follower {
   }
 
   /** Whether the follower is empty, that is, has never been synced. */
-  get blank(): boolean {
+  get empty(): boolean {
     return this.#own.target.epoch === 0;
   }
 
   get synced(): boolean {
-    return !this.blank && this.#incoming === undefined;
+    return !this.empty && this.#incoming === undefined;
   }
 
   /** Whether the leader is still sending entries that this follower missed. */
@@ -150,21 +152,21 @@ export class Follower {
    * lost, so they are repeated. If the leader's epoch differs from that of this follower's state,
    * the follower starts building the leader's state.
    *
-   * Up to sequence number `keeps`, everything that this follower considers committed is also in the
-   * leader's state. Without forced elections that is true of all committed entries.
+   * Up to sequence number `sharedUpTo`, everything that this follower considers committed is also
+   * in the leader's state. Without forced elections that is true of all committed entries.
    */
-  ledBy(epoch: number, keeps = Number.POSITIVE_INFINITY): void {
+  ledBy(epoch: number, sharedUpTo = Number.POSITIVE_INFINITY): void {
     // The leader keeps tombstones for a snapshot only from the connection that brings its pages.
-    const hasNotBegun = this.rebuilding && !this.blank && this.#incoming?.pagedTo === 0;
+    const hasNotBegun = this.rebuilding && !this.empty && this.#incoming?.pagedTo === 0;
     if (this.#incoming?.epoch !== epoch || hasNotBegun) {
       if (this.rebuilding) {
         this.#changes.clearStaged();
       }
       const base = { ...this.holding, commitWatermark: this.#own.target.commitWatermark };
       this.#incoming =
-        this.blank || this.#own.target.epoch === epoch
+        this.empty || this.#own.target.epoch === epoch
           ? undefined
-          : new OverlayState(epoch, this.#createReplica(), base, { keeps, ...this.#room });
+          : new Overlay(epoch, this.#createReplica(), base, { sharedUpTo, ...this.#room });
     }
     this.#hasLeader = true;
     this.#overlay?.reconnected();
@@ -188,7 +190,7 @@ export class Follower {
   }
 
   takePage(epoch: number, page: CatchUpPage): void {
-    if (page.reset && this.blank && this.#incoming?.epoch !== epoch) {
+    if (page.reset && this.empty && this.#incoming?.epoch !== epoch) {
       this.#beginSnapshot(epoch, page);
     }
     const target = this.#targetOf(epoch);
@@ -212,7 +214,7 @@ export class Follower {
       target.jumped = false;
     }
     const bypasses =
-      incoming instanceof OverlayState && incoming.replica.bytes > this.#room.overlayBytes;
+      incoming instanceof Overlay && incoming.replica.bytes > this.#room.overlayBytes;
     if (target === this.#own.target && page.upTo > target.watermark.value) {
       this.#own.expectPage(page);
     } else if (bypasses) {
@@ -292,7 +294,7 @@ export class Follower {
     target.commitWatermark = Math.max(target.commitWatermark, heartbeat.commitWatermark);
     if (target === this.#own.target) {
       // Stay at or below the own watermark: above it, an older entry for the key may still arrive.
-      // A view's watermark may be lower still; see before.ts.
+      // A view's watermark may be lower still; see read-view.ts.
       const stableWatermark = Math.min(heartbeat.stableWatermark, this.#own.shownUpTo);
       this.#dropper.allow({ ...heartbeat, stableWatermark });
       this.#dropTombstones();
@@ -490,7 +492,7 @@ export class Follower {
     }
     this.#tail = new UncommittedTail();
     this.#removals = new KeptRemovals();
-    if (incoming instanceof OverlayState || incoming.place === "memory") {
+    if (incoming instanceof Overlay || incoming.place === "memory") {
       this.#changeOver(incoming);
     } else {
       this.#own.unload();
@@ -498,7 +500,7 @@ export class Follower {
     }
   }
 
-  #changeOver(incoming: Snapshot | OverlayState): void {
+  #changeOver(incoming: Snapshot | Overlay): void {
     assertRule(incoming.complete || this.loading, "only a complete state replaces the old one");
     if (incoming instanceof Snapshot) {
       this.#own.adopt(incoming);
@@ -521,5 +523,5 @@ function needsSnapshot(target: Target, { horizon = 0, upTo }: CatchUpPage): bool
   const isStale =
     !target.watermark.wouldReach(has, Math.min(horizon, upTo)) &&
     INJECTED_BUG !== "stale-caught-up";
-  return isStale || (target instanceof OverlayState && target.hopeless);
+  return isStale || (target instanceof Overlay && target.hopeless);
 }

@@ -53,12 +53,12 @@ export class GroupFollower {
     this.#leaves = true;
   }
 
-  /** Starts following this leader. For `keeps`, see Follower.ledBy. */
-  follow(leadership: Leadership, keeps: number): void {
+  /** Starts following this leader. For `sharedUpTo`, see Follower.ledBy. */
+  follow(leadership: Leadership, sharedUpTo: number): void {
     this.#leadership = leadership;
     this.#silent = this.#leaves;
     this.#incarnationRecords = [];
-    this.core.ledBy(leadership.epoch, keeps);
+    this.core.ledBy(leadership.epoch, sharedUpTo);
   }
 
   /**

@@ -10,9 +10,9 @@ import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { assertRule } from "../assert-rule.ts";
 import type { Holding } from "../holding.ts";
-import { Before, type Shown } from "./before.ts";
 import type { Changes } from "./changes.ts";
-import type { OverlayState } from "./incoming.ts";
+import type { Overlay } from "./overlay.ts";
+import { ReadView, type Shown } from "./read-view.ts";
 import type { Snapshot } from "./snapshot.ts";
 import { type Target, Watermark } from "./watermark.ts";
 
@@ -24,16 +24,16 @@ export class OwnState {
    */
   compactedTo = 0;
   /** The view is lost, after a restart or for lack of memory, so a batch may show in part. */
-  showsHalf: boolean;
+  showsPartlyApplied: boolean;
   readonly #createReplica: () => Replica;
   readonly #changes: Changes;
   /** What clients read while catch-up is incomplete. */
-  #before: Before | undefined;
+  #readView: ReadView | undefined;
 
   constructor(createReplica: () => Replica, changes: Changes, holding: Holding | undefined) {
     this.#createReplica = createReplica;
     this.#changes = changes;
-    this.showsHalf = holding?.half ?? false;
+    this.showsPartlyApplied = holding?.partlyApplied ?? false;
     this.target = {
       epoch: holding?.epoch ?? 0,
       replica: holding?.replica ?? createReplica(),
@@ -54,35 +54,35 @@ export class OwnState {
   get holding(): Holding {
     const { epoch, replica, watermark } = this.target;
     const { commitWatermark } = this;
-    const half = this.showsHalf || this.#before?.differs === true;
-    return { epoch, replica, watermark: watermark.value, commitWatermark, half };
+    const partlyApplied = this.showsPartlyApplied || this.#readView?.differs === true;
+    return { epoch, replica, watermark: watermark.value, commitWatermark, partlyApplied };
   }
 
-  /** What clients read. It never contains a partial batch, unless `showsHalf` is set. */
+  /** What clients read. It never contains a partial batch, unless `showsPartlyApplied` is set. */
   get shown(): Shown {
     const { replica } = this.target;
-    return INJECTED_BUG === "shown-half-way" ? replica : (this.#before ?? replica);
+    return INJECTED_BUG === "shown-half-way" ? replica : (this.#readView ?? replica);
   }
 
   /** Clients see everything up to this sequence number. */
   get shownUpTo(): number {
-    return this.#before?.watermark ?? this.target.watermark.value;
+    return this.#readView?.watermark ?? this.target.watermark.value;
   }
 
   get catchingUp(): boolean {
-    return this.#before !== undefined || this.showsHalf;
+    return this.#readView !== undefined || this.showsPartlyApplied;
   }
 
   /** The memory of the view; see Replica.bytes. */
   get viewBytes(): number {
-    return this.#before?.bytes ?? 0;
+    return this.#readView?.bytes ?? 0;
   }
 
   apply(entry: Entry): void {
     if (entry.epoch > 0) {
-      this.#before?.keep(entry);
+      this.#readView?.keep(entry);
     } else {
-      this.#before?.putManually(entry);
+      this.#readView?.putManually(entry);
     }
     if (this.target.replica.apply(entry, true)) {
       this.#changes.put(entry);
@@ -92,15 +92,15 @@ export class OwnState {
   /** Starts showing clients the current state until catch-up is complete. */
   keepView(): void {
     const { replica, watermark } = this.target;
-    if (!this.showsHalf) {
-      this.#before ??= new Before(replica, watermark.value);
+    if (!this.showsPartlyApplied) {
+      this.#readView ??= new ReadView(replica, watermark.value);
     }
   }
 
   /** Prepares for a page. One that completes catch-up by itself needs no view. */
   expectPage({ last, upTo, needs }: CatchUpPage): void {
     const isWhole = last && this.target.watermark.wouldReach(upTo, needs);
-    if (isWhole && this.#before?.differs !== true) {
+    if (isWhole && this.#readView?.differs !== true) {
       this.endView();
     } else {
       this.keepView();
@@ -110,9 +110,9 @@ export class OwnState {
 
   /** Frees the view's memory, at the cost of local reads. */
   dropView(): void {
-    if (this.#before?.differs === true) {
+    if (this.#readView?.differs === true) {
       this.endView();
-      this.showsHalf = true;
+      this.showsPartlyApplied = true;
     }
   }
 
@@ -120,7 +120,7 @@ export class OwnState {
     const { pagedTo, watermark } = this.target;
     assertRule(pagedTo <= watermark.value, "clients see a catch-up only when it is complete");
     this.endView();
-    this.showsHalf = false;
+    this.showsPartlyApplied = false;
   }
 
   /** Frees the entries' memory, except for those that describe the group. They stay on disk. */
@@ -145,7 +145,7 @@ export class OwnState {
     this.#switchTo(snapshot, horizon);
   }
 
-  layOver(overlay: OverlayState): void {
+  layOver(overlay: Overlay): void {
     const { replica } = this.target;
     const { forgotten, entries } = overlay.layOver(replica);
     if (forgotten.length > 0) {
@@ -160,8 +160,8 @@ export class OwnState {
 
   /** Must also be called before anything else writes to the replica. */
   endView(): void {
-    this.#before?.end();
-    this.#before = undefined;
+    this.#readView?.end();
+    this.#readView = undefined;
   }
 
   #switchTo(target: Target, horizon: number): void {
@@ -173,6 +173,6 @@ export class OwnState {
     this.compactedTo = 0;
     this.endView();
     // Another catch-up may have begun while a snapshot was loading.
-    this.showsHalf = !target.jumped;
+    this.showsPartlyApplied = !target.jumped;
   }
 }

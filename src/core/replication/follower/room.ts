@@ -3,7 +3,7 @@
 export interface Room {
   /** Whether a snapshot can be built on disk alone. */
   readonly stagesOnDisk: boolean;
-  /** An overlay takes committed entries only up to this size; see OverlayState. */
+  /** An overlay takes committed entries only up to this size; see Overlay. */
   readonly overlayBytes: number;
   /** The size of the divergent entries above which a snapshot replaces the comparison. */
   readonly divergentBytes: number;

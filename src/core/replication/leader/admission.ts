@@ -50,7 +50,7 @@ export interface RecordReply {
   readonly slot: number;
   readonly incarnation: string;
   /** The replying node is empty itself and has recorded nothing. */
-  readonly blank: boolean;
+  readonly empty: boolean;
 }
 
 interface Newcomer {
@@ -59,7 +59,7 @@ interface Newcomer {
   /** The slots of the nodes that have stored the record, starting with the leader's. */
   readonly recordedBy: Set<number>;
   /** The slots of the nodes that replied that they are empty. */
-  readonly blank: Set<number>;
+  readonly empty: Set<number>;
   connected: boolean;
   /** Whether the node now has a complete replica, so that its votes count. */
   synced: boolean;
@@ -111,7 +111,7 @@ export class Admissions {
     if (known?.incarnation === incarnation) {
       known.connected = true;
       known.reported = false;
-      known.blank.add(slot);
+      known.empty.add(slot);
       return known.incarnationRecord;
     }
     this.#begun += 1;
@@ -125,7 +125,7 @@ export class Admissions {
       incarnation,
       incarnationRecord,
       recordedBy: new Set([this.#leader.slot]),
-      blank: new Set([slot]),
+      empty: new Set([slot]),
       connected: true,
       synced: false,
       because:
@@ -138,16 +138,16 @@ export class Admissions {
   /**
    * Handles a reply. A node that was empty at an earlier request may have stored the record now.
    */
-  onReply({ by, slot, incarnation, blank }: RecordReply): void {
+  onReply({ by, slot, incarnation, empty }: RecordReply): void {
     const newcomer = this.#newcomers.get(slot);
     if (newcomer?.incarnation !== incarnation || by === slot) {
       return;
     }
-    if (!blank) {
+    if (!empty) {
       newcomer.recordedBy.add(by);
-      newcomer.blank.delete(by);
+      newcomer.empty.delete(by);
     } else if (!newcomer.recordedBy.has(by)) {
-      newcomer.blank.add(by);
+      newcomer.empty.add(by);
     }
   }
 
@@ -168,9 +168,9 @@ export class Admissions {
 
   /** Discards this slot's replies, because a different incarnation now answers for it. */
   forget(slot: number): void {
-    for (const { recordedBy, blank } of this.#newcomers.values()) {
+    for (const { recordedBy, empty } of this.#newcomers.values()) {
       recordedBy.delete(slot);
-      blank.delete(slot);
+      empty.delete(slot);
     }
   }
 
@@ -213,9 +213,9 @@ export class Admissions {
     return admitted;
   }
 
-  #isRecorded({ recordedBy, blank }: Newcomer, writes: number): boolean {
+  #isRecorded({ recordedBy, empty }: Newcomer, writes: number): boolean {
     const isLostBeforeReplies = (slot: number) =>
-      blank.has(slot) && recordedBy.isSubsetOf(this.#newcomers.get(slot)?.recordedBy ?? new Set());
+      empty.has(slot) && recordedBy.isSubsetOf(this.#newcomers.get(slot)?.recordedBy ?? new Set());
     const isRecordedIn = ({ slots, writeQuorum }: Electorate) =>
       slots.filter((slot) => recordedBy.has(slot)).length > writeQuorum ||
       slots.every((slot) => recordedBy.has(slot) || isLostBeforeReplies(slot));
@@ -232,8 +232,8 @@ export class Admissions {
       ({ because, connected, synced }) => because === undefined && connected && !synced,
     );
     for (const last of waiting) {
-      const blank = [...last.blank].flatMap((slot) => this.#newcomers.get(slot) ?? []);
-      const atOnce = blank.filter(({ connected, synced, incarnationRecord }) => {
+      const empty = [...last.empty].flatMap((slot) => this.#newcomers.get(slot) ?? []);
+      const atOnce = empty.filter(({ connected, synced, incarnationRecord }) => {
         return (
           connected && !synced && incarnationRecord.sequence <= last.incarnationRecord.sequence
         );
@@ -246,7 +246,7 @@ export class Admissions {
     }
   }
 
-  #unanswered({ recordedBy, blank }: Newcomer): number[] {
-    return this.#members.filter((slot) => !recordedBy.has(slot) && !blank.has(slot));
+  #unanswered({ recordedBy, empty }: Newcomer): number[] {
+    return this.#members.filter((slot) => !recordedBy.has(slot) && !empty.has(slot));
   }
 }

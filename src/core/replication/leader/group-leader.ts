@@ -1,8 +1,8 @@
 /**
  * The shell around leader.ts: one node as the leader of one group. It passes client requests to
- * clients.ts and follower replies to the component that handles them. It also enforces the order of
- * a turn: entries are sent to the followers before this node stores them, so that all disks work in
- * parallel, and the leader counts as a holder of a write only once it has stored it.
+ * proposer.ts and follower replies to the component that handles them. It also enforces the order
+ * of a turn: entries are sent to the followers before this node stores them, so that all disks work
+ * in parallel, and the leader counts as a holder of a write only once it has stored it.
  */
 
 import type { KvError } from "#base/errors.ts";
@@ -23,12 +23,12 @@ import type { Replica } from "../../entries/replica.ts";
 import type { Holding } from "../holding.ts";
 import { memberIsChanging } from "../membership/refusals.ts";
 import { BarrierAnswers } from "./barrier-answers.ts";
-import { Clients } from "./clients.ts";
 import { Joining } from "./joining.ts";
 import { Leader } from "./leader.ts";
 import type { GroupLeaderOptions, Leadership } from "./leadership.ts";
 import { MemberChanges } from "./member-changes.ts";
 import { PageSender } from "./page-sender.ts";
+import { LeaderProposer } from "./proposer.ts";
 import type { WantedQuorum } from "./quorum-change.ts";
 import { Sender } from "./sender.ts";
 
@@ -51,7 +51,7 @@ export class GroupLeader {
   readonly memberChanges: MemberChanges;
   readonly #options: GroupLeaderOptions;
   readonly #leader: Leader<Waiter>;
-  readonly #clients: Clients;
+  readonly #proposer: LeaderProposer;
   readonly #sender: Readonly<Sender>;
   readonly #pages: PageSender;
   readonly #joining: Joining;
@@ -75,9 +75,9 @@ export class GroupLeader {
     this.#leader = leader;
     this.#sender = sender;
     this.#pages = pages;
-    this.#clients = new Clients({ ...parts, sender });
-    this.engine = this.#clients.engine;
-    const onRemoved = (index: number) => this.#clients.memory.peerDown(index);
+    this.#proposer = new LeaderProposer({ ...parts, sender });
+    this.engine = this.#proposer.engine;
+    const onRemoved = (index: number) => this.#proposer.memory.peerDown(index);
     this.#joining = new Joining({ ...parts, sender, pages }, onRemoved);
     this.memberChanges = new MemberChanges({ ...parts, sender }, this.#joining);
     this.#barriers = new BarrierAnswers({ ...parts, sender });
@@ -119,7 +119,7 @@ export class GroupLeader {
       progress: progress?.share ?? 0,
       lagMs: this.#sender.lagMs(watermark),
       queueBytes: this.#sender.queueBytes(follower),
-      full: this.#clients.memory.isFull(follower),
+      full: this.#proposer.memory.isFull(follower),
     };
   }
 
@@ -130,7 +130,7 @@ export class GroupLeader {
   }
 
   get proposer(): Proposer {
-    return this.#clients;
+    return this.#proposer;
   }
 
   get sequence(): number {
@@ -191,14 +191,14 @@ export class GroupLeader {
   }
 
   #askQuorum(wanted: WantedQuorum): Promise<void> {
-    const changed = this.#clients.quorumChange.ask(wanted, this.#clients.deadlineMs());
+    const changed = this.#proposer.quorumChange.ask(wanted, this.#proposer.deadlineMs());
     this.memberChanges.relink();
     return changed;
   }
 
   /** Resolves when enough followers have confirmed that this node still leads. */
   confirmLeadership(): Promise<void> {
-    return this.#clients.confirmLeadership();
+    return this.#proposer.confirmLeadership();
   }
 
   /** Returns the trace of the last traced write, and traces the next one. */
@@ -214,12 +214,12 @@ export class GroupLeader {
 
   /** The reason why writes are rejected right now, if they are. */
   get refusal(): KvError | undefined {
-    return this.#clients.refusal;
+    return this.#proposer.refusal;
   }
 
   /** Whether any write or linearizable read is waiting for its outcome. */
   get busy(): boolean {
-    return this.#clients.busy;
+    return this.#proposer.busy;
   }
 
   // Lifecycle.
@@ -251,7 +251,7 @@ export class GroupLeader {
   /** Called periodically. Sends a heartbeat unless all followers have answered a current one. */
   tick(): void {
     this.#joining.resend();
-    this.#clients.memory.review();
+    this.#proposer.memory.review();
     if (!this.#options.leaderClock.waits(this.refusal === undefined)) {
       this.engine.tick();
     }
@@ -264,17 +264,17 @@ export class GroupLeader {
 
   /** Rejects new writes for a while, and calls back when the pending ones commit or time out. */
   handOver(drained: () => void): void {
-    this.#clients.handover.begin(drained, this.#options.disk.status);
+    this.#proposer.handover.begin(drained, this.#options.disk.status);
   }
 
   get handsOver(): boolean {
-    return this.#clients.handover.underWay;
+    return this.#proposer.handover.underWay;
   }
 
   /** Fails all waiting requests because this node is stopping or is no longer leader. */
   end(why: "stops" | "deposed"): void {
     this.#pages.stop();
-    this.#clients.end(why);
+    this.#proposer.end(why);
     this.#sender.stop();
   }
 
@@ -288,8 +288,8 @@ export class GroupLeader {
     this.#sender.connectionLost(index);
     this.#joining.peerDown(index);
     this.#options.changed();
-    this.#clients.markIndeterminate("followers lost", this.#leader.left(index));
-    this.#clients.memory.peerDown(index);
+    this.#proposer.markIndeterminate("followers lost", this.#leader.left(index));
+    this.#proposer.memory.peerDown(index);
   }
 
   message(index: number, message: AnswerMessage): void {
@@ -304,7 +304,7 @@ export class GroupLeader {
         this.#barriers.requested(index, message);
         break;
       case "memory":
-        this.#clients.memory.reported(index, message);
+        this.#proposer.memory.reported(index, message);
         break;
       case "reportUsage":
         this.#options.host.usageReported(this.#options.links.peers[index]?.address ?? "", message);
@@ -344,15 +344,15 @@ export class GroupLeader {
     if (tracer.sequence !== 0) {
       tracer.confirmed(index, ack, committed, this.#options.clock.nowMs());
     }
-    this.#clients.committed(committed);
+    this.#proposer.committed(committed);
     if (ack.synced && wasSynced === false) {
       this.#joining.synced(index);
       this.#options.changed();
     }
-    if (follower?.streaming === false && this.#clients.memory.allowsPage(index)) {
+    if (follower?.streaming === false && this.#proposer.memory.allowsPage(index)) {
       this.#pages.advance(index);
     }
-    this.#clients.reads.confirm();
+    this.#proposer.reads.confirm();
     this.memberChanges.progressed();
   }
 
@@ -368,7 +368,7 @@ export class GroupLeader {
   takeChange(): Pick<GroupChange, "entries" | "forgotten"> | undefined {
     if (this.#sender.heartbeatWanted) {
       this.#sender.sendHeartbeat();
-      this.#clients.reads.confirm();
+      this.#proposer.reads.confirm();
     }
     const change = this.#sender.endTurn();
     this.#barriers.entriesSent();
@@ -382,16 +382,16 @@ export class GroupLeader {
     if (tracer.sequence !== 0) {
       tracer.stored(givenOut, committed, this.#options.clock.nowMs());
     }
-    this.#clients.committed(committed);
+    this.#proposer.committed(committed);
     this.memberChanges.progressed();
   }
 
   /** Called after the turn's messages are sent. */
   turnEnded(): void {
-    this.#clients.memory.review();
+    this.#proposer.memory.review();
   }
 
   storageFailed(): void {
-    this.#clients.markIndeterminate("storage failed");
+    this.#proposer.markIndeterminate("storage failed");
   }
 }

@@ -96,22 +96,22 @@ export class Joining {
     this.#positions.onState(message);
     const { leader, pages, host } = this.#parts;
     const { epoch } = leader;
-    const { blank, sequence, provenance } = voteState;
-    if (!blank && sequence === 0 && provenance) host.losses.dismiss(provenance.slot);
+    const { empty, sequence, provenance } = voteState;
+    if (!empty && sequence === 0 && provenance) host.losses.dismiss(provenance.slot);
     const { learner, outgoing } = leader.followers[index] ?? {};
     const isLearner = learner === true && !outgoing;
-    if (voteState.synced === epoch && building?.epoch !== epoch) {
+    if (voteState.syncedEpoch === epoch && building?.epoch !== epoch) {
       const { watermark } = voteState;
       this.admission.synced(index);
       pages.begin(index, { usable: true, synced: true, watermark, pagedTo: watermark });
     } else if (
       building?.epoch === epoch &&
-      (!voteState.blank || isLearner || this.admission.has(index, voteState))
+      (!voteState.empty || isLearner || this.admission.has(index, voteState))
     ) {
       pages.begin(index, { usable: true, synced: false, ...building });
-    } else if (voteState.blank && isLearner) {
+    } else if (voteState.empty && isLearner) {
       pages.begin(index, NOTHING);
-    } else if (voteState.blank) {
+    } else if (voteState.empty) {
       this.admission.begin(index, voteState);
     }
   }
@@ -200,7 +200,7 @@ export class Joining {
       peer.reject("its kvnode version is too old to store this group's data; upgrade it");
       return false;
     }
-    const claimed = voteState.synced === leader.epoch ? voteState.watermark : 0;
+    const claimed = voteState.syncedEpoch === leader.epoch ? voteState.watermark : 0;
     if (Math.max(claimed, building?.watermark ?? 0, building?.pagedTo ?? 0) > leader.sequence) {
       peer?.reject("it reports more entries of this epoch than the leader has written");
       return false;
@@ -247,7 +247,7 @@ export class Joining {
       identity,
       slot: links.slotOf(index),
       copy: this.#copyOf(index),
-      vouched: sequence - inherited,
+      sharedUpTo: sequence - inherited,
       forcedEpoch,
       leaderSlot: leadership.slot,
       membership: this.#parts.leader.quorum.membership,

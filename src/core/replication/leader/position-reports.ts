@@ -50,7 +50,7 @@ export class PositionReports {
     const { leader, leadership } = this.#parts;
     const { epoch, commitWatermark } = leader;
     const at = (slot: number, incarnation: string, sequence: number) => {
-      return { slot, incarnation, promised: epoch, synced: epoch, sequence };
+      return { slot, incarnation, promised: epoch, syncedEpoch: epoch, sequence };
     };
     const followers = leader.followers.flatMap(({ learner, synced, incarnation, watermark }) => {
       const slot = this.#slots.get(incarnation);

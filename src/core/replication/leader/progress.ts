@@ -101,7 +101,7 @@ export class Progress {
   /**
    * The last reported state of its replica of this epoch. It is kept while the follower is away.
    */
-  #replica: "blank" | "building" | "synced" = "blank";
+  #replica: "empty" | "building" | "synced" = "empty";
   /**
    * Its acknowledgements have been counted up to this sequence number. Reset on each connection.
    */
@@ -166,7 +166,7 @@ export class Progress {
    */
   join(held: Held, newest: number): void {
     const { usable, synced, watermark, pagedTo } = held;
-    this.#replica = usable ? (synced ? "synced" : "building") : "blank";
+    this.#replica = usable ? (synced ? "synced" : "building") : "empty";
     this.watermark = usable ? watermark : 0;
     this.#pagedTo = usable ? pagedTo : 0;
     this.round = 0;
@@ -253,7 +253,7 @@ export class Progress {
     if (state.awaited.length > (hurries && state.next < state.until ? 1 : 0)) {
       return undefined;
     }
-    const reset = this.#replica === "blank" && state.next === 0;
+    const reset = this.#replica === "empty" && state.next === 0;
     if (reset || state.alone) {
       // The follower applies no new entries before its first page, which may have been delayed.
       state.until = newest;

@@ -27,7 +27,7 @@ export const REMOVED =
 export interface RosterHost {
   readonly record: GroupRecord;
   readonly kept: { readonly epoch: number };
-  readonly blank: boolean;
+  readonly empty: boolean;
   readonly quorum: QuorumState;
   readonly voteState: VoteState;
   readonly knownPositions: KnownPositions | undefined;
@@ -127,7 +127,7 @@ export class Roster {
   hear(membership: Membership | undefined): void {
     if (membership !== undefined) {
       this.#heard.set(membership.revision, membership);
-      this.#wasRemoved ||= !this.#state.blank && isRemoved(membership, this.#state.record.slot);
+      this.#wasRemoved ||= !this.#state.empty && isRemoved(membership, this.#state.record.slot);
     }
   }
 

@@ -37,7 +37,7 @@ export class Sightings {
   /** Records the reply of the node at this address. */
   saw(address: string, voteState: VoteState): void {
     const { membership } = voteState.quorum;
-    if (voteState.blank || membership === undefined) {
+    if (voteState.empty || membership === undefined) {
       this.lost(address);
       return;
     }

@@ -37,7 +37,7 @@ export function historyAfter(sources: readonly VoteState[], forced: boolean): En
   const complete = maxOf(sources.map(({ watermark }) => watermark));
   const last = forced ? complete : maxOf(sources.map(({ sequence }) => sequence));
   const earlier = first.provenance?.history ?? [];
-  return [...earlier, { epoch: first.synced, complete, last }].slice(-EPOCHS_KEPT);
+  return [...earlier, { epoch: first.syncedEpoch, complete, last }].slice(-EPOCHS_KEPT);
 }
 
 /** Compares two states from the latest epoch that both derive from. */

@@ -8,11 +8,11 @@
  */
 import type { MemberPosition } from "../../contracts/group-record.ts";
 
-type Progress = Pick<MemberPosition, "synced" | "sequence">;
+type Progress = Pick<MemberPosition, "syncedEpoch" | "sequence">;
 
 /** Negative if `one` has an older state than `other`, and 0 if they are level. */
 export function compareProgress(one: Progress, other: Progress): number {
-  return one.synced - other.synced || one.sequence - other.sequence;
+  return one.syncedEpoch - other.syncedEpoch || one.sequence - other.sequence;
 }
 
 /** Whether a member at this position has lost something that it is known to have confirmed. */

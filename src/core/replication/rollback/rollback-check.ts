@@ -15,7 +15,7 @@ export interface RollbackView {
   readonly options: { readonly builds: Builds };
   readonly record: GroupRecord;
   readonly kept: Holding;
-  readonly blank: boolean;
+  readonly empty: boolean;
   readonly voteState: VoteState;
   readonly knownPositions: KnownPositions | undefined;
   readonly leader: { readonly epoch: number; readonly open: boolean } | undefined;
@@ -42,12 +42,12 @@ export function revealsRollback(state: RollbackHost, message: GroupMessage): boo
   if (state.kept.epoch > 0 && known.groupId !== state.record.identity?.groupId) return false;
   state.learnPositions(known);
   // While a snapshot is loaded, the entries that show how far this node got are not in memory.
-  if (state.blank || state.follower.core.loading || isBlind()) return false;
+  if (state.empty || state.follower.core.loading || isBlind()) return false;
   const { slot, incarnation, promised } = state.record;
-  const { synced, sequence, watermark } = state.voteState;
+  const { syncedEpoch, sequence, watermark } = state.voteState;
   // The stored watermark trails the acknowledgements. The newest stored entry does not.
   const reached = INJECTED_BUG === "rollback-by-watermark" ? watermark : sequence;
-  const own = { slot, incarnation, promised, synced, sequence: reached };
+  const own = { slot, incarnation, promised, syncedEpoch, sequence: reached };
   return isRolledBack(own, state.knownPositions?.members ?? []) || wonUnchecked(state, known);
 }
 
@@ -59,11 +59,11 @@ function wonUnchecked({ leader, record }: RollbackView, { members }: KnownPositi
   const ended = record.history?.at(-1);
   if (leader === undefined || ended === undefined) return false;
   if (leader.open || record.forcedEpoch === leader.epoch) return false;
-  const had = { synced: ended.epoch, sequence: ended.last };
+  const had = { syncedEpoch: ended.epoch, sequence: ended.last };
   return members.some(
     (one) =>
       one.incarnation === record.incarnation &&
-      one.synced < leader.epoch &&
+      one.syncedEpoch < leader.epoch &&
       compareProgress(one, had) > 0,
   );
 }
@@ -85,9 +85,9 @@ function isBlind(): boolean {
 }
 
 function positionOf(reply: VoteState, promised: number): MemberPosition | undefined {
-  const { blank, provenance, incarnation, synced, sequence } = reply;
-  if (blank || provenance === undefined) return undefined;
-  return { slot: provenance.slot, incarnation, promised, synced, sequence };
+  const { empty, provenance, incarnation, syncedEpoch, sequence } = reply;
+  if (empty || provenance === undefined) return undefined;
+  return { slot: provenance.slot, incarnation, promised, syncedEpoch, sequence };
 }
 
 function positionsIn(state: RollbackView, message: GroupMessage): KnownPositions | undefined {
@@ -97,10 +97,10 @@ function positionsIn(state: RollbackView, message: GroupMessage): KnownPositions
     case "positions":
       return message.positions;
     case "requestVote": {
-      const { positions, candidate: slot, incarnation, epoch: promised, blank } = message;
-      if (positions === undefined || blank) return positions;
+      const { positions, candidate: slot, incarnation, epoch: promised, empty } = message;
+      if (positions === undefined || empty) return positions;
       // A candidate stores its own vote before it requests any.
-      const candidate = { slot, incarnation, promised, synced: 0, sequence: 0 };
+      const candidate = { slot, incarnation, promised, syncedEpoch: 0, sequence: 0 };
       return { ...positions, members: [...positions.members, candidate] };
     }
     case "state":
@@ -126,13 +126,13 @@ function reported(
   // Its `sequence` may include entries that it has discarded, which a restart forgets.
   if (voter !== undefined) members.push({ ...voter, sequence: 0 });
   const { slot, incarnation, led } = state.record;
-  if (led > 0 && reply.synced === led && !state.blank) {
+  if (led > 0 && reply.syncedEpoch === led && !state.empty) {
     // This node led the sender's epoch, and a leader commits only what it has stored itself.
     members.push({
       slot,
       incarnation,
       promised: led,
-      synced: led,
+      syncedEpoch: led,
       sequence: reply.commitWatermark,
     });
   }

@@ -2,8 +2,8 @@
 
 import type { Cancel } from "#base/clock.ts";
 import type { Wait, Waiting } from "../../contracts/wait.ts";
+import { RetrySlots } from "../retry-slots.ts";
 import type { Router, Target } from "../router.ts";
-import { Slots } from "../slots.ts";
 import { RoutedWait, type WaitRoom } from "./routed-wait.ts";
 
 /** The pause between attempts starts here, and doubles while they keep failing. */
@@ -33,7 +33,7 @@ export class RoutedWaits {
 class Room implements WaitRoom {
   readonly router: Router;
   readonly partition: number;
-  readonly slots: Slots;
+  readonly slots: RetrySlots;
   /** In order of arrival, which is also the order in which they are sent again. */
   readonly #waits = new Set<RoutedWait>();
   readonly #paused = new Set<RoutedWait>();
@@ -46,7 +46,7 @@ class Room implements WaitRoom {
   constructor(router: Router, partition: number) {
     this.router = router;
     this.partition = partition;
-    this.slots = new Slots(router, partition, "waits");
+    this.slots = new RetrySlots(router, partition, "waits");
   }
 
   start(wait: RoutedWait): Waiting {

@@ -7,8 +7,8 @@ import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { ForwardedWait, KeyForward, Sender, Sent } from "../../contracts/forward-port.ts";
 import { hasBinaryKey } from "../../contracts/keys.ts";
 import { LEVEL_PENDING, OLD_PROTOCOL } from "../../contracts/protocol.ts";
+import type { Receipt } from "../../contracts/retry-slot.ts";
 import type { FoundEntry, ReadLevel } from "../../contracts/service.ts";
-import type { Receipt } from "../../contracts/slot.ts";
 import type {
   InDoubtRequest,
   Settled,

@@ -10,7 +10,7 @@ import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { ForwardedWait, Sender, Sent } from "../../contracts/forward-port.ts";
 import type { HelloMessage } from "../../contracts/messages.ts";
 import { OLD_PROTOCOL } from "../../contracts/protocol.ts";
-import type { Receipt } from "../../contracts/slot.ts";
+import type { Receipt } from "../../contracts/retry-slot.ts";
 import type { Wait } from "../../contracts/wait.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import { levelMaxOf } from "../../links/builds.ts";

@@ -27,7 +27,7 @@ export function groupAdmin(
   return {
     status: () => statusOf(node),
     readiness: () => readinessOf(node),
-    counters: () => ({ ...countersOf(node), syncedEpoch: generationOf(group.record.synced) }),
+    counters: () => ({ ...countersOf(node), syncedEpoch: generationOf(group.record.syncedEpoch) }),
     digest: () => digestOf(node),
     traceWrite: () => topology.leader().traceWrite(settings.nodeId),
     members: new GroupMembers(node, topology),

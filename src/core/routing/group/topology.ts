@@ -71,10 +71,10 @@ export class GroupTopology implements Topology {
     }
     const group = this.#group;
     if (group.rolledBack) throw new KvError({ code: "recovering", message: ROLLED_BACK });
-    if (group.leader === undefined && group.replica.keys === 0 && group.blank) {
+    if (group.leader === undefined && group.replica.keys === 0 && group.empty) {
       throw new KvError({ code: "recovering", message: notMember ?? NO_DATA });
     }
-    if (group.showsHalf) throw new KvError({ code: "recovering", message: HALF_A_BATCH });
+    if (group.showsPartlyApplied) throw new KvError({ code: "recovering", message: HALF_A_BATCH });
   }
 
   admitWrite(): undefined {

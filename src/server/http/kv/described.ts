@@ -8,7 +8,7 @@ import { inspectAt } from "#core/engine/operations/inspect.ts";
 import { storedKey } from "#core/entries/databases.ts";
 import { isCollection } from "#core/entries/value.ts";
 import { databaseIn } from "../request/query.ts";
-import { failAsRead } from "./members.ts";
+import { failAsRead } from "./collection-page.ts";
 import { isRaw } from "./raw.ts";
 
 interface Described {

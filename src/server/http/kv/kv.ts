@@ -25,10 +25,10 @@ import {
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { rawRoute } from "../route.ts";
 import { blockingRead, isBlocking } from "../watch/blocking-read.ts";
+import { PAGE_PARAMETERS, type Paged, readMembers } from "./collection-page.ts";
 import { describe, withoutBody } from "./described.ts";
 import { DELETE_DOC, GET_DOC, PUT_DOC } from "./kv-docs.ts";
 import { createLeaderRead } from "./leader-read.ts";
-import { PAGE_PARAMETERS, type Paged, readMembers } from "./members.ts";
 import { isRaw, notRaw, rawAnswer } from "./raw.ts";
 import { createKeyWrites } from "./transactions.ts";
 

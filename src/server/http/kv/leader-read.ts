@@ -11,7 +11,7 @@ import type { HttpParts } from "../parts.ts";
 import { pathOfKey } from "../request/path.ts";
 import { databaseIn, queryOf } from "../request/query.ts";
 import { holding, NO_STORE } from "../response/answers.ts";
-import { PAGE_PARAMETERS } from "./members.ts";
+import { PAGE_PARAMETERS } from "./collection-page.ts";
 import { isRaw, notRaw, rawAnswer } from "./raw.ts";
 
 /** Wait longer than the leader's own timeout, because its error is more informative than ours. */

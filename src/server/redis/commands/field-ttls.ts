@@ -7,8 +7,8 @@ import type { Args } from "../resp/parser.ts";
 import { array, fail, integer, type Reply } from "../resp/reply.ts";
 import type { Command, Commands, Session, ViewCommand } from "../session/client.ts";
 import { invalidExpiry, TIME_UNITS, toInteger, toKey, toValue } from "./arguments.ts";
+import { bulkOrNil, lookedUp, toCount } from "./collection-parts.ts";
 import { changes, notify, OWN_EVENTS } from "./events.ts";
-import { bulkOrNil, lookedUp, toCount } from "./members.ts";
 import { reads, writes } from "./shapes.ts";
 
 const NO_FIELD = -2;

@@ -9,8 +9,6 @@ import type { Args } from "../resp/parser.ts";
 import { array, bulks, echoed, integer, nil, OK, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Commands, Session } from "../session/client.ts";
 import { toInteger, toKey, toValue } from "./arguments.ts";
-import { INFINITE, NO_FLOAT, OVERFLOW } from "./counters.ts";
-import { changes } from "./events.ts";
 import {
   allOf,
   bulkOrNil,
@@ -20,7 +18,9 @@ import {
   randomMembers,
   reading,
   scanning,
-} from "./members.ts";
+} from "./collection-parts.ts";
+import { INFINITE, NO_FLOAT, OVERFLOW } from "./counters.ts";
+import { changes } from "./events.ts";
 import { reads, writes } from "./shapes.ts";
 
 export const HASHES: Commands = {

@@ -8,8 +8,8 @@ import type { Args } from "../resp/parser.ts";
 import { array, echoed, integer, nil, OK, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Command, Commands, Session } from "../session/client.ts";
 import { toInteger, toKey, toValue } from "./arguments.ts";
+import { bulkOrNil, listOf, lookedUp, ranksOf, reading, toCount } from "./collection-parts.ts";
 import { changes, notify, OWN_EVENTS } from "./events.ts";
-import { bulkOrNil, listOf, lookedUp, ranksOf, reading, toCount } from "./members.ts";
 import { blockingOnKeys, multiPop, type Popped, toTimeoutMs } from "./pops.ts";
 import { reads, TWO_KEYS, writes } from "./shapes.ts";
 

@@ -11,8 +11,8 @@ import type { Args } from "../resp/parser.ts";
 import { array, echoed, nil, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Command, Session } from "../session/client.ts";
 import { toKey } from "./arguments.ts";
+import { toCount } from "./collection-parts.ts";
 import { changes, notify, OWN_EVENTS } from "./events.ts";
-import { toCount } from "./members.ts";
 import { writes } from "./shapes.ts";
 
 /** Parses a timeout in seconds. 0 means none. */

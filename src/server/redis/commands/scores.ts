@@ -7,8 +7,8 @@ import { fromBytes, integer, nil, type Reply, ReplyError } from "../resp/reply.t
 import type { Session } from "../session/client.ts";
 import { formatDouble, parseDoubleInRange } from "../values/double-text.ts";
 import { toKey } from "./arguments.ts";
+import { listOf } from "./collection-parts.ts";
 import { NO_FLOAT } from "./counters.ts";
-import { listOf } from "./members.ts";
 
 export function openSorted(key: string | undefined, session: Session, view: View): SortedSet {
   return new SortedSet(view, toKey(key, session));

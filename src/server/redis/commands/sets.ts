@@ -7,7 +7,6 @@ import type { Args } from "../resp/parser.ts";
 import { array, bulks, integer, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Command, Commands, Session } from "../session/client.ts";
 import { toInteger, toKey, toValue } from "./arguments.ts";
-import { changes, notify, OWN_EVENTS, stores } from "./events.ts";
 import {
   allOf,
   bulkOrNil,
@@ -19,7 +18,8 @@ import {
   reading,
   scanning,
   toCount,
-} from "./members.ts";
+} from "./collection-parts.ts";
+import { changes, notify, OWN_EVENTS, stores } from "./events.ts";
 import { reads, TWO_KEYS, writes } from "./shapes.ts";
 
 type Combine = (sets: readonly MemberSet[]) => string[];

@@ -12,8 +12,8 @@ import { integer, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Command, Commands, Session } from "../session/client.ts";
 import { parseDouble } from "../values/double-text.ts";
 import { toInteger, toKey } from "./arguments.ts";
+import { lookedUp, ranksOf } from "./collection-parts.ts";
 import { changes, stores } from "./events.ts";
-import { lookedUp, ranksOf } from "./members.ts";
 import { membersOf, openSorted, store } from "./scores.ts";
 import { reads, TWO_KEYS, writes } from "./shapes.ts";
 

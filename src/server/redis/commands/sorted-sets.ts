@@ -9,7 +9,6 @@ import { array, echoed, integer, nil, type Reply, ReplyError } from "../resp/rep
 import type { Command, Commands, Session } from "../session/client.ts";
 import { formatDouble } from "../values/double-text.ts";
 import { toInteger, toValue } from "./arguments.ts";
-import { changes, notify, OWN_EVENTS } from "./events.ts";
 import {
   bulkOrNil,
   deleting,
@@ -18,7 +17,8 @@ import {
   reading,
   scanning,
   toCount,
-} from "./members.ts";
+} from "./collection-parts.ts";
+import { changes, notify, OWN_EVENTS } from "./events.ts";
 import { blockingOnKeys, multiPop, type Popped } from "./pops.ts";
 import { membersOf, openSorted, pairsOf, scoreOrNil, toScore } from "./scores.ts";
 import { reads, writes } from "./shapes.ts";

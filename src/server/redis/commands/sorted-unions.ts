@@ -16,8 +16,8 @@ import type { Args } from "../resp/parser.ts";
 import { integer, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Command, Commands, Session } from "../session/client.ts";
 import { toInteger, toKey } from "./arguments.ts";
+import { toCount } from "./collection-parts.ts";
 import { stores } from "./events.ts";
-import { toCount } from "./members.ts";
 import { membersOf, store, toScore } from "./scores.ts";
 import { reads, writes } from "./shapes.ts";
 

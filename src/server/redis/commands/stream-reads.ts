@@ -23,7 +23,7 @@ import {
 } from "../resp/reply.ts";
 import type { Command, Commands, Session, ViewCommand } from "../session/client.ts";
 import { toBlockMs, toInteger, toKey } from "./arguments.ts";
-import { lookedUp, reading } from "./members.ts";
+import { lookedUp, reading } from "./collection-parts.ts";
 import { reads } from "./shapes.ts";
 import { openStream, toId, toIdOrEnd } from "./streams.ts";
 

@@ -60,7 +60,7 @@ function differenceIn(world: ClusterWorld, assignment: Assignment): string | und
   const shown = members.map(({ worker: id, copy }) => {
     const worker = world.machines.find((machine) => machine.id === id)?.process?.worker;
     const group = worker?.node.groups.get(partition);
-    if (group === undefined || group.blank || group.record.copy !== copy) {
+    if (group === undefined || group.empty || group.record.copy !== copy) {
       return { id, is: "has no such replica" };
     }
     const digest = runAtOnce(group.replica.digesting());

@@ -46,7 +46,7 @@ export function learnerAlone(stage: ClusterStage): void {
   const learners = () => stage.group("A")?.assignment?.learners ?? [];
   stage.until("A knows that D is a learner", () => learners().length > 0);
   stage.cut("A", "*");
-  stage.until("D has caught up", () => stage.group("D")?.blank === false);
+  stage.until("D has caught up", () => stage.group("D")?.empty === false);
   stage.cutOneWay("A", "BC");
   const written = stage.ask("A", "write", stage.key);
   // This is shorter than the controller takes to notice that A is unreachable.

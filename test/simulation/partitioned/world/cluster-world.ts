@@ -11,10 +11,10 @@ import type { Writes } from "#core/contracts/service.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
 import { isSlotKey } from "#core/engine/once/slot-record.ts";
 import type { Entry } from "#core/entries/entry.ts";
-import { Calls } from "#playground/simulation/calls.ts";
 import { ControllerMachine } from "#playground/simulation/controller-machine.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { FaultyNetwork } from "#playground/simulation/faulty-network.ts";
+import { Calls } from "#playground/simulation/http-calls.ts";
 import type { Machine } from "#playground/simulation/machine.ts";
 import { removeAnswerOf, type WriteAnswer, writeAnswerOf } from "../../../support/writes.ts";
 import { CollectionChecks } from "../../collections/checks.ts";
@@ -169,7 +169,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
         this.broken("rollback", `${machine.id} believes that it was rolled back`);
       }
       this.collections.loss.noteWarnings(group);
-      if (!group.blank) {
+      if (!group.empty) {
         const { watch, copies } = this.#checkersOf(partition);
         const { copy } = group.record;
         if (copies[slot] !== copy) {

@@ -6,7 +6,7 @@ import type { KvService } from "#core/contracts/service.ts";
 import type { Version } from "#core/entries/version.ts";
 import type { Node } from "#core/replication/node.ts";
 import { Callee } from "#core/routing/calls/callee.ts";
-import type { Returned } from "#playground/simulation/calls.ts";
+import type { Returned } from "#playground/simulation/http-calls.ts";
 import { linkedForward } from "#playground/simulation/linked-forward.ts";
 import { liveOf } from "../../../support/live-entries.ts";
 import { isClientError } from "../../world/node-call.ts";

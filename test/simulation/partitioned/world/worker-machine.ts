@@ -26,7 +26,7 @@ export class WorkerMachine extends ClusterMachine<WorkerProcess> {
       return this.disk?.recordOf(partition)?.copy;
     }
     const group = this.process.worker.node.groups.get(partition);
-    return group === undefined || group.blank ? undefined : group.record.copy;
+    return group === undefined || group.empty ? undefined : group.record.copy;
   }
 
   protected programOf(process: WorkerProcess): WorkerProgram {

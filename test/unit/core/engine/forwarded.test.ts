@@ -1,7 +1,7 @@
 /** What a leader does with the attempts of a forwarded write. */
 import { expect, test } from "bun:test";
 import type { Operation } from "#core/contracts/operations.ts";
-import { RECORDED_BYTES_MAX, RecordedRefusal } from "#core/contracts/slot.ts";
+import { RECORDED_BYTES_MAX, RecordedRefusal } from "#core/contracts/retry-slot.ts";
 import type { Transaction } from "#core/contracts/transaction.ts";
 import { REMEMBERED_MS } from "#core/engine/once/retention.ts";
 import { slotKeyOf } from "#core/engine/once/slot-record.ts";

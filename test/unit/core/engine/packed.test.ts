@@ -1,6 +1,6 @@
 /** Small collections as one entry, and their change into one entry per member. */
 import { expect, test } from "bun:test";
-import { parseCursor } from "#core/engine/operations/members.ts";
+import { parseCursor } from "#core/engine/operations/collection-page.ts";
 import { Collection } from "#core/engine/types/collection.ts";
 import { PACKED_MAX } from "#core/entries/collections/packed-members.ts";
 import { toSortable } from "#core/entries/collections/sortable.ts";

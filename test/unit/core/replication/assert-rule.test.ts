@@ -1,6 +1,6 @@
 /** A node that is about to break a rule of the protocol crashes, unless a bug is injected. */
 import { expect, onTestFinished, test } from "bun:test";
-import { blankRecord } from "#core/contracts/group-record.ts";
+import { emptyRecord } from "#core/contracts/group-record.ts";
 import { injectBug } from "#core/contracts/injected-bug.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { StateMerge } from "#core/replication/election/state-merge.ts";
@@ -8,7 +8,7 @@ import { assertStep, founders } from "#core/replication/membership/steps.ts";
 import { RecordKeeper } from "#core/replication/record-keeper.ts";
 import { TombstoneDropper } from "#core/replication/tombstone-dropper.ts";
 
-const RECORD = { ...blankRecord("one"), promised: 3, synced: 2 };
+const RECORD = { ...emptyRecord("one"), promised: 3, syncedEpoch: 2 };
 const holding = (epoch: number, commitWatermark: number) => {
   return { epoch, replica: new Replica(), watermark: 5, commitWatermark };
 };

@@ -41,8 +41,8 @@ describe("a partition's group", () => {
     await workers.untilHolds(() => workers.valueAt("b", "k") === '"k"');
     expect(workers.group("a").report()).toMatchObject({
       copy: 1,
-      blank: false,
-      synced: 1,
+      empty: false,
+      syncedEpoch: 1,
       leads: { generation: 1, open: true },
     });
   });
@@ -249,7 +249,7 @@ describe("a replica that moves", () => {
     const { incarnation } = workers.group("c").record;
     const renewed = [...copies("ab"), ...copies("c", 2)];
     workers.assign({ generation: 2, primary: "a", members: renewed, earlier: earlier(1) });
-    expect(workers.group("c").blank).toBe(true);
+    expect(workers.group("c").empty).toBe(true);
     expect(workers.group("c").record.incarnation).not.toBe(incarnation);
     await workers.untilHolds(() => workers.valueAt("c", "k") === '"k"');
   });
@@ -270,7 +270,7 @@ describe("a replica that moves", () => {
     workers.network.resume("http://c");
     workers.assign({ generation: 2, primary: "a", members: ABD, learners: copies("c") });
     await workers.untilHolds(() => workers.valueAt("c", "k") === undefined);
-    expect(workers.group("c").blank).toBe(false);
+    expect(workers.group("c").empty).toBe(false);
   });
 });
 

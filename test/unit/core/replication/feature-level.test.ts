@@ -142,7 +142,7 @@ test("afterward an old follower is rejected, and gets it back when it is upgrade
   group.disks.lose(follower.settings.nodeId);
   group.restart(follower, "old");
   await group.clock.advance(20_000);
-  expect(follower.node.group.blank).toBe(true);
+  expect(follower.node.group.empty).toBe(true);
   const rejections = group.lines.filter((line) => line.startsWith("follower.rejected"));
   expect(rejections).toEqual([
     expect.stringMatching(/follower1 runs an older .* upgrade follower1/),
@@ -233,7 +233,7 @@ describe("a level that only the next release supports", () => {
     group.disks.lose(follower.settings.nodeId);
     restart(follower, NOW);
     await group.clock.advance(10_000);
-    expect([follower.node.group.blank, follower.node.featureLevel]).toEqual([true, 0]);
+    expect([follower.node.group.empty, follower.node.featureLevel]).toEqual([true, 0]);
     expect(group.lines).toContainEqual(expect.stringContaining("follower1 runs an older kvnode"));
   });
 

@@ -77,7 +77,7 @@ const lead = (epoch: number, groupId = "A"): PeerMessage => ({
   ...scope(epoch),
   slot: 1,
   copy: 0,
-  vouched: 0,
+  sharedUpTo: 0,
   forcedEpoch: 0,
   identity: { groupId, members: MEMBERS, firstQuorum: 1 },
 });
@@ -89,7 +89,7 @@ const requestVote = (epoch: number): PeerMessage => ({
   number: 1,
   candidate: 0,
   incarnation: "one",
-  blank: false,
+  empty: false,
   identity: { groupId: "A", members: MEMBERS, firstQuorum: 1 },
 });
 const firstPage = (epoch: number): PeerMessage => ({

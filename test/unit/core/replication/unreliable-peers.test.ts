@@ -123,7 +123,7 @@ const LIES: Record<string, Lie> = {
   "a vote with the last sequence number": inVotes({ sequence: Number.MAX_SAFE_INTEGER }),
   "a vote that assumes more holders than a write needs": inVotes({
     quorum: { writes: 0, elections: 2, target: 2 },
-    synced: 1.5,
+    syncedEpoch: 1.5,
   }),
   "an entry from a later epoch": inEntries({ epoch: 1_000 }),
   "an entry with the last sequence number": inEntries({ sequence: Number.MAX_SAFE_INTEGER }),
@@ -135,7 +135,7 @@ const LIES: Record<string, Lie> = {
     if (message.type !== "state") return message;
     const { epoch, voteState } = message;
     const building = { epoch, watermark: 50, pagedTo: 0 };
-    return { ...message, voteState: { ...voteState, synced: epoch }, building };
+    return { ...message, voteState: { ...voteState, syncedEpoch: epoch }, building };
   },
 };
 

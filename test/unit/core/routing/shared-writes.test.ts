@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Sent } from "#core/contracts/forward-port.ts";
 import type { Operation } from "#core/contracts/operations.ts";
-import { RecordedRefusal } from "#core/contracts/slot.ts";
+import { RecordedRefusal } from "#core/contracts/retry-slot.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
 import { Router, type RouterParts } from "#core/routing/router.ts";
 import { SharedWrites } from "#core/routing/shared-writes.ts";

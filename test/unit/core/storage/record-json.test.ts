@@ -1,43 +1,57 @@
 /** The stored field names are part of the file format, whatever the code calls the fields. */
 import { expect, test } from "bun:test";
-import { blankRecord, type GroupRecord } from "#core/contracts/group-record.ts";
+import { emptyRecord, type GroupRecord } from "#core/contracts/group-record.ts";
 import { sealedValueOf } from "#core/entries/legacy/sealed-value.ts";
 import { jointQuorum, quorumToValue, stableQuorum } from "#core/entries/quorum-entry.ts";
 import { recordFromJson, recordToJson } from "#core/storage/record-json.ts";
 
-const COUNTERS = {
+/** A record with every field, as release 0.6 stores it. */
+const STORED =
+  '{"identity":{"life":"group","members":["http://a:1","http://b:1"],"firstQuorum":1,' +
+  '"defaultQuorum":true},"slot":1,"memory":"own","copy":0,"promised":7,"before":4,"led":0,' +
+  '"synced":7,"watermark":12,"commitWatermark":11,"half":true,"horizon":3,' +
+  '"notes":[{"slot":0,"memory":"other","epoch":7,"sequence":1}],"severed":4,' +
+  '"clock":{"epoch":7,"clockMs":50,"timeOfDayMs":60},"positions":{"life":"group","members":' +
+  '[{"slot":0,"memory":"other","promised":7,"synced":4,"sequence":9}]},' +
+  '"history":[{"epoch":4,"complete":8,"last":9}],' +
+  '"rolledBack":{"synced":4,"watermark":6,"commitWatermark":5},"featureLevel":4}';
+const RECORD: Required<GroupRecord> = {
+  identity: {
+    groupId: "group",
+    members: ["http://a:1", "http://b:1"],
+    firstQuorum: 1,
+    defaultQuorum: true,
+  },
   slot: 1,
+  incarnation: "own",
   copy: 0,
   promised: 7,
   before: 4,
   led: 0,
-  synced: 7,
+  syncedEpoch: 7,
   watermark: 12,
   commitWatermark: 11,
-  half: true,
-};
-const STORED = {
-  ...COUNTERS,
-  identity: { life: "group", members: ["http://a:1", "http://b:1"], firstQuorum: 1 },
-  memory: "own",
-  notes: [{ slot: 0, memory: "other", epoch: 7, sequence: 1 }],
-  severed: 4,
-};
-const RECORD: GroupRecord = {
-  ...COUNTERS,
-  identity: { groupId: "group", members: ["http://a:1", "http://b:1"], firstQuorum: 1 },
-  incarnation: "own",
+  partlyApplied: true,
+  horizon: 3,
   incarnationRecords: [{ slot: 0, incarnation: "other", epoch: 7, sequence: 1 }],
   forcedEpoch: 4,
+  clock: { epoch: 7, clockMs: 50, timeOfDayMs: 60 },
+  positions: {
+    groupId: "group",
+    members: [{ slot: 0, incarnation: "other", promised: 7, syncedEpoch: 4, sequence: 9 }],
+  },
+  history: [{ epoch: 4, complete: 8, last: 9 }],
+  rolledBack: { syncedEpoch: 4, watermark: 6, commitWatermark: 5 },
+  featureLevel: 4,
 };
 
-test("a group record is read and written with the field names of node files 2 and 3", () => {
-  expect(recordFromJson(JSON.stringify(STORED))).toEqual(RECORD);
-  expect(JSON.parse(recordToJson(RECORD))).toEqual(STORED);
+test("a group record is read and written with the field names of every node file", () => {
+  expect(recordFromJson(STORED)).toEqual(RECORD);
+  expect(recordToJson(RECORD)).toBe(STORED);
 });
 
 test("the record of an empty node survives a round trip", () => {
-  expect(recordFromJson(recordToJson(blankRecord("new")))).toStrictEqual(blankRecord("new"));
+  expect(recordFromJson(recordToJson(emptyRecord("new")))).toStrictEqual(emptyRecord("new"));
 });
 
 test("the quorum entry and a value's header keep their stored field names", () => {

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { blankRecord } from "#core/contracts/group-record.ts";
+import { emptyRecord } from "#core/contracts/group-record.ts";
 import type { GroupChange, Storage } from "#core/contracts/storage.ts";
 import { byTier } from "../../../support/tier.ts";
 import {
@@ -31,7 +31,7 @@ const CASES: readonly (readonly [string, readonly (readonly GroupChange[])[]])[]
   ["nothing if nothing was committed", []],
   [
     "the record of a group without entries",
-    [[{ group: 4, record: { ...blankRecord("memory"), promised: 3.25 } }]],
+    [[{ group: 4, record: { ...emptyRecord("memory"), promised: 3.25 } }]],
   ],
   ["entries and the record", [[changeOf(entriesOf("key", 3), 3)]]],
   ["the entry with the empty key", [[changeOf(entriesOf("", 1)), changeOf([quorumEntry()])]]],

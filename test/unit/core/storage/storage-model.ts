@@ -2,7 +2,7 @@
  * A simple reference model of a storage, and random changes to run against it and the real ones.
  */
 import fc from "fast-check";
-import { blankRecord, type GroupRecord } from "#core/contracts/group-record.ts";
+import { emptyRecord, type GroupRecord } from "#core/contracts/group-record.ts";
 import { type GroupChange, levelChange, type StoredGroup } from "#core/contracts/storage.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { DiskModel } from "../replication/disk-model.ts";
@@ -111,7 +111,7 @@ export const arbitraryRecord: fc.Arbitrary<GroupRecord> = fc.record({
   before: arbitraryEpoch,
   forcedEpoch: arbitraryEpoch,
   led: arbitraryEpoch,
-  synced: arbitraryEpoch,
+  syncedEpoch: arbitraryEpoch,
   watermark: arbitrarySequence,
   commitWatermark: arbitrarySequence,
   incarnationRecords: fc.array(
@@ -151,7 +151,7 @@ export const arbitraryChanges = fc.array(
 
 /** A change that stores a group's record and these entries. */
 export function changeOf(entries: readonly Entry[], watermark = 0): GroupChange {
-  return { group: 0, entries, record: { ...blankRecord("memory"), watermark } };
+  return { group: 0, entries, record: { ...emptyRecord("memory"), watermark } };
 }
 
 /** `count` entries with keys `prefix0`, `prefix1` … in one epoch. */

@@ -247,7 +247,7 @@ describe("workers without disks", () => {
     for (const place of group.workers) place.start();
     const others = group.workers.filter((place) => place !== primary);
     const replicas = () => others.map(({ worker }) => worker.node.groups.get(0));
-    await group.untilHolds(() => replicas().every((replica) => replica?.blank === false));
+    await group.untilHolds(() => replicas().every((replica) => replica?.empty === false));
     primary.stop();
     const leader = () => replicas().find((replica) => replica?.leader !== undefined)?.leader;
     await group.untilHolds(() => leader() !== undefined);

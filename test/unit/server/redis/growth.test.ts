@@ -10,7 +10,7 @@ import { bodyLength } from "#core/entries/body.ts";
 import { CHUNK_BYTES } from "#core/entries/chunks.ts";
 import type { Write } from "#core/entries/entry.ts";
 import { Records } from "#core/entries/store/records.ts";
-import { Clients } from "#core/replication/leader/clients.ts";
+import { LeaderProposer } from "#core/replication/leader/proposer.ts";
 import { readSettings } from "#server/config/read-settings.ts";
 import type { GroupNodeSettings } from "#server/config/settings.ts";
 import { MANUAL } from "#server/redis/commands/catalog.ts";
@@ -118,7 +118,7 @@ function countReads(of: object, field: string): void {
 }
 
 function startCounting(): void {
-  observe(Clients.prototype, "propose", (writes: Write[]) => {
+  observe(LeaderProposer.prototype, "propose", (writes: Write[]) => {
     for (const write of writes) cost.bytes += write.key.length + bodyLength(write);
   });
   for (const name of Object.getOwnPropertyNames(Records.prototype)) {

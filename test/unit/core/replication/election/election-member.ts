@@ -3,7 +3,7 @@
  * src/core/replication/group.ts, but without clocks or sockets.
  */
 
-import { blankRecord, type GroupRecord } from "#core/contracts/group-record.ts";
+import { emptyRecord, type GroupRecord } from "#core/contracts/group-record.ts";
 import type { HeartbeatMessage } from "#core/contracts/messages.ts";
 import type {
   Acknowledgement,
@@ -84,7 +84,7 @@ export class Member {
     this.slot = options.slot;
     this.#members = options.members;
     this.#firstQuorum = options.firstQuorum;
-    this.keeper = new RecordKeeper(blankRecord(`${this.slot}/1`));
+    this.keeper = new RecordKeeper(emptyRecord(`${this.slot}/1`));
   }
 
   get holding(): Holding {
@@ -100,7 +100,7 @@ export class Member {
     return this.holding.replica;
   }
 
-  get blank(): boolean {
+  get empty(): boolean {
     return this.holding.epoch === 0;
   }
 
@@ -121,9 +121,9 @@ export class Member {
     const { epoch, replica, watermark, commitWatermark } = this.holding;
     const { incarnation, before, led, incarnationRecords, forcedEpoch } = this.keeper.record;
     const sequence = Math.max(replica.newest, watermark);
-    const place = { synced: epoch, watermark, commitWatermark, sequence, forcedEpoch };
+    const place = { syncedEpoch: epoch, watermark, commitWatermark, sequence, forcedEpoch };
     return {
-      blank: epoch === 0,
+      empty: epoch === 0,
       incarnation,
       before,
       led,
@@ -195,7 +195,7 @@ export class Member {
   /** Restarts the process from its disk. */
   restart(): void {
     this.disk.reopen();
-    const record: GroupRecord = this.disk.record ?? blankRecord(this.keeper.record.incarnation);
+    const record: GroupRecord = this.disk.record ?? emptyRecord(this.keeper.record.incarnation);
     this.#begin(record);
   }
 
@@ -203,7 +203,7 @@ export class Member {
   restartEmpty(): void {
     this.#incarnations += 1;
     this.disk = new DiskModel();
-    this.#begin(blankRecord(`${this.slot}/${this.#incarnations}`));
+    this.#begin(emptyRecord(`${this.slot}/${this.#incarnations}`));
   }
 
   #begin(record: GroupRecord): void {
@@ -212,7 +212,7 @@ export class Member {
     for (const entry of this.disk.current.values()) {
       replica.apply(entry);
     }
-    const { synced: epoch, watermark, commitWatermark } = record;
+    const { syncedEpoch: epoch, watermark, commitWatermark } = record;
     const holding = epoch === 0 ? undefined : { epoch, replica, watermark, commitWatermark };
     this.follower = new Follower(() => new Replica(), holding);
     this.keeper = new RecordKeeper({ ...record, promised: Math.max(record.promised, promised) });

@@ -114,8 +114,8 @@ export class ElectionWorld {
 
   changeQuorum(slot: number, target: number): void {
     const leading = this.#member(slot).leading;
-    const blank = this.members.filter((member) => !hasData(member)).length;
-    if (leading !== undefined && target < this.members.length && target >= blank) {
+    const empty = this.members.filter((member) => !hasData(member)).length;
+    if (leading !== undefined && target < this.members.length && target >= empty) {
       this.#lowestQuorum = Math.min(this.#lowestQuorum, target);
       this.#accepted(slot, leading.leader.changeQuorum({ target, force: false, nowMs: 0 }));
     }
@@ -223,7 +223,7 @@ export class ElectionWorld {
     const { epoch } = leading.leader;
     if (epoch < member.promised) {
       this.#fence(from, member.promised);
-    } else if (!member.blank || epoch === this.#newestEpoch) {
+    } else if (!member.empty || epoch === this.#newestEpoch) {
       member.yieldTo(epoch);
       const link: Link = { epoch, from, to, state: "greeting", held: [], down: [], up: [] };
       leading.links.set(to, link);
@@ -292,8 +292,8 @@ export class ElectionWorld {
   /** Wipes a member, unless more members would then be empty than the guarantee covers. */
   restartEmpty(slot: number): void {
     const others = this.members.filter((member) => member.slot !== slot);
-    const blank = others.filter((member) => !hasData(member)).length;
-    if (blank < this.#lowestQuorum) {
+    const empty = others.filter((member) => !hasData(member)).length;
+    if (empty < this.#lowestQuorum) {
       this.#disconnect(slot);
       this.#member(slot).restartEmpty();
       this.#seen[slot]?.clear();
@@ -392,7 +392,7 @@ export class ElectionWorld {
 
   /** Every member votes for a candidate that has data. */
   #electFinalLeader(pick: number): number {
-    const remembering = this.members.filter((member) => !member.blank);
+    const remembering = this.members.filter((member) => !member.empty);
     const { slot } = remembering[pick % remembering.length] as Member;
     this.members.forEach((member) => {
       this.#disconnect(member.slot);
@@ -608,7 +608,7 @@ export class ElectionWorld {
 
 /** Whether the member would have data after a restart. */
 function hasData({ disk }: Member): boolean {
-  return (disk.record?.synced ?? 0) > 0;
+  return (disk.record?.syncedEpoch ?? 0) > 0;
 }
 
 /** The newest entry of each key across these members. */

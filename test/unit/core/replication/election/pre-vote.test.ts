@@ -18,12 +18,12 @@ function here(remembers: string | undefined, leader = ""): StateMessage {
     identity: remembers === undefined ? undefined : identity(remembers),
     promised: 0,
     voteState: {
-      blank: remembers === undefined,
+      empty: remembers === undefined,
       forcedEpoch: 0,
       incarnation: "memory",
       before: 0,
       led: 0,
-      synced: remembers === undefined ? 0 : 1,
+      syncedEpoch: remembers === undefined ? 0 : 1,
       watermark: 0,
       commitWatermark: 0,
       sequence: remembers === undefined ? 0 : 1,
@@ -99,7 +99,7 @@ describe("an empty node that is configured as leader", () => {
   });
 
   test("counts the empty nodes that have answered while it waits", () => {
-    expect(decideBootstrap(received([N, B, N, B, N]), 3)).toEqual({ step: "wait", blank: 2 });
+    expect(decideBootstrap(received([N, B, N, B, N]), 3)).toEqual({ step: "wait", empty: 2 });
   });
 });
 

@@ -12,17 +12,17 @@ import {
 const SLOW = { commitMs: 1_000, slow: true };
 
 function member(change: Partial<VoteState> = {}, disk = { commitMs: 1, slow: false }): Contender {
-  const epochs = { before: 0, led: 0, synced: 2, forcedEpoch: 0 };
+  const epochs = { before: 0, led: 0, syncedEpoch: 2, forcedEpoch: 0 };
   const entries = { watermark: 100, commitWatermark: 0, sequence: 100 };
-  const rest = { blank: false, incarnation: "", incarnationRecords: [], quorum: stableQuorum(1) };
+  const rest = { empty: false, incarnation: "", incarnationRecords: [], quorum: stableQuorum(1) };
   return { voteState: { ...epochs, ...entries, ...rest, ...change }, disk };
 }
 
 const CASES: [string, Contender, Contender, Advantage | undefined][] = [
   ["is slightly ahead", member({ watermark: 100 + LAG_MAX }), member(), undefined],
   ["is far ahead", member({ watermark: 101 + LAG_MAX }), member(), "newer data"],
-  ["has a newer epoch", member({ synced: 3, watermark: 1 }), member(), "newer data"],
-  ["has an older epoch", member({ synced: 1, watermark: 900 }), member(), undefined],
+  ["has a newer epoch", member({ syncedEpoch: 3, watermark: 1 }), member(), "newer data"],
+  ["has an older epoch", member({ syncedEpoch: 1, watermark: 900 }), member(), undefined],
   ["makes the candidate stale", member({ watermark: 101, horizon: 101 }), member(), "newer data"],
   ["is level with a restarted leader", member(), member({ led: 2, watermark: 1 }), undefined],
   ["has a much faster disk", member(), member({}, SLOW), "a faster disk"],

@@ -157,9 +157,9 @@ describe("possible data loss is reported", () => {
     for (const index of [0, 1, 2, 3]) {
       group.follower(index).restart();
     }
-    const blank = () => group.followers.filter(({ service }) => service.status().blank).length;
-    expect(blank()).toBe(4);
-    await group.untilHolds(() => blank() === 0);
+    const empty = () => group.followers.filter(({ service }) => service.status().blank).length;
+    expect(empty()).toBe(4);
+    await group.untilHolds(() => empty() === 0);
     const losses = lossAt(group.leader);
     expect(losses.length).toBeGreaterThan(0);
     expect(losses[0]).toContain("http://follower5");

@@ -5,19 +5,19 @@ import { everybody, VoteCount } from "#core/replication/election/vote-count.ts";
 
 /** A member that is synced to epoch 1 and follows slot 0, with a quorum of 2. */
 const PLAIN: VoteState = {
-  blank: false,
+  empty: false,
   forcedEpoch: 0,
   incarnation: "m",
   before: 1,
   led: 0,
-  synced: 1,
+  syncedEpoch: 1,
   watermark: 10,
   commitWatermark: 8,
   sequence: 10,
   quorum: stableQuorum(2),
   incarnationRecords: [],
 };
-const EMPTY: Partial<VoteState> = { blank: true, synced: 0, sequence: 0 };
+const EMPTY: Partial<VoteState> = { empty: true, syncedEpoch: 0, sequence: 0 };
 
 interface Scenario {
   members?: number;
@@ -57,7 +57,7 @@ describe("an election needs", () => {
       unused: false,
       needed: 3,
       counted: [0, 1],
-      blank: [],
+      empty: [],
       missing: [2, 3, 4],
     });
     expect(voteCountOf({ answers: { 0: {}, 3: {} } }).decide()).toMatchObject({ step: "merge" });
@@ -65,7 +65,7 @@ describe("an election needs", () => {
 
   test("votes from members with data, and names the empty ones", () => {
     const decision = voteCountOf({ answers: { 0: {}, 3: EMPTY } }).decide();
-    expect(decision).toMatchObject({ step: "wait", counted: [0, 1], blank: [3], missing: [2, 4] });
+    expect(decision).toMatchObject({ step: "wait", counted: [0, 1], empty: [3], missing: [2, 4] });
   });
 
   test.each([
@@ -78,9 +78,9 @@ describe("an election needs", () => {
   });
 
   test("votes according to the lowest quorum reported in the highest synced epoch only", () => {
-    const old = { synced: 1, quorum: stableQuorum(1) };
-    const newer = { synced: 7, quorum: stableQuorum(3) };
-    const joint = { synced: 7, quorum: { writes: 3, elections: 2, target: 3 } };
+    const old = { syncedEpoch: 1, quorum: stableQuorum(1) };
+    const newer = { syncedEpoch: 7, quorum: stableQuorum(3) };
+    const joint = { syncedEpoch: 7, quorum: { writes: 3, elections: 2, target: 3 } };
     expect(voteCountOf({ own: newer, answers: { 0: old } }).decide().step).toBe("merge");
     expect(voteCountOf({ own: newer, answers: { 0: joint } }).decide()).toMatchObject({
       needed: 3,
@@ -90,8 +90,8 @@ describe("an election needs", () => {
 
 describe("an election merges", () => {
   test("the states of all voters in the highest synced epoch, and no older ones", () => {
-    const ahead = { synced: 7, commitWatermark: 11, watermark: 12, sequence: 14 };
-    const behind = { synced: 1, commitWatermark: 20, sequence: 30 };
+    const ahead = { syncedEpoch: 7, commitWatermark: 11, watermark: 12, sequence: 14 };
+    const behind = { syncedEpoch: 1, commitWatermark: 20, sequence: 30 };
     const answers = { 0: ahead, 2: behind, 3: { ...ahead, commitWatermark: 12, sequence: 13 } };
     expect(voteCountOf({ answers }).decide()).toEqual({
       step: "merge",
@@ -107,7 +107,7 @@ describe("an election merges", () => {
   });
 
   test("the candidate's own state too, if it is from that epoch", () => {
-    expect(voteCountOf({ answers: { 0: {}, 2: { synced: 0.5 } } }).decide()).toMatchObject({
+    expect(voteCountOf({ answers: { 0: {}, 2: { syncedEpoch: 0.5 } } }).decide()).toMatchObject({
       sources: [1, 0],
     });
   });
@@ -124,7 +124,7 @@ describe("an election merges", () => {
 });
 
 describe("the previous leader is elected again", () => {
-  const own = { led: 1, synced: 1, before: 1, quorum: stableQuorum(1) };
+  const own = { led: 1, syncedEpoch: 1, before: 1, quorum: stableQuorum(1) };
 
   test("with C votes if that is less than R (N=5, W=1)", () => {
     expect(voteCountOf({ own, answers: {} }).decide()).toMatchObject({ step: "wait" });
@@ -150,13 +150,13 @@ describe("the previous leader is elected again", () => {
   test("but not if it did so itself, or if its state comes from another leader", () => {
     const answers = { 0: { quorum: stableQuorum(1) } };
     expect(voteCountOf({ own: { ...own, before: 2 }, answers }).decide().step).toBe("wait");
-    expect(voteCountOf({ own: { ...own, synced: 3 }, answers }).decide().step).toBe("wait");
+    expect(voteCountOf({ own: { ...own, syncedEpoch: 3 }, answers }).decide().step).toBe("wait");
   });
 
   test("despite its own failed attempts, if it is the generation's only candidate", () => {
     const quorum = stableQuorum(1);
-    const tried = { ...own, led: 1.25, synced: 1.25, before: 1.5, quorum };
-    const answers = { 0: { quorum, synced: 1.25, before: 1.5 } };
+    const tried = { ...own, led: 1.25, syncedEpoch: 1.25, before: 1.5, quorum };
+    const answers = { 0: { quorum, syncedEpoch: 1.25, before: 1.5 } };
     const decide = (assigned: boolean, before: number) => {
       const given = { 0: { ...answers[0], before } };
       return voteCountOf({ assigned, own: tried, answers: given }).decide().step;
@@ -313,11 +313,11 @@ describe("votes in doubt", () => {
   });
 
   test("a disconnected member's vote is kept, but its report of being empty is not", () => {
-    const election = voteCountOf({ answers: { 0: { blank: true }, 2: {} } });
-    expect(election.decide()).toMatchObject({ counted: [1, 2], blank: [0] });
+    const election = voteCountOf({ answers: { 0: { empty: true }, 2: {} } });
+    expect(election.decide()).toMatchObject({ counted: [1, 2], empty: [0] });
     election.disconnected(0);
     election.disconnected(2);
-    expect(election.decide()).toMatchObject({ counted: [1, 2], blank: [], missing: [0, 3, 4] });
+    expect(election.decide()).toMatchObject({ counted: [1, 2], empty: [], missing: [0, 3, 4] });
   });
 
   test("an empty member in doubt does not count as having answered", () => {

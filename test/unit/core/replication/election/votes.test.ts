@@ -1,12 +1,12 @@
 import { describe, expect, test } from "bun:test";
 import {
-  blankRecord,
+  emptyRecord,
   type GroupRecord,
   type IncarnationRecord,
 } from "#core/contracts/group-record.ts";
 import { grantVote, see, withIncarnationRecords } from "#core/replication/votes.ts";
 
-const RECORD: GroupRecord = { ...blankRecord("own"), promised: 3, before: 2, synced: 3 };
+const RECORD: GroupRecord = { ...emptyRecord("own"), promised: 3, before: 2, syncedEpoch: 3 };
 
 function incarnationRecord(
   epoch: number,
@@ -40,7 +40,7 @@ describe("votes", () => {
   });
 
   test("an empty candidate's incarnation is recorded with the vote", () => {
-    const promised = grantVote(RECORD, { epoch: 8.5, blank: { slot: 4, incarnation: "new" } });
+    const promised = grantVote(RECORD, { epoch: 8.5, empty: { slot: 4, incarnation: "new" } });
     expect(promised?.incarnationRecords).toEqual([
       { slot: 4, incarnation: "new", epoch: 8.5, sequence: 0 },
     ]);
@@ -90,7 +90,7 @@ describe("incarnation records", () => {
   });
 
   test("an empty node records nothing", () => {
-    const blank = blankRecord("own");
-    expect(withIncarnationRecords(blank, [incarnationRecord(5, 1)])).toBe(blank);
+    const empty = emptyRecord("own");
+    expect(withIncarnationRecords(empty, [incarnationRecord(5, 1)])).toBe(empty);
   });
 });

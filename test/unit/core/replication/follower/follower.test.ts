@@ -54,7 +54,7 @@ describe("an empty follower", () => {
     const follower = new Follower(() => new Replica());
     follower.takeEntries(1, [entry("a", 1)]);
     follower.takeHeartbeat(heartbeat({ round: 1 }));
-    expect(follower.blank).toBe(true);
+    expect(follower.empty).toBe(true);
     expect(follower.replica.keys).toBe(0);
     expect(follower.takeAcknowledgement()).toBeUndefined();
   });
@@ -63,10 +63,10 @@ describe("an empty follower", () => {
     const follower = new Follower(() => new Replica());
     follower.takePage(1, page([entry("a", 1)], 1, { reset: true, last: false }));
     expect(follower.replica.keys).toBe(0);
-    expect(follower).toMatchObject({ blank: true, synced: false });
+    expect(follower).toMatchObject({ empty: true, synced: false });
     follower.takePage(1, page([entry("b", 2)], 2));
     expect(follower.replica.keys).toBe(2);
-    expect(follower).toMatchObject({ blank: false, synced: true });
+    expect(follower).toMatchObject({ empty: false, synced: true });
   });
 
   test("acknowledges nothing before it is synced, and everything afterwards", () => {

@@ -103,10 +103,10 @@ describe("uncommitted entries of a page", () => {
     }
     follower.loaded();
     follower.takeChange();
-    expect(follower).toMatchObject({ synced: true, view: { showsHalf: true } });
+    expect(follower).toMatchObject({ synced: true, view: { showsPartlyApplied: true } });
     expect(votesWith(follower)).toBe("a3 b3");
     follower.takePage(1, page(batch("b", 5), { from: 4, upTo: 5, last: true }));
-    expect(follower.view.showsHalf).toBe(false);
+    expect(follower.view.showsPartlyApplied).toBe(false);
     expect(votesWith(follower)).toBe("a4 b5");
   });
 });

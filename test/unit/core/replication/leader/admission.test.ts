@@ -11,10 +11,10 @@ const WRITES = 3;
 function incarnationRecord(
   leader: Admissions,
   subject: { slot: number; incarnation: string },
-  { noted = [], blank = [] }: { noted?: number[]; blank?: number[] },
+  { noted = [], empty = [] }: { noted?: number[]; empty?: number[] },
 ): void {
-  for (const by of noted) leader.onReply({ ...subject, by, blank: false });
-  for (const by of blank) leader.onReply({ ...subject, by, blank: true });
+  for (const by of noted) leader.onReply({ ...subject, by, empty: false });
+  for (const by of empty) leader.onReply({ ...subject, by, empty: true });
 }
 
 describe("admission of an empty node", () => {
@@ -42,7 +42,7 @@ describe("admission of an empty node", () => {
     for (const slot of [4, 5]) {
       incarnationRecord(leader, { slot, incarnation: `new ${slot}` }, { noted: [1, 3] });
     }
-    incarnationRecord(leader, subject, { noted: [3], blank: [4, 5] });
+    incarnationRecord(leader, subject, { noted: [3], empty: [4, 5] });
     expect(leader.take(WRITES)).toEqual([]);
     incarnationRecord(leader, subject, { noted: [1] });
     expect(leader.take(WRITES)).toMatchObject([{ ...subject, because: "noted", unanswered: [] }]);
@@ -52,15 +52,15 @@ describe("admission of an empty node", () => {
     const leader = admitting();
     incarnationRecord(leader, subject, { noted: [1, 3] });
     for (const slot of [4, 5]) leader.begin(slot, `new ${slot}`);
-    incarnationRecord(leader, subject, { blank: [4, 5] });
+    incarnationRecord(leader, subject, { empty: [4, 5] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
   test("counts a node that answers twice only once", () => {
     const leader = admitting();
-    incarnationRecord(leader, subject, { noted: [3, 3, 3], blank: [3, 4, 4] });
+    incarnationRecord(leader, subject, { noted: [3, 3, 3], empty: [3, 4, 4] });
     incarnationRecord(leader, subject, { noted: [4] });
-    incarnationRecord(leader, subject, { blank: [4, 5] });
+    incarnationRecord(leader, subject, { empty: [4, 5] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
@@ -119,7 +119,7 @@ describe("admission of an empty node", () => {
 
   test("requests a record from every other node that has not stored one", () => {
     const leader = admitting();
-    incarnationRecord(leader, subject, { noted: [3], blank: [4] });
+    incarnationRecord(leader, subject, { noted: [3], empty: [4] });
     const wanted = [1, 2, 3, 4, 5].filter((slot) => leader.wanted(slot).length > 0);
     expect(wanted).toEqual([1, 4, 5]);
   });
@@ -153,7 +153,7 @@ describe("empty nodes beyond what the guarantee covers (N=6, W=3)", () => {
   test("are admitted without records once they were all empty at the same time", () => {
     const leader = emptyAtOnce(4);
     expect(leader.take(WRITES)).toEqual([]);
-    incarnationRecord(leader, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });
+    incarnationRecord(leader, { slot: 4, incarnation: "new 4" }, { empty: [1, 2, 3] });
     const admitted = leader.take(WRITES);
     expect(admitted.map(({ slot, because }) => [slot, because])).toEqual([
       [1, "loss"],
@@ -165,24 +165,24 @@ describe("empty nodes beyond what the guarantee covers (N=6, W=3)", () => {
 
   test("wait for records if there are not too many after all", () => {
     const leader = emptyAtOnce(3);
-    incarnationRecord(leader, { slot: 3, incarnation: "new 3" }, { blank: [1, 2] });
+    incarnationRecord(leader, { slot: 3, incarnation: "new 3" }, { empty: [1, 2] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
   test("do not include one that was empty earlier and may follow another leader by now", () => {
     const leader = emptyAtOnce(4);
-    incarnationRecord(leader, { slot: 4, incarnation: "new 4" }, { blank: [2, 3] });
+    incarnationRecord(leader, { slot: 4, incarnation: "new 4" }, { empty: [2, 3] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
   test("do not include one that has synced or left in the meantime", () => {
     const synced = emptyAtOnce(4);
     synced.synced(1, "new 1");
-    incarnationRecord(synced, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });
+    incarnationRecord(synced, { slot: 4, incarnation: "new 4" }, { empty: [1, 2, 3] });
     expect(synced.take(WRITES)).toEqual([]);
     const left = emptyAtOnce(4);
     left.left(1);
-    incarnationRecord(left, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });
+    incarnationRecord(left, { slot: 4, incarnation: "new 4" }, { empty: [1, 2, 3] });
     expect(left.take(WRITES)).toEqual([]);
   });
 });

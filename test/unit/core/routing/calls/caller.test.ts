@@ -1,7 +1,7 @@
 /** What becomes of a forwarded call, and when its link is opened and closed. */
 import { describe, expect, spyOn, test } from "bun:test";
 import { KvError, refusal } from "#base/errors.ts";
-import { RecordedRefusal } from "#core/contracts/slot.ts";
+import { RecordedRefusal } from "#core/contracts/retry-slot.ts";
 import type { TransactionAnswer } from "#core/contracts/transaction.ts";
 import { instanceOf } from "#core/links/builds.ts";
 import type { Link } from "#core/links/network.ts";

@@ -43,7 +43,7 @@ export type PageRead = ReadMembers | Browse;
 
 const PAGE = { key: KEY, position: BYTE_STRING, skip: COUNT, limit: COUNT };
 
-export const MEMBER_HANDLERS: Handlers<PageRead> = {
+export const PAGE_HANDLERS: Handlers<PageRead> = {
   members: { readOnly: true, run, codec: fields({ do: constant("members"), ...PAGE }) },
   browse: {
     readOnly: true,

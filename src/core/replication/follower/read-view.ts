@@ -23,7 +23,7 @@ export type Shown = Pick<Replica, "get" | "walk"> & Partial<Pick<Replica, "peek"
 /** What a store takes to find a record by its key. */
 const LOOKUP_BYTES = 20;
 
-export class Before implements Shown {
+export class ReadView implements Shown {
   /** The view contains everything up to this sequence number. */
   readonly watermark: number;
   /** Whether the replica has changed since the view was created. */

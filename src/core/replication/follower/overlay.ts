@@ -23,11 +23,11 @@ const KEYS_AT_ONCE = 500;
 
 interface OverlayLimits extends Pick<Room, "divergentBytes"> {
   /** See Follower.ledBy. */
-  readonly keeps: number;
+  readonly sharedUpTo: number;
 }
 
 /** The new state of a follower that has a state from an earlier epoch. */
-export class OverlayState implements Target {
+export class Overlay implements Target {
   readonly epoch: number;
   /** Only the entries received from the new leader. */
   readonly replica: Replica;
@@ -54,15 +54,15 @@ export class OverlayState implements Target {
 
   /** `replica` must be empty. The commit watermark of `base` may exceed its watermark. */
   constructor(epoch: number, replica: Replica, base: Holding, limits: OverlayLimits) {
-    const { keeps, divergentBytes } = limits;
-    const committed = Math.min(base.commitWatermark, keeps);
+    const { sharedUpTo, divergentBytes } = limits;
+    const committed = Math.min(base.commitWatermark, sharedUpTo);
     const valid = Math.min(committed, base.watermark);
     this.epoch = epoch;
     this.replica = replica;
     this.watermark = new Watermark(valid);
     this.pagedTo = valid;
     this.commitWatermark = valid;
-    this.#continues = keeps >= base.commitWatermark && keeps > 0;
+    this.#continues = sharedUpTo >= base.commitWatermark && sharedUpTo > 0;
     const above = base.replica.above(committed, UNBOUNDED, divergentBytes);
     const end = above.at(-1)?.sequence ?? committed;
     this.hopeless = base.replica.firstAbove(end) !== undefined;

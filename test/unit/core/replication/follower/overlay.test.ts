@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import type { Entry } from "#core/entries/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
-import { OverlayState } from "#core/replication/follower/incoming.ts";
+import { Overlay } from "#core/replication/follower/overlay.ts";
 import { AMPLE_ROOM } from "#core/replication/follower/room.ts";
 import { Snapshot } from "#core/replication/follower/snapshot.ts";
 import type { Holding } from "#core/replication/holding.ts";
@@ -27,7 +27,7 @@ function holding(entries: readonly Entry[], commitWatermark: number): Holding {
 }
 
 const overlay = (base: Holding) =>
-  new OverlayState(2, new Replica(), base, { keeps: Infinity, ...AMPLE_ROOM });
+  new Overlay(2, new Replica(), base, { sharedUpTo: Infinity, ...AMPLE_ROOM });
 const all = (replica: Replica) => [...replica.all()].map(({ key, value }) => `${key}=${value}`);
 
 /** a is committed; b, c and d are not. */

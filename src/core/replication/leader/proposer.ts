@@ -37,7 +37,7 @@ const SWEEP_EVERY_MS = 20;
 /** A sweep that is this late follows a stall. */
 const STALL_MS = 100;
 
-export class Clients implements Proposer {
+export class LeaderProposer implements Proposer {
   readonly replica: Replica;
   readonly epoch: number;
   readonly partition: number | undefined;

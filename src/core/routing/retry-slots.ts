@@ -3,7 +3,7 @@
  * replies. A slot is reused, so that a node has as many records as it had such requests at a time.
  */
 import type { ForwardPort } from "../contracts/forward-port.ts";
-import type { SlotUse } from "../contracts/slot.ts";
+import type { SlotUse } from "../contracts/retry-slot.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
 
@@ -12,7 +12,7 @@ export interface SlotRouter {
   target(partition: number): GroupLeader | string | undefined;
 }
 
-export class Slots {
+export class RetrySlots {
   readonly #router: SlotRouter;
   readonly #partition: number;
   readonly #prefix: string;

@@ -4,7 +4,7 @@ import { KvError } from "#base/errors.ts";
 import { GROUP_PARTS } from "#core/contracts/operations.ts";
 import type { FoundEntry, KeyService } from "#core/contracts/service.ts";
 import type { Timing } from "#core/contracts/timing.ts";
-import { type PageRead, pageAt, parseCursor } from "#core/engine/operations/members.ts";
+import { type PageRead, pageAt, parseCursor } from "#core/engine/operations/collection-page.ts";
 import { bytesFromJson } from "#core/entries/collections/member-json.ts";
 import { storedKey } from "#core/entries/databases.ts";
 import { invalidField } from "../request/body.ts";
