@@ -40,6 +40,7 @@ export const LISTED = {
     "unit/server/redis/growth.test.ts",
     "unit/core/replication/cache.test.ts",
     "unit/core/replication/memory.test.ts",
+    "unit/core/replication/stale-members.test.ts",
     "unit/core/storage/image.test.ts",
   ],
   long: [
@@ -49,7 +50,6 @@ export const LISTED = {
     "simulation/simulator.test.ts",
     "simulation/weeks.test.ts",
     "unit/tools/cli/status-recovery.test.ts",
-    "unit/core/replication/stale-members.test.ts",
     // Installs, and deployments with systemd, HAProxy, Prometheus and Kubernetes.
     "package/install.test.ts",
     "deploy/",
@@ -63,40 +63,24 @@ export const LISTED = {
     "browser/playground-course.test.ts",
     "browser/playground-experiment.test.ts",
     "browser/playground.test.ts",
-    "browser/security.test.ts",
     // The benchmarks, and other tests with many processes or much data.
     "bench/",
     "client/page.test.ts",
     "fuzz/fuzz.test.ts",
     "libraries/cache-beside-queue.test.ts",
-    "libraries/failover.test.ts",
     "process/cli.test.ts",
-    "process/etcd/directory.test.ts",
     "process/follow/application.test.ts",
-    "process/follow/faults.test.ts",
     "process/lessons.test.ts",
-    "process/limits.test.ts",
-    "process/loading.test.ts",
-    "process/long-absence.test.ts",
-    "process/long-commands.test.ts",
-    "process/member-command.test.ts",
     "process/members/identity.test.ts",
     "process/members/killed-leaders.test.ts",
-    "process/members/under-load.test.ts",
     "process/partitioned-cli.test.ts",
     "process/prove.test.ts",
-    "process/runaway-scripts.test.ts",
-    "process/shrinking.test.ts",
     "process/torture/network/torture.test.ts",
-    "process/torture/overload/torture.test.ts",
     "process/torture/partitioned/network/torture.test.ts",
     "process/torture/partitioned/torture.test.ts",
     "process/warm-up.test.ts",
     "redis/collections/expiring-fields.test.ts",
     "redis/collections/many-promotions.test.ts",
-    "redis/collections/transfer.test.ts",
-    "redis/overload.test.ts",
-    "security/cli-roles.test.ts",
   ],
 };
 
@@ -108,17 +92,21 @@ export const EXTENDED = [
   "test/playground/session.test.ts",
   "test/playground/stage.test.ts",
   "test/playground/stories.test.ts",
+  "test/process/follow/faults.test.ts",
   "test/process/follow/follow.test.ts",
+  "test/process/limits.test.ts",
+  "test/process/long-absence.test.ts",
   "test/process/max-memory.test.ts",
-  "test/process/restart-image.test.ts",
+  "test/process/member-command.test.ts",
+  "test/process/members/under-load.test.ts",
+  "test/process/shrinking.test.ts",
+  "test/process/torture/overload/torture.test.ts",
   "test/process/torture/torture.test.ts",
   "test/redis/bits.test.ts",
   "test/redis/collections/compare.test.ts",
   "test/redis/notifications.test.ts",
-  "test/security/secret.test.ts",
   "test/unit/core/entries/image.test.ts",
   "test/unit/core/storage/cheap-check.test.ts",
-  "test/unit/core/storage/image.test.ts",
   "test/upgrade/rolling.test.ts",
 ];
 
@@ -179,12 +167,22 @@ function tierOf(file) {
 function canStartNodes(file) {
   const reached = new Set([file]);
   for (const each of reached) {
-    const imports = readFileSync(each, "utf8").matchAll(/^import (?!type )[^;]*?"(\.[^"]+)"/gm);
-    for (const [, specifier = ""] of imports) {
-      const path = join(dirname(each), specifier);
-      // A broken import is for the test run to report.
-      if (path.startsWith("test/") && existsSync(path)) reached.add(path);
-    }
+    for (const path of importsOf(each)) reached.add(path);
   }
   return reached.has(NODE_STARTER);
+}
+
+/** @type {Map<string, string[]>} */
+const knownImports = new Map();
+
+/** @param {string} file */
+function importsOf(file) {
+  const known = knownImports.get(file);
+  if (known !== undefined) return known;
+  const imports = readFileSync(file, "utf8").matchAll(/^import (?!type )[^;]*?"(\.[^"]+)"/gm);
+  const paths = [...imports].map(([, specifier = ""]) => join(dirname(file), specifier));
+  // A broken import is for the test run to report.
+  const found = paths.filter((path) => path.startsWith("test/") && existsSync(path));
+  knownImports.set(file, found);
+  return found;
 }

@@ -10,7 +10,7 @@ import {
   expectAccessible,
   pressByKeyboard,
 } from "../support/console.ts";
-import { Credentials, type Holder } from "../support/credentials.ts";
+import { Credentials } from "../support/credentials.ts";
 import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -32,8 +32,8 @@ describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
   let nodes: GuardedNodes;
   let group: Awaited<ReturnType<GuardedNodes["group"]>>;
 
-  const open = (index: 0 | 1, holder: Holder = "admin") =>
-    openUrl(`${group[index].url}/#/lab`, { extraHTTPHeaders: nodes.credentials.as(holder) });
+  const open = (index: 0 | 1) =>
+    openUrl(`${group[index].url}/#/lab`, { extraHTTPHeaders: nodes.credentials.as("admin") });
   const patch = (body: object, index: 0 | 1 = 0) =>
     nodes.ask(group[index], "PATCH /config", { as: "admin", body });
   const config = async () => (await nodes.ask(group[0], "GET /config", { as: "read" })).body;
@@ -144,16 +144,5 @@ describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
     await untilUsual();
     await group[0].untilPrinted('"cause":"timeout"');
     expect(logged(group[0], "config.reverted").at(-1)).toMatchObject({ writeQuorum: 1 });
-  });
-
-  test("says what a token may not do, and that faults need kvnode cluster", async () => {
-    const page = await open(1, "read");
-    await page.getByText("This needs a token with the role admin").waitFor();
-    for (const name of ["0", "no delay", "Write 40 times", "Try every quorum", "Write once"]) {
-      expect(await button(page, name).isDisabled()).toBe(true);
-    }
-    await page.getByRole("link", { name: "Faults" }).click();
-    await page.getByText("they need the local cluster that kvnode cluster starts").waitFor();
-    await (await open(1, "app")).getByText("This needs a token without a prefix").waitFor();
   });
 });

@@ -19,9 +19,9 @@ let controller: GroupNode;
 let workers: GroupNode[];
 
 /** Opens a page with the token in the browser's credential cache, as if the user had typed it. */
-async function open({ url }: GroupNode, holder: Holder, query = ""): Promise<Page> {
+async function open({ url }: GroupNode, holder: Holder, route = "keys"): Promise<Page> {
   const page = await newWindow(browser, { ignoreHTTPSErrors: true });
-  await page.goto(`${url.replace("//", `//me:${credentials.tokens[holder]}@`)}/#/keys?${query}`);
+  await page.goto(`${url.replace("//", `//me:${credentials.tokens[holder]}@`)}/#/${route}`);
   return page;
 }
 
@@ -87,7 +87,7 @@ describe.skipIf(!hasBrowser)("the console with TLS and tokens", () => {
 
   test("a token that may only read sees a key, and why it can't change it", async () => {
     await nodes.ask(leader, "PUT /kv/seen", { as: "admin", body: { value: "visible" } });
-    const page = await open(leader, "read", "key=seen");
+    const page = await open(leader, "read", "keys?key=seen");
     await says(page, "visible", "Key");
     await says(page, "This needs a token with the role write; read has the role read.");
     for (const name of ["New key", "Edit", "Delete …", "Set TTL"]) {
@@ -110,6 +110,17 @@ describe.skipIf(!hasBrowser)("the console with TLS and tokens", () => {
       await says(page, ONLY_APP, "Keys");
     },
   );
+
+  test("the Lab view says what a token may not do, and what faults need", async () => {
+    const page = await open(follower, "read", "lab");
+    await says(page, "This needs a token with the role admin");
+    for (const name of ["0", "no delay", "Write 40 times", "Try every quorum", "Write once"]) {
+      expect(await page.getByRole("button", { name, exact: true }).isDisabled()).toBe(true);
+    }
+    await page.getByRole("link", { name: "Faults" }).click();
+    await says(page, "they need the local cluster that kvnode cluster starts");
+    await says(await open(follower, "app", "lab"), "This needs a token without a prefix");
+  });
 
   test("/swagger opens with the most restricted token", async () => {
     const page = await open(leader, "app");

@@ -1,7 +1,7 @@
 /** The model of the protocol at its smallest sizes. `npm run model` checks larger ones. */
 import { describe, expect, test } from "bun:test";
 import { has } from "../support/needs.ts";
-import { LONG_SUITE } from "../support/tier.ts";
+import { byTier, LONG_SUITE } from "../support/tier.ts";
 import { MISTAKES } from "./mistakes.ts";
 import { counterexample, isFound, MODEL, play, SMALLEST, verify } from "./spin.ts";
 
@@ -16,7 +16,7 @@ test("every mistake in the model has a run", async () => {
 
 describe.if(has("spin") && has("gcc"))("the model", () => {
   // Each search compiles a verifier, and no change of the source can affect its result.
-  test.each(LONG_SUITE ? [0, 1, 2] : [1])(
+  test.each(byTier({ all: [1], long: [0, 1, 2] }))(
     "holds in every state, with three nodes and W = %d",
     (W) => {
       expect(verify({ ...SMALLEST, W })).toBeGreaterThan(10_000);

@@ -11,13 +11,15 @@ import {
 } from "../support/kvnode-process.ts";
 import { startAlone } from "../support/long-command.ts";
 import { openSlowClients } from "../support/slow-clients.ts";
-import { FULL_SUITE } from "../support/tier.ts";
+import { byTier } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const PARTIAL_HEADERS = "PUT /kv/slow HTTP/1.1\r\nHost: node\r\nX-Padding: ";
 const PARTIAL_BODY =
   'PUT /kv/slow HTTP/1.1\r\nHost: node\r\nContent-Length: 1000\r\n\r\n{"value":"';
 const COMPLETE_READ = "GET /health HTTP/1.1\r\nHost: node\r\n\r\n";
+
+const SLOW_CLIENTS = byTier({ all: 400, long: 2_000 });
 
 const portOf = (node: GroupNode) => Number(new URL(node.url).port);
 
@@ -34,36 +36,33 @@ async function writeMegabytes(node: GroupNode, key: string, count: number): Prom
   }
 }
 
-test.if(FULL_SUITE)(
-  "a watcher that stops reading uses bounded memory and still gets the newest value",
-  async () => {
-    const node = await startAlone();
-    await writeMegabytes(node, "watched", 100);
-    const watcher = connect(portOf(node), "127.0.0.1");
-    watcher.write("GET /watch?after=now HTTP/1.1\r\nHost: node\r\n\r\n");
-    await once(watcher, "data");
-    watcher.pause();
-    const before = await metricOf(node, "process_resident_memory_bytes");
-    await writeMegabytes(node, "watched", 400);
-    const after = await metricOf(node, "process_resident_memory_bytes");
-    expect((after - before) / 1e6).toBeLessThan(150);
-    let text = "";
-    watcher.on("data", (chunk) => {
-      text = text.slice(-20) + chunk.toString("latin1");
-      if (text.includes('"value":"last')) watcher.destroy();
-    });
-    watcher.resume();
-    await once(watcher, "close");
-    await node.stop();
-  },
-);
+test("a watcher that stops reading uses bounded memory and still gets the newest value", async () => {
+  const node = await startAlone();
+  await writeMegabytes(node, "watched", 100);
+  const watcher = connect(portOf(node), "127.0.0.1");
+  watcher.write("GET /watch?after=now HTTP/1.1\r\nHost: node\r\n\r\n");
+  await once(watcher, "data");
+  watcher.pause();
+  const before = await metricOf(node, "process_resident_memory_bytes");
+  await writeMegabytes(node, "watched", byTier({ all: 200, long: 400 }));
+  const after = await metricOf(node, "process_resident_memory_bytes");
+  expect((after - before) / 1e6).toBeLessThan(150);
+  let text = "";
+  watcher.on("data", (chunk) => {
+    text = text.slice(-20) + chunk.toString("latin1");
+    if (text.includes('"value":"last')) watcher.destroy();
+  });
+  watcher.resume();
+  await once(watcher, "close");
+  await node.stop();
+});
 
-describe.if(FULL_SUITE)("a node with 2,000 slow clients", () => {
+describe("a node with many slow clients", () => {
   test("serves others, reconnects followers and times the slow clients out", async () => {
     const env = { WRITE_QUORUM: "1", IDLE_TIMEOUT: "1s" };
     await using group = await startGroup({ followers: 2, env });
     const [follower, other] = group.followers as [GroupNode, GroupNode];
-    const slow = await openSlowClients(portOf(group.leader), 2_000, (index) =>
+    const slow = await openSlowClients(portOf(group.leader), SLOW_CLIENTS, (index) =>
       index % 4 === 0 ? PARTIAL_BODY : PARTIAL_HEADERS,
     );
     const idle = await openSlowClients(portOf(group.leader), 1, () => COMPLETE_READ);
@@ -75,7 +74,11 @@ describe.if(FULL_SUITE)("a node with 2,000 slow clients", () => {
     }
 
     // A restarted follower reconnects to its leader despite the slow clients.
-    const slowAtFollower = await openSlowClients(portOf(other), 500, () => PARTIAL_HEADERS);
+    const slowAtFollower = await openSlowClients(
+      portOf(other),
+      SLOW_CLIENTS / 4,
+      () => PARTIAL_HEADERS,
+    );
     await follower.stop("SIGKILL");
     const again = startNode(follower.env);
     await waitUntilReady(again);

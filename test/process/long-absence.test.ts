@@ -4,7 +4,7 @@ import type { ReplicaUpkeep } from "#core/contracts/status.ts";
 import { call } from "../support/call.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { DEPLOYMENTS, processFleet } from "../support/process-fleet.ts";
-import { FULL_SUITE } from "../support/tier.ts";
+import { byTier, LONG_SUITE } from "../support/tier.ts";
 import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -31,7 +31,7 @@ function change(node: GroupNode, method: string, key: string, body?: object) {
   return untilStatus(200, method, `${node.url}/kv/${key}`, body);
 }
 
-test.each(FULL_SUITE ? [...DEPLOYMENTS] : [DEPLOYMENTS[1]])(
+test.each(byTier({ all: [DEPLOYMENTS[1]], long: [...DEPLOYMENTS] }))(
   "tombstones stay bounded for an absent node, which is ready once it is rebuilt (%s, %s)",
   async (kind, storage) => {
     const [first, second, away] = await startThree([kind, storage], {
@@ -73,7 +73,7 @@ test.each(FULL_SUITE ? [...DEPLOYMENTS] : [DEPLOYMENTS[1]])(
   },
 );
 
-test.if(FULL_SUITE)("a full node is rebuilt without holding two states in memory", async () => {
+test.if(LONG_SUITE)("a full node is rebuilt without holding two states in memory", async () => {
   const limits = { MAX_MEMORY: "160MiB", TOMBSTONE_MAX_BYTES: "1KiB", REPLICATION_TIMEOUT: "20s" };
   const [leader, , away] = await startThree(["group", "disk"], limits);
   const fill = async (prefix: string) => {

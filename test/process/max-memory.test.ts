@@ -5,7 +5,7 @@ import { connect } from "#tools/client/connect.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { bulk, OK, times } from "../redis/wire.ts";
 import { type GroupNode, runKvnode, stopAll } from "../support/kvnode-process.ts";
-import { FULL_SUITE, LONG_SUITE } from "../support/tier.ts";
+import { byTier, FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const { nodes, directory } = redisNodes();
@@ -145,7 +145,7 @@ test("every kind of read at a follower keeps a key in the cache", async () => {
   expect(await wire.pipelined(["SELECT 0", "EXISTS job"])).toEqual([OK, ":1\r\n"]);
 });
 
-describe.each(LONG_SUITE ? ["in memory", "on disk"] : ["on disk"])("%s", (mode) => {
+describe.each(byTier({ all: ["on disk"], long: ["in memory", "on disk"] }))("%s", (mode) => {
   const stored = () => (mode === "on disk" ? { DATA_DIR: directory() } : {});
 
   test.if(FULL_SUITE)("a full group survives a follower's restart and a failover", async () => {

@@ -9,7 +9,7 @@ import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import { type GroupNode, runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { runShell } from "../support/shell.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
-import { FULL_SUITE } from "../support/tier.ts";
+import { LONG_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const makeDirectory = temporaryDirectories(FAST_ROOT);
@@ -108,7 +108,7 @@ describe("without automatic failover", () => {
     });
   });
 
-  test.if(FULL_SUITE)("a new node waits, whatever its MEMBERS and WRITE_QUORUM", async () => {
+  test.if(LONG_SUITE)("a new node waits, whatever its MEMBERS and WRITE_QUORUM", async () => {
     const leader = await startAlone();
     const shapes = ["OLD", "NEW,OLD", "OLD,NEW"].flatMap((shape) => [
       { MEMBERS: shape },
@@ -127,7 +127,7 @@ describe("without automatic failover", () => {
     for (const node of [leader, ...waiting]) node.kill("SIGKILL");
   });
 
-  test.if(FULL_SUITE)("add says how to resume or cancel if the node stalls", async () => {
+  test.if(LONG_SUITE)("add says how to resume or cancel if the node stalls", async () => {
     // The simulated delay keeps the learner from catching up before it is killed.
     const [leader, stalled, next] = await Promise.all([
       startAlone({ MIN_DELAY: "1s" }),
@@ -151,7 +151,7 @@ describe("without automatic failover", () => {
     expect(await rolesAt(leader)).toEqual(["leader leader"]);
   });
 
-  test.if(FULL_SUITE)("replace checks the old member first, and accepts its address", async () => {
+  test.if(LONG_SUITE)("replace checks the old member first, and accepts its address", async () => {
     const [leader, old, twin] = await Promise.all([
       startAlone({ DATA_DIR: makeDirectory() }),
       startEmpty("old"),

@@ -7,7 +7,6 @@ import { OK, times } from "../redis/wire.ts";
 import { freePort } from "../support/free-port.ts";
 import { logged } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
-import { LONG_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const { nodes, directory } = redisNodes();
@@ -81,7 +80,7 @@ test("the image equals the rows, also with other settings and after more writes"
   await waitUntil(() => logged(node, "storage.verified").length > 0, { what: "the verification" });
 });
 
-test.if(LONG_SUITE)("a leader that is stopped as soon as it starts leaves an image", async () => {
+test("a leader that is stopped as soon as it starts leaves an image", async () => {
   const env = { DATA_DIR: copy(), WRITE_QUORUM: "0" };
   for (let starts = 0; starts < 4; starts++) {
     const node = nodes.start(env);
@@ -91,7 +90,7 @@ test.if(LONG_SUITE)("a leader that is stopped as soon as it starts leaves an ima
   }
 });
 
-test.if(LONG_SUITE)("earlier damage is found in the background, and then refused", async () => {
+test("earlier damage is found in the background, and then refused", async () => {
   const DATA_DIR = copy();
   rmSync(imageIn(DATA_DIR));
   const first = await nodes.alone({ DATA_DIR });
@@ -111,7 +110,7 @@ test.if(LONG_SUITE)("earlier damage is found in the background, and then refused
   expect([code, stderr]).toEqual([2, expect.stringContaining("kvnode.db is damaged")]);
 });
 
-test.if(LONG_SUITE)("a worker starts from the image of its partitions", async () => {
+test("a worker starts from the image of its partitions", async () => {
   const shared = { PARTITIONS: "4", REPLICAS: "1", HEARTBEAT_INTERVAL: "100ms" };
   const PORT = String(freePort());
   const controller = { ROLE: "controller", DATA_DIR: directory(), WORKERS: `127.0.0.1:${PORT}` };

@@ -14,7 +14,7 @@ import {
   waitUntilReady,
 } from "../support/kvnode-process.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
-import { FULL_SUITE } from "../support/tier.ts";
+import { LONG_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const MIB = 1024 ** 2;
@@ -127,19 +127,19 @@ async function checkShrinks({ shape, durable, how }: Case): Promise<void> {
 test("a group on disk shrinks after deletes", () =>
   checkShrinks({ shape: "group", durable: true, how: "deletes" }));
 
-test.if(FULL_SUITE)("a group in memory shrinks after expiry", () =>
+test.if(LONG_SUITE)("a group in memory shrinks after expiry", () =>
   checkShrinks({ shape: "group", durable: false, how: "expiry" }),
 );
 
-test.if(FULL_SUITE)("a cluster on disk shrinks after expiry", () =>
+test.if(LONG_SUITE)("a cluster on disk shrinks after expiry", () =>
   checkShrinks({ shape: "cluster", durable: true, how: "expiry" }),
 );
 
-test.if(FULL_SUITE)("a cluster in memory shrinks after deletes", () =>
+test.if(LONG_SUITE)("a cluster in memory shrinks after deletes", () =>
   checkShrinks({ shape: "cluster", durable: false, how: "deletes" }),
 );
 
-test.if(FULL_SUITE)("a worker whose partitions have moved away shrinks", async () => {
+test.if(LONG_SUITE)("a worker whose partitions have moved away shrinks", async () => {
   const options = { durable: true, replicas: 1 };
   const { nodes, controller, emptyBytes } = await start("cluster", options);
   const drained = nodes[1] as GroupNode;

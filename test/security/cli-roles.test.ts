@@ -8,7 +8,6 @@ import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.t
 import { GuardedNodes } from "../support/guarded-nodes.ts";
 import { startKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const directory = temporaryDirectories();
@@ -87,22 +86,19 @@ async function outcomeOf(name: string, as: Holder | undefined): Promise<string> 
 
 for (const { needs, withPrefix, commands } of COMMAND_RULES) {
   if (needs === "nothing") continue;
-  test.if(FULL_SUITE).each([...commands])(
-    `%s needs ${needs}; with a prefix: ${withPrefix}`,
-    async (name) => {
-      const isPrefixed = withPrefix && needs === "write";
-      const [enough, less, prefixed] = await Promise.all([
-        outcomeOf(name, isPrefixed ? "app" : needs),
-        outcomeOf(name, BELOW[needs]),
-        isPrefixed ? undefined : outcomeOf(name, "appAdmin"),
-      ]);
-      expect(enough).toBe("done");
-      expect(less).toMatch(
-        needs === "read" ? /^1 .*requires a token: set KVNODE_TOKEN/ : /^1 .*the role/,
-      );
-      expect(prefixed ?? enough).toMatch(withPrefix ? /^done$/ : /^1 .*limited to keys/);
-    },
-  );
+  test.each([...commands])(`%s needs ${needs}; with a prefix: ${withPrefix}`, async (name) => {
+    const isPrefixed = withPrefix && needs === "write";
+    const [enough, less, prefixed] = await Promise.all([
+      outcomeOf(name, isPrefixed ? "app" : needs),
+      outcomeOf(name, BELOW[needs]),
+      isPrefixed ? undefined : outcomeOf(name, "appAdmin"),
+    ]);
+    expect(enough).toBe("done");
+    expect(less).toMatch(
+      needs === "read" ? /^1 .*requires a token: set KVNODE_TOKEN/ : /^1 .*the role/,
+    );
+    expect(prefixed ?? enough).toMatch(withPrefix ? /^done$/ : /^1 .*limited to keys/);
+  });
 }
 
 test("a token with a prefix imports, exports and locks in a partitioned cluster", async () => {

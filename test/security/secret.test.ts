@@ -11,7 +11,6 @@ import type { GroupNode } from "../support/kvnode-process.ts";
 import { serveLocally } from "../support/local-server.ts";
 import { statusOf } from "../support/raw-http.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { LONG_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const makeDirectory = temporaryDirectories();
@@ -113,39 +112,36 @@ test("a handshake that is relayed to another node opens no link", async () => {
   expect(logged(follower, "peer.connected")).toEqual([]);
 });
 
-test.if(LONG_SUITE)(
-  "a running group gets TLS, a secret, another secret and tokens, node by node",
-  async () => {
-    const { tls, access } = credentials;
-    const group: GroupNode[] = await nodes.group(() => ({ DATA_DIR: makeDirectory() }));
-    const plain = group.map(({ env }) => env);
-    const steps = [
-      { TLS_CA: tls.TLS_CA, PEER_SECRET: "old," },
-      { ...tls, TLS_LINKS: "optional", PEER_SECRET: "old" },
-      { ...tls, PEER_SECRET: `${PEER_SECRET},old` },
-      { ...tls, ...access },
-    ];
-    const isWhole = async () => {
-      const all = await Promise.all(
-        group.map((node) => nodes.ask(node, "GET /status", { as: "read" })),
-      );
-      const followers: { synced: boolean; connected: boolean }[] = all.flatMap(
-        ({ body }) => body.followers,
-      );
-      return followers.filter(({ synced, connected }) => synced && connected).length === 2;
-    };
-    let count = 0;
-    for (const step of steps) {
-      for (const [index, node] of group.entries()) {
-        await node.stop();
-        group[index] = nodes.start({ ...plain[index], ...step });
-        await nodes.ready(...group);
-        await waitUntil(isWhole, { what: "all members to be connected" });
-        for (const each of group) {
-          const { body } = await nodes.ask(each, "PATCH /kv/n", { as: "write", body: { add: 1 } });
-          expect(body).toMatchObject({ value: ++count });
-        }
+test("a running group gets TLS, a secret, another secret and tokens, node by node", async () => {
+  const { tls, access } = credentials;
+  const group: GroupNode[] = await nodes.group(() => ({ DATA_DIR: makeDirectory() }));
+  const plain = group.map(({ env }) => env);
+  const steps = [
+    { TLS_CA: tls.TLS_CA, PEER_SECRET: "old," },
+    { ...tls, TLS_LINKS: "optional", PEER_SECRET: "old" },
+    { ...tls, PEER_SECRET: `${PEER_SECRET},old` },
+    { ...tls, ...access },
+  ];
+  const isWhole = async () => {
+    const all = await Promise.all(
+      group.map((node) => nodes.ask(node, "GET /status", { as: "read" })),
+    );
+    const followers: { synced: boolean; connected: boolean }[] = all.flatMap(
+      ({ body }) => body.followers,
+    );
+    return followers.filter(({ synced, connected }) => synced && connected).length === 2;
+  };
+  let count = 0;
+  for (const step of steps) {
+    for (const [index, node] of group.entries()) {
+      await node.stop();
+      group[index] = nodes.start({ ...plain[index], ...step });
+      await nodes.ready(...group);
+      await waitUntil(isWhole, { what: "all members to be connected" });
+      for (const each of group) {
+        const { body } = await nodes.ask(each, "PATCH /kv/n", { as: "write", body: { add: 1 } });
+        expect(body).toMatchObject({ value: ++count });
       }
     }
-  },
-);
+  }
+});

@@ -6,10 +6,10 @@ export const LONG_SUITE = process.env.TEST_TIER === "long";
 /** False in `npm test`. Declare a slow test with `test.if(FULL_SUITE)`. */
 export const FULL_SUITE = LONG_SUITE || process.env.TEST_TIER === "all";
 
-/** Picks the number of seeds, runs or keys for the current tier. */
-export function byTier(counts: Readonly<{ quick: number; all: number; long?: number }>): number {
-  if (LONG_SUITE) return counts.long ?? counts.all;
-  return FULL_SUITE ? counts.all : counts.quick;
+/** Picks a size or a table of cases for the current tier. The default is the value of `all`. */
+export function byTier<T>(values: Readonly<{ quick?: T; all: T; long?: T }>): T {
+  if (LONG_SUITE) return values.long ?? values.all;
+  return FULL_SUITE ? values.all : (values.quick ?? values.all);
 }
 
 /** The number of random cases to try: all of them in the full suite, and a quarter otherwise. */

@@ -4,6 +4,7 @@ import type { Redis } from "ioredis";
 import { call } from "../../support/call.ts";
 import { type Finished, waitUntilReady } from "../../support/kvnode-process.ts";
 import { hasReference } from "../../support/references.ts";
+import { byTier } from "../../support/tier.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { contentsOf } from "./contents.ts";
 import { followServers, HOST, keepWriting } from "./servers.ts";
@@ -134,13 +135,14 @@ describe.if(hasReference())("a long list that keeps changing", () => {
   }
 
   test("is named, holds up no other key, and ends equal", async () => {
-    const { from, to, stopWriting, running } = await rotating(1_000_000);
+    const length = byTier({ all: 100_000, long: 1_000_000 });
+    const { from, to, stopWriting, running } = await rotating(length);
     await from.client.set("small", 1);
     await waitUntil(() => to.client.get("small"));
     await running.untilPrinted('large and changing: "jobs"');
     await stopWriting();
     expect((await running.stop()).code).toBe(0);
-    for (let at = 0; at <= 1_000_000; at += 50_000) {
+    for (let at = 0; at <= length; at += 50_000) {
       const part = async ({ client }: { client: Redis }) =>
         `${await client.lrange("jobs", at, at + 49_999)}`;
       expect(await part(to)).toBe(await part(from));

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { Credentials } from "../../support/credentials.ts";
 import type { GroupNode } from "../../support/kvnode-process.ts";
 import { processFleet } from "../../support/process-fleet.ts";
-import { FULL_SUITE } from "../../support/tier.ts";
+import { LONG_SUITE } from "../../support/tier.ts";
 import { ChangingGroup, type GroupOptions } from "./changing-group.ts";
 import { StrictWriters } from "./strict-writers.ts";
 
@@ -43,15 +43,18 @@ async function resize(options: GroupOptions, sizes: readonly number[]): Promise<
   return quorums;
 }
 
-test("no write fails while a single node grows to three and its leader is removed", async () => {
-  expect(await resize({ failover: "automatic" }, [1, 3, 2])).toEqual([0, 1, 1]);
-});
+test.if(LONG_SUITE)(
+  "no write fails while a single node grows to three and its leader is removed",
+  async () => {
+    expect(await resize({ failover: "automatic" }, [1, 3, 2])).toEqual([0, 1, 1]);
+  },
+);
 
-test.if(FULL_SUITE)("no write fails from 3 to 5 to 3 members with TLS and tokens", async () => {
+test("no write fails from 3 to 5 to 3 members with TLS and tokens", async () => {
   const credentials = new Credentials(fleet.newDirectory());
   expect(await resize({ failover: "automatic", credentials }, [3, 5, 3])).toEqual([1, 2, 1]);
 });
 
-test.if(FULL_SUITE)("no write fails from 1 to 3 to 5 to 3 without FAILOVER_TIMEOUT", async () => {
+test.if(LONG_SUITE)("no write fails from 1 to 3 to 5 to 3 without FAILOVER_TIMEOUT", async () => {
   expect(await resize({ failover: "manual" }, [1, 3, 5, 3])).toEqual([0, 2, 3, 2]);
 });

@@ -1,6 +1,7 @@
 /** One round of `npm run torture -- --overload` for a group and for a cluster. */
 import { expect, test } from "bun:test";
 import { SEED } from "../../../support/seed.ts";
+import { byTier } from "../../../support/tier.ts";
 import { readOptions } from "../options.ts";
 import type { Mix } from "./overload.ts";
 import { tortureClusterOverload, tortureOverload } from "./torture.ts";
@@ -16,13 +17,16 @@ const BURST: Mix = {
   busyLoops: 0,
 };
 
-test.each([
-  ["a group", tortureOverload],
-  ["a partitioned cluster", tortureClusterOverload],
-])("%s keeps its leaders and its memory limit through a burst of large reads", async (_, run) => {
-  const options = readOptions(["--overload", "--rounds", "1", "--seed", String(SEED)]);
-  const reports = { stop: new AbortController().signal, onRound() {}, onSkipped() {} };
-  const { failure, tally } = await run({ ...options!, ...reports }, () => BURST);
-  expect(failure).toBeUndefined();
-  expect(tally.overload.answered).toBeGreaterThan(0);
-});
+const GROUP = ["a group", tortureOverload] as const;
+const CLUSTER = ["a partitioned cluster", tortureClusterOverload] as const;
+
+test.each(byTier({ all: [GROUP], long: [GROUP, CLUSTER] }))(
+  "%s keeps its leaders and its memory limit through a burst of large reads",
+  async (_, run) => {
+    const options = readOptions(["--overload", "--rounds", "1", "--seed", String(SEED)]);
+    const reports = { stop: new AbortController().signal, onRound() {}, onSkipped() {} };
+    const { failure, tally } = await run({ ...options!, ...reports }, () => BURST);
+    expect(failure).toBeUndefined();
+    expect(tally.overload.answered).toBeGreaterThan(0);
+  },
+);

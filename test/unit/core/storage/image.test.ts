@@ -19,7 +19,6 @@ import { recordedLog } from "../../../support/recorded-log.ts";
 import { SEED } from "../../../support/seed.ts";
 import { canMount, mountSmallDisk, type SmallDisk } from "../../../support/small-disk.ts";
 import { temporaryDirectories } from "../../../support/temporary-directory.ts";
-import { LONG_SUITE } from "../../../support/tier.ts";
 import { EmulatedDisk } from "./emulated-disk/disk.ts";
 import { interceptSystemCalls } from "./emulated-disk/system-calls.ts";
 import { copyTo, databaseIn, open, query, remove } from "./node-files.ts";
@@ -197,47 +196,44 @@ function canEmulate(): boolean {
   return process.platform === "linux" && has("disk-emulation", typeof restore !== "string");
 }
 
-test.if(LONG_SUITE && canEmulate())(
-  "a crash or a power cut at any step loses nothing",
-  async () => {
-    const directory = newDirectory();
-    const node = await create(directory);
-    const disk = new EmulatedDisk(directory, createSeededRandom(SEED));
-    for (const path of [databaseIn(directory), directory]) {
-      const handle = fs.openSync(path, "r");
-      if (path !== directory) disk.wrote(handle, 0, fs.statSync(path).size);
-      disk.sync(handle);
-      fs.closeSync(handle);
-    }
-    const left: [string, string[][]][] = [];
-    let possible = [outline(ENTRIES)];
-    const interrupt = () => {
-      const cut = newDirectory();
-      disk.cutPower(cut);
-      left.push([cut, possible], [disk.moveTo(newDirectory()).directory, possible]);
-    };
-    const restore = interceptSystemCalls(disk);
-    if (typeof restore === "string") throw new Error(restore);
-    try {
-      // The copies must not use up the time for saving.
-      using _clock = spyOn(performance, "now").mockReturnValue(performance.now());
-      disk.onMoment = interrupt;
-      expect(node.stop()).toBe("");
-      using again = await start(directory);
-      expect(again.usedImage).toBe(true);
-      possible = [...possible, outline([...ENTRIES, LATER])];
-      again.storage.commit([changeOf([LATER])]);
-      possible = possible.slice(1);
-      interrupt();
-      disk.onMoment = () => {};
-    } finally {
-      restore();
-    }
-    for (const [path, expected] of left) {
-      const { found, storage } = await start(path);
-      storage.close();
-      expect(expected).toContainEqual(found);
-      remove(path);
-    }
-  },
-);
+test.if(canEmulate())("a crash or a power cut at any step loses nothing", async () => {
+  const directory = newDirectory();
+  const node = await create(directory);
+  const disk = new EmulatedDisk(directory, createSeededRandom(SEED));
+  for (const path of [databaseIn(directory), directory]) {
+    const handle = fs.openSync(path, "r");
+    if (path !== directory) disk.wrote(handle, 0, fs.statSync(path).size);
+    disk.sync(handle);
+    fs.closeSync(handle);
+  }
+  const left: [string, string[][]][] = [];
+  let possible = [outline(ENTRIES)];
+  const interrupt = () => {
+    const cut = newDirectory();
+    disk.cutPower(cut);
+    left.push([cut, possible], [disk.moveTo(newDirectory()).directory, possible]);
+  };
+  const restore = interceptSystemCalls(disk);
+  if (typeof restore === "string") throw new Error(restore);
+  try {
+    // The copies must not use up the time for saving.
+    using _clock = spyOn(performance, "now").mockReturnValue(performance.now());
+    disk.onMoment = interrupt;
+    expect(node.stop()).toBe("");
+    using again = await start(directory);
+    expect(again.usedImage).toBe(true);
+    possible = [...possible, outline([...ENTRIES, LATER])];
+    again.storage.commit([changeOf([LATER])]);
+    possible = possible.slice(1);
+    interrupt();
+    disk.onMoment = () => {};
+  } finally {
+    restore();
+  }
+  for (const [path, expected] of left) {
+    const { found, storage } = await start(path);
+    storage.close();
+    expect(expected).toContainEqual(found);
+    remove(path);
+  }
+});
