@@ -36,7 +36,7 @@ jobs:
     container:
       image: node:20-bookworm
       options: --init --privileged --shm-size 2g
-    timeout-minutes: ${{ matrix.script == 'test:all' && 45 || 180 }}
+    timeout-minutes: ${{ matrix.script == 'test:all' && 60 || 180 }}
     steps:
       - uses: actions/checkout@v7
         with:

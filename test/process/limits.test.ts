@@ -36,7 +36,7 @@ async function writeMegabytes(node: GroupNode, key: string, count: number): Prom
   }
 }
 
-test("a watcher that stops reading uses bounded memory and still gets the newest value", async () => {
+test("a watcher that stops reading uses bounded memory and gets the newest value", async () => {
   const node = await startAlone();
   await writeMegabytes(node, "watched", 100);
   const watcher = connect(portOf(node), "127.0.0.1");
