@@ -44,6 +44,8 @@ import type { SortedStaging } from "./sorted-staging.ts";
 import { UncommittedTail } from "./uncommitted-tail.ts";
 import type { Target } from "./watermark.ts";
 
+type Destination = "uncommitted tail" | "kept removals" | "own state" | "snapshot" | "overlay";
+
 export class Follower {
   readonly #createReplica: () => Replica;
   readonly #room: Room;
@@ -228,14 +230,7 @@ export class Follower {
     );
     this.#removals.expectPage(page);
     if (!this.rebuilding) this.replica.prefetch(entries);
-    for (const entry of this.#withoutTail(target, entries)) {
-      const isSafe = entry.sequence <= target.commitWatermark || !this.#votesWith(target);
-      assertRule(isSafe, "no uncommitted entry of a page enters the state that votes");
-      const mayBypass = bypasses && entry.sequence <= commitWatermark && incoming.mayBypass(entry);
-      if (mayBypass && !this.#removals.shouldWait(entry, this.replica, incoming.replica.bytes)) {
-        this.#own.apply(entry);
-      } else this.#applyPaged(target, entry);
-    }
+    this.#distribute(target, entries, bypasses ? commitWatermark : 0);
     if (incoming !== undefined) {
       incoming.horizon = Math.max(incoming.horizon, horizon);
     }
@@ -417,28 +412,55 @@ export class Follower {
     return target === this.#own.target || this.loading;
   }
 
-  /** Returns the entries of a page that may be applied now, and keeps the others in the tail. */
-  #withoutTail(target: Target, entries: readonly Entry[]): readonly Entry[] {
-    if (!this.#votesWith(target) || INJECTED_BUG === "half-inherited") {
-      return entries;
+  /**
+   * Chooses where an entry of a page goes; DESIGN.md has the reasons as a table. Entries up to
+   * `bypassUpTo` may bypass the overlay.
+   */
+  #destinationOf(target: Target, entry: Entry, bypassUpTo: number): Destination {
+    const isCommitted = entry.sequence <= target.commitWatermark;
+    if (!isCommitted && this.#votesWith(target) && INJECTED_BUG !== "half-inherited") {
+      return "uncommitted tail";
     }
-    const { commitWatermark } = target;
-    this.#applyTail(target, commitWatermark);
-    this.#tail.keep(entries.filter(({ sequence }) => sequence > commitWatermark));
-    return entries.filter(({ sequence }) => sequence <= commitWatermark);
+    if (this.#isKeptRemoval(target, entry)) return "kept removals";
+    if (target === this.#own.target) return "own state";
+    if (!(target instanceof Overlay)) return "snapshot";
+    const bypasses =
+      entry.sequence <= bypassUpTo &&
+      target.mayBypass(entry) &&
+      !this.#removals.shouldWait(entry, this.replica, target.replica.bytes);
+    return bypasses ? "own state" : "overlay";
+  }
+
+  #isKeptRemoval(target: Target, entry: Entry): boolean {
+    const removals = this.#removals;
+    return target === this.#own.target && removals.shouldWait(entry, this.replica, removals.bytes);
+  }
+
+  /** Puts each entry of a page in its destination. */
+  #distribute(target: Target, entries: readonly Entry[], bypassUpTo: number): void {
+    this.#applyTail(target, target.commitWatermark);
+    const uncommitted: Entry[] = [];
+    for (const entry of entries) {
+      const destination = this.#destinationOf(target, entry, bypassUpTo);
+      if (destination === "uncommitted tail") {
+        uncommitted.push(entry);
+        continue;
+      }
+      const isSafe = entry.sequence <= target.commitWatermark || !this.#votesWith(target);
+      assertRule(isSafe, "no uncommitted entry of a page enters the state that votes");
+      if (destination === "kept removals") this.#removals.keep(entry);
+      else if (destination === "own state") this.#own.apply(entry);
+      else this.#apply(target, entry);
+    }
+    this.#tail.keep(uncommitted);
   }
 
   #applyTail(target: Target, upTo: number): void {
     for (const entry of this.#votesWith(target) ? this.#tail.take(upTo) : []) {
-      if (entry.sequence > target.watermark.value) {
-        this.#applyPaged(target, entry);
-      }
+      if (entry.sequence <= target.watermark.value) continue;
+      if (this.#isKeptRemoval(target, entry)) this.#removals.keep(entry);
+      else this.#apply(target, entry);
     }
-  }
-
-  #applyPaged(target: Target, entry: Entry): void {
-    const isKept = target === this.#own.target && this.#removals.keep(entry, this.replica);
-    if (!isKept) this.#apply(target, entry);
   }
 
   #applyRemovals(upTo: number): void {

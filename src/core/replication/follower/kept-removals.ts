@@ -32,12 +32,10 @@ export class KeptRemovals {
     this.#extents = extentsIn(entries, upTo);
   }
 
-  /** Returns false if the entry must be applied now. */
-  keep(entry: Entry, replica: Replica): boolean {
-    if (!this.shouldWait(entry, replica, this.bytes)) return false;
+  /** Keeps an entry for which `shouldWait` holds. */
+  keep(entry: Entry): void {
     this.#entries.push(unpacked(entry));
     this.bytes += sizeOf(entry) + ENTRY_BYTES;
-    return true;
   }
 
   /** Removes and returns the entries up to this sequence number. */
