@@ -11,14 +11,7 @@ import { checkWritable } from "../contracts/keys.ts";
 import type { Operation, RedisCall } from "../contracts/operations.ts";
 import type { ReadSource } from "../contracts/proposer.ts";
 import { type BodyBytes, valueBytesIn } from "../entries/body.ts";
-import {
-  CHUNK_BYTES,
-  CHUNKED_ABOVE,
-  type ChunkSource,
-  Chunks,
-  chunkKey,
-  joined,
-} from "../entries/chunks.ts";
+import { CHUNK_BYTES, type ChunkSource, joined } from "../entries/chunks.ts";
 import { chunkSize } from "../entries/collections/member-chunks.ts";
 import type { CollectionMember } from "../entries/collections/member-entry.ts";
 import {
@@ -29,12 +22,12 @@ import {
   type Write,
 } from "../entries/entry.ts";
 import { isInternal } from "../entries/internal-keys.ts";
-import { contentsOf, piecesOf } from "../entries/json-string.ts";
-import { type Bytes, bytesOf, isCollection, type PresentValue, sliceOf } from "../entries/value.ts";
+import type { Piece } from "../entries/json-string.ts";
+import type { PresentValue } from "../entries/value.ts";
 import { ByKey } from "./by-key.ts";
 import type { MemberOrder } from "./collections/member-order.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
-import { createDraft, type Draft } from "./draft.ts";
+import type { Draft } from "./draft.ts";
 import type { EventSink, RequestEvents } from "./key-events.ts";
 import { KeyListing } from "./key-listing.ts";
 import { Work } from "./work.ts";
@@ -228,67 +221,6 @@ export class View {
     return this.written(key) ?? this.#asRead(this.#source.replica.outline(key), isUse);
   }
 
-  /** The bytes of an outlined string as Redis shows them. A large one is not copied. */
-  bytesOf(item: Item): Bytes {
-    const chunks = item.type === "chunks" ? new Chunks(item.value, this.chunks) : undefined;
-    if (chunks === undefined && item.valueBytes === undefined) return bytesOf(item);
-    const stored = chunks ? this.#bytesIn(chunks) : this.storedBytes(item.key);
-    if ((chunks ?? item).type !== undefined || sliceOf(stored, 0, 1) !== '"') return stored;
-    if (stored.length <= CHUNKED_ABOVE) return bytesOf(this.get(item.key) ?? {});
-    // The chunks of JSON never change, so the first one stands for all.
-    const key = chunks === undefined ? item.key : chunkKey(chunks.id, 0);
-    const divide = () => piecesOf(sliceOf(stored, 0, stored.length));
-    return contentsOf(stored, this.#source.replica.piecesOf(key, divide));
-  }
-
-  /** Reading a part of an undivided string must not copy its chunk. */
-  #bytesIn(chunks: Chunks): Bytes {
-    if (chunks.chunkBytes === CHUNK_BYTES) return chunks;
-    const key = chunkKey(chunks.id, 0);
-    const { value = "", valueBytes } = this.outlineMember(key) ?? {};
-    return valueBytes === undefined ? value.padEnd(chunks.length, "\0") : this.storedBytes(key);
-  }
-
-  /** The value that the replica has for this key, which must exist. */
-  storedBytes(key: string): TextBytes {
-    return valueBytesIn(this.#source.replica.peek(key) as BodyBytes);
-  }
-
-  /** Like `bytesOf`. Returns undefined if the key is absent, and throws for a collection. */
-  string(key: string): Bytes | undefined {
-    const drafted = this.#drafts?.get(key)?.bytes();
-    if (drafted !== undefined) return drafted;
-    const item = this.live(this.outline(key));
-    if (isCollection(item?.type)) throw wrongType(key);
-    this.work.checkTouched();
-    return item && this.bytesOf(item);
-  }
-
-  /**
-   * Writes a string, padded with zeros to at least this length, and keeps its TTL. The caller may
-   * change the returned bytes until the key is used again.
-   */
-  edit(key: string, least = 0): TextBytes {
-    this.work.stored();
-    const earlier = this.#drafts?.get(key);
-    const drafted = earlier?.bytes(least);
-    if (drafted !== undefined) {
-      // If this command has made the draft, the key is noted with what it held before.
-      this.events?.changed.getOrInsert(key, earlier?.write);
-      return drafted;
-    }
-    const old = this.string(key) ?? "";
-    const length = Math.max(least, old.length);
-    this.work.touched(length);
-    this.work.checkTouched();
-    const { expiresAtMs } = earlier?.write ?? this.live(this.outline(key)) ?? {};
-    const draft = createDraft(key, old, length, expiresAtMs);
-    this.work.wrote("keys", this.#write(draft.write), key.length + length);
-    this.#drafts ??= new Map();
-    this.#drafts.set(key, draft);
-    return draft.bytes() as TextBytes;
-  }
-
   /** Returns undefined for a tombstone or a key that has expired. */
   live(stored: Write | undefined): Item | undefined {
     if (stored?.value === undefined) return undefined;
@@ -353,7 +285,29 @@ export class View {
     return { get: (key) => this.written(key) ?? this.#source.replica.get(key) };
   }
 
-  /** A chunk counts once, however often a request changes it, as the string of `edit` does. */
+  /** The value that the replica has for this key, which must exist. */
+  storedBytes(key: string): TextBytes {
+    return valueBytesIn(this.#source.replica.peek(key) as BodyBytes);
+  }
+
+  /** The pieces of a large JSON string. The replica remembers what `divide` returns. */
+  piecesOf(key: string, divide: () => readonly Piece[]): readonly Piece[] {
+    return this.#source.replica.piecesOf(key, divide);
+  }
+
+  /** The draft of a string, unless the key has been written in another way since. */
+  draftOf(key: string): Draft | undefined {
+    return this.#drafts?.get(key);
+  }
+
+  putDraft(draft: Draft, length: number): void {
+    const { key } = draft.write;
+    this.work.wrote("keys", this.#write(draft.write), key.length + length);
+    this.#drafts ??= new Map();
+    this.#drafts.set(key, draft);
+  }
+
+  /** A chunk counts once, however often a request changes it, as a draft does. */
   putChunk(key: string, value: string): void {
     const isNew = this.#write({ key, value, type: "bytes" });
     if (isNew) this.work.writtenBytes += Math.max(CHUNK_BYTES, value.length);

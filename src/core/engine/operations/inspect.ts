@@ -9,6 +9,7 @@ import { memoryOfMembers } from "../../entries/collections/metadata.ts";
 import type { Outline } from "../../entries/entry.ts";
 import { type Bytes, bytesOf, isCollection, sliceOf } from "../../entries/value.ts";
 import { absent, shown } from "../results.ts";
+import { bytesOfItem } from "../types/strings.ts";
 import { View } from "../view.ts";
 import { type Handlers, KEY } from "./handler.ts";
 
@@ -22,7 +23,7 @@ export const INSPECT_HANDLERS: Handlers<Inspect> = {
       if (item === undefined) return absent(inspect.key);
       const result = shown(item, view);
       if (isCollection(item.type)) return result;
-      result.value = factOf(inspect, item, () => view.bytesOf(item));
+      result.value = factOf(inspect, item, () => bytesOfItem(view, item));
       result.type = "string";
       view.work.touched(result.value.length);
       return result;

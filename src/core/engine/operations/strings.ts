@@ -6,7 +6,7 @@ import { checkValueBytes } from "../../contracts/transaction.ts";
 import { bytesOf, isCollection, sliceOf } from "../../entries/value.ts";
 import { comparisonsNeedUpgrade } from "../legacy/old-features.ts";
 import { absent, described, failed, shown } from "../results.ts";
-import { StringValue } from "../types/strings.ts";
+import { bytesOfItem, StringValue } from "../types/strings.ts";
 import type { Item } from "../view.ts";
 import { type Handlers, KEY, TTL, VALUE } from "./handler.ts";
 
@@ -84,7 +84,7 @@ export const STRING_HANDLERS: Handlers<StringOperation> = {
       if (view.featureLevel < 4) throw comparisonsNeedUpgrade();
       const item = view.live(view.outline(key));
       if (isCollection(item?.type)) return failed(key, "wrong type");
-      const bytes = item && view.bytesOf(item);
+      const bytes = item && bytesOfItem(view, item);
       view.work.scanned(value.length);
       const isEqual = bytes?.length === value.length && sliceOf(bytes, 0, bytes.length) === value;
       return isEqual === equal ? absent(key) : failed(key, "skipped");

@@ -1,5 +1,9 @@
-/** Changes to part of a string, its TTL or its name, which cost what they change. */
+/**
+ * The bytes of strings. Reading or changing part of a string costs as much as that part, and
+ * changing the TTL or name of a large string does not copy it.
+ */
 
+import type { TextBytes } from "#base/utf8.ts";
 import {
   CHUNK_BYTES,
   CHUNKED_ABOVE,
@@ -8,8 +12,71 @@ import {
   chunksMetadata,
 } from "../../entries/chunks.ts";
 import type { Write } from "../../entries/entry.ts";
-import { type Bytes, type PresentValue, sliceOf, type Value } from "../../entries/value.ts";
-import type { Item, View } from "../view.ts";
+import { contentsOf, piecesOf } from "../../entries/json-string.ts";
+import {
+  type Bytes,
+  bytesOf,
+  isCollection,
+  type PresentValue,
+  sliceOf,
+  type Value,
+} from "../../entries/value.ts";
+import { createDraft } from "../draft.ts";
+import { type Item, type View, wrongType } from "../view.ts";
+
+/** The bytes of an outlined string as Redis shows them. A large one is not copied. */
+export function bytesOfItem(view: View, item: Item): Bytes {
+  const chunks = item.type === "chunks" ? new Chunks(item.value, view.chunks) : undefined;
+  if (chunks === undefined && item.valueBytes === undefined) return bytesOf(item);
+  const stored = chunks ? bytesOfChunks(view, chunks) : view.storedBytes(item.key);
+  if ((chunks ?? item).type !== undefined || sliceOf(stored, 0, 1) !== '"') return stored;
+  if (stored.length <= CHUNKED_ABOVE) return bytesOf(view.get(item.key) ?? {});
+  // The chunks of JSON never change, so the first one stands for all.
+  const key = chunks === undefined ? item.key : chunkKey(chunks.id, 0);
+  const divide = () => piecesOf(sliceOf(stored, 0, stored.length));
+  return contentsOf(stored, view.piecesOf(key, divide));
+}
+
+/** Reading a part of an undivided string must not copy its chunk. */
+function bytesOfChunks(view: View, chunks: Chunks): Bytes {
+  if (chunks.chunkBytes === CHUNK_BYTES) return chunks;
+  const key = chunkKey(chunks.id, 0);
+  const { value = "", valueBytes } = view.outlineMember(key) ?? {};
+  return valueBytes === undefined ? value.padEnd(chunks.length, "\0") : view.storedBytes(key);
+}
+
+/** Like `bytesOfItem`. Returns undefined if the key is absent, and throws for a collection. */
+export function stringAt(view: View, key: string): Bytes | undefined {
+  const drafted = view.draftOf(key)?.bytes();
+  if (drafted !== undefined) return drafted;
+  const item = view.live(view.outline(key));
+  if (isCollection(item?.type)) throw wrongType(key);
+  view.work.checkTouched();
+  return item && bytesOfItem(view, item);
+}
+
+/**
+ * Writes a string, padded with zeros to at least this length, and keeps its TTL. The caller may
+ * change the returned bytes until the key is used again.
+ */
+export function editString(view: View, key: string, least = 0): TextBytes {
+  view.work.stored();
+  const earlier = view.draftOf(key);
+  const drafted = earlier?.bytes(least);
+  if (drafted !== undefined) {
+    // If this command has made the draft, the key is noted with what it held before.
+    view.events?.changed.getOrInsert(key, earlier?.write);
+    return drafted;
+  }
+  const old = stringAt(view, key) ?? "";
+  const length = Math.max(least, old.length);
+  view.work.touched(length);
+  view.work.checkTouched();
+  const { expiresAtMs } = earlier?.write ?? view.live(view.outline(key)) ?? {};
+  const draft = createDraft(key, old, length, expiresAtMs);
+  view.putDraft(draft, length);
+  return draft.bytes() as TextBytes;
+}
 
 /** A command opens a string, uses it, and does not keep it. An absent key opens as an empty one. */
 export class StringValue {
@@ -17,8 +84,8 @@ export class StringValue {
   readonly #view: View;
   readonly #key: string;
 
-  /** Throws `wrong_type` for a collection. Pass `bytes` if `view.string` has just returned them. */
-  constructor(view: View, key: string, bytes = view.string(key)) {
+  /** Throws `wrong_type` for a collection. Pass `bytes` if `stringAt` has just returned them. */
+  constructor(view: View, key: string, bytes = stringAt(view, key)) {
     this.bytes = bytes ?? "";
     this.#view = view;
     this.#key = key;
@@ -29,7 +96,7 @@ export class StringValue {
     const [view, key, old] = [this.#view, this.#key, this.bytes];
     const length = Math.max(old.length, offset + patch.length);
     if (!isChunked(view, length)) {
-      const edited = view.edit(key, length);
+      const edited = editString(view, key, length);
       edited.write(patch, offset, "latin1");
       this.bytes = edited;
       return;

@@ -2,7 +2,7 @@
 
 import { madeProgress } from "#base/progress.ts";
 import { checkValueBytes } from "#core/contracts/transaction.ts";
-import { StringValue } from "#core/engine/types/strings.ts";
+import { bytesOfItem, StringValue } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
 import { isCollection, sliceOf } from "#core/entries/value.ts";
 import { syntaxError } from "../resp/errors.ts";
@@ -121,7 +121,7 @@ function bitOperation([, word = "", target, ...names]: Args, session: Session, v
 function holdsForever(key: string, bytes: Buffer, view: View): boolean {
   const item = view.live(view.outline(key));
   if (item === undefined || item.expiresAtMs !== undefined || isCollection(item.type)) return false;
-  const old = view.bytesOf(item);
+  const old = bytesOfItem(view, item);
   return old.length === bytes.length && sliceOf(old, 0, old.length) === bytes.toString("latin1");
 }
 

@@ -1,6 +1,7 @@
 /** Commands that estimate the number of distinct elements. */
 
 import type { TextBytes } from "#base/utf8.ts";
+import { editString, stringAt } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
 import type { Bytes } from "#core/entries/value.ts";
 import type { Args } from "../resp/parser.ts";
@@ -28,7 +29,7 @@ export const HYPERLOGLOGS: Commands = {
 
 function add([, name, ...elements]: Args, session: Session, view: View): Reply {
   const key = toKey(name, session);
-  const bytes = view.string(key);
+  const bytes = stringAt(view, key);
   if (bytes === undefined || !isDense(bytes)) {
     const registers = decode(bytes, view);
     for (const element of elements) registers.raise(...placeOf(element));
@@ -38,7 +39,7 @@ function add([, name, ...elements]: Args, session: Session, view: View): Reply {
   for (const element of elements) {
     const [index, rank] = placeOf(element);
     if (rank <= denseRank(edited ?? bytes, index)) continue;
-    edited ??= view.edit(key);
+    edited ??= editString(view, key);
     setDenseRank(edited, index, rank);
   }
   return integer(edited !== undefined);

@@ -1,5 +1,7 @@
 /** OBJECT. Tools show its answers beside a key, so they use the terms of Redis. */
+
 import { Collection } from "#core/engine/types/collection.ts";
+import { bytesOfItem } from "#core/engine/types/strings.ts";
 import type { Item, View } from "#core/engine/view.ts";
 import { parseMetadata } from "#core/entries/collections/metadata.ts";
 import { isCollection, sliceOf } from "#core/entries/value.ts";
@@ -40,7 +42,7 @@ function about(describe: (item: Item, view: View) => Reply): Command {
 function encodingOf(item: Item, view: View): string {
   const { key, type } = item;
   if (!isCollection(type)) {
-    const bytes = view.bytesOf(item);
+    const bytes = bytesOfItem(view, item);
     if (bytes.length > EMBEDDED_BYTES_MAX) return "raw";
     return isInteger(sliceOf(bytes, 0, bytes.length)) ? "int" : "embstr";
   }

@@ -1,6 +1,7 @@
 /** Building blocks for the commands. */
 
 import type { Inspect, KeyTest, Operation } from "#core/contracts/operations.ts";
+import { stringAt } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
 import { bytesOf, isCollection, type Value } from "#core/entries/value.ts";
 import { WRONG_TYPE } from "../resp/errors.ts";
@@ -31,7 +32,7 @@ export function counted(found: Found | undefined, { server: { counts } }: Sessio
 
 /** Reads a string without copying it, and counts that as a hit or a miss. */
 export function readString(name: string | undefined, session: Session, view: View) {
-  const bytes = view.string(toKey(name, session));
+  const bytes = stringAt(view, toKey(name, session));
   session.server.counts[bytes === undefined ? "misses" : "hits"] += 1;
   return bytes;
 }
