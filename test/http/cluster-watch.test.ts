@@ -158,7 +158,9 @@ describe("a blocking read", () => {
   test("releases the other worker's watch when the client disconnects", async () => {
     const { others, partition } = placesOf(cluster, "left");
     const watched = () =>
-      cluster.workers.filter(({ worker }) => worker.node.groups.get(partition)?.watched === true);
+      cluster.workers.filter(
+        ({ worker }) => worker.node.groups.get(partition)?.watches.watched === true,
+      );
     // An earlier wait on this partition returns before the other worker sees its relay close.
     await waitUntil(() => watched().length === 0, { what: "earlier watches to end" });
     const end = new AbortController();

@@ -101,7 +101,7 @@ export class FullMemory {
   #useCache(): void {
     const anyKey = () => storedKey(CACHE_DATABASE, `page${between(this.#random, 0, 30)}`);
     this.#send({ do: "put", key: anyKey(), value: "1" }, () => {});
-    pick(this.#random, this.#world.machines).process?.node.group.peek(anyKey());
+    pick(this.#random, this.#world.machines).process?.node.group.reads.peek(anyKey());
   }
 
   #send(operation: Operation, acknowledged: () => void): void {

@@ -118,7 +118,7 @@ export class AppointedWorkers extends VirtualWorld {
   }
 
   valueAt(worker: string, key: string): string | undefined {
-    return this.group(worker).read(key)?.value;
+    return this.group(worker).reads.read(key)?.value;
   }
 
   #tell(worker: string): void {

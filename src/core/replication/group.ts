@@ -1,43 +1,20 @@
 /**
  * One node's replica of one group, as follower, candidate or leader. This class is the group's
  * interface to the rest of the node, and it enforces the order of a turn: store first, then reply.
+ * Clients reach the replica's data through `reads` and `watches`.
  */
 
 import type { KvError } from "#base/errors.ts";
 import type { Assignment, ClusterIdentity } from "../contracts/assignment.ts";
 import type { GroupRecord } from "../contracts/group-record.ts";
-import type { LeadReport, ReplicaReport } from "../contracts/heartbeat.ts";
-import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { ReplicaReport } from "../contracts/heartbeat.ts";
 import type { DialerMessage, StateMessage } from "../contracts/messages.ts";
-import type { ReadSource } from "../contracts/proposer.ts";
 import type { ReplicaUpkeep } from "../contracts/status.ts";
 import type { GroupChange } from "../contracts/storage.ts";
-import type { WatchOptions } from "../contracts/watch.ts";
-import { walkForBackup } from "../entries/backup-walk.ts";
-import { type BodyBytes, expiryAt } from "../entries/body.ts";
-import type { DatabaseStats } from "../entries/database-counts.ts";
-import { storedKey } from "../entries/databases.ts";
-import type { Entry } from "../entries/entry.ts";
-import { generationOf } from "../entries/epoch.ts";
-import type { KeyRange } from "../entries/key-walk.ts";
 import type { QuorumState } from "../entries/quorum-entry.ts";
-import {
-  type ReadEntry,
-  type ReadScope,
-  readAll,
-  readAt,
-  readChange,
-  readEntry,
-} from "../entries/reading.ts";
 import type { Replica } from "../entries/replica.ts";
-import type { KeyRun } from "../entries/store/key-run.ts";
-import type { Version } from "../entries/version.ts";
 import type { Link } from "../links/network.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
-import { Feed, type FeedSource } from "../watching/feed.ts";
-import type { GroupWatch } from "../watching/group-watch.ts";
-import { historyIdOf } from "../watching/token.ts";
-import { Waiters } from "../watching/waiters.ts";
 import { Contact } from "./contact.ts";
 import { Acceptor } from "./election/acceptor.ts";
 import { Roles } from "./election/roles.ts";
@@ -46,7 +23,10 @@ import { MemoryReports } from "./follower/memory-reports.ts";
 import { ReadBarriers } from "./follower/read-barriers.ts";
 import { SnapshotLoader } from "./follower/snapshot-loader.ts";
 import { GroupCache } from "./group-cache.ts";
+import { GroupReads } from "./group-reads.ts";
+import { reportOf } from "./group-report.ts";
 import { GroupState } from "./group-state.ts";
+import { GroupWatches } from "./group-watches.ts";
 import type { Holding } from "./holding.ts";
 import type { Participant } from "./journal.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
@@ -55,23 +35,21 @@ import type { Roster } from "./membership/roster.ts";
 import type { Sightings } from "./membership/sightings.ts";
 import type { GroupOptions } from "./options.ts";
 import { isPlausible } from "./plausible.ts";
-import { awaitedEntry, wholeEntries, wholeEntry } from "./shown-strings.ts";
 
 export class Group implements Participant {
+  readonly reads: GroupReads;
+  readonly watches: GroupWatches;
   readonly barriers: ReadBarriers;
   readonly roster: Roster;
   readonly sightings: Sightings;
   readonly #state: GroupState;
   readonly #roles: Roles;
   readonly #acceptor: Readonly<Acceptor>;
-  readonly #waiters: Waiters;
   readonly #memoryReports: MemoryReports;
   readonly #contact: Contact;
   readonly #loader: SnapshotLoader;
   /** Undefined without eviction. */
   readonly #cache: GroupCache | undefined;
-  /** Notifies watchers. Created for the first watch. */
-  #feed: Feed | undefined;
   #stopped = false;
   /** This group's share of `Memory.dataBytes`. */
   #countedBytes = 0;
@@ -80,9 +58,8 @@ export class Group implements Participant {
     this.#state = new GroupState(options, this);
     this.roster = this.#state.roster;
     this.sightings = this.#state.sightings;
-    this.#state.committed = () => this.#notifyWaiters();
+    this.#state.committed = () => this.watches.notify();
     this.#state.countMemory = () => this.#countMemory();
-    this.#waiters = new Waiters(options.clock);
     this.#contact = new Contact(this.#state);
     this.#loader = new SnapshotLoader(this.#state);
     this.barriers = new ReadBarriers(this.#state);
@@ -93,6 +70,8 @@ export class Group implements Participant {
       this.#cache = new GroupCache(this.#state, () => this.links);
       this.#state.usageReported = this.#cache.received.bind(this.#cache);
     }
+    this.reads = new GroupReads(this.#state, this.barriers, this.#cache);
+    this.watches = new GroupWatches(this.#state, this.reads.clockMs);
     this.#countMemory();
   }
 
@@ -162,12 +141,6 @@ export class Group implements Participant {
     return this.record.identity === undefined ? undefined : this.#state.quorum;
   }
 
-  /** Whether a read could see a partial batch or a partial state here until catch-up completes. */
-  get showsPartlyApplied(): boolean {
-    const { view, loading } = this.follower.core;
-    return this.leader === undefined && (loading || view.showsPartlyApplied);
-  }
-
   /** A leader counts the writes of the current turn too. */
   get watermarks(): Pick<Holding, "watermark" | "commitWatermark"> {
     const { watermark, commitWatermark } = this.#state.holding;
@@ -181,134 +154,6 @@ export class Group implements Participant {
     const { repairedKeys } = losses;
     return { tombstones, tombstoneBytes, catchingUp, rebuilding, rolledBack, repairedKeys };
   }
-
-  /** Reads this replica. Throws if the key is INCOMPLETE, or may have expired in a downtime. */
-  read(key: string): ReadEntry | undefined {
-    const entry = this.#state.shown.get(key);
-    this.#cache?.read(key);
-    const read = readAt(entry, this.#hiddenUpToMs);
-    if (read === undefined && entry?.expiresAtMs !== undefined) {
-      this.#state.clock.checkExpiry(entry.expiresAtMs);
-    }
-    return read?.type === "chunks"
-      ? readAt(wholeEntry(entry as Entry, this.#state), this.#hiddenUpToMs)
-      : read;
-  }
-
-  databaseStats(database: number): DatabaseStats {
-    return this.replica.databaseStats(database, this.#clockMs);
-  }
-
-  /** Like `read`, without decoding the entry. If it returns undefined, call `read` instead. */
-  peek(key: string): BodyBytes | undefined {
-    const body = this.#state.shown.peek?.(key);
-    if (body !== undefined) this.#cache?.read(key);
-    const expiresAtMs = body && expiryAt(body.bytes, body.bodyStart);
-    return expiresAtMs !== undefined && expiresAtMs <= this.#hiddenUpToMs() ? undefined : body;
-  }
-
-  /** See KvService.readSource. */
-  readSource(): ReadSource | undefined {
-    const { leader, shown, clock, options } = this.#state;
-    const { replica, follower } = this;
-    const hasGaps =
-      replica.newest > follower.core.view.shownUpTo && INJECTED_BUG !== "read-with-gaps";
-    const isWhole =
-      shown === replica ? !this.showsPartlyApplied && !hasGaps : INJECTED_BUG === "command-split";
-    if (leader === undefined && !isWhole) return undefined;
-    const clockMs = this.#hiddenUpToMs;
-    return {
-      replica,
-      partition: undefined,
-      clockMs,
-      timeOfDayMs: () => options.clock.timeOfDayMs(),
-      downtime: clock,
-      isCommitted: () => true,
-      featureLevel: options.builds.featureLevel,
-      workBytesMax: options.memory.workBytesMax,
-    };
-  }
-
-  /** Yields this replica's keys in order. Deleted and expired ones have no value. */
-  walk(range: KeyRange): Iterable<ReadEntry> {
-    return readAll(wholeEntries(range, this.#state), this.#hiddenUpToMs);
-  }
-
-  /** The next `count` entries of a range, for adding up their sizes. */
-  run(range: KeyRange, count: number): KeyRun {
-    return this.replica.run(range, count, this.#hiddenUpToMs());
-  }
-
-  /** Yields this replica's live entries; see KvService.entries. */
-  *entries(scope: ReadScope = 0): Generator<ReadEntry | undefined> {
-    const { replica } = this;
-    const isBackup = scope === "backup";
-    const range = { prefix: storedKey(isBackup ? 0 : scope, ""), after: null };
-    const entries = isBackup
-      ? walkForBackup(replica, this.#clockMs)
-      : readAll(replica.walk(range), this.#hiddenUpToMs);
-    for (const entry of entries) {
-      if (entry?.type === "chunks") {
-        const whole = yield* awaitedEntry(entry.key, this.#state);
-        yield whole && readEntry(whole, this.#clockMs);
-      } else yield isBackup || entry?.value !== undefined ? entry : undefined;
-    }
-  }
-
-  /**
-   * Resolves to true as soon as this replica has everything up to this version, or to false after
-   * the timeout. A later epoch includes all earlier ones.
-   */
-  holds({ epoch, sequence }: Version, timeoutMs: number): Promise<boolean> {
-    return this.#waiters.until(() => {
-      const { holding, leader, follower } = this.#state;
-      const generation = generationOf(holding.epoch);
-      const isWhole = leader !== undefined || follower.core.synced;
-      const reaches = (leader?.sequence ?? follower.core.view.shownUpTo) >= sequence;
-      return isWhole && (generation > epoch || (generation === epoch && reaches));
-    }, timeoutMs);
-  }
-
-  /** Starts watching committed changes. This works on any member of the group. */
-  watch(options: WatchOptions): GroupWatch {
-    this.#feed ??= new Feed(this.#feedSource(), this.#state.options.clock.scheduler);
-    return this.#feed.watch(options);
-  }
-
-  #feedSource(): FeedSource {
-    const state = this.#state;
-    return {
-      get replica() {
-        return state.holding.replica;
-      },
-      get epoch() {
-        const { epoch } = state.holding;
-        return epoch < state.record.forcedEpoch || state.follower.core.loading ? 0 : epoch;
-      },
-      get committed() {
-        const { replica, commitWatermark } = state.holding;
-        return INJECTED_BUG === "watch-uncommitted" ? replica.newest : commitWatermark;
-      },
-      get compactedTo() {
-        return state.leader === undefined ? state.follower.core.view.compactedTo : 0;
-      },
-      get historyId() {
-        return historyIdOf(state.record);
-      },
-      read: (entries) => [...entries].map((entry) => readChange(entry, this.#clockMs)),
-    };
-  }
-
-  /** Called when more entries may be held or committed. */
-  #notifyWaiters(): void {
-    this.#waiters.turn();
-    this.#feed?.turn();
-  }
-
-  readonly #clockMs = (): number => this.barriers.clockMs();
-
-  /** Reads and listings show no key that expires by this time. Watches and backups still do. */
-  readonly #hiddenUpToMs = (): number => Math.max(this.#state.clock.suspectedMs(), this.#clockMs());
 
   /** Why the leader sends this replica no data, if it has paused replication. */
   get pauseReason(): string | undefined {
@@ -324,10 +169,6 @@ export class Group implements Participant {
     const { pendingCount: pendingWrites = 0, pendingBytes = 0 } = this.leader ?? {};
     const pendingLosses = this.#state.losses.pending;
     return { ...this.#roles.counters, pendingWrites, pendingBytes, pendingLosses };
-  }
-
-  get watched(): boolean {
-    return this.#feed?.idle === false;
   }
 
   get assignment(): Assignment | undefined {
@@ -359,14 +200,6 @@ export class Group implements Participant {
     return this.#contact.cutOff;
   }
 
-  /**
-   * Identifies the group's history for watchers. It changes when committed writes may have been
-   * lost.
-   */
-  get historyId(): string {
-    return historyIdOf(this.record);
-  }
-
   /** With automatic failover, steps down permanently. */
   retire(): void {
     if (this.#state.options.failoverMs !== undefined) {
@@ -381,7 +214,7 @@ export class Group implements Participant {
     this.#cache?.stop();
     this.barriers.leaderWait.stop();
     this.#state.lostWrites.stop();
-    this.#feed?.end();
+    this.watches.end();
     this.#countMemory();
   }
 
@@ -403,9 +236,9 @@ export class Group implements Participant {
     this.#contact.check();
     this.barriers.leaderWait.tick();
     if (this.roster.removed) {
-      this.#feed?.end();
+      this.watches.end();
     } else if (this.cutOff) {
-      this.#feed?.cutOff();
+      this.watches.cutOff();
     }
   }
 
@@ -417,31 +250,7 @@ export class Group implements Participant {
   }
 
   report(): ReplicaReport {
-    const { options, record, holding, empty } = this.#state;
-    const synced = generationOf(holding.epoch);
-    const { copy } = record;
-    return { partition: options.group, copy, blank: empty, synced, leads: this.#leadReport() };
-  }
-
-  #leadReport(): LeadReport | undefined {
-    const { leader, assigned, losses } = this.#state;
-    const possibleLosses = losses.raised;
-    if (leader === undefined) {
-      return undefined;
-    }
-    const { members = [], learners = [] } = assigned?.assignment ?? {};
-    const followers = leader.followerSlots.flatMap(({ index, slot }) => {
-      const known = [...members, ...learners].find((copy) => copy.slot === slot);
-      if (known === undefined) {
-        return [];
-      }
-      const { worker, copy } = known;
-      const { connected, synced, lagEntries } = leader.followerView(index);
-      return [{ worker, copy, connected, synced, lagEntries, lagging: !leader.isUpToDate(index) }];
-    });
-    const { epoch, open, leadership } = leader;
-    const { bootstrapped: founded } = leadership;
-    return { generation: generationOf(epoch), epoch, open, founded, possibleLosses, followers };
+    return reportOf(this.#state);
   }
 
   /** Starts a manual election; see KvService.promote. */
@@ -536,7 +345,7 @@ export class Group implements Participant {
     this.leader?.persisted();
     this.follower.sendReplies(this.#state.storedCommit);
     this.#loader.persisted();
-    this.#notifyWaiters();
+    this.watches.notify();
   }
 
   turnEnded(): void {

@@ -32,7 +32,7 @@ export function countersOf(node: Node): NodeCounters {
 export function databaseStatsOf({ groups }: Node, database: number): DatabaseStats {
   const total = { keys: 0, expiring: 0, totalTtlMs: 0 };
   for (const group of groups.values()) {
-    const { keys, expiring, totalTtlMs } = group.databaseStats(database);
+    const { keys, expiring, totalTtlMs } = group.reads.databaseStats(database);
     total.keys += keys;
     total.expiring += expiring;
     total.totalTtlMs += totalTtlMs;
@@ -44,7 +44,9 @@ export function databaseStatsOf({ groups }: Node, database: number): DatabaseSta
 export function backupFormatOf({ groups }: Pick<Node, "groups">): number {
   const isPlain = (group: Group) =>
     group.replica.collections.keys === 0 &&
-    ALL_DATABASES.every((database) => database === 0 || group.databaseStats(database).keys === 0);
+    ALL_DATABASES.every(
+      (database) => database === 0 || group.reads.databaseStats(database).keys === 0,
+    );
   if (groups.values().some(({ replica }) => replica.hasExpiringFields)) return BACKUP_FORMAT;
   return groups.values().every(isPlain) ? FIRST_BACKUP_FORMAT : COLLECTIONS_BACKUP_FORMAT;
 }
@@ -58,7 +60,8 @@ export function* digestOf(node: Node): Generator<undefined, KeysDigest> {
 
 export function keysDigestOf(digest: Digest, groups: readonly Group[]): KeysDigest {
   const otherDatabases = ALL_DATABASES.filter(
-    (database) => database > 0 && groups.some((group) => group.databaseStats(database).keys > 0),
+    (database) =>
+      database > 0 && groups.some((group) => group.reads.databaseStats(database).keys > 0),
   );
   const others = otherDatabases.length > 0 && { otherDatabases };
   return { keys: digest.keys, digest: digest.toHex(), ...others };
@@ -67,7 +70,7 @@ export function keysDigestOf(digest: Digest, groups: readonly Group[]): KeysDige
 /** See KvService.entries. */
 export function* entriesOf({ groups }: Node, scope?: ReadScope): Generator<ReadEntry | undefined> {
   for (const group of groups.values()) {
-    if (!group.rolledBack) yield* group.entries(scope);
+    if (!group.rolledBack) yield* group.reads.entries(scope);
   }
 }
 
@@ -80,7 +83,7 @@ export function* keysOf({ groups, clock }: Node): Generator<string | undefined> 
   do {
     const page = { prefix: "", after, limit: PAGE_KEYS, values: false };
     const copies = [...groups.values()].filter(({ rolledBack }) => !rolledBack);
-    const walks = copies.map((group) => group.walk.bind(group));
+    const walks = copies.map((group) => group.reads.walk.bind(group.reads));
     const { items, next }: ListPage = listPage(walks, page, clock);
     if (items.length === 0 && next !== null) yield undefined;
     for (const { key } of items) yield key;

@@ -199,7 +199,7 @@ export class Service {
     if (group === undefined) return this.#atLeader(partition, this.#readLocal, key, timing);
     this.#topology.checkReadable();
     try {
-      return group.read(key);
+      return group.reads.read(key);
     } catch (error) {
       if (error !== INCOMPLETE || this.#router === undefined) throw error;
       return this.#atLeader(partition, this.#readLocal, key, timing);
@@ -208,25 +208,26 @@ export class Service {
 
   readonly #readLocal: LeaderCall<string, FoundEntry | undefined> = {
     writes: false,
-    here: async (_leader, key) => this.#node.groups.get(this.#topology.partitionOf(key))?.read(key),
+    here: async (_leader, key) =>
+      this.#node.groups.get(this.#topology.partitionOf(key))?.reads.read(key),
     there: (port, to, key) => port.read(to, key, "local"),
   };
 
   peekLocal(key: string): BodyBytes | undefined {
     this.#topology.checkReadable();
-    return this.#topology.replicaOf(this.#topology.partitionOf(key))?.peek(key);
+    return this.#topology.replicaOf(this.#topology.partitionOf(key))?.reads.peek(key);
   }
 
   readSource([key = ""]: readonly string[]): ReadSource | undefined {
     this.#topology.checkReadable();
-    return this.#topology.replicaOf(this.#topology.partitionOf(key))?.readSource();
+    return this.#topology.replicaOf(this.#topology.partitionOf(key))?.reads.readSource();
   }
 
   async holds(key: string, version: Version): Promise<void> {
     const timeoutMs = requestTimeoutOf(this.#node.settings);
     const group = this.#topology.replicaOf(this.#topology.partitionOf(key));
     // Without a local replica, the read goes to the leader, which has all its writes.
-    if (group !== undefined && !(await group.holds(version, timeoutMs))) {
+    if (group !== undefined && !(await group.watches.holds(version, timeoutMs))) {
       throw behind(version, timeoutMs);
     }
   }

@@ -44,7 +44,7 @@ export function listLed({ groups, clock }: Node, page: ListOptions): ListPage {
     const { leader } = group;
     if (leader !== undefined) {
       partitions.push({ partition, generation: generationOf(leader.epoch) });
-      walks.push((range) => hideInjected(group.walk(range)));
+      walks.push((range) => hideInjected(group.reads.walk(range)));
     }
   }
   return { ...listPage(walks, page, clock), partitions };

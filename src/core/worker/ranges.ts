@@ -41,7 +41,7 @@ export function ownRanges(node: Node, topology: WorkerTopology): Ranges {
       const partition = topology.partitionOf(options.prefix);
       const group = topology.readable(partition);
       if (group === undefined) throw notMember(partition);
-      return group.watch(options);
+      return group.watches.watch(options);
     },
     usage: () => Promise.reject(notForwardable("usage")),
     moment: () => Promise.reject(notForwardable("backup")),

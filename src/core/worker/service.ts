@@ -40,7 +40,7 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
     pull: (asked) => pull({ ...parts, timeoutMs: node.settings.replicationTimeoutMs }, asked),
     entries(partition, scope) {
       topology.checkReadable();
-      return topology.copyOf(partition).entries(scope);
+      return topology.copyOf(partition).reads.entries(scope);
     },
     *digest(partition) {
       const group = topology.copyOf(partition);

@@ -63,7 +63,7 @@ export class WorkerTopology implements Topology {
   /** An empty or incomplete replica serves no reads. */
   replicaOf(partition: number): Group | undefined {
     const group = this.#parts.node.groups.get(partition);
-    return group === undefined || group.empty || group.showsPartlyApplied ? undefined : group;
+    return group === undefined || group.empty || group.reads.showsPartlyApplied ? undefined : group;
   }
 
   /** Like `replicaOf`, but throws like `checkReadable` if there is a replica. */

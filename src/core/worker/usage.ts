@@ -13,7 +13,7 @@ export interface UsageReader extends Omit<ListingOptions, "here" | "partitions">
 /** Returns a page from those of the step's partitions that this worker leads. */
 export function usageOfLed({ groups, clock }: Node, step: UsageStep): UsagePage {
   const partitions = step.partitions.filter((each) => groups.get(each)?.leader !== undefined);
-  const replicas = partitions.flatMap((each) => groups.get(each) ?? []);
+  const replicas = partitions.flatMap((each) => groups.get(each)?.reads ?? []);
   return usagePage({ clock, replicas, countsManual: false }, { ...step, partitions });
 }
 

@@ -55,7 +55,7 @@ export function nextState(last: NodeState, nodes: Nodes): NodeState {
   for (const key of nodes.history.keys) {
     const group = nodes.groupAt(lane, key);
     try {
-      if (group?.empty === false) values[key] = group.read(key)?.value;
+      if (group?.empty === false) values[key] = group.reads.read(key)?.value;
     } catch (error) {
       // It refuses reads for now, as in the middle of a catch-up.
       if (!(error instanceof KvError)) throw error;

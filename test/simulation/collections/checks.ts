@@ -91,9 +91,9 @@ export class CollectionChecks {
   /** Call it after each step. It checks what a command would read at this node. */
   look(name: string, group: Group): void {
     this.loss.stepped(name, group);
-    if (this.#written.size > 0 && !group.empty && !group.showsPartlyApplied)
+    if (this.#written.size > 0 && !group.empty && !group.reads.showsPartlyApplied)
       this.#lookAtStrings(name, group);
-    const replica = this.#written.size > 0 ? group.readSource()?.replica : undefined;
+    const replica = this.#written.size > 0 ? group.reads.readSource()?.replica : undefined;
     if (replica === undefined || group.empty) return;
     const state = `${group.follower.core.holding.epoch} ${replica.newest} ${replica.bytes}`;
     if (this.#checked.get(replica) === state) return;
@@ -120,7 +120,7 @@ export class CollectionChecks {
     this.#showingStrings.add(group);
     for (const key of this.keys.filter((each) => group.replica.get(each)?.type === "chunks")) {
       try {
-        const { value = "" } = group.read(key) ?? {};
+        const { value = "" } = group.reads.read(key) ?? {};
         if (value === "") this.#showingStrings.delete(group);
         if (value.length <= CHUNKED_ABOVE || this.#written.has(textOfString(key, value))) continue;
         this.#broken("collection", `${name} shows a string that no leader had`, key);

@@ -60,7 +60,7 @@ export class Loss {
         this.#onPage?.(laggard, message.page.upTo);
       }
     });
-    const level = () => this.groupOf(this.leader)?.readSource()?.featureLevel ?? 0;
+    const level = () => this.groupOf(this.leader)?.reads.readSource()?.featureLevel ?? 0;
     world.pollUntil(() => level() >= CHUNKS_LEVEL, STEP_MS);
   }
 

@@ -159,7 +159,8 @@ class Restores<S extends NodeMachine> {
     const files = sites.flatMap(({ disk }) => [...(disk?.files ?? [])]);
     const saved = files.flatMap(([name, text]) => (warnings.includes(name) ? text : [])).join("");
     for (const { key, value } of writes) {
-      const isKept = leader !== undefined && this.#groupOf(leader)?.read(key)?.value === value;
+      const isKept =
+        leader !== undefined && this.#groupOf(leader)?.reads.read(key)?.value === value;
       const field = value === undefined ? '"deleted":true' : `"value":${value}`;
       const line = `{"key":"${key}",${field}}`;
       if (!isKept && !(mayBeSaved && saved.includes(line))) {

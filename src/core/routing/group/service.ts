@@ -112,18 +112,18 @@ function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
   function watch(options: WatchOptions) {
     topology.checkReadable();
     if (options.requireLeader && group.cutOff) throw cutOffError();
-    return group.watch(options);
+    return group.watches.watch(options);
   }
   async function read(step: UsageStep) {
     topology.checkReadable();
-    return [usagePage({ clock, replicas: [group], countsManual: true }, step)];
+    return [usagePage({ clock, replicas: [group.reads], countsManual: true }, step)];
   }
   return {
     watch,
     usage: (options) => measureUsage({ clock, partitions: [ONLY], read }, options),
     list(options) {
       topology.checkReadable();
-      return listPage([group.walk.bind(group)], options, clock);
+      return listPage([group.reads.walk.bind(group.reads)], options, clock);
     },
     async moment() {
       // A leader that was deposed without noticing would lack the writes acknowledged since.

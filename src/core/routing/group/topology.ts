@@ -74,7 +74,9 @@ export class GroupTopology implements Topology {
     if (group.leader === undefined && group.replica.keys === 0 && group.empty) {
       throw new KvError({ code: "recovering", message: notMember ?? NO_DATA });
     }
-    if (group.showsPartlyApplied) throw new KvError({ code: "recovering", message: HALF_A_BATCH });
+    if (group.reads.showsPartlyApplied) {
+      throw new KvError({ code: "recovering", message: HALF_A_BATCH });
+    }
   }
 
   admitWrite(): undefined {

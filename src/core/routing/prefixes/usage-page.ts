@@ -9,7 +9,7 @@ import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { commonPrefixOf, type UsagePage, type UsageStep } from "../../contracts/prefixes.ts";
 import { compareKeys } from "../../entries/key-order.ts";
 import type { Sum } from "../../entries/store/key-run.ts";
-import type { Group } from "../../replication/group.ts";
+import type { GroupReads } from "../../replication/group-reads.ts";
 
 /** A page ends once it has this many prefixes, which bounds the memory of a scan. */
 export const PAGE_PREFIXES_MAX = 2_000;
@@ -19,7 +19,7 @@ const RUN_KEYS = { total: 2_048, min: 32 };
 export interface UsageReplicas {
   readonly clock: Pick<ProcessClock, "scheduler">;
   /** The replicas of the step's partitions. */
-  readonly replicas: readonly Pick<Group, "run">[];
+  readonly replicas: readonly Pick<GroupReads, "run">[];
   /** Whether entries that were inserted manually count. */
   readonly countsManual: boolean;
 }

@@ -67,10 +67,10 @@ export class OwnReplicas implements ReplicasWatch {
       this.#outgoing.push({ partition, type: "gone" });
       return;
     }
-    const historyId = group.historyId;
+    const historyId = group.watches.historyId;
     const token = typeof start === "number" ? formatToken({ historyId, sequence: start }) : start;
     const after = token === ALL ? undefined : token;
-    const watch = group.watch({ prefix, exact, requireLeader, after, watches: all.size });
+    const watch = group.watches.watch({ prefix, exact, requireLeader, after, watches: all.size });
     watch.onWake = () => {
       this.#woken.add(partition);
       this.#waiter.wake();

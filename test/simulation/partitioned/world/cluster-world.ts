@@ -184,7 +184,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
           epoch,
           replica,
           keepsValues: this.#changes.keepsValues(group),
-          read: (key) => (group.follower.core.loading ? "refused" : group.read(key)),
+          read: (key) => (group.follower.core.loading ? "refused" : group.reads.read(key)),
           holds: (key) => replica.outline(key),
         });
       }

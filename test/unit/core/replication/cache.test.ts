@@ -45,7 +45,7 @@ describe("a group", () => {
   /** Fills the cache, and reads its oldest keys at this member. */
   async function warm(group: MemoryCluster, reader: Member) {
     await write(group, group.leader.service, [...hot, ...names("cold", 150)]);
-    for (const key of [...hot, ...hot, ...hot, ...hot]) reader.node.group.read(key);
+    for (const key of [...hot, ...hot, ...hot, ...hot]) reader.node.group.reads.read(key);
     await pause(group, 100);
   }
 
@@ -105,7 +105,7 @@ describe("a group", () => {
   test("evicts by the leader's own reads beside a node that knows no marks", async () => {
     const group = await groupOf(CACHE, CACHE, { ...CACHE, featureLevelMax: 3 });
     await warm(group, group.leader);
-    for (const key of names("cold", 40)) group.follower(0).node.group.read(key);
+    for (const key of names("cold", 40)) group.follower(0).node.group.reads.read(key);
     expect(await leftAfterScan(group, group.leader, [...hot, ...names("cold", 40)])).toBe(40);
   });
 

@@ -156,7 +156,7 @@ describe("a group", () => {
     const { keys, memory } = cluster.leader.service.status();
     expect(keys).toBeWithin(95, 103);
     expect(memory?.evictedKeys).toBe(400 - keys);
-    const kept = (key: string) => members.every(({ node }) => node.group.read(key)?.value);
+    const kept = (key: string) => members.every(({ node }) => node.group.reads.read(key)?.value);
     expect(["k0", "k19", "k20", "k399"].map(kept)).toEqual([true, true, false, true]);
   });
 });

@@ -60,7 +60,7 @@ test("the statistics on TTLs follow the jump at every node", async () => {
   await group.switchOn();
   await group.clock.advance(1_000);
   for (const { node } of group.members) {
-    const { expiring: keys, totalTtlMs } = node.group.databaseStats(0);
+    const { expiring: keys, totalTtlMs } = node.group.reads.databaseStats(0);
     expect([keys, Math.round(totalTtlMs / MINUTE_MS)]).toEqual([1, 90]);
   }
 });

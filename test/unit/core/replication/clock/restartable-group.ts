@@ -57,7 +57,7 @@ export class RestartableGroup extends MemoryCluster {
 
 export function shownAt({ node }: Member, key: string): Shown {
   try {
-    const ttlMs = node.group.read(key)?.ttlMs;
+    const ttlMs = node.group.reads.read(key)?.ttlMs;
     return ttlMs === undefined ? "absent" : Math.round(ttlMs / MINUTE_MS);
   } catch (error) {
     if (error instanceof KvError && error.code === "recovering") return "refused";

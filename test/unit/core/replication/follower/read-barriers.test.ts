@@ -24,7 +24,7 @@ async function startGroup(options: Partial<MemoryClusterOptions> = {}) {
 function read({ node }: Member, key: string) {
   const seen: { freshness?: Freshness; value?: string | undefined } = {};
   const reader = (freshness: Freshness) => {
-    Object.assign(seen, { freshness, value: node.group.read(key)?.value });
+    Object.assign(seen, { freshness, value: node.group.reads.read(key)?.value });
   };
   const known = node.group.barriers.request(reader);
   if (known !== undefined) reader(known);
@@ -85,7 +85,7 @@ test("the reads of one turn share a barrier", async () => {
 
 test("a read does not wait for entries that thrifty sending holds back", async () => {
   const group = await startGroup({ writeQuorum: 1 });
-  const spared = (key: string) => group.followers.find(({ node }) => !node.group.read(key));
+  const spared = (key: string) => group.followers.find(({ node }) => !node.group.reads.read(key));
   let turn = 0;
   do {
     void group.write(`key ${++turn}`, "1");
@@ -218,11 +218,11 @@ test("a key that has expired at the leader is gone, and stays gone for local rea
   const { node } = group.follower(0);
   await putWithTtl(group, "a", 20);
   await group.clock.advance(25);
-  expect(node.group.read("a")?.value).toBe("1");
+  expect(node.group.reads.read("a")?.value).toBe("1");
   const seen = read(group.follower(0), "a");
   await group.clock.advance(MOMENT_MS);
   expect(seen).toEqual({ freshness: "fresh", value: undefined });
-  expect(node.group.read("a")).toBeUndefined();
+  expect(node.group.reads.read("a")).toBeUndefined();
 });
 
 test("a key that the leader renews while a read waits does not look expired", async () => {
@@ -230,7 +230,7 @@ test("a key that the leader renews while a read waits does not look expired", as
   await putWithTtl(group, "lock", 1_000);
   await group.clock.advance(MOMENT_MS);
   // This read starts the follower's own clock, with almost no lag.
-  expect(group.follower(0).node.group.read("lock")?.value).toBe("1");
+  expect(group.follower(0).node.group.reads.read("lock")?.value).toBe("1");
   await group.clock.advance(990);
   await group.leader.service.configure(delayed(80));
   await group.outcome(group.write("other", "1"));
@@ -251,6 +251,6 @@ test("a new leader does not judge expiry by the previous leader's barrier", asyn
   expect(reads.map(({ value }) => value)).toEqual([undefined, undefined]);
   await group.outcome(group.follower(0).service.promote({ force: false }));
   await group.clock.advance(MOMENT_MS);
-  const values = group.followers.map(({ node }) => node.group.read("a")?.value);
+  const values = group.followers.map(({ node }) => node.group.reads.read("a")?.value);
   expect(values).toEqual(["1", "1"]);
 });

@@ -1,0 +1,113 @@
+/** Local reads of one group's replica. They work on any member, and send no message. */
+
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { ReadSource } from "../contracts/proposer.ts";
+import { walkForBackup } from "../entries/backup-walk.ts";
+import { type BodyBytes, expiryAt } from "../entries/body.ts";
+import type { DatabaseStats } from "../entries/database-counts.ts";
+import { storedKey } from "../entries/databases.ts";
+import type { Entry } from "../entries/entry.ts";
+import type { KeyRange } from "../entries/key-walk.ts";
+import { type ReadEntry, type ReadScope, readAll, readAt, readEntry } from "../entries/reading.ts";
+import type { KeyRun } from "../entries/store/key-run.ts";
+import type { ReadBarriers } from "./follower/read-barriers.ts";
+import type { GroupCache } from "./group-cache.ts";
+import type { GroupState } from "./group-state.ts";
+import { awaitedEntry, wholeEntries, wholeEntry } from "./shown-strings.ts";
+
+export class GroupReads {
+  readonly #state: GroupState;
+  readonly #barriers: ReadBarriers;
+  /** Undefined without eviction. */
+  readonly #cache: GroupCache | undefined;
+
+  constructor(state: GroupState, barriers: ReadBarriers, cache: GroupCache | undefined) {
+    this.#state = state;
+    this.#barriers = barriers;
+    this.#cache = cache;
+  }
+
+  /** The reading of the group clock by which this replica judges expiry. */
+  readonly clockMs = (): number => this.#barriers.clockMs();
+
+  /** Reads and listings show no key that expires by this time. Watches and backups still do. */
+  readonly #hiddenUpToMs = (): number => Math.max(this.#state.clock.suspectedMs(), this.clockMs());
+
+  /** Whether a read could see a partial batch or a partial state here until catch-up completes. */
+  get showsPartlyApplied(): boolean {
+    const { view, loading } = this.#state.follower.core;
+    return this.#state.leader === undefined && (loading || view.showsPartlyApplied);
+  }
+
+  /** Reads this replica. Throws if the key is INCOMPLETE, or may have expired in a downtime. */
+  read(key: string): ReadEntry | undefined {
+    const entry = this.#state.shown.get(key);
+    this.#cache?.read(key);
+    const read = readAt(entry, this.#hiddenUpToMs);
+    if (read === undefined && entry?.expiresAtMs !== undefined) {
+      this.#state.clock.checkExpiry(entry.expiresAtMs);
+    }
+    return read?.type === "chunks"
+      ? readAt(wholeEntry(entry as Entry, this.#state), this.#hiddenUpToMs)
+      : read;
+  }
+
+  databaseStats(database: number): DatabaseStats {
+    return this.#state.replica.databaseStats(database, this.clockMs);
+  }
+
+  /** Like `read`, without decoding the entry. If it returns undefined, call `read` instead. */
+  peek(key: string): BodyBytes | undefined {
+    const body = this.#state.shown.peek?.(key);
+    if (body !== undefined) this.#cache?.read(key);
+    const expiresAtMs = body && expiryAt(body.bytes, body.bodyStart);
+    return expiresAtMs !== undefined && expiresAtMs <= this.#hiddenUpToMs() ? undefined : body;
+  }
+
+  /** See KvService.readSource. */
+  readSource(): ReadSource | undefined {
+    const { leader, follower, replica, shown, clock, options } = this.#state;
+    const hasGaps =
+      replica.newest > follower.core.view.shownUpTo && INJECTED_BUG !== "read-with-gaps";
+    const isWhole =
+      shown === replica ? !this.showsPartlyApplied && !hasGaps : INJECTED_BUG === "command-split";
+    if (leader === undefined && !isWhole) return undefined;
+    const clockMs = this.#hiddenUpToMs;
+    return {
+      replica,
+      partition: undefined,
+      clockMs,
+      timeOfDayMs: () => options.clock.timeOfDayMs(),
+      downtime: clock,
+      isCommitted: () => true,
+      featureLevel: options.builds.featureLevel,
+      workBytesMax: options.memory.workBytesMax,
+    };
+  }
+
+  /** Yields this replica's keys in order. Deleted and expired ones have no value. */
+  walk(range: KeyRange): Iterable<ReadEntry> {
+    return readAll(wholeEntries(range, this.#state), this.#hiddenUpToMs);
+  }
+
+  /** The next `count` entries of a range, for adding up their sizes. */
+  run(range: KeyRange, count: number): KeyRun {
+    return this.#state.replica.run(range, count, this.#hiddenUpToMs());
+  }
+
+  /** Yields this replica's live entries; see KvService.entries. */
+  *entries(scope: ReadScope = 0): Generator<ReadEntry | undefined> {
+    const { replica } = this.#state;
+    const isBackup = scope === "backup";
+    const range = { prefix: storedKey(isBackup ? 0 : scope, ""), after: null };
+    const entries = isBackup
+      ? walkForBackup(replica, this.clockMs)
+      : readAll(replica.walk(range), this.#hiddenUpToMs);
+    for (const entry of entries) {
+      if (entry?.type === "chunks") {
+        const whole = yield* awaitedEntry(entry.key, this.#state);
+        yield whole && readEntry(whole, this.clockMs);
+      } else yield isBackup || entry?.value !== undefined ? entry : undefined;
+    }
+  }
+}

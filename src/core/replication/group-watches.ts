@@ -1,0 +1,94 @@
+/** The clients that wait for one group's replica to change: watchers, and reads of a version. */
+
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { WatchOptions } from "../contracts/watch.ts";
+import { generationOf } from "../entries/epoch.ts";
+import { readChange } from "../entries/reading.ts";
+import type { Version } from "../entries/version.ts";
+import { Feed, type FeedSource } from "../watching/feed.ts";
+import type { GroupWatch } from "../watching/group-watch.ts";
+import { historyIdOf } from "../watching/token.ts";
+import { Waiters } from "../watching/waiters.ts";
+import type { GroupState } from "./group-state.ts";
+
+export class GroupWatches {
+  readonly #state: GroupState;
+  readonly #clockMs: () => number;
+  readonly #waiters: Waiters;
+  /** Notifies watchers. Created for the first watch. */
+  #feed: Feed | undefined;
+
+  constructor(state: GroupState, clockMs: () => number) {
+    this.#state = state;
+    this.#clockMs = clockMs;
+    this.#waiters = new Waiters(state.options.clock);
+  }
+
+  get watched(): boolean {
+    return this.#feed?.idle === false;
+  }
+
+  /** Identifies the group's history. It changes when committed writes may have been lost. */
+  get historyId(): string {
+    return historyIdOf(this.#state.record);
+  }
+
+  /**
+   * Resolves to true as soon as this replica has everything up to this version, or to false after
+   * the timeout. A later epoch includes all earlier ones.
+   */
+  holds({ epoch, sequence }: Version, timeoutMs: number): Promise<boolean> {
+    return this.#waiters.until(() => {
+      const { holding, leader, follower } = this.#state;
+      const generation = generationOf(holding.epoch);
+      const isWhole = leader !== undefined || follower.core.synced;
+      const reaches = (leader?.sequence ?? follower.core.view.shownUpTo) >= sequence;
+      return isWhole && (generation > epoch || (generation === epoch && reaches));
+    }, timeoutMs);
+  }
+
+  /** Starts watching committed changes. This works on any member of the group. */
+  watch(options: WatchOptions): GroupWatch {
+    this.#feed ??= new Feed(this.#feedSource(), this.#state.options.clock.scheduler);
+    return this.#feed.watch(options);
+  }
+
+  /** Called when more entries may be held or committed. */
+  notify(): void {
+    this.#waiters.turn();
+    this.#feed?.turn();
+  }
+
+  /** Called while this replica is out of contact with its group. */
+  cutOff(): void {
+    this.#feed?.cutOff();
+  }
+
+  end(): void {
+    this.#feed?.end();
+  }
+
+  #feedSource(): FeedSource {
+    const state = this.#state;
+    return {
+      get replica() {
+        return state.holding.replica;
+      },
+      get epoch() {
+        const { epoch } = state.holding;
+        return epoch < state.record.forcedEpoch || state.follower.core.loading ? 0 : epoch;
+      },
+      get committed() {
+        const { replica, commitWatermark } = state.holding;
+        return INJECTED_BUG === "watch-uncommitted" ? replica.newest : commitWatermark;
+      },
+      get compactedTo() {
+        return state.leader === undefined ? state.follower.core.view.compactedTo : 0;
+      },
+      get historyId() {
+        return historyIdOf(state.record);
+      },
+      read: (entries) => [...entries].map((entry) => readChange(entry, this.#clockMs)),
+    };
+  }
+}
