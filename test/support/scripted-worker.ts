@@ -9,6 +9,7 @@ import {
   type HeartbeatAnswer,
   type ReplicaReport,
 } from "#core/contracts/heartbeat.ts";
+import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol.ts";
 
 export const SETTINGS = { partitions: 8, replicas: 3, writeQuorum: 2 };
 
@@ -33,6 +34,7 @@ export class ScriptedWorker {
   heartbeat(change: Partial<Heartbeat> = {}): Heartbeat {
     return {
       protocol: HEARTBEAT_PROTOCOL,
+      featureLevelMax: FEATURE_LEVEL_MIN,
       id: this.id,
       address: this.address,
       cluster: "kvnode",

@@ -26,9 +26,6 @@ import {
 /** The protocol version. A controller rejects any other. */
 export const HEARTBEAT_PROTOCOL = 1;
 
-/** The feature level of workers. Level 2 added hash tags; older workers send none. */
-export const WORKER_BUILD = 2;
-
 /**
  * The shorter heartbeat interval that applies while requests wait for a newer map, before the first
  * map, while a partition lacks its primary or its quorum, and after a map change. Moving a
@@ -97,8 +94,7 @@ export const HEARTBEAT = object({
   id: about(NAME, "The worker's permanent, unique name."),
   address: text("http://worker1:8001", "The address at which other nodes reach the worker."),
   protocol: orElse(HEARTBEAT_PROTOCOL, whole(HEARTBEAT_PROTOCOL)),
-  build: rare(COUNT, "2 if the worker supports hash tags."),
-  peerProtocol: rare(COUNT, "The newest peer protocol of the worker."),
+  build: rare(COUNT, "2 tells a controller of release 0.6 that the worker supports hash tags."),
   featureLevelMax: rare(whole(1, { minimum: 0, maximum: 255 }), "The highest that it supports."),
   cluster: orElse(
     "",
@@ -155,8 +151,8 @@ export const HEARTBEAT_ANSWER = {
   spares: rare(
     textsByName({}, "By ID, the addresses of the running workers that no assignment names."),
   ),
-  upgraded: rare(TRUE, "Present from feature level 1 on."),
-  featureLevel: rare(whole(1, "The cluster's feature level, unless it is 0.")),
+  upgraded: rare(TRUE, "Present together with `featureLevel`."),
+  featureLevel: rare(whole(5, "The cluster's feature level, once it has one.")),
 };
 export type HeartbeatAnswer = Fields<typeof HEARTBEAT_ANSWER>;
 

@@ -10,18 +10,14 @@ export const OLD_PROTOCOL = 3;
 export type Protocol = typeof PROTOCOL | typeof OLD_PROTOCOL;
 
 /**
- * The highest feature level that this build supports. A group or cluster uses the entries, frames
- * and files of a level only when all of its nodes support them; see src/core/links/DESIGN.md.
+ * The feature levels that this build runs at; see src/core/links/DESIGN.md. A group or cluster uses
+ * the entries, frames and files of a level only when all of its nodes support them.
  *
- *   0  releases 0.1 and 0.2
- *   1  release 0.3: protocol 4, node file 4, collections, databases and changes of members
- *   2  release 0.4: node file 5, receipts of blocking pops, binary keys, `inspect`, packed
- *      collections, consumer groups and keyspace notifications
- *   3  release 0.5: node file 6, and in calls, a partition and the fields of a `load`
- *   4  release 0.6: node file 7, large strings in one chunk, the topic `cursor`, `compare`,
- *      and the messages about the use of keys
+ *   4  release 0.6. A node raises a lower stored level to this one when it starts.
+ *   5  release 0.7: controller file 7
  */
-export const FEATURE_LEVEL_MAX = 4;
+export const FEATURE_LEVEL_MIN = 4;
+export const FEATURE_LEVEL_MAX = 5;
 
 /** Why a dialed link closes if the peer's machine is up, but nothing listens on the port. */
 export const REFUSED = "the connection was refused; start the node, or check the address";

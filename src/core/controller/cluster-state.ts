@@ -70,7 +70,7 @@ export class Worker {
   formerSender: string | undefined;
   /** Whether it reported that it is about to stop. */
   stopping = false;
-  /** From its last heartbeat. Releases 0.1 and 0.2 report none. */
+  /** From its last heartbeat. */
   disk: DiskStatus | undefined;
   /** Since when it has reported that each of these primaries refuses its connections. */
   refusedSinceMs: ReadonlyMap<Worker, number> = new Map();

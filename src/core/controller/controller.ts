@@ -7,7 +7,7 @@
  */
 
 import type { Cancel } from "#base/clock.ts";
-import { KvError } from "#base/errors.ts";
+import { KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import type { Random } from "#base/random.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
@@ -17,7 +17,8 @@ import type { ControllerCounters } from "../contracts/controller-service.ts";
 import type { ControllerStore, RecordChange } from "../contracts/controller-store.ts";
 import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "../contracts/heartbeat.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import { FEATURE_LEVEL_MAX } from "../contracts/protocol.ts";
+import { OldReleaseError } from "../contracts/old-release.ts";
+import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "../contracts/protocol.ts";
 import { StorageError } from "../contracts/storage.ts";
 import { firstEpoch } from "../entries/epoch.ts";
 import type { ClusterState, PlanSettings } from "./cluster-state.ts";
@@ -31,7 +32,6 @@ import {
   identityOfFirst,
   identityOfSettings,
 } from "./identity.ts";
-import { enablesHashTags } from "./legacy/hash-tags.ts";
 import { apply, isEmpty, plan } from "./plan.ts";
 import { receiveHeartbeat, setDraining } from "./receive-heartbeat.ts";
 import {
@@ -44,7 +44,7 @@ import {
 import { Refusals, refused, stopping, storageFailed, unknownWorker } from "./refusals.ts";
 import { Rounds } from "./rounds.ts";
 import { excuseLongWork, tick } from "./tick.ts";
-import { reachableLevel } from "./upgrade.ts";
+import { hasLeftOldReleases, levelMaxOf, reachableLevel } from "./upgrade.ts";
 
 /** A former member that is down for longer than this is forgotten, and comes back empty. */
 const RETAIN_MS = 3_600_000;
@@ -72,6 +72,8 @@ export interface ControllerParts {
   readonly logger: Logger;
   /** The totals to add to, if this process had a controller before. */
   readonly counters?: Counters;
+  /** Called when the controller has stopped, because its workers are too old for it. */
+  readonly onOldRelease?: ((error: OldReleaseError) => void) | undefined;
 }
 
 type Counters = ReturnType<typeof createCounters>;
@@ -101,6 +103,8 @@ export class Controller implements ControllerPort {
   #state: ClusterState | undefined;
   readonly #rounds: Rounds;
   #stopped = false;
+  /** The last worker of a release before 0.6 that has sent a heartbeat. */
+  #oldWorker: Heartbeat | undefined;
   #cancelTimer: Cancel = () => {};
 
   /**
@@ -209,11 +213,8 @@ export class Controller implements ControllerPort {
         wantsAll,
         ...(expectsChange(state) && { expectsChange: true }),
         ...(heartbeat.stopping && { successors: hasSuccessors(state, heartbeat.id) }),
-        ...(state.featureLevel >= 1 && {
-          upgraded: true,
-          featureLevel: state.featureLevel,
-          ...sparesOf(state),
-        }),
+        ...(state.featureLevel > 0 && { upgraded: true, featureLevel: state.featureLevel }),
+        ...sparesOf(state),
       };
     } catch (error) {
       if (error instanceof KvError) {
@@ -242,6 +243,14 @@ export class Controller implements ControllerPort {
     if (this.#stopped) {
       throw stopping();
     }
+    if (levelMaxOf(heartbeat) < FEATURE_LEVEL_MIN && !hasLeftOldReleases(this.#state)) {
+      this.#oldWorker = heartbeat;
+      // With this code, the worker stays ready and keeps its map.
+      throw refusal(
+        "controller_unavailable",
+        `${heartbeat.id} is too old for this controller; start the controller's previous release.`,
+      );
+    }
     const state = this.#stateFor(heartbeat);
     const answer = receiveHeartbeat(state, heartbeat, this.nowMs);
     if (answer.refused !== undefined) {
@@ -250,10 +259,13 @@ export class Controller implements ControllerPort {
     return { state, ...answer };
   }
 
-  /** The first worker's heartbeat may create or complete the cluster's identity. */
+  /**
+   * The first worker's heartbeat may create the cluster's identity, and enables hash tags in keys.
+   * Only the clusters that release 0.1 created have none.
+   */
   #stateFor(heartbeat: Heartbeat): ClusterState {
     const state = this.#state;
-    if (state !== undefined && (state.workers.length > 0 || !enablesHashTags(heartbeat))) {
+    if (state !== undefined && state.workers.length > 0) {
       return state;
     }
     try {
@@ -299,8 +311,17 @@ export class Controller implements ControllerPort {
     return this.#state;
   }
 
+  /** Whether every running worker has had the time to send a heartbeat. */
+  get #hasHeardAll(): boolean {
+    return this.uptimeMs >= this.settings.heartbeatTimeoutMs;
+  }
+
   #check(): void {
-    if (this.#state !== undefined) {
+    const old = this.#oldWorker;
+    if (old !== undefined && this.#hasHeardAll && !hasLeftOldReleases(this.#state)) {
+      this.stop();
+      this.#parts.onOldRelease?.(new OldReleaseError(old.id, old.address));
+    } else if (this.#state !== undefined) {
       const work = this.#parts.clock.longWork;
       excuseLongWork(this.#state, (worker) => work.reportedAtMs(worker));
       tick(this.#state, this.nowMs);
@@ -332,11 +353,18 @@ export class Controller implements ControllerPort {
       this.counters.events[type] = (this.counters.events[type] ?? 0) + 1;
       this.#parts.logger.info(`cluster.${type}`, fields);
     }
-    const featureLevel = reachableLevel(state, this.featureLevelMax);
+    this.#raiseLevel(state);
+  }
+
+  #raiseLevel(state: ClusterState): void {
+    if (this.#oldWorker !== undefined && !hasLeftOldReleases(state)) return;
+    const levelMin = this.#hasHeardAll ? FEATURE_LEVEL_MIN : 0;
+    const featureLevel = reachableLevel(state, levelMin, this.featureLevelMax);
     if (featureLevel > state.featureLevel) {
       this.#commit([levelRecord(featureLevel)]);
       state.featureLevel = featureLevel;
-      this.#parts.logger.info("upgrade.complete", { featureLevel });
+      const isComplete = featureLevel === this.featureLevelMax;
+      if (isComplete) this.#parts.logger.info("upgrade.complete", { featureLevel });
     }
   }
 

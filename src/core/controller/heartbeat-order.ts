@@ -1,7 +1,8 @@
 /**
  * Keeps a late heartbeat from replacing newer reports. A worker numbers its heartbeats, but that
  * orders only those of one process. Any other process must first show that it is running now.
- * Releases up to 0.4 do neither, so their heartbeats count as they arrive.
+ * A program that sends the compatibility heartbeat does neither, so its heartbeats count as they
+ * arrive.
  */
 import type { Heartbeat } from "../contracts/heartbeat.ts";
 import type { ClusterState, Worker } from "./cluster-state.ts";

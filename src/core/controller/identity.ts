@@ -7,7 +7,6 @@ import { refusal } from "#base/errors.ts";
 import { type Random, randomId } from "#base/random.ts";
 import type { ClusterIdentity } from "../contracts/assignment.ts";
 import { type Heartbeat, keepsOtherData } from "../contracts/heartbeat.ts";
-import { enablesHashTags } from "./legacy/hash-tags.ts";
 
 /** The cluster parameters in the controller's settings. Undefined accepts the cluster's value. */
 export interface ClusterSettings {
@@ -94,7 +93,7 @@ export function identityOfFirst(
     partitions,
     replicas,
     writeQuorum,
-    ...(enablesHashTags(heartbeat) && { hashTags: true }),
+    hashTags: true,
   };
 }
 

@@ -13,11 +13,11 @@ import {
   type LeadReport,
   type ReplicaReport,
 } from "../contracts/heartbeat.ts";
+import { FEATURE_LEVEL_MIN } from "../contracts/protocol.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import { addWorker, setPresence } from "./create-cluster.ts";
 import { challengeFor, isOutdated, refusedInstance } from "./heartbeat-order.ts";
 import { hasOtherName } from "./identity.ts";
-import { supportsHashTags } from "./legacy/hash-tags.ts";
 import type { Refusal } from "./refusals.ts";
 import { levelMaxOf } from "./upgrade.ts";
 import { isCopy } from "./view.ts";
@@ -149,17 +149,10 @@ function refusalOf(state: ClusterState, heartbeat: Heartbeat): Refusal | undefin
     }
     return { code: "controller_behind", message };
   }
-  if (levelMaxOf(heartbeat) < state.featureLevel) {
+  if (levelMaxOf(heartbeat) < Math.max(state.featureLevel, FEATURE_LEVEL_MIN)) {
     const message =
-      `${id} runs an older kvnode, which this cluster no longer accepts because its upgrade is ` +
-      `complete; upgrade ${id} to the version that the other workers run.`;
-    return { code: "upgrade_first", message };
-  }
-  if (identity.hashTags && !supportsHashTags(heartbeat)) {
-    const message =
-      `${id} runs an older kvnode than this cluster was created with, and would route keys ` +
-      "with braces to the wrong partition; upgrade it to the version that the other workers " +
-      "run.";
+      `${id} runs an older kvnode, which this cluster no longer accepts; ` +
+      `upgrade ${id} to the version that the other workers run.`;
     return { code: "upgrade_first", message };
   }
   return refusedName(state, heartbeat) ?? refusedInstance(state, heartbeat);

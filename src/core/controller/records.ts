@@ -25,8 +25,8 @@ export function movedRecord(value: Moved): RecordChange {
 
 /**
  * A release that lacks the level would admit workers that the others reject, so it must refuse the
- * file. Levels 1 to 4 have the file versions 3 to 6. In etcd, a standby of release 0.3 takes any
- * level for 1. That is safe, because the workers keep their own level.
+ * file. Levels 1 to 5 have the file versions 3 to 7. In etcd, nothing stops an older standby from
+ * leading. That is safe, because the workers keep their own level.
  */
 export function levelRecord(featureLevel: number): RecordChange {
   return { kind: "upgrade", id: "marker", value: featureLevel, since: featureLevel + 2 };

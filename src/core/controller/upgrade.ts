@@ -1,26 +1,34 @@
 /** Decides when the cluster's feature level rises; see src/core/links/DESIGN.md. */
 import type { Heartbeat } from "../contracts/heartbeat.ts";
-import { PROTOCOL } from "../contracts/protocol.ts";
+import { FEATURE_LEVEL_MIN } from "../contracts/protocol.ts";
 import type { ClusterState, Worker } from "./cluster-state.ts";
 
 /**
- * The highest level that the sender supports. A sender without an instance is not kvnode but a
- * program that uses the compatibility heartbeat, and it opens no links.
+ * The highest level that the sender supports, or 0 before release 0.4. A sender without an instance
+ * is not kvnode but a program that uses the compatibility heartbeat, and it opens no links.
  */
-export function levelMaxOf({ featureLevelMax, peerProtocol = 0, instance }: Heartbeat): number {
-  if (instance === "") return Number.POSITIVE_INFINITY;
-  return featureLevelMax ?? (peerProtocol < PROTOCOL ? 0 : 1);
+export function levelMaxOf({ featureLevelMax = 0, instance }: Heartbeat): number {
+  return instance === "" ? Number.POSITIVE_INFINITY : featureLevelMax;
 }
 
 /**
- * The highest level up to `levelMax` that the cluster may have now. A new cluster waits for its
- * first placement, because its workers are not known before that.
+ * Whether the cluster has left the releases before 0.6 behind. A worker of this release shows that
+ * too, because it has raised its own level before it sends a heartbeat.
  */
-export function reachableLevel(state: ClusterState, levelMax: number): number {
-  if (state.behind !== undefined || state.unplaced.size > 0) return state.featureLevel;
-  let level = levelMax;
-  while (level > state.featureLevel && state.workers.some((one) => isAwaited(one, level))) level--;
-  return level;
+export function hasLeftOldReleases(state: ClusterState | undefined): boolean {
+  if (state === undefined) return false;
+  const isRaised = (one: Worker) => one.featureLevelMax > FEATURE_LEVEL_MIN && one.instance !== "";
+  return state.featureLevel >= FEATURE_LEVEL_MIN || state.workers.some(isRaised);
+}
+
+/**
+ * The level that the cluster may have now. `levelMin` needs no worker's support. A new cluster gets
+ * no higher level before its first placement, because its workers are not known until then.
+ */
+export function reachableLevel(state: ClusterState, levelMin: number, levelMax: number): number {
+  if (state.behind !== undefined) return state.featureLevel;
+  const waits = state.unplaced.size > 0 || state.workers.some((one) => isAwaited(one, levelMax));
+  return waits ? levelMin : levelMax;
 }
 
 /**

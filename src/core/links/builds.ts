@@ -5,7 +5,13 @@
 
 import type { Clock } from "#base/clock.ts";
 import type { HelloMessage } from "../contracts/messages.ts";
-import { FEATURE_LEVEL_MAX, OLD_PROTOCOL, PROTOCOL, type Protocol } from "../contracts/protocol.ts";
+import {
+  FEATURE_LEVEL_MAX,
+  FEATURE_LEVEL_MIN,
+  OLD_PROTOCOL,
+  PROTOCOL,
+  type Protocol,
+} from "../contracts/protocol.ts";
 import type { LevelStatus } from "../contracts/status.ts";
 
 /** How long a new group or cluster may take to start all of its nodes. */
@@ -49,7 +55,7 @@ export function purposeOf(hello: HelloMessage): LinkPurpose | undefined {
 }
 
 export interface LevelOptions {
-  readonly featureLevel: number;
+  readonly storedLevel: number;
   readonly featureLevelMax: number;
   store(featureLevel: number): void;
 }
@@ -60,16 +66,17 @@ export class Builds {
   /** By address, the name of the node that was there before. */
   readonly #formerNames = new Map<string, string>();
   #metOld = false;
-  /** Whether any node has ever been known to support only level 0. */
-  #metLevelZero = false;
   #pendingUntilMs = Number.POSITIVE_INFINITY;
   readonly #options: LevelOptions | undefined;
   #featureLevel: number;
   readonly featureLevelMax: number;
+  /** The level that this node found on its disk when it started, or 0. */
+  readonly storedLevel: number;
 
   constructor(options?: LevelOptions) {
     this.#options = options;
-    this.#featureLevel = options?.featureLevel ?? 0;
+    this.storedLevel = options?.storedLevel ?? 0;
+    this.#featureLevel = Math.max(this.storedLevel, FEATURE_LEVEL_MIN);
     this.featureLevelMax = options?.featureLevelMax ?? FEATURE_LEVEL_MAX;
   }
 
@@ -79,11 +86,11 @@ export class Builds {
   }
 
   /**
-   * Whether the level is 0 only because this node, or its whole group, has just started. A member
-   * that stays away for longer needs an operator, which `upgrade_first` says.
+   * Whether the level is below this build's only because this node, or its whole group, has just
+   * started. A member that stays away for longer needs an operator, which `upgrade_first` says.
    */
   isLevelPending(clock: Clock): boolean {
-    return this.#featureLevel === 0 && !this.#metLevelZero && clock.nowMs() < this.#pendingUntilMs;
+    return this.#featureLevel < this.featureLevelMax && clock.nowMs() < this.#pendingUntilMs;
   }
 
   /** Called when this node leads, follows a leader or hears a controller, who know the level. */
@@ -91,7 +98,7 @@ export class Builds {
     this.#pendingUntilMs = Math.min(this.#pendingUntilMs, clock.nowMs() + FIRST_START_MS);
   }
 
-  /** Takes the leader's level. It sends 0 only if that will last, as this node may not see why. */
+  /** Takes the leader's level. The leader also sends one that stays, which ends the wait here. */
   learn(level: number): void {
     this.#pendingUntilMs = Number.NEGATIVE_INFINITY;
     this.raiseLevel(level);
@@ -126,7 +133,7 @@ export class Builds {
     if (name !== hello.node) this.#formerNames.set(address, name);
     this.#known.set(address, hello);
     this.#metOld ||= this.isOld(address);
-    this.#metLevelZero ||= levelMaxOf(hello) === 0;
+    if (levelMaxOf(hello) < this.featureLevelMax) this.#pendingUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /** The name of the node that another one has replaced at this address, if any. */

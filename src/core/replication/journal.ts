@@ -51,6 +51,8 @@ export interface JournalOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly disk?: Pick<DiskMonitor, "committed" | "endTurn">;
+  /** Changes that the first transaction starts with. They do not cause one. */
+  readonly first?: readonly GroupChange[];
 }
 
 export class Journal {
@@ -66,12 +68,14 @@ export class Journal {
   /** The participants whose changes are waiting for the disk. */
   #waiting: Participant[] = [];
   #backlog: GroupChange[] = [];
+  #first: readonly GroupChange[];
   #failure: StorageError | undefined;
   #stopped = false;
   observer: JournalObserver | undefined;
 
   constructor(options: JournalOptions) {
     this.#options = options;
+    this.#first = options.first ?? [];
   }
 
   /** The current disk error, if any. */
@@ -160,7 +164,8 @@ export class Journal {
   #store(changes: readonly GroupChange[]): void {
     const { storage, clock, disk } = this.#options;
     const startedMs = clock.nowMs();
-    storage.commit(changes);
+    storage.commit(this.#first.length === 0 ? changes : [...this.#first, ...changes]);
+    this.#first = [];
     const endedMs = clock.nowMs();
     disk?.committed(startedMs, endedMs, changes);
     if (this.observer !== undefined) {

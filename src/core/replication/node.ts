@@ -126,7 +126,7 @@ export class Node {
     const instance = instanceOf(randomId(parts.random), featureLevelMax);
     this.#stored = new Map([...storage.load()].map((stored) => [stored.group, stored]));
     const builds = new Builds({
-      featureLevel: storedLevelOf(this.takeStored(LEVEL_GROUP), featureLevelMax),
+      storedLevel: storedLevelOf(this.takeStored(LEVEL_GROUP), featureLevelMax),
       featureLevelMax,
       store: (featureLevel) => {
         this.journal.schedule(once(levelChange(featureLevel)));
@@ -147,7 +147,9 @@ export class Node {
     const heard = (atMs: number) => (this.#heardAtMs = atMs);
     const linkParts = { ...parts, hello: this.hello, builds, refusals, silenceMs, disk, heard };
     this.#pool = new LinkPool(linkParts);
-    this.journal = new Journal({ ...parts, disk });
+    const isRaised = builds.storedLevel < builds.featureLevel;
+    const first = isRaised ? [levelChange(builds.featureLevel)] : [];
+    this.journal = new Journal({ ...parts, disk, first });
     this.#inbound = new InboundLinks({
       ...linkParts,
       groups: this.#groups,
@@ -183,7 +185,6 @@ export class Node {
             : undefined,
         stored: this.takeStored(ONLY_GROUP),
       });
-      if (settings.members !== undefined) this.group.moveMembers(settings.members);
     }
   }
 
@@ -332,7 +333,10 @@ export class Node {
     return this.#stopping;
   }
 
+  /** Nothing is stored before this call, unless the node is given a link. */
   start(): void {
+    const { members } = this.settings;
+    if (members !== undefined) this.group.moveMembers(members);
     this.clock.scheduler.holds = (ms) => !this.#stopping && this.#urgency.holdsSlowJobs(ms);
     this.#stopTicking = this.clock.every(TICK_EVERY_MS, () => this.#tick());
     for (const group of this.#groups.values()) {

@@ -124,6 +124,7 @@ export const CONTROLLER_SCHEMA: Schema = {
     "",
     "",
     "",
+    "",
   ],
   atStart: 1,
   recoveryAdvice:

@@ -21,9 +21,7 @@ import {
   type HeartbeatAnswer,
   keepsOtherData,
   type ReplicaReport,
-  WORKER_BUILD,
 } from "../contracts/heartbeat.ts";
-import { PROTOCOL } from "../contracts/protocol.ts";
 import { createEngine } from "../engine/engine.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { CrashProber } from "../links/crash-prober.ts";
@@ -203,8 +201,7 @@ export class Worker {
     const crashed = this.#missingPrimaries().filter((primary) => addresses.has(primary.address));
     const refusing = [...new Set(crashed.map(({ worker }) => worker))];
     return {
-      build: WORKER_BUILD,
-      peerProtocol: PROTOCOL,
+      build: 2,
       featureLevelMax: this.node.builds.featureLevelMax,
       id: nodeId,
       address,
@@ -249,7 +246,7 @@ export class Worker {
         ),
       });
     }
-    this.node.builds.raiseLevel(answer.featureLevel ?? (answer.upgraded ? 1 : 0));
+    this.node.builds.raiseLevel(answer.featureLevel ?? 0);
     this.node.builds.joined(this.#parts.clock);
     this.#hasSuccessors = answer.successors ?? true;
     const updates = this.map.take(answer);

@@ -180,6 +180,7 @@ export class Election {
       random,
       logger,
       counters: this.counters,
+      onOldRelease: this.#parts.onOldRelease,
       leadership,
       records,
       onFailure: (error) => this.#commitFailed(term, error),

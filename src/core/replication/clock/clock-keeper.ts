@@ -28,13 +28,15 @@ export class ClockKeeper {
   readonly #clock = new GroupClock();
   /** Set from a restart until a leader has confirmed the time. The clock lacks the downtime. */
   #restart: Restart | undefined;
-  /** A node that started at feature level 0 has no reading, and keeps the earlier rule. */
-  readonly #startedUpgraded: boolean;
+  /**
+   * Releases 0.1 and 0.2 stored no readings, so the downtime of their directories is not counted.
+   */
+  readonly #hasStoredReadings: boolean;
 
   /** The host must have its record and its replica. */
   constructor(host: ClockHost) {
     this.#host = host;
-    this.#startedUpgraded = host.options.builds.featureLevel >= 1;
+    this.#hasStoredReadings = host.options.builds.storedLevel > 0;
     if (!host.empty || host.rolledBack) {
       const metadataMs = metadataOf(host.replica.get(METADATA_KEY)).clockMs;
       this.#restart = { stored: host.record.clock, metadataMs };
@@ -111,7 +113,7 @@ export class ClockKeeper {
    * It is 0 once a leader has confirmed the time, and infinite if this node cannot tell.
    */
   suspectedMs(): number {
-    const applies = this.restarted && this.#startedUpgraded;
+    const applies = this.restarted && this.#hasStoredReadings;
     if (!applies || INJECTED_BUG === "downtime-shown") {
       return 0;
     }

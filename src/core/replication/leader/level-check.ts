@@ -8,8 +8,10 @@ import { levelMaxOf } from "../../links/builds.ts";
 import type { LeaderParts } from "./leadership.ts";
 
 interface Joined {
-  /** The level that the follower has, or has been sent. -1 while it may wait to be told 0. */
+  /** The level that the follower has, or has been sent. */
   level: number;
+  /** Whether the follower may be waiting to learn if its level will rise. */
+  mayWait: boolean;
   readonly levelMax: number;
 }
 
@@ -27,7 +29,7 @@ export class LevelCheck {
   joined(index: number, level: number): void {
     const hello = this.#parts.links.peers[index]?.peer;
     const levelMax = hello === undefined ? 0 : levelMaxOf(hello);
-    this.#joined.set(index, { level: level === 0 && levelMax >= 3 ? -1 : level, levelMax });
+    this.#joined.set(index, { level, levelMax, mayWait: level < levelMax });
     this.check();
   }
 
@@ -44,15 +46,13 @@ export class LevelCheck {
       const levels = others.map(({ slot }) => this.#joined.get(links.indexOf(slot))?.levelMax ?? 0);
       builds.raiseLevel(minOf([...levels, builds.featureLevelMax]));
     }
-    if (builds.isLevelPending(clock)) return;
     const { featureLevel } = builds;
+    const isSettled = !builds.isLevelPending(clock);
     for (const [index, follower] of this.#joined) {
-      if (follower.level < featureLevel) {
+      if (follower.level < featureLevel || (follower.mayWait && isSettled)) {
         follower.level = featureLevel;
-        const to = { group, epoch: leadership.epoch };
-        links.peers[index]?.send(
-          featureLevel === 1 ? { type: "upgraded", ...to } : { type: "level", ...to, featureLevel },
-        );
+        follower.mayWait = false;
+        links.peers[index]?.send({ type: "level", group, epoch: leadership.epoch, featureLevel });
       }
     }
   }

@@ -2,7 +2,6 @@
 
 import { defaultWriteQuorum } from "../../contracts/default-quorum.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import { LEVEL_PENDING } from "../../contracts/protocol.ts";
 import {
   changingMember,
   type GroupMember,
@@ -58,10 +57,8 @@ export class MemberChanges {
 
   /** Throws unless a change could start now. */
   checkIdle(): void {
-    const { links, leader, clock } = this.#parts;
+    const { leader } = this.#parts;
     const { changing } = this;
-    if (links.builds.isLevelPending(clock)) throw LEVEL_PENDING;
-    if (links.builds.featureLevel < 1) throw refusals.notUpgraded();
     if (changing !== undefined && INJECTED_BUG !== "two-changes") {
       throw refusals.memberIsChanging(changing);
     }

@@ -7,8 +7,8 @@ import { KvError } from "#base/errors.ts";
 import { silentLogger } from "#base/logging/log.ts";
 import type { Assignment } from "#core/contracts/assignment.ts";
 import type { ControllerStore } from "#core/contracts/controller-store.ts";
-import { type Heartbeat, type HeartbeatAnswer, WORKER_BUILD } from "#core/contracts/heartbeat.ts";
-import { FEATURE_LEVEL_MAX, PROTOCOL } from "#core/contracts/protocol.ts";
+import type { Heartbeat, HeartbeatAnswer } from "#core/contracts/heartbeat.ts";
+import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol.ts";
 import { Controller, type ControllerOptions } from "#core/controller/controller.ts";
 import { ControllerView } from "#core/controller/service.ts";
 import { FIRST_EPOCH_MS } from "#core/entries/epoch.ts";
@@ -32,6 +32,8 @@ class World {
   readonly clock = new VirtualClock();
   readonly workers: ScriptedWorker[] = [];
   readonly dead = new Set<string>();
+  /** Why the controller has given up, if it has. */
+  fatal: Error | undefined;
   store: ControllerStore;
   controller: Controller;
   readonly #options: ControllerOptions;
@@ -50,6 +52,7 @@ class World {
       random: createSeededRandom(1),
       store: this.store,
       logger: silentLogger,
+      onOldRelease: (error) => (this.fatal = error),
     });
     controller.start();
     return controller;
@@ -260,36 +263,12 @@ describe("a cluster's configuration", () => {
     expect(world.controller.state?.identity).toEqual(identity as never);
   });
 
-  describe.each([
-    ["the first worker creates the cluster", {}],
-    ["the controller has created the cluster", { partitions: 8, replicas: 3, writeQuorum: 2 }],
-  ])("for hash tags, when %s", (_how, settings) => {
-    test("with tag support, refuses older workers but not compatibility clients", async () => {
-      const directory = newDirectory();
-      const store = openControllerStore({ directory, nodeId: "controller" });
-      const world = new World({ ...settings, store });
-      const [newer, older] = [new ScriptedWorker("new"), new ScriptedWorker("old")];
-      const answer = await world.sendHeartbeat(newer, { build: WORKER_BUILD });
-      expect(answer).toMatchObject({ cluster: { hashTags: true } });
-      expect(await world.sendHeartbeat(older)).toMatchObject({ code: "upgrade_first" });
-      expect(await world.sendHeartbeat(older, { instance: "" })).toMatchObject({ wantsAll: false });
-      store.close();
-      using file = new Database(join(directory, "kvnode.db"));
-      expect(versionOf(file)).toBe(2);
-    });
-
-    test("without tag support, disables tags and lets newer workers join", async () => {
-      const world = new World(settings);
-      const [older, newer] = [new ScriptedWorker("old"), new ScriptedWorker("new")];
-      for (const answer of [
-        await world.sendHeartbeat(older),
-        await world.sendHeartbeat(newer, { build: 2 }),
-      ]) {
-        const { cluster } = answer as HeartbeatAnswer;
-        expect(cluster.partitions).toBeGreaterThan(0);
-        expect(cluster).not.toHaveProperty("hashTags");
-      }
-    });
+  test.each([
+    ["the first worker", {}],
+    ["the controller", { partitions: 8, replicas: 3, writeQuorum: 2 }],
+  ])("has hash tags if %s creates it", async (_who, settings) => {
+    const answer = await new World(settings).sendHeartbeat(new ScriptedWorker("w1"));
+    expect(answer).toMatchObject({ cluster: { hashTags: true } });
   });
 
   test("cannot have a quorum above the number of replicas", async () => {
@@ -447,9 +426,10 @@ describe("events", () => {
 });
 
 describe("the feature level", () => {
-  const NEW = { peerProtocol: PROTOCOL, featureLevelMax: FEATURE_LEVEL_MAX };
+  const NEW = { featureLevelMax: FEATURE_LEVEL_MAX };
+  const TOO_OLD = { featureLevelMax: 3 };
 
-  /** Three workers of an earlier release, with placed partitions. */
+  /** Three workers of the previous release, with placed partitions. */
   async function oldCluster(options: ConstructorParameters<typeof World>[0] = {}) {
     const world = new World(options);
     world.add("w1", "w2", "w3");
@@ -464,19 +444,19 @@ describe("the feature level", () => {
     const store = openControllerStore({ directory, nodeId: "controller" });
     const { world, w1, w2, w3, waitsFor } = await oldCluster({ store });
     await world.sendHeartbeat(w1, NEW);
-    expect(await world.sendHeartbeat(w2, NEW)).not.toHaveProperty("upgraded");
+    expect(await world.sendHeartbeat(w2, NEW)).toMatchObject({ featureLevel: 4 });
     expect(waitsFor()).toEqual(["w3"]);
-    expect(await world.sendHeartbeat(w3, NEW)).toMatchObject({ upgraded: true });
+    expect(await world.sendHeartbeat(w3, NEW)).toMatchObject({ featureLevel: 5 });
     world.restart();
-    expect(await world.sendHeartbeat(w1, NEW)).toMatchObject({ upgraded: true });
+    expect(await world.sendHeartbeat(w1, NEW)).toMatchObject({ featureLevel: 5 });
     expect(await world.sendHeartbeat(w2)).toMatchObject({
       code: "upgrade_first",
       message: expect.stringContaining("upgrade w2"),
     });
-    expect(await world.sendHeartbeat(w2, { instance: "" })).toMatchObject({ upgraded: true });
+    expect(await world.sendHeartbeat(w2, { instance: "" })).toMatchObject({ featureLevel: 5 });
     store.close();
     using file = new Database(join(directory, "kvnode.db"));
-    expect(versionOf(file)).toBe(6);
+    expect(versionOf(file)).toBe(7);
   });
 
   test("waits for workers that are stopping, or unheard since a restart", async () => {
@@ -485,7 +465,7 @@ describe("the feature level", () => {
     world.restart();
     await world.sendHeartbeat(w1, { ...NEW, stopping: true });
     await world.sendHeartbeat(w2, NEW);
-    expect([world.controller.state?.featureLevel, waitsFor()]).toEqual([0, ["w1", "w3"]]);
+    expect([world.controller.state?.featureLevel, waitsFor()]).toEqual([4, ["w1", "w3"]]);
   });
 
   test("waits for a worker that is down only while it has replicas", async () => {
@@ -506,6 +486,44 @@ describe("the feature level", () => {
     await world.live(20);
     await Promise.all([world.controller.drain("w1", true), world.live(10)]);
     expect(waitsFor()).toEqual(["w2", "w3", "w4"]);
+  });
+
+  test("rises to 4 after one heartbeat timeout, and then rejects older workers", async () => {
+    const world = new World({});
+    world.add("w1", "w2", "w3");
+    await world.live(5);
+    expect(world.controller.state?.featureLevel).toBe(0);
+    await world.live(2);
+    expect(world.controller.state?.featureLevel).toBe(4);
+    const answer = await world.sendHeartbeat(new ScriptedWorker("late"), TOO_OLD);
+    expect(answer).toMatchObject({ code: "upgrade_first" });
+    await world.live(10);
+    expect(world.fatal).toBeUndefined();
+  });
+
+  test.each([[[]], [["w1", "w2"]]])(
+    "is not stored beside a worker before 0.6, which ends the controller; others: %j",
+    async (others) => {
+      const world = new World({});
+      world.add(...others);
+      const answer = await world.sendHeartbeat(new ScriptedWorker("old"), TOO_OLD);
+      expect(answer).toMatchObject({ code: "controller_unavailable" });
+      await world.live(5);
+      await world.clock.advance(10_000);
+      expect(world.fatal?.message).toMatch(/^old \(.*to 0\.6 first, or stop all nodes/);
+      const stored = [...world.store.load()];
+      expect(stored.filter(({ kind, id }) => kind === "upgrade" || id === "old")).toEqual([]);
+    },
+  );
+
+  test("rises despite such a worker once another one runs this release", async () => {
+    const world = new World({});
+    const old = new ScriptedWorker("old");
+    await world.sendHeartbeat(old, TOO_OLD);
+    await world.sendHeartbeat(new ScriptedWorker("new"), NEW);
+    expect(await world.sendHeartbeat(old, TOO_OLD)).toMatchObject({ code: "upgrade_first" });
+    await world.clock.advance(10_000);
+    expect([world.fatal, world.controller.state?.featureLevel]).toEqual([undefined, 4]);
   });
 
   test("is not set in a new cluster before its workers are known", async () => {

@@ -8,6 +8,7 @@
 import type { AssignedReplica, Assignment } from "#core/contracts/assignment.ts";
 import type { DiskStatus } from "#core/contracts/disk.ts";
 import type { FollowerReport, Heartbeat, ReplicaReport } from "#core/contracts/heartbeat.ts";
+import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol.ts";
 
 export interface ModelCopy {
   copy: number;
@@ -77,6 +78,7 @@ export class ModelWorkers {
     });
     return {
       protocol: 1,
+      featureLevelMax: FEATURE_LEVEL_MIN,
       id: worker.id,
       address: `http://${worker.id}:1`,
       cluster: "",

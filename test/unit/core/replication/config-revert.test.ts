@@ -2,7 +2,6 @@
 import { describe, expect, test } from "bun:test";
 import type { ConfigureOptions, LabConfig } from "#core/contracts/service.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
-import { MemoryCluster } from "../../../support/memory-cluster.ts";
 import { recordedLog } from "../../../support/recorded-log.ts";
 import { Changing } from "./changing-cluster.ts";
 
@@ -131,19 +130,5 @@ describe("a temporary change", () => {
       await group.add(name);
     }
     expect(group.list()).toMatchObject({ writeQuorum: 2, defaultQuorum: true });
-  });
-
-  test("is refused until the upgrade marker is set", async () => {
-    const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
-    group.leader.start();
-    group.follower(0).start();
-    await group.untilHolds(() => group.leader.service.readiness().ready);
-    const change = () => group.outcome(group.leader.service.configure(SLOW, TEN_SECONDS));
-    expect((await kvErrorOf(change)).code).toBe("recovering");
-    await group.clock.advance(60_000);
-    expect((await kvErrorOf(change)).code).toBe("upgrade_first");
-    group.follower(1).start();
-    await group.untilHolds(() => group.leader.node.featureLevel >= 1);
-    expect(await change()).toMatchObject(SLOW);
   });
 });

@@ -2,19 +2,20 @@
 
 import { describe, expect, test } from "bun:test";
 import { type Logger, silentLogger } from "#base/logging/log.ts";
-import type { PeerMessage } from "#core/contracts/messages.ts";
-import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol.ts";
-import type { Link } from "#core/links/network.ts";
+import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "#core/contracts/protocol.ts";
+import { LEVEL_GROUP, levelChange, type Storage } from "#core/contracts/storage.ts";
 import { type KeptStorages, keptStorages } from "../../../support/kept-storages.ts";
 import { type Member, MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
-import { startPartitioned } from "../../../support/memory-partitioned.ts";
+import { MemoryPartitioned, startPartitioned } from "../../../support/memory-partitioned.ts";
 
 const newStorages = keptStorages();
 
-/** A group of three on disk, in which nodes can pass for release 0.2. */
+const [NOW, NEXT] = [FEATURE_LEVEL_MIN, FEATURE_LEVEL_MAX];
+/** The highest level of each release. */
+const RELEASES = { "0.5": 3, old: NOW, new: NEXT };
+
+/** A group of three on disk, whose nodes can support the levels of different releases. */
 class Mixed extends MemoryCluster {
-  /** The addresses whose links negotiate protocol 3. */
-  readonly old = new Set<string>();
   /** The addresses at which messages with the level are lost. */
   readonly deaf = new Set<string>();
   readonly lines: string[];
@@ -30,23 +31,9 @@ class Mixed extends MemoryCluster {
     this.disks = disks;
     const connect = this.network.connect.bind(this.network);
     this.network.connect = (to, events) => {
-      let isOld = this.old.has(to);
-      const disguise = (message: PeerMessage): PeerMessage => {
-        if (message.type !== "hello") return message;
-        isOld ||= this.old.has(message.address);
-        return isOld
-          ? { ...message, instance: message.instance.replace(/(~L\d+)?~4/, "") }
-          : message;
-      };
-      const link: Link = connect(to, {
-        ...events,
-        message: (message) => events.message(disguise(message)),
-      });
+      const link = connect(to, events);
       const send = link.send.bind(link);
-      link.send = (message) =>
-        ["upgraded", "level"].includes(message.type) && this.deaf.has(to)
-          ? 0
-          : send(disguise(message));
+      link.send = (message) => (message.type === "level" && this.deaf.has(to) ? 0 : send(message));
       return link;
     };
   }
@@ -55,10 +42,13 @@ class Mixed extends MemoryCluster {
     return this.members.map(({ service }) => service.status().upgraded === true);
   }
 
-  restart(member: Member, release: "old" | "new"): void {
+  restart(member: Member, release: keyof typeof RELEASES): void {
     if (member.running) member.stop();
-    this.old[release === "old" ? "add" : "delete"](member.settings.address);
-    member.start();
+    member.start({ featureLevelMax: RELEASES[release] });
+  }
+
+  get levels(): number[] {
+    return this.members.map(({ node }) => node.featureLevel);
   }
 
   untilMarked(): Promise<void> {
@@ -79,9 +69,38 @@ test("a new group gets the level without using a sequence number, and logs it on
   expect(group.lines.filter((line) => line.startsWith("upgrade.complete"))).toHaveLength(3);
 });
 
+test.each([1, 2, 3])("a stored level of %d is raised to 4 with the first commit", async (level) => {
+  const group = new Mixed();
+  const { nodeId } = group.leader.settings;
+  const useDisk = <T>(use: (storage: Storage) => T): T => {
+    const storage = group.disks.create(nodeId);
+    const result = use(storage);
+    storage.close();
+    return result;
+  };
+  useDisk((storage) => [[...storage.load()], storage.commit([levelChange(level)])]);
+  group.leader.start();
+  group.follower(0).start();
+  await group.clock.advance(5_000);
+  await group.outcome(group.write("key", "1"));
+  group.leader.stop();
+  const stored = useDisk((storage) => [...storage.load()]);
+  expect(stored.find((each) => each.group === LEVEL_GROUP)?.record.featureLevel).toBe(NOW);
+});
+
+test("a node before 0.6 is rejected even while the upgrade is incomplete", async () => {
+  const group = new Mixed();
+  group.leader.start();
+  group.restart(group.follower(0), "old");
+  group.restart(group.follower(1), "0.5");
+  await group.clock.advance(10_000);
+  expect([group.synced, group.leader.node.featureLevel]).toEqual([1, NOW]);
+  expect(group.lines).toContainEqual(expect.stringContaining("follower2 runs an older kvnode"));
+});
+
 test("a group of one gets it at once", async () => {
   const group = await startMemoryCluster({ followers: 0, writeQuorum: 0 });
-  expect(group.leader.node.featureLevel >= 1).toBe(true);
+  expect(group.leader.node.featureLevel).toBe(NEXT);
 });
 
 test("a follower that never meets the old member learns that it need not wait", async () => {
@@ -93,7 +112,7 @@ test("a follower that never meets the old member learns that it need not wait", 
   expect(isPending()).toBe(true);
   group.restart(group.follower(1), "old");
   await group.clock.advance(5_000);
-  expect([isPending(), group.follower(0).node.featureLevel]).toEqual([false, 0]);
+  expect([isPending(), group.follower(0).node.featureLevel]).toEqual([false, NOW]);
 });
 
 test("a member that has never started holds it back", async () => {
@@ -102,7 +121,7 @@ test("a member that has never started holds it back", async () => {
   group.follower(0).start();
   await group.clock.advance(10_000);
   await group.outcome(group.write("key", "1"));
-  expect(group.leader.node.featureLevel >= 1).toBe(false);
+  expect(group.leader.node.featureLevel).toBe(NOW);
   group.follower(1).start();
   await group.untilMarked();
 });
@@ -110,15 +129,15 @@ test("a member that has never started holds it back", async () => {
 test("all members must be upgraded at the same time", async () => {
   const group = new Mixed();
   const [one, other] = [group.follower(0), group.follower(1)];
-  group.old.add(other.settings.address);
-  await group.start();
+  for (const member of group.members) group.restart(member, member === other ? "old" : "new");
+  await group.clock.advance(5_000);
   // It may be stopped for a downgrade.
   one.stop();
   group.restart(other, "new");
   await group.clock.advance(5_000);
   group.restart(one, "old");
   await group.clock.advance(5_000);
-  expect([group.synced, group.marked]).toEqual([2, [false, false, false]]);
+  expect([group.synced, group.levels]).toEqual([2, [NOW, NOW, NOW]]);
   group.restart(one, "new");
   await group.untilMarked();
 });
@@ -131,7 +150,7 @@ test("a leader that missed it learns it from a follower while another member is 
   expect(group.marked).toEqual([true, false, true]);
   group.leader.stop();
   await group.outcome(missed.node.group.promote({ force: false }));
-  await group.untilHolds(() => missed.node.featureLevel >= 1);
+  await group.untilHolds(() => missed.node.featureLevel === NEXT);
 });
 
 test("afterward an old follower is rejected, and gets it back when it is upgraded", async () => {
@@ -166,20 +185,18 @@ test("afterward an old leader or candidate gets no vote, and is told why", async
 test("workers get it from their controller, and keep it without one", async () => {
   const cluster = await startPartitioned({ workers: 3, createStorage: newStorages().create });
   await cluster.untilHolds(() =>
-    cluster.workers.every(({ worker }) => worker.node.featureLevel >= 1),
+    cluster.workers.every(({ worker }) => worker.node.featureLevel === NEXT),
   );
   await cluster.clock.advance(10);
   for (const place of cluster.workers) {
     place.stop();
     place.cutFromController = true;
     place.start();
-    expect(place.worker.node.featureLevel >= 1).toBe(true);
+    expect(place.worker.node.featureLevel).toBe(NEXT);
   }
 });
 
-describe("a level that only the next release supports", () => {
-  const [NOW, NEXT] = [FEATURE_LEVEL_MAX, FEATURE_LEVEL_MAX + 1];
-
+describe("a rolling upgrade from the previous release", () => {
   function restart(member: Member, featureLevelMax: number): void {
     if (member.running) member.stop();
     member.start({ featureLevelMax });
@@ -187,8 +204,8 @@ describe("a level that only the next release supports", () => {
 
   async function startedGroup() {
     const group = new Mixed();
-    await group.start();
-    await group.untilMarked();
+    for (const member of group.members) restart(member, NOW);
+    await group.clock.advance(5_000);
     const members = [group.leader, ...group.followers] as [Member, Member, Member];
     const levels = () => members.map(({ node }) => node.featureLevel);
     const upgradeAll = async () => {
@@ -225,7 +242,7 @@ describe("a level that only the next release supports", () => {
     expect([group.synced, levels()]).toEqual([2, [NOW, NOW, NOW]]);
   });
 
-  test("afterward keeps this release from the data and from the group", async () => {
+  test("afterward keeps that release from the data and from the group", async () => {
     const { group, members, upgradeAll } = await startedGroup();
     await upgradeAll();
     const [, follower] = members;
@@ -233,7 +250,7 @@ describe("a level that only the next release supports", () => {
     group.disks.lose(follower.settings.nodeId);
     restart(follower, NOW);
     await group.clock.advance(10_000);
-    expect([follower.node.group.empty, follower.node.featureLevel]).toEqual([true, 0]);
+    expect([follower.node.group.empty, follower.node.featureLevel]).toEqual([true, NOW]);
     expect(group.lines).toContainEqual(expect.stringContaining("follower1 runs an older kvnode"));
   });
 
@@ -259,7 +276,10 @@ describe("a level that only the next release supports", () => {
   });
 
   test.each(["controller", "w3"])("waits in a partitioned cluster for %s", async (last) => {
-    const cluster = await startPartitioned({ workers: 3, createStorage: newStorages().create });
+    const cluster = new MemoryPartitioned({ workers: 3, createStorage: newStorages().create });
+    cluster.startController({ featureLevelMax: NOW });
+    for (const place of cluster.workers) place.start({ featureLevelMax: NOW });
+    await cluster.clock.advance(10_000);
     const levels = () => cluster.workers.map(({ worker }) => worker.node.featureLevel);
     const upgrade = async (id: string) => {
       const place = cluster.workers.find((each) => each.id === id);

@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import type { PeerMessage } from "#core/contracts/messages.ts";
 import { OLD_PROTOCOL, type Protocol } from "#core/contracts/protocol.ts";
 import { type GroupChange, type Storage, StorageError } from "#core/contracts/storage.ts";
+import { instanceOf } from "#core/links/builds.ts";
 import type { Link } from "#core/links/network.ts";
 import { createGroupService } from "#core/routing/group/service.ts";
 import { MemoryCluster } from "../../../support/memory-cluster.ts";
@@ -62,7 +63,8 @@ function openFollower() {
   const node = group.follower(0).create({ nodeId: "follower", address: "http://follower" });
   const open = (link: Link, ...messages: PeerMessage[]) => {
     const events = node.accept(link);
-    const hello = { type: "hello", cluster: "test", node: "leader", instance: "one" } as const;
+    const instance = instanceOf("one");
+    const hello = { type: "hello", cluster: "test", node: "leader", instance } as const;
     for (const message of [{ ...hello, address: "http://leader" }, ...messages]) {
       events.message(message);
     }

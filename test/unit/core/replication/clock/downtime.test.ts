@@ -1,21 +1,19 @@
 /** TTLs across a restart of the whole group, with correct and wrong wall clocks. */
 import { describe, expect, test } from "bun:test";
 import { METADATA_KEY } from "#core/entries/group-metadata.ts";
-import { keptStorages } from "../../../../support/kept-storages.ts";
 import { kvErrorOf } from "../../../../support/kv-error.ts";
 import type { Member } from "../../../../support/memory-cluster.ts";
 import { FULL_SUITE } from "../../../../support/tier.ts";
 import {
   HOUR_MS,
   MINUTE_MS,
-  RestartableGroup,
+  type RestartableGroup,
   restartableGroups,
   shownAt,
   YEAR_MS,
 } from "./restartable-group.ts";
 
 const startGroup = restartableGroups();
-const newStorages = keptStorages();
 const DOWN_MS = 10 * MINUTE_MS;
 /** Longer than a leader waits for a second report. */
 const WAITED_MS = 4_000;
@@ -232,19 +230,4 @@ describe("with only one report", () => {
     await group.clock.advance(WAITED_MS);
     expect(shownAt(survivor, "long")).toBe(100);
   });
-});
-
-test("before the upgrade marker, the clock stops while the group is down", async () => {
-  const group = new RestartableGroup(newStorages(), 2, 1);
-  // The leader meets both followers, but never at the same time.
-  await group.switchOn([group.leader, group.follower(0)]);
-  await group.switchOff(1_000, [group.follower(0)]);
-  await group.switchOn([group.follower(1)]);
-  await group.put("short", MINUTE_MS);
-  await group.switchOff(DOWN_MS);
-  await group.switchOn([group.leader, group.follower(1)]);
-  expect(group.shown("short")).toEqual([1, 1]);
-  const { featureLevel, group: own } = group.leader.node;
-  expect([featureLevel, own.record.clock]).toEqual([0, undefined]);
-  expect(own.replica.get(METADATA_KEY)?.value).toMatch(/^{"clockMs":\d+,"forgottenMs":0}$/);
 });
