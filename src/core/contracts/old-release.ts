@@ -1,3 +1,17 @@
+/** What keeps a process away from releases before 0.6; see replication/release-check.ts. */
+
+/** How long silent members may delay the node. A leader redials each member within this time. */
+export const CHECK_MS = 3_000;
+
+/** What a member or a controller says about itself and its group. */
+export interface ReleaseReport {
+  readonly name: string;
+  readonly featureLevelMax: number;
+  readonly featureLevel?: number;
+  /** The addresses of further members. */
+  readonly members?: readonly string[];
+}
+
 /** Ends a process that was started beside a release from which there is no rolling upgrade. */
 export class OldReleaseError extends Error {
   override readonly name = "OldReleaseError";

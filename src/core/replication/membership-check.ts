@@ -18,6 +18,7 @@ import { dial } from "../links/handshake.ts";
 import type { Link, Network } from "../links/network.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
 import { addressesIn } from "./election/pre-vote.ts";
+import { PRE_VOTE } from "./membership/probe.ts";
 import { hasMoved } from "./membership/roster.ts";
 import type { Node } from "./node.ts";
 
@@ -31,7 +32,6 @@ const DIAL_AFTER_MS = 2_000;
 const LISTEN_MS = DIAL_AFTER_MS + 2 * ASK_EVERY_MS;
 /** The same on one machine, where the members were refused and therefore dial every 100 ms. */
 const LISTEN_LOCALLY_MS = 300;
-const PRE_VOTE = { type: "preVote", group: 0, copy: 0, generation: 0 } as const;
 
 export interface MembershipCheckParts {
   readonly node: Node;
@@ -62,6 +62,12 @@ export class MembershipCheck {
 
   constructor(parts: MembershipCheckParts) {
     this.#parts = parts;
+    const { node } = parts;
+    node.dialed = (address) => {
+      const { empty, roster } = node.group;
+      const mayBeSecond = empty ? node.settings.role === "leader" : roster.recorded === undefined;
+      if (mayBeSecond) this.#askStrangers([address]);
+    };
   }
 
   start(): void {
@@ -70,11 +76,6 @@ export class MembershipCheck {
     this.#listenUntilMs = clock.nowMs() + LISTEN_MS;
     this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
     this.#cancel = clock.every(ASK_EVERY_MS, () => this.#tick());
-    node.dialed = (address) => {
-      const { empty, roster } = node.group;
-      const mayBeSecond = empty ? node.settings.role === "leader" : roster.recorded === undefined;
-      if (mayBeSecond) this.#askStrangers([address]);
-    };
   }
 
   /**
@@ -205,7 +206,7 @@ export class MembershipCheck {
 }
 
 /** The other nodes listed in this node's settings or data directory, and those it has heard of. */
-function namedNodes(node: Node): string[] {
+export function namedNodes(node: Node): string[] {
   const { settings, group } = node;
   const { members = [], followers, role } = settings;
   // The members that it has stored may all have been replaced while it was away.
@@ -227,8 +228,7 @@ function announceMove(link: Link, reply: StateMessage, { group, settings }: Node
   const { identity, slot, incarnation } = group.record;
   const { membership } = reply.voteState.quorum;
   const expected = membership ? memberAt(membership, slot)?.address : reply.identity?.members[slot];
-  if (reply.featureLevel < 1 || group.empty || identity === undefined || expected === undefined)
-    return;
+  if (group.empty || identity === undefined || expected === undefined) return;
   if (hasMoved(expected, settings.address)) {
     link.send({ type: "announce", group: 0, groupId: identity.groupId, slot, incarnation });
   }

@@ -33,8 +33,9 @@ export function serveController(options: ServeInput<ControllerSettings>): Promis
     ...options,
     requestMsMax: configured.replicationTimeoutMs,
     whileStarting: () => errorAnswer(refusal("controller_unavailable", STARTING)),
-    async start({ port, connections, security, stalls, closeLast }) {
-      const parts = { settings: withListeningPort(configured, port), logger, closeLast };
+    async start({ port, connections, security, stalls, closeLast, fail }) {
+      const settings = withListeningPort(configured, port);
+      const parts = { settings, logger, closeLast, onOldRelease: fail };
       const { service, end } =
         configured.etcd === undefined
           ? startupStep(() => startEmbedded(parts))
@@ -61,6 +62,7 @@ interface StartParts {
   readonly settings: ControllerSettings;
   readonly logger: Logger;
   closeLast(store: { close(): void }): void;
+  onOldRelease(error: Error): void;
 }
 
 interface Started extends Pick<Application, "end"> {
@@ -68,20 +70,19 @@ interface Started extends Pick<Application, "end"> {
 }
 
 function startEmbedded(parts: StartParts): Started {
-  const { settings, logger } = parts;
-  const controller = new Controller({ ...SYSTEM, settings, logger, store: openDirectory(parts) });
+  const controller = new Controller({ ...SYSTEM, ...parts, store: openDirectory(parts) });
   controller.start();
   return { service: new ControllerView(controller), end: () => controller.stop() };
 }
 
 async function startOnEtcd(parts: StartParts, etcd: EtcdSettings): Promise<Started> {
-  const { settings, logger, closeLast } = parts;
+  const { settings, closeLast } = parts;
   const { address, cluster, dataDirectory: directory } = settings;
   const own = hasControllerStore(directory) ? openDirectory(parts) : undefined;
   const former = own && { directory, records: [...own.load()], commit: own.commit.bind(own) };
   const store = new EtcdStore(etcd, cluster);
   closeLast(store);
-  const service = new ElectedController({ ...SYSTEM, settings, logger, address, store, former });
+  const service = new ElectedController({ ...SYSTEM, ...parts, address, store, former });
   await service.start();
   return { service, end: () => service.stop() };
 }

@@ -1,7 +1,7 @@
 /** Runs a leader or follower process until it is asked to stop. */
 
 import { poll } from "#base/clock.ts";
-import { MembershipCheck } from "#core/replication/membership-check.ts";
+import { MembershipCheck, namedNodes } from "#core/replication/membership-check.ts";
 import { Node } from "#core/replication/node.ts";
 import { createForwardingService, createRedirectingService } from "#core/routing/group/service.ts";
 import { groupDirectory } from "#core/routing/peers/directory.ts";
@@ -33,13 +33,18 @@ export function serveGroupNode(options: ServeInput<GroupNodeSettings>): Promise<
         here: anyKey.here,
         service: autoFailover ? anyKey : createRedirectingService(node, anyKey),
         anyKey,
-        prepare(closeLast) {
-          membership.start();
+        async prepare(releases, closeLast) {
           // If the start fails, the check's timer must not keep the process alive.
           closeLast({ close: () => membership.stop() });
           closeLast({ close: anyKey.watchOutages() });
+          const members = namedNodes(node);
+          if (members.length > 0) await releases.run(members);
+          membership.start();
           // No group knows a port that the system has just chosen.
-          return configured.port === 0 ? undefined : membership.listen();
+          if (configured.port !== 0) await membership.listen();
+          if (releases.isRunning) await releases.outcome.then(() => membership.listen());
+          // An empty follower learns its members from the node that dials it.
+          if (configured.role === "leader" || !node.group.empty) await releases.run([]);
         },
         start: () => node.start(),
         end: async () => {

@@ -17,8 +17,10 @@ import { FORWARD_MARGIN_MS } from "#core/contracts/forward-port.ts";
 import type { KvService } from "#core/contracts/service.ts";
 import { SlowLog } from "#core/contracts/slow-log.ts";
 import { createEngine } from "#core/engine/engine.ts";
+import type { AcceptLink } from "#core/links/network.ts";
 import type { Node, NodeParts } from "#core/replication/node.ts";
 import { requestTimeoutOf } from "#core/replication/options.ts";
+import { ReleaseCheck } from "#core/replication/release-check.ts";
 import { Callee } from "#core/routing/calls/callee.ts";
 import { PacedCalls } from "#core/routing/calls/paced-calls.ts";
 import type { Directory } from "#core/routing/peers/directory.ts";
@@ -43,7 +45,7 @@ import { createCommands, redisSetup, watchGroup } from "./commands.ts";
 import { injectFaults } from "./faults.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { loadStorage } from "./load-storage.ts";
-import { type ServeInput, serveProcess } from "./process.ts";
+import { type Application, type ProcessParts, type ServeInput, serveProcess } from "./process.ts";
 import type { Recipient } from "./progress/thread.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
 import { sharpenSleeps } from "./timer-slack.ts";
@@ -65,8 +67,11 @@ export interface Served {
   readonly service: KvService;
   /** The service for the Redis port. It forwards to the leader even if `service` would refuse. */
   readonly anyKey: KvService;
-  /** Resolves when the node may start. Links are accepted in the meantime, and requests wait. */
-  prepare?(closeLast: (part: { close(): void }) => void): Promise<void> | undefined;
+  /**
+   * Resolves when the node may start. Links are accepted in the meantime, and requests wait. It
+   * must run `releases`, unless the node does nothing until it is dialed.
+   */
+  prepare(releases: ReleaseCheck, closeLast: (part: { close(): void }) => void): Promise<void>;
   start(): void;
   /** Shuts down gracefully, finishing the requests in progress. */
   end(): Promise<void>;
@@ -80,82 +85,114 @@ export interface ServeOptions<S> extends ServeInput<S> {
 export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings>(
   options: ServeOptions<S>,
 ): Promise<void> {
-  const { configured, logger, owner, create } = options;
+  const { configured, logger } = options;
   sharpenSleeps();
-  let served: Served | undefined;
+  /** Undefined while the node loads. It accepts no links then, so the others consider it down. */
+  let accept: AcceptLink | undefined;
   let progress = "";
   const metrics = new Metrics({ ...configured, events: logger.counts });
-  const slowLog = new SlowLog(configured.slowlogThresholdMs, systemClock);
   const garbage = createGarbage(configured.maxMemoryBytes);
   const meter = collecting(garbage, metrics.links);
   const faults = injectFaults(options.onLinkRules);
-  const sockets = createPeerSockets((link) => (served as Served).node.accept(link), meter, faults);
-  const { redisPort, dataDirectory: directory } = configured;
+  const sockets = createPeerSockets((link) => (accept as AcceptLink)(link), meter, faults);
+  const host: Host = {
+    metrics,
+    garbage,
+    meter,
+    faults,
+    report: (phrase) => (progress = phrase),
+    acceptLinks: (given) => (accept = given),
+  };
   return serveProcess({
     ...options,
     requestMsMax: longestRequestMs(configured),
-    // A loading node accepts no links, so the others consider it down.
-    peers: { ...sockets, upgrade: (...asked) => served !== undefined && sockets.upgrade(...asked) },
-    whileStarting: (request) => (served ? undefined : answerLoading(request, configured, progress)),
-    async start({ port, connections, security, stalls, stopping: signal, closeLast }) {
-      const report = (phrase: string) => (progress = phrase);
-      const loading = { ...configured, directory, logger, garbage, signal, report };
-      const storage = await loadStorage(loading).catch(failStartup);
-      closeLast({ close: () => storage.close(served?.node.storedReplicas) });
-      const settings = withListeningPort(configured, port);
-      const network = createWebSocketNetwork(meter, faults);
-      // The interpreter needs the node, which needs an engine only once it has started.
-      const engine: CreateEngine = (leader) => createEngine(leader, interpreter);
-      const files = { storage: metrics.storage.measure(storage), createFile: filesIn(directory) };
-      const parts = { ...SYSTEM, ...files, settings, network, logger, createEngine: engine };
-      served = startupStep(() => create(parts));
-      const { node, here, anyKey, end } = served;
-      const peers = new Mesh({ ...served, network, clock: systemClock, logger });
-      closeLast(peers);
-      const shared = { ...settings, logger, stalls, slowLog, version, redis: redisSetup(settings) };
-      const about = { settings, logger, stalls, version, durable: directory !== undefined };
-      const { server, interpreter } = createCommands({ ...about, node, service: anyKey, peers });
-      const { budgets, counts } = server;
-      const paced = new PacedCalls(systemClock, settings.replicationTimeoutMs, budgets.calls);
-      const callee = new Callee({ ...shared, service: here, node, clock: systemClock, paced });
-      connections.redisClients = () => server.clients.size;
-      connections.callLinks = () => callee.links + peers.links;
-      const app = createApp({
-        ...shared,
-        service: served.service,
-        budgets,
-        metrics: metrics.sharing(counts),
-        connections,
-        recentEvents: logger.recent,
-        madeGarbage: (bytes) => garbage.made(bytes),
-        redisClients: (limit) => redis?.clients(limit),
-        access: security.access,
-        overTls: security.certificates.server !== undefined,
-        forwardTimeoutMs: settings.replicationTimeoutMs,
-      });
-      const madeGarbage = (bytes: number) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes);
-      const redisParts = { ...shared, ...security, ...server, meter: metrics, madeGarbage };
-      await served.prepare?.(closeLast);
-      const redis = openRedis(redisPort, redisParts);
-      if (redis !== undefined) {
-        closeLast(redis);
-        closeLast(watchGroup(node, server));
-        metrics.addRedis(() => redis.counts());
-      }
-      served.start();
-      warnOfRedisFiles(settings, served, logger);
-      closeLast(new Housekeeping({ node, storage, garbage, clock: systemClock, logger }));
-      owner?.started({ service: anyKey, port, redisPort: redis?.port });
-      return {
-        audience: { node, recipients: () => recipientsOf(served as Served, faults) },
-        fetch: (request) => fetchInTurn(app, request, garbage),
-        end() {
-          server.discovery.stop();
-          return Promise.all([redis?.drain(), end().then(() => callee.stop(LAST_REPLIES_MS))]);
-        },
-      };
-    },
+    peers: { ...sockets, upgrade: (...asked) => accept !== undefined && sockets.upgrade(...asked) },
+    whileStarting: (request) => (accept ? undefined : answerLoading(request, configured, progress)),
+    start: (process) => startNode(options, host, process),
   });
+}
+
+/** What exists before the node does, because the port is bound first. */
+interface Host {
+  readonly metrics: Metrics;
+  readonly garbage: YoungGarbage;
+  readonly meter: LinkMeter;
+  readonly faults: LinkFaults | undefined;
+  /** Receives the progress of the load. */
+  report(phrase: string): void;
+  acceptLinks(accept: AcceptLink): void;
+}
+
+async function startNode<S extends GroupNodeSettings | WorkerSettings>(
+  { configured, logger, owner, create }: ServeOptions<S>,
+  host: Host,
+  { port, connections, security, stalls, stopping: signal, closeLast, fail }: ProcessParts,
+): Promise<Application> {
+  const { metrics, garbage, meter, faults } = host;
+  const { redisPort, dataDirectory: directory } = configured;
+  const slowLog = new SlowLog(configured.slowlogThresholdMs, systemClock);
+  const loading = { ...configured, directory, logger, garbage, signal, report: host.report };
+  const storage = await loadStorage(loading).catch(failStartup);
+  let started: Node | undefined;
+  // Only a node that has started leaves an image, which an old release would not remove.
+  closeLast({ close: () => storage.close(started?.storedReplicas) });
+  const settings = withListeningPort(configured, port);
+  const network = createWebSocketNetwork(meter, faults);
+  // The interpreter needs the node, which needs an engine only once it has started.
+  const engine: CreateEngine = (leader) => createEngine(leader, interpreter);
+  const files = { storage: metrics.storage.measure(storage), createFile: filesIn(directory) };
+  const parts = { ...SYSTEM, ...files, settings, network, logger, createEngine: engine };
+  const served = startupStep(() => create(parts));
+  const { node, here, anyKey, end } = served;
+  const releases = new ReleaseCheck({ ...parts, node });
+  releases.outcome.catch(fail);
+  closeLast(releases);
+  host.acceptLinks((link) => releases.accept(link));
+  const peers = new Mesh({ ...served, network, clock: systemClock, logger });
+  closeLast(peers);
+  const shared = { ...settings, logger, stalls, slowLog, version, redis: redisSetup(settings) };
+  const about = { settings, logger, stalls, version, durable: directory !== undefined };
+  const { server, interpreter } = createCommands({ ...about, node, service: anyKey, peers });
+  const { budgets, counts } = server;
+  const paced = new PacedCalls(systemClock, settings.replicationTimeoutMs, budgets.calls);
+  const callee = new Callee({ ...shared, service: here, node, clock: systemClock, paced });
+  connections.redisClients = () => server.clients.size;
+  connections.callLinks = () => callee.links + peers.links;
+  const app = createApp({
+    ...shared,
+    service: served.service,
+    budgets,
+    metrics: metrics.sharing(counts),
+    connections,
+    recentEvents: logger.recent,
+    madeGarbage: (bytes) => garbage.made(bytes),
+    redisClients: (limit) => redis?.clients(limit),
+    access: security.access,
+    overTls: security.certificates.server !== undefined,
+    forwardTimeoutMs: settings.replicationTimeoutMs,
+  });
+  const madeGarbage = (bytes: number) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes);
+  const redisParts = { ...shared, ...security, ...server, meter: metrics, madeGarbage };
+  await served.prepare(releases, closeLast).catch(failStartup);
+  const redis = openRedis(redisPort, redisParts);
+  if (redis !== undefined) {
+    closeLast(redis);
+    closeLast(watchGroup(node, server));
+    metrics.addRedis(() => redis.counts());
+  }
+  served.start();
+  started = node;
+  warnOfRedisFiles(settings, served, logger);
+  closeLast(new Housekeeping({ node, storage, garbage, clock: systemClock, logger }));
+  owner?.started({ service: anyKey, port, redisPort: redis?.port });
+  return {
+    audience: { node, recipients: () => recipientsOf(served, faults) },
+    fetch: (request) => fetchInTurn(app, request, garbage),
+    end() {
+      server.discovery.stop();
+      return Promise.all([redis?.drain(), end().then(() => callee.stop(LAST_REPLIES_MS))]);
+    },
+  };
 }
 
 function openRedis(port: number | undefined, parts: Omit<RedisListenerOptions, "port">) {

@@ -17,7 +17,7 @@ import { listen, type PeerSockets } from "../http/server/server.ts";
 import { type Audience, ProgressReports } from "./progress/progress-reports.ts";
 import { type Security, startSecurity } from "./security.ts";
 import { StallMonitor } from "./stall-monitor.ts";
-import { startupStep } from "./start-failure.ts";
+import { failStartup, startupStep } from "./start-failure.ts";
 
 /** How long the last responses get before the remaining client connections are closed. */
 const LAST_ANSWERS_MS = 100;
@@ -56,6 +56,20 @@ export interface Application {
   readonly audience?: Audience;
 }
 
+/** What the process provides to its application. */
+export interface ProcessParts {
+  readonly port: number;
+  readonly connections: Connections;
+  readonly security: Security;
+  readonly stalls: ReadStalls;
+  /** Aborts when the process is asked to stop. `start` may then reject with its reason. */
+  readonly stopping: AbortSignal;
+  /** Registers something to close after the server stops, even on an error. Newest first. */
+  closeLast(store: { close(): void }): void;
+  /** Shuts the process down after its start, as if that had failed with this error. */
+  fail(error: Error): void;
+}
+
 export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
   /** The longest time that a request may take. */
   readonly requestMsMax: number;
@@ -64,16 +78,7 @@ export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
   /** Answers requests until `start` has resolved. A request without an answer waits for that. */
   readonly whileStarting?: (request: Request) => Response | undefined;
   /** Called once the port is bound. */
-  start(parts: {
-    readonly port: number;
-    readonly connections: Connections;
-    readonly security: Security;
-    readonly stalls: ReadStalls;
-    /** Aborts when the process is asked to stop. `start` may then reject with its reason. */
-    readonly stopping: AbortSignal;
-    /** Registers something to close after the server stops, even on an error. Newest first. */
-    closeLast(store: { close(): void }): void;
-  }): Application | Promise<Application>;
+  start(parts: ProcessParts): Application | Promise<Application>;
 }
 
 /** Serves until the process is asked to stop. Throws CommandError if the port is unusable. */
@@ -94,6 +99,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   const stores: { close(): void }[] = [];
   const stopping = new AbortController();
   const stopSignal = owner?.stops ?? nextStopSignal();
+  const failure = Promise.withResolvers<Error>();
   void stopSignal.then(() => stopping.abort());
   try {
     const application = await start({
@@ -103,6 +109,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
       stalls: stalls.read,
       stopping: stopping.signal,
       closeLast: (store) => stores.push(store),
+      fail: failure.resolve,
     });
     answer = (request) => application.fetch(request);
     started.resolve();
@@ -116,8 +123,10 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     const urls = { url: server.newest.url.href, redis: redisUrlOf(configured) };
     logger.info("node.started", { version, ...urls, ...described });
     security.warn();
-    logger.info("node.stopping", { signal: await stopSignal });
+    const cause = await Promise.race([stopSignal, failure.promise]);
+    if (!(cause instanceof Error)) logger.info("node.stopping", { signal: cause });
     await application.end();
+    if (cause instanceof Error) failStartup(cause);
   } catch (error) {
     if (!stopping.signal.aborted || error !== stopping.signal.reason) throw error;
     logger.info("node.stopping", { signal: await stopSignal });

@@ -5,6 +5,7 @@
 
 import { CommandError, EXIT } from "#base/exit-code.ts";
 import { PortError } from "#base/net/listeners.ts";
+import { OldReleaseError } from "#core/contracts/old-release.ts";
 import { StorageError } from "#core/contracts/storage.ts";
 import { ClusterSettingError } from "#core/controller/identity.ts";
 import { OtherClusterError } from "#core/worker/other-cluster.ts";
@@ -16,6 +17,7 @@ const EXPECTED = [
   StorageError,
   ClusterSettingError,
   OtherClusterError,
+  OldReleaseError,
 ];
 
 /**

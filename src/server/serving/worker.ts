@@ -4,7 +4,7 @@ import { ControllerList } from "#core/worker/controller-list.ts";
 import { Worker } from "#core/worker/worker.ts";
 import type { ReadSettings } from "../config/read-settings.ts";
 import type { WorkerSettings } from "../config/settings.ts";
-import { createHttpController } from "../transport/http-controller.ts";
+import { askRelease, createHttpController } from "../transport/http-controller.ts";
 import { createForward } from "./forward.ts";
 import { DRAIN_MS, servePeerNode } from "./peer-node.ts";
 import type { ServeInput } from "./process.ts";
@@ -52,7 +52,11 @@ export function serveWorker(
         here: worker.service.partitioned.here,
         service: worker.service,
         anyKey: worker.service,
-        prepare: (closeLast) => void closeLast({ close: worker.service.watchOutages() }),
+        prepare(releases, closeLast) {
+          closeLast({ close: worker.service.watchOutages() });
+          for (const address of controllers) releases.include(address, () => askRelease(address));
+          return releases.run(worker.directory.addresses());
+        },
         start: () => {
           controller.start();
           worker.start();

@@ -2,11 +2,14 @@
 
 import { errorIn } from "#base/errors.ts";
 import { tryParse } from "#base/json-text.ts";
+import { withoutHttps } from "#base/loopback.ts";
 import { DialError, whyClosed } from "#base/net/dial.ts";
 import { requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { Heartbeat, HeartbeatAnswer, ListedController } from "#core/contracts/heartbeat.ts";
+import { CHECK_MS, type ReleaseReport } from "#core/contracts/old-release.ts";
+import type { ControllerStatus } from "#core/contracts/status.ts";
 
 export interface HttpControllerOptions {
   /** The controller's URL, without a trailing slash. */
@@ -64,6 +67,21 @@ export function createHttpController({
   function silent(how: "in time" | "at all"): Error {
     return new Error(`The controller at ${address} did not answer ${how}; is it running?`);
   }
+}
+
+/** Asks a controller of any release about the cluster. Resolves to nothing if it does not tell. */
+export async function askRelease(address: string): Promise<ReleaseReport | undefined> {
+  const pool = new HttpPool(systemClock.longWork.ownClock);
+  const request = requestTo(address, { method: "GET", path: "/status", headers: [] });
+  const exchange = await pool.exchange(address, request, CHECK_MS);
+  pool.close();
+  const body = exchange.kind === "answer" ? tryParse(exchange.body) : undefined;
+  const status = body as Partial<ControllerStatus> | undefined;
+  if (status?.role !== "controller") return undefined;
+  const { node = "The controller", featureLevel = 0, featureLevelMax = 0, workers = [] } = status;
+  // Among themselves, nodes write addresses with http:// even if they use TLS.
+  const members = workers.map((worker) => withoutHttps(worker.address));
+  return { name: node, featureLevel, featureLevelMax, members };
 }
 
 function strangeAnswer(address: string, what: string): Error {

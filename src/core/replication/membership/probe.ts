@@ -8,6 +8,9 @@ import { dial } from "../../links/handshake.ts";
 import type { Network } from "../../links/network.ts";
 import { cannotJoin } from "./refusals.ts";
 
+/** Asks a node for its state, and changes nothing there. */
+export const PRE_VOTE = { type: "preVote", group: 0, copy: 0, generation: 0 } as const;
+
 const TIMEOUT_MS = 2_500;
 const START_EMPTY = "restart it with an empty DATA_DIR and ROLE=follower";
 
@@ -34,7 +37,7 @@ export function probe(address: string, parts: ProbeParts): Promise<Probed> {
   const link = dial(address, parts, {
     greeted(peer) {
       hello = peer;
-      link.send({ type: "preVote", group: 0, copy: 0, generation: 0 });
+      link.send(PRE_VOTE);
     },
     message(state) {
       if (state.type === "state" && hello !== undefined) resolve({ hello, state });

@@ -1,0 +1,203 @@
+/**
+ * Keeps a node that has not stored feature level 4 away from members that run a release before 0.6.
+ * Joining them would raise the level of some and lock out the others, and the node's first commit
+ * would migrate its directory. So the node first asks each member which level it supports, and
+ * answers no link until that check has passed.
+ *
+ * The check passes as soon as any node shows that the group has reached level 4, and otherwise if
+ * no member turns out to be too old. A node that knows no members, such as an empty follower, asks
+ * those that dial it, and the members that they name.
+ */
+
+import type { Cancel, Clock } from "#base/clock.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { isSamePlace } from "#base/loopback.ts";
+import type { HelloMessage } from "../contracts/messages.ts";
+import { CHECK_MS, OldReleaseError, type ReleaseReport } from "../contracts/old-release.ts";
+import { FEATURE_LEVEL_MIN } from "../contracts/protocol.ts";
+import { levelMaxOf } from "../links/builds.ts";
+import { dial } from "../links/handshake.ts";
+import type { Link, LinkEvents, Network } from "../links/network.ts";
+import { addressesIn } from "./election/pre-vote.ts";
+import { PRE_VOTE } from "./membership/probe.ts";
+import type { Node } from "./node.ts";
+
+/** Precedes the `instance` of a node whose own check is still running. */
+const CHECKING_MARK = "checking~";
+
+export interface ReleaseCheckParts {
+  readonly node: Pick<Node, "settings" | "hello" | "builds" | "accept">;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class ReleaseCheck {
+  readonly #parts: ReleaseCheckParts;
+  #state: "idle" | "running" | "passed" | "stopped" = "idle";
+  readonly #outcome = Promise.withResolvers<void>();
+  readonly #asked = new Set<string>();
+  /** The addresses whose answers are outstanding. */
+  readonly #awaited = new Set<string>();
+  readonly #dialed: Link[] = [];
+  /** For each link that waits, a function that delivers its `hello` to the node. */
+  readonly #held = new Map<Link, () => void>();
+  #old: OldReleaseError | undefined;
+  #cancel: Cancel = () => {};
+
+  constructor(parts: ReleaseCheckParts) {
+    this.#parts = parts;
+    if (parts.node.builds.storedLevel >= FEATURE_LEVEL_MIN) this.#pass();
+  }
+
+  get hasPassed(): boolean {
+    return this.#state === "passed";
+  }
+
+  get isRunning(): boolean {
+    return this.#state === "running";
+  }
+
+  /** Resolves when the check has passed. Rejects with OldReleaseError. */
+  get outcome(): Promise<void> {
+    return this.#outcome.promise;
+  }
+
+  /** Asks these members, and returns `outcome`. */
+  run(members: readonly string[]): Promise<void> {
+    this.#begin();
+    for (const address of members) this.#ask(address);
+    this.#passIfAllAnswered();
+    return this.outcome;
+  }
+
+  /** Adds the report of a process that accepts no links. `ask` resolves to nothing on a failure. */
+  include(address: string, ask: () => Promise<ReleaseReport | undefined>): void {
+    if (!this.#begin()) return;
+    this.#awaited.add(address);
+    void ask().then((report) => this.#answered(address, report));
+  }
+
+  close(): void {
+    if (!this.hasPassed) this.#end("stopped");
+  }
+
+  /** Takes the place of `Node.accept`. */
+  accept(link: Link): LinkEvents {
+    const { node } = this.#parts;
+    const events = node.accept(link);
+    if (this.hasPassed) return events;
+    return {
+      message: (message) => {
+        if (this.hasPassed || message.type !== "hello" || message.cluster !== node.hello.cluster) {
+          events.message(message);
+        } else if (message.instance.startsWith(CHECKING_MARK)) {
+          link.close("this node is starting too");
+        } else {
+          // A dialer sends nothing else until its `hello` is answered.
+          this.#held.set(link, () => events.message(message));
+          this.#dialedBy(message);
+        }
+      },
+      closed: (reason) => {
+        this.#held.delete(link);
+        events.closed(reason);
+      },
+    };
+  }
+
+  #dialedBy(hello: HelloMessage): void {
+    if (!this.#begin()) return;
+    this.#take(hello.address, reportIn(hello));
+    this.#ask(hello.address);
+    this.#passIfAllAnswered();
+  }
+
+  /** Returns false if the check is over. */
+  #begin(): boolean {
+    if (this.#state === "idle") {
+      this.#state = "running";
+      this.#cancel = this.#parts.clock.after(CHECK_MS, () => this.#timeOut());
+    }
+    return this.isRunning;
+  }
+
+  #ask(address: string): void {
+    const { node, network } = this.#parts;
+    if (!this.isRunning || this.#asked.has(address)) return;
+    if (isSamePlace(address, node.hello.address)) return;
+    this.#asked.add(address);
+    this.#awaited.add(address);
+    const hello = { ...node.hello, instance: CHECKING_MARK + node.hello.instance };
+    let report: ReleaseReport | undefined;
+    const link = dial(
+      address,
+      { network, hello },
+      {
+        greeted: (peer) => {
+          report = reportIn(peer);
+          // A member of release 0.6 may be at any level. In a cluster, the controller reports it.
+          const isUnclear = report.featureLevelMax === FEATURE_LEVEL_MIN;
+          if (isUnclear && node.settings.role !== "worker") link.send(PRE_VOTE);
+          else this.#answered(address, report);
+        },
+        message: (message) => {
+          if (message.type !== "state" || report === undefined) return;
+          const { featureLevel } = message;
+          this.#answered(address, { ...report, featureLevel, members: addressesIn(message) });
+        },
+        closed: () => this.#answered(address, undefined),
+      },
+    );
+    this.#dialed.push(link);
+  }
+
+  #answered(address: string, report: ReleaseReport | undefined): void {
+    if (report !== undefined) this.#take(address, report);
+    this.#awaited.delete(address);
+    this.#passIfAllAnswered();
+  }
+
+  #take(address: string, report: ReleaseReport): void {
+    if (!this.isRunning) return;
+    const { name, featureLevelMax, featureLevel = 0, members = [] } = report;
+    if (featureLevel >= FEATURE_LEVEL_MIN) this.#pass();
+    if (featureLevelMax < FEATURE_LEVEL_MIN) this.#old ??= new OldReleaseError(name, address);
+    for (const member of members) this.#ask(member);
+  }
+
+  /** Beside an old member the check runs its full time, because a newer leader may still dial. */
+  #passIfAllAnswered(): void {
+    if (this.isRunning && this.#awaited.size === 0 && this.#old === undefined) this.#pass();
+  }
+
+  #timeOut(): void {
+    if (this.#old === undefined) {
+      this.#parts.logger.warn("upgrade.unchecked", { members: [...this.#awaited] });
+      this.#pass();
+    } else {
+      this.#end("stopped");
+      this.#outcome.reject(this.#old);
+    }
+  }
+
+  #pass(): void {
+    this.#end("passed");
+    for (const deliver of this.#held.values()) deliver();
+    this.#held.clear();
+    this.#outcome.resolve();
+  }
+
+  #end(state: "passed" | "stopped"): void {
+    this.#state = state;
+    this.#cancel();
+    for (const link of this.#dialed.splice(0)) link.close("the check of releases has finished");
+  }
+}
+
+/** A node of this release uses a link only after its own check, so it has at least level 4. */
+function reportIn(hello: HelloMessage): ReleaseReport {
+  const featureLevelMax = levelMaxOf(hello);
+  const featureLevel = featureLevelMax > FEATURE_LEVEL_MIN ? FEATURE_LEVEL_MIN : 0;
+  return { name: hello.node, featureLevelMax, featureLevel };
+}
