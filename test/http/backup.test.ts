@@ -112,18 +112,6 @@ test("POST /restore accepts an empty store and rejects one with keys", async () 
   }
 });
 
-test("a backup names the workers that must be upgraded first", async () => {
-  await using mixed = await startHttpWorkers({ workers: 3, withoutHold: ["w2", "w3"] });
-  const [asked, ...old] = mixed.workers.map(({ url }) => url);
-  const { status, body } = await call("GET", `${asked}/backup`);
-  expect([status, body.error, body.outcome]).toEqual([409, "upgrade_first", "refused"]);
-  expect(body.nodes).toEqual(old.sort());
-  expect(body.message).toBe(
-    `${old.join(" and ")} run an older kvnode, which can't take part in a backup: ` +
-      "upgrade them first.",
-  );
-});
-
 test("a follower forwards a backup to its leader, but only once", async () => {
   await call("PUT", `${group.leader.url}/kv/forwarded`, { value: 1 });
   const { url } = group.followers[0]!;

@@ -34,7 +34,7 @@ test("preconditions on a key are passed on", async () => {
 });
 
 test("only the console's requests are proxied, and no cross-site requests", async () => {
-  for (const path of ["/transact", "/restore", "/kv/../transact", "/via/leader/kv/a"])
+  for (const path of ["/hold", "/restore", "/kv/../hold", "/via/leader/kv/a"])
     expect([path, (await call("PUT", via + path, {})).status]).toEqual([path, 404]);
   const foreign = { "sec-fetch-site": "cross-site", origin: "https://example.org" };
   const answer = await call("PUT", `${via}/kv/foreign`, { value: 1 }, foreign);

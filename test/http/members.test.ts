@@ -1,14 +1,10 @@
 /** The routes under `/members`, on a real group without automatic failover. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { refusal } from "#base/errors.ts";
 import type { MemberStatus } from "#core/contracts/members.ts";
-import { createMemberForwarding } from "#server/http/forwarding/member-forwarding.ts";
-import type { HttpParts } from "#server/http/parts.ts";
 import { call } from "../support/call.ts";
 import { freePort } from "../support/free-port.ts";
 import { type HttpNode, startHttpGroup, startHttpNode } from "../support/http-group.ts";
 import { ApiDocument } from "../support/openapi.ts";
-import { startScriptedNode } from "../support/scripted-node.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const extra: { stop(): Promise<void> }[] = [];
@@ -128,14 +124,4 @@ test("a read-only member is not a voter in the status, metrics or write trace", 
   await call("PUT", `${leader}/kv/a`, { value: 2 });
   const { copies } = (await call("GET", `${leader}/lab/write`)).body.write;
   expect(copies).toMatchObject([{ node: "follower1" }]);
-});
-
-test("a leader without these routes gives upgrade_first", async () => {
-  const old = startScriptedNode(() =>
-    Response.json({ error: "not_found", message: "There is no such route." }, { status: 404 }),
-  );
-  const forwarding = createMemberForwarding({ service: {}, forwardTimeoutMs: 1_000 } as HttpParts);
-  const here = () => Promise.reject(refusal("not_leader", "", { leader: old.url }));
-  const request = new Request(`${members}/follower1`, { method: "DELETE" });
-  await expect(forwarding.change(request, here)).rejects.toMatchObject({ code: "upgrade_first" });
 });

@@ -126,17 +126,3 @@ test("a delete with progress=true reports each slow batch, and then the total", 
   expect(text).toEndWith('{"deleted":1000}\n{"deleted":1200}\n{"deleted":1200,"done":true}\n');
   await waitUntilEqual(group);
 });
-
-test("with an older primary, the calls are refused and nothing is deleted", async () => {
-  await using mixed = await startHttpWorkers({ workers: 3, withoutHold: ["w3"] });
-  const url = urlOf(mixed.workers, 0);
-  await putAll(url, TREE);
-  for (const asked of ["DELETE /kv?prefix=t/", "GET /usage", "GET /kv?delimiter=/"]) {
-    const [method = "", path] = asked.split(" ");
-    expect((await call(method, url + path)).body).toMatchObject({
-      error: "upgrade_first",
-      nodes: [urlOf(mixed.workers, 2)],
-    });
-  }
-  expect((await call("GET", `${url}/kv`)).body.items).toHaveLength(TREE.length);
-});

@@ -112,7 +112,7 @@ test("IFEQ compares what GET returns, also for JSON", async () => {
   expect(await wire.ask("SET json 1 IFDEQ 0123456789abcdef")).toMatch(/^-ERR Digests.*IFEQ/);
 });
 
-test("the version is 7.4, also at a node that does not know its feature level yet", async () => {
+test("the version is 7.4, also at a node that has not joined a group", async () => {
   const lonely = nodes.start({ ROLE: "follower" });
   const answers = async () => {
     using wire = dial(lonely);

@@ -1,6 +1,5 @@
 /** Pub/sub between real nodes. See also replies.test.ts for Redis, and access.test.ts. */
 import { beforeAll, expect, test } from "bun:test";
-import { freePort } from "../support/free-port.ts";
 import { PATIENT } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -9,9 +8,7 @@ import { bulk, encode, OK, times, type Wire } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
 const PLACES = ["group", "partitioned cluster"] as const;
-const NEED_A_LEVEL =
-  "PUBLISH b 1|PUBSUB NUMPAT|HSET h a 1|SET t 1 EX 9|SET \xff 1|BLPOP \xff\xff 0.01|" +
-  "CONFIG SET notify-keyspace-events Ex|EVAL return(redis.call('SPUBLISH','b',1)) 0";
+const NEED_A_GROUP = "PUBLISH b 1|PUBSUB NUMPAT|SCRIPT FLUSH|BLPOP c 0.01";
 /** A node that stalls for longer than this may miss messages. */
 let places: Record<(typeof PLACES)[number], [GroupNode, GroupNode, GroupNode]>;
 
@@ -161,8 +158,7 @@ test("messages keep flowing while the leader is down and after it is replaced", 
   await publish();
 });
 
-test("commands wait until a node that has just started knows the feature level", async () => {
-  const late = String(freePort());
+test("commands wait until a node that has just started knows its group", async () => {
   const early = nodes.start({ ...PATIENT, ROLE: "follower" });
   const hasty = nodes.start({ ROLE: "follower", REPLICATION_TIMEOUT: "100ms" });
   for (const node of [early, hasty]) await node.untilPrinted("node.started");
@@ -170,13 +166,7 @@ test("commands wait until a node that has just started knows the feature level",
   const ask = (node: GroupNode, line: string) => stack.use(dial(node)).ask(line);
   const waiting = [ask(hasty, "SUBSCRIBE a"), ask(early, "SSUBSCRIBE a")];
   expect(await ask(hasty, "PUBLISH a 1")).toStartWith("-LOADING ");
-  const FOLLOWERS = `${early.url},${hasty.url},127.0.0.1:${late}`;
-  const leader = nodes.start({ ...PATIENT, FOLLOWERS, WRITE_QUORUM: "1" });
-  await nodes.ready(leader);
-  for (const line of NEED_A_LEVEL.split("|")) waiting.push(ask(early, line), ask(leader, line));
-  const { status } = await nodes.ask(leader, "PUT /kv/a?db=1", { body: { value: 1 } });
-  expect(status).toBe(503);
-  expect(await stack.use(dial(leader)).pipelined(["SET a 1", "SET b 1"])).toEqual([OK, OK]);
-  nodes.start({ ROLE: "follower", PORT: late });
+  for (const line of NEED_A_GROUP.split("|")) waiting.push(ask(early, line));
+  nodes.start({ ...PATIENT, FOLLOWERS: `${early.url},${hasty.url}`, WRITE_QUORUM: "1" });
   for (const reply of await Promise.all(waiting)) expect(reply).toMatch(/^[+:*$]/);
 });

@@ -130,19 +130,3 @@ describe("across several partitions", () => {
     expect(counts).toEqual(times(3, () => ":30\r\n"));
   });
 });
-
-test.each([...PLACES])("POST /transact on a %s rejects invalid bodies", async (place) => {
-  const key = "rubbish";
-  const operations = [
-    ...[null, { do: "put", key }, { do: "get", key: "" }, { do: "add", key, by: 0.5 }],
-    ...["{", "1", '\u0001{}\n"a"'].map((value) => ({ do: "put", key, value })),
-    { do: "put", key, value: '"no base64"', raw: true },
-    { do: "renew", key, ttlMs: -1 },
-  ];
-  const lists = [[], ...operations.map((one) => [one])];
-  const bodies = lists.map((list) => ({ conditions: [], operations: list, lenient: true }));
-  for (const body of [undefined, null, [], {}, ...bodies]) {
-    const { status } = await nodes.ask(places[place], "POST /transact", { body });
-    expect({ body, status }).toEqual({ body, status: 400 });
-  }
-});

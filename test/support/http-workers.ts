@@ -39,8 +39,6 @@ export interface HttpWorkersOptions {
   readonly failsFast?: boolean;
   /** Delays the watch events that a worker receives from other workers. */
   readonly watchLateMs?: number;
-  /** These workers lack `POST /hold` and the calls on prefixes, as in earlier releases. */
-  readonly withoutHold?: readonly string[];
 }
 
 export interface HttpCluster extends AsyncDisposable {
@@ -67,7 +65,6 @@ export async function startHttpWorkers(options: HttpWorkersOptions): Promise<Htt
       replicationTimeoutMs,
       ...shape,
       ...(options.watchLateMs && { watchLateMs: options.watchLateMs }),
-      ...(options.withoutHold && { withoutHold: options.withoutHold }),
     }),
   );
   await Promise.all(workers.map((worker) => waitUntilReady(worker)));
@@ -81,11 +78,10 @@ export async function startHttpWorkers(options: HttpWorkersOptions): Promise<Htt
 /** Starts one worker on a free port; it may not be ready yet. */
 export function startHttpWorker({
   watchLateMs = 0,
-  withoutHold = [],
   ...given
 }: Partial<WorkerSettings> &
   Pick<WorkerSettings, "nodeId" | "controller"> &
-  Pick<HttpWorkersOptions, "watchLateMs" | "withoutHold">): HttpWorker {
+  Pick<HttpWorkersOptions, "watchLateMs">): HttpWorker {
   let worker: Worker;
   const server = new HttpServer(PATIENT_MS, (link) => worker.node.accept(link));
   const { url, port, logger, errors } = server;
@@ -131,7 +127,7 @@ export function startHttpWorker({
     forwardTimeoutMs: settings.replicationTimeoutMs,
     version: "0.0.0",
   });
-  server.app = withoutHold.includes(given.nodeId) ? lackingHold(app) : app;
+  server.app = app;
   worker.start();
   const stop = async () => {
     worker.stop();
@@ -145,18 +141,6 @@ export function startHttpWorker({
     await server.end();
   };
   return { id: given.nodeId, url, port, worker, errors, routes: app.routes, stop, leave };
-}
-
-/** Answers those calls like earlier releases, which do not know their routes or parameters. */
-function lackingHold(app: ReturnType<typeof createApp>): Pick<typeof app, "fetch"> {
-  const fetch = (request: Request) => {
-    const { origin, pathname } = new URL(request.url);
-    const isUnknown = ["/hold", "/steps/usage", "/steps/delete"].includes(pathname);
-    if (isUnknown) return app.fetch(new Request(`${origin}/unknown`, request));
-    const url = request.url.replace(/&(delimiter|values)=/, "&unknown=");
-    return app.fetch(url === request.url ? request : new Request(url, request));
-  };
-  return { fetch };
 }
 
 /** Wraps `forward` so that watch events from other workers are delayed, as on a slow link. */

@@ -24,7 +24,6 @@ export function checkLoad(load: Load, maxValueBytes: number): Load {
   return load;
 }
 
-/** Such an operation needs feature level 4. */
 export function hasFieldTtls(operation: Operation): boolean {
   return operation.do === "load" && operation.members.some(({ ttlMs }) => ttlMs !== undefined);
 }

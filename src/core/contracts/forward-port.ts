@@ -75,7 +75,7 @@ export interface ForwardedWait extends Waiting<SentWait> {
 export interface ForwardPort extends KeyForward {
   /** Makes one attempt of a blocking command. It lasts while the other node responds. */
   block(to: string, wait: Wait): ForwardedWait;
-  /** Needs feature level 2. It is not answered, and may get lost. */
+  /** It is not answered, and may get lost. */
   confirm(to: string, receipt: Receipt): void;
   /** Returns a page of keys from the partitions that the worker leads, in key order. */
   list(to: string, options: ListOptions): Promise<Sent<ListPage>>;

@@ -2,8 +2,8 @@
  * Idempotency keys. Clients write one bare (`abc`) or as an RFC 8941 string (`"abc"`), and both
  * name the same request.
  *
- * A record is stored under the spelling that was sent and looked up under both. Earlier releases
- * know only the spelling that was sent, so a retry finds its record on either side of an upgrade.
+ * A record is stored under the spelling that was sent and looked up under both. Records from
+ * earlier releases are stored in the same way, so a retry finds them too.
  */
 
 /** A request's idempotency key. */
@@ -13,9 +13,6 @@ export interface RequestId {
   /** The other spelling of the same key. */
   readonly alias?: string | undefined;
 }
-
-/** Carries the alias to the leader, which can't derive it once a token's name is hashed in. */
-export const ALIAS_HEADER = "x-kvnode-idempotency-alias";
 
 const BARE = /^[!-~]{1,64}$/;
 const QUOTED = /^"((?:[^"\\]|\\["\\])*)"$/;

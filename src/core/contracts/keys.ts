@@ -58,7 +58,7 @@ export function checkWritable(key: string): void {
   throw refusal("too_large", message);
 }
 
-/** Whether one of these stored keys needs feature level 2. */
+/** Whether one of these stored keys is empty, binary or too long for release 0.3. */
 export function hasBinaryKey(stored: readonly string[]): boolean {
   return stored.some((key) => isBinaryKey(clientKey(key)));
 }

@@ -64,7 +64,7 @@ interface Get {
   readonly guards?: number | undefined;
 }
 
-/** Like `test`, for the bytes that Redis shows. An absent key differs. It needs feature level 4. */
+/** Like `test`, for the bytes that Redis shows. An absent key differs. */
 interface Compare extends PresentValue {
   readonly do: "compare";
   readonly key: string;
@@ -79,7 +79,7 @@ export type StringOperation = Get | Put | Append | Compare;
 /**
  * What `inspect` returns of a string: how it is stored, its length as Redis shows it, its memory,
  * or the bytes from `start` to `end`. Those are inclusive, and count from the end if negative.
- * The first is empty, except for a large value at 0.5 or later: its type and size, as `json 20000`.
+ * The first is empty, except for a large value: its type and size, as `json 20000`.
  */
 export const FACTS = ["type", "length", "size", "range"] as const;
 
@@ -100,13 +100,8 @@ export type CounterOperation =
       readonly by: number;
       readonly ttlMs?: TimeToLive | undefined;
     }
-  /** Adds within 64 bits, or within ±2^53 if `safe`, and keeps the TTL. `by` is in decimal. */
-  | {
-      readonly do: "increment";
-      readonly key: string;
-      readonly by: string;
-      readonly safe?: boolean | undefined;
-    }
+  /** Adds within 64 bits, and keeps the TTL. `by` is in decimal. */
+  | { readonly do: "increment"; readonly key: string; readonly by: string }
   /** Adds a decimal number, stores the result as a string, and keeps the TTL. */
   | { readonly do: "addDecimal"; readonly key: string; readonly by: string };
 
@@ -125,7 +120,7 @@ export interface ReadMembers {
 
 export const GROUP_PARTS = ["groups", "consumers", "pending"] as const;
 
-/** Like ReadMembers, with `total` and each member's `index`. Only level 2 forwards it. */
+/** Like ReadMembers, with `total` and each member's `index`. */
 export interface Browse extends Omit<ReadMembers, "do"> {
   readonly do: "browse";
   /** Reads the members before the start, the nearest first. */

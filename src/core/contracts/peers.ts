@@ -4,6 +4,8 @@
  * strings.
  */
 
+import { refusal } from "#base/errors.ts";
+
 /** A name's position is its byte on the wire, so only append. */
 export const TOPICS = [
   "publish",
@@ -11,11 +13,9 @@ export const TOPICS = [
   "script.load",
   "script.find",
   "script.flush",
-  // From feature level 2 on:
   "discovery",
   "clients",
   "keyspace",
-  // From feature level 4 on:
   "cursor",
   "tracking",
 ] as const;
@@ -38,13 +38,23 @@ export interface AskOptions {
 /** Why a node exchanges no messages: it was removed, or it has peers but reaches none. */
 export type Isolation = "removed" | "cut-off";
 
+/** The Redis port holds a command whose check throws this, and tries it again. */
+export const JOINING = refusal(
+  "recovering",
+  "This node has just started and does not know the other nodes yet; try again soon.",
+);
+
+export function checkJoined({ isJoining }: Pick<Peers, "isJoining">): void {
+  if (isJoining) throw JOINING;
+}
+
 export interface Peers {
   /** How many other nodes there are, reachable or not. */
   readonly count: number;
   readonly isolation: Isolation | undefined;
-  /** At level 0, nothing is sent. */
-  readonly featureLevel: number;
-  /** Whether the level is 0 only because this node or its group has just started. */
+  /** Whether it has yet to learn its group or cluster. Until then, it exchanges no messages. */
+  readonly isJoining: boolean;
+  /** Whether the feature level may rise in a moment, because the node or group has just started. */
   readonly isLevelPending: boolean;
   /** Sends a message to every other node: at most once, and in the order of the calls. */
   broadcast(topic: Topic, payload: readonly string[]): void;

@@ -67,13 +67,6 @@ export interface Proposer {
   readCommitted(key: string): Promise<Entry | undefined>;
   /** How many followers have every write up to this sequence number. */
   holdersOf(sequence: number): number;
-  /**
-   * Throws `upgrade_first` unless every member can store batches and TTLs. With `wereAll`, they all
-   * could at some time, so one that is offline does not count.
-   */
-  checkUpgraded(wereAll: boolean): void;
-  /** A feature of a higher level must be refused with `upgrade_first`. */
-  readonly featureLevel: number;
   /** Replaces `upgrade_first` while the group has only just started. */
   readonly levelPending?: KvError | undefined;
   /** The disk commit that will store what is proposed now. */
@@ -94,8 +87,7 @@ export type ReadSource = Pick<Proposer, "replica" | "partition" | "clockMs" | "i
   readonly downtime: Pick<Downtime, "checkExpiry">;
   /** Absent if the reader never waits for uncommitted writes. */
   readonly commitWatermark?: number;
-  /** These limit the size of a request. By default, only the fixed limits apply. */
-  readonly featureLevel?: number;
+  /** Limits the memory of a request. By default, only the fixed limits apply. */
   readonly workBytesMax?: number;
   readonly observer?: ChangeObserver | undefined;
 };

@@ -73,7 +73,7 @@ export interface Acknowledgement {
 
 /** One catch-up page: every key whose sequence number is in (from, upTo]. */
 export interface CatchUpPage {
-  /** From feature level 4 on, extents follow, above `upTo` (extents.ts). */
+  /** Extents may follow, above `upTo` (extents.ts). */
   readonly entries: readonly Entry[];
   /** The end of the previous page. */
   readonly from: number;

@@ -27,7 +27,7 @@ export interface SharedStore {
 
 export interface Observation {
   readonly leader: LeaderRecord | undefined;
-  /** May include a controller that has just become the leader. Release 0.3 is never listed. */
+  /** May include a controller that has just become the leader. */
   readonly standbys: readonly ControllerName[];
   /** Undefined if the store is empty. */
   readonly cluster: ClusterIdentity | undefined;

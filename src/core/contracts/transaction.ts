@@ -12,7 +12,7 @@ import type { SlotAttempt } from "./retry-slot.ts";
 
 const MIB = 1024 * 1024;
 
-/** It reaches beyond the year 9999, and release 0.3 accepts it in a forwarded request. */
+/** It reaches beyond the year 9999. */
 export const TTL_YEARS_MAX = 8_000;
 export const TTL_MS_MAX = TTL_YEARS_MAX * 365 * 24 * 3_600_000;
 
@@ -36,7 +36,7 @@ export function touchesTooMuch(bytesMax: number, bytes: number): KvError {
   );
 }
 
-/** The error has no field of its own, because a leader of release 0.3 would not send it. */
+/** The error is recognized by its message, because a leader sends no other mark of it. */
 export function isTouchesTooMuch(error: unknown): boolean {
   return error instanceof KvError && error.message.startsWith("These values exceed");
 }
@@ -100,7 +100,7 @@ export interface Transaction {
   readonly bytesMax?: number | undefined;
   /** If it writes nothing, makes `acks` count the followers that have all writes up to here. */
   readonly holdersOf?: number | undefined;
-  /** Set by the node that forwards it, from feature level 2 on, so that it can be sent again. */
+  /** Set by the node that forwards it, so that it can be sent again. */
   readonly attempt?: SlotAttempt | undefined;
   /** It has the writes of several clients, and fails if its results are too large to record. */
   readonly shared?: boolean | undefined;
@@ -156,7 +156,7 @@ export interface TransactionAnswer {
   readonly results: readonly Result[];
   readonly acks: number;
   readonly required: number;
-  /** Set if it wrote nothing. A leader of 0.2 may omit it. */
+  /** Set if it wrote nothing. */
   readonly span?: Span | undefined;
   /** The node that handled the request, if it was forwarded. */
   readonly node?: string | undefined;

@@ -58,8 +58,7 @@ export type ReplicaEvent = { readonly partition: number } & (
   | {
       /**
        * Opens a gap that `caught-up` closes. Sent at the start, and whenever the replica has to
-       * catch up again. Older workers ignore a repeated `begins`, but restart the watch on an
-       * unknown type.
+       * catch up again.
        */
       readonly type: "begins";
       /** The partition's group ID. Positions are valid only within it. */

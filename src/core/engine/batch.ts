@@ -10,6 +10,7 @@ import { KvError, refusal } from "#base/errors.ts";
 import { madeProgress } from "#base/progress.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Proposer, Waiter } from "../contracts/proposer.ts";
+import { isUpgradeFirst } from "../contracts/upgrade-first.ts";
 import { CHUNKED_ABOVE } from "../entries/chunks.ts";
 import { chunkSize } from "../entries/collections/member-chunks.ts";
 import { isMemberKey } from "../entries/collections/member-entry.ts";
@@ -20,7 +21,6 @@ import type { Cleanup } from "./collections/cleanup.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
 import type { KeyEvents, RequestEvents } from "./key-events.ts";
 import type { KeyQueues } from "./key-queues.ts";
-import { checkOldFeatures, checkOldKeys, isUpgradeFirst } from "./legacy/old-features.ts";
 import { type MemoryGuard, SMALL_WRITE_BYTES } from "./memory-guard.ts";
 import type { Receipts } from "./once/receipts.ts";
 import { isSlotKey } from "./once/slot-record.ts";
@@ -72,7 +72,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
   /** Undefined until a request has used a collection. */
   #pending: PendingMembers | undefined;
   #needsClock = false;
-  /** Whether all of its writers are plain, so that nothing has checked the nodes' releases. */
+  /** Whether all of its writers are plain, so that the group may have no metadata entry. */
   #isPlain = true;
   /** The work done so far. It is infinite once a request has learned the batch's version. */
   #bytes = 0;
@@ -102,7 +102,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (this.#writes === undefined) return true;
     if (this.#bytes > BYTES_MAX || !request.mayJoin) return false;
     const writes = this.#writes;
-    // Release 0.1 cannot store two keys under one version.
+    // Only the metadata entry makes an election keep two keys under one version.
     if (this.#isPlain && request.isPlain() && !request.keys().every((key) => writes.get(key))) {
       return false;
     }
@@ -269,12 +269,8 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     const evictBytes = mayFill ? this.#parts.guard.admit(request, view, this.#writes) : 0;
     const refused = leader.refusal;
     if (refused !== undefined) throw refused;
-    if (leader.featureLevel < 2) checkOldKeys(view.writes.items.map(({ key }) => key));
-    if (leader.featureLevel < 1) checkOldFeatures(view.writes.items);
-    // Finding out whether a large value is plain reads all of it, and only level 0 needs to know.
-    const isLarge = leader.featureLevel > 0 && view.work.writtenBytes > CHUNKED_ABOVE;
-    if (isLarge || !request.isPlain()) {
-      leader.checkUpgraded(this.#parts.clock.exists);
+    // Finding out whether a large value is plain would read all of it.
+    if (view.work.writtenBytes > CHUNKED_ABOVE || !request.isPlain()) {
       this.#isPlain = false;
       this.#needsClock ||= !this.#parts.clock.isCommitted(view.clockMs);
     }

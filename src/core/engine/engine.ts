@@ -26,7 +26,6 @@ import { Eviction } from "./eviction.ts";
 import { Expiry } from "./expiry.ts";
 import { KeyEvents } from "./key-events.ts";
 import { KeyQueues, type Ticket } from "./key-queues.ts";
-import { needsUpgrade } from "./legacy/old-features.ts";
 import { MemoryGuard } from "./memory-guard.ts";
 import { Receipts } from "./once/receipts.ts";
 import { SettleRequest } from "./once/settle-request.ts";
@@ -83,8 +82,6 @@ class LeaderEngine implements Engine {
   }
 
   block(wait: Wait): Waiting {
-    const { featureLevel, levelPending } = this.#leader;
-    if (featureLevel < 1) throw levelPending ?? needsUpgrade("Blocking commands", "0.3");
     return this.#parts.waiters.start(wait);
   }
 

@@ -129,8 +129,7 @@ export class KeyEvents {
 
   /** Returns undefined while notifications are off. */
   begin(): RequestEvents | undefined {
-    const isOn = this.#flags !== "" && this.#leader.featureLevel >= 2;
-    return isOn ? new RequestEvents(this.#flags) : undefined;
+    return this.#flags === "" ? undefined : new RequestEvents(this.#flags);
   }
 
   /** Takes the events of a request whose writes will be in the next proposal. */

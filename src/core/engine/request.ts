@@ -33,7 +33,7 @@ export interface Request {
   readonly versioned: boolean;
   /** Whether it sends no keyspace events. */
   readonly isSilent?: boolean;
-  /** Whether release 0.1 could store what it writes. */
+  /** Whether it only sets or deletes one text value, and so needs no stored clock. */
   isPlain(): boolean;
   /** Runs it against the view. Throws a refusal if it must not be applied. */
   evaluate(view: View, leader: Proposer): void;

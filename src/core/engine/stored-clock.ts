@@ -5,8 +5,8 @@
  * continues from the last clock that it finds. So a write must rest on a recent clock of this
  * leader: one that is already committed, or one in the write's own batch. It never waits for one.
  *
- * The entry also marks a group whose data release 0.1 cannot handle, and whose versions must
- * survive elections for preconditions to work. So everything but a plain write rests on it.
+ * The entry also marks a group whose versions must survive elections, as preconditions and batches
+ * require. So everything but a plain write rests on it.
  */
 
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
@@ -26,16 +26,9 @@ export class StoredClock {
   /** The oldest later one that was proposed. Newer ones are ignored until it commits. */
   #proposed: { readonly sequence: number; readonly clockMs: number } | undefined;
   #proposedMs = Number.NEGATIVE_INFINITY;
-  #exists: boolean;
 
   constructor(leader: Leader) {
     this.#leader = leader;
-    this.#exists = leader.replica.get(METADATA_KEY)?.value !== undefined;
-  }
-
-  /** Whether the group has a metadata entry. */
-  get exists(): boolean {
-    return this.#exists;
   }
 
   /** Whether a write at this time can rest on a committed clock. */
@@ -66,7 +59,6 @@ export class StoredClock {
     this.isCommitted(clockMs);
     this.#proposed ??= { sequence: leader.sequence + 1, clockMs };
     this.#proposedMs = clockMs;
-    this.#exists = true;
     const metadata = {
       ...leader.downtime.fix(),
       clockMs,

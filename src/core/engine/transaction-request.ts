@@ -161,11 +161,9 @@ export class TransactionRequest implements Request {
     this.#wrote = view.writes.items.length > 0;
     if (once !== undefined) remember({ once, ...this.#toRecord(view) }, view, leader);
     if (INJECTED_BUG === "no-op-unrecorded" && !this.#wrote) return;
-    // A leader of 0.4 would not check whether the idempotency record has been deleted.
-    const skipsSlot = once !== undefined && leader.featureLevel >= 3;
     // After a lost attempt, even a request that wrote nothing needs a record, which stops that one.
-    if (attempt !== undefined && (this.isInDoubt || (this.#wrote && !skipsSlot))) {
-      this.#record(encodeResults(this.#toRecord(view), this.#transaction, view.featureLevel), view);
+    if (attempt !== undefined && (this.isInDoubt || (this.#wrote && once === undefined))) {
+      this.#record(encodeResults(this.#toRecord(view), this.#transaction), view);
     }
   }
 

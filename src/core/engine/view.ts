@@ -129,10 +129,6 @@ export class View {
     return this.#writes;
   }
 
-  get featureLevel(): number {
-    return this.#source.featureLevel ?? 0;
-  }
-
   /** Undefined in a group. */
   get partition(): number | undefined {
     return this.#source.partition;

@@ -79,7 +79,7 @@ const ONCE = optional(
 );
 const OPTIONAL_COUNT = optional(COUNT);
 
-/** Bits of the byte that is just the flag `unversioned` below feature level 2. */
+/** The bits of a transaction's flags. */
 const IS = { unversioned: 1, attempt: 2, partition: 4, shared: 8, client: 16 } as const;
 const DOUBT = optional(NUMBER);
 

@@ -15,19 +15,17 @@ import { SeenSet } from "./seen-set.ts";
 
 export const MEMBERS_READ_MAX = 5_000_000;
 
-/** Below feature level 2 the `old` limits apply, because a longer request causes an election. */
 const LIMITS = {
   reads: {
     max: MEMBERS_READ_MAX,
-    old: 250_000,
     does: "reads",
     of: "members",
     advice: "read ranges, or use HSCAN, SSCAN or ZSCAN",
   },
-  members: { max: 1_000_000, old: 50_000, does: "writes", of: "members", advice: "split it" },
-  keys: { max: 1_000_000, old: 100_000, does: "writes", of: "keys", advice: "split it" },
-  passes: { max: 200_000_000, old: 250_000, does: "examines", of: "members", advice: "split it" },
-  scans: { max: 2 ** 31, old: 2 ** 27, does: "examines", of: "bytes", advice: "split it" },
+  members: { max: 1_000_000, does: "writes", of: "members", advice: "split it" },
+  keys: { max: 1_000_000, does: "writes", of: "keys", advice: "split it" },
+  passes: { max: 200_000_000, does: "examines", of: "members", advice: "split it" },
+  scans: { max: 2 ** 31, does: "examines", of: "bytes", advice: "split it" },
 } as const;
 
 /** Leaves room in a frame for the other requests of the batch. */
@@ -87,10 +85,6 @@ export class Work {
 
   constructor(source: ReadSource) {
     this.#source = source;
-  }
-
-  get mayBeLong(): boolean {
-    return (this.#source.featureLevel ?? 2) >= 2;
   }
 
   /** Distinct keys and members are counted from the first call on. */
@@ -176,9 +170,9 @@ export class Work {
     if (this.#step() && name !== undefined) this.#see("members", id, name);
   }
 
-  /** Counts members that a search has passed over. `cost` is higher if they took longer. */
-  examined(count: number, cost = count): void {
-    this.membersExamined += this.mayBeLong ? cost : count;
+  /** Counts members that a search has passed over. One that needs a lookup costs LOOKUP_COST. */
+  examined(cost: number): void {
+    this.membersExamined += cost;
     this.#check("passes", this.membersExamined);
     madeProgress(Math.ceil(cost / 64));
   }
@@ -205,7 +199,7 @@ export class Work {
     const passed = Math.max(0, this.membersRead - membersRead - kept);
     this.membersRead -= passed;
     this.membersHeld += kept;
-    this.examined(passed, LOOKUP_COST * passed);
+    this.examined(LOOKUP_COST * passed);
     this.searched(args.join(" "), membersExamined);
     if (bytesOf !== undefined) for (const one of found) this.touched(bytesOf(one));
     this.checkTouched();
@@ -233,10 +227,9 @@ export class Work {
 
   /** How many more entries of members may be removed within this share of the limits. */
   removalsLeft(share = 1): number {
-    const max = LIMITS.members[this.mayBeLong ? "max" : "old"];
     const freeBytes = share * (this.#source.workBytesMax ?? Infinity) - this.#memoryBytes(0);
     const inMemory = freeBytes / (MEMORY.perMember + MEMORY.perWrittenByte * MEMBER_KEY_BYTES);
-    return Math.floor(Math.min(share * max - this.#membersWritten, inMemory));
+    return Math.floor(Math.min(share * LIMITS.members.max - this.#membersWritten, inMemory));
   }
 
   /** Whether this many members may be read and written again, with room to spare. */
@@ -284,10 +277,7 @@ export class Work {
   }
 
   #check(what: keyof typeof LIMITS, count: number): void {
-    if (count <= LIMITS.members.old) return;
-    const { max, old } = LIMITS[what];
-    if (count > max) throw tooMany(what, count);
-    if (count > old && !this.mayBeLong) throw tooMany(what, count, true);
+    if (count > LIMITS[what].max) throw tooMany(what, count);
   }
 
   /** Returns whether to count distinct keys and members. Short scripts never pay for that. */
@@ -303,13 +293,12 @@ export class Work {
   }
 }
 
-export function tooMany(what: keyof typeof LIMITS, count: number, isOld = false): KvError {
-  const { max, old, does, of, advice } = LIMITS[what];
-  const [actual, limit] = [count, isOld ? old : max].map((it) => it.toLocaleString("en-US"));
-  const until = isOld ? " until all nodes are upgraded" : "";
+export function tooMany(what: keyof typeof LIMITS, count: number): KvError {
+  const { max, does, of, advice } = LIMITS[what];
+  const [actual, limit] = [count, max].map((it) => it.toLocaleString("en-US"));
   return refusal(
-    isOld ? "upgrade_first" : "too_large",
-    `The request ${does} at least ${actual} ${of}, but the limit is ${limit}${until}, so nothing ` +
+    "too_large",
+    `The request ${does} at least ${actual} ${of}, but the limit is ${limit}, so nothing ` +
       `was changed; ${advice}.`,
   );
 }

@@ -1,10 +1,10 @@
 /**
  * A large string that was changed in part is stored like a collection: its key holds metadata of
- * the type `chunks`, and each chunk is a member whose name is its index. That needs feature
- * level 3. See "Large strings" in engine/collections/DESIGN.md.
+ * the type `chunks`, and each chunk is a member whose name is its index.
+ * See "Large strings" in engine/collections/DESIGN.md.
  *
- * The metadata counts the chunks and their bytes, and names the type of the whole value. From level
- * 4 on, a string that has only got a new TTL or name is *undivided*: it has a single chunk.
+ * The metadata counts the chunks and their bytes, and names the type of the whole value. A
+ * string that has only got a new TTL or name is *undivided*: it has a single chunk.
  */
 import { refusal } from "#base/errors.ts";
 import { fromByteString } from "#base/utf8.ts";

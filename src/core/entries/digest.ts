@@ -64,7 +64,7 @@ export class Digest {
     // Scale the epoch to an integer, because two epochs may differ only in their fraction.
     takeNumber(entry.epoch * FRACTION_STEPS);
     takeNumber(entry.sequence);
-    // Hash the format of 0.2, so that replicas agree during a rolling upgrade.
+    // Hash the format of 0.2, as every release does, so that digests agree across releases.
     const value = sealedValueOf(entry) ?? "";
     for (let at = 0; at < entry.key.length; at++) {
       take(entry.key.charCodeAt(at));

@@ -1,5 +1,5 @@
 /**
- * The *extent* of a collection is the range of the names of its members. From feature level 4 on, a
+ * The *extent* of a collection is the range of the names of its members. A
  * catch-up page ends with the extents of the collections whose members it deletes. They have the
  * form of entries above the page's range, and are never applied.
  */

@@ -1,6 +1,6 @@
 /**
  * A group's metadata other than its quorum, stored as an internal entry. The entry exists as soon
- * as the group holds anything that release 0.1 can't store: batches, TTLs, raw bytes and
+ * as the group holds more than plain writes: batches, TTLs, raw bytes and
  * internal keys.
  */
 import type { Entry } from "./entry.ts";
@@ -28,7 +28,7 @@ export interface GroupMetadata {
   readonly forgottenMs: number;
   /**
    * The epoch of the leader that wrote this. An election may change the entry's own epoch. Absent
-   * at feature level 0.
+   * in data from before 0.3.
    */
   readonly epoch?: number | undefined;
   /**

@@ -80,7 +80,6 @@ export class GroupReads {
       timeOfDayMs: () => options.clock.timeOfDayMs(),
       downtime: clock,
       isCommitted: () => true,
-      featureLevel: options.builds.featureLevel,
       workBytesMax: options.memory.workBytesMax,
     };
   }

@@ -50,8 +50,8 @@ export class RetrySlots {
   /** A receipt that gets lost only leaves the reply stored until its record expires. */
   #confirm(use: SlotUse): void {
     const partition = this.#partition;
-    const { node, forward } = this.#router.parts;
-    const target = node.featureLevel >= 2 ? this.#router.target(partition) : undefined;
+    const { forward } = this.#router.parts;
+    const target = this.#router.target(partition);
     if (typeof target !== "string") target?.engine.received(use);
     else forward.confirm(target, { partition, ...use });
   }

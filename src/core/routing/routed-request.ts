@@ -196,10 +196,10 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender 
 
   /** Returns what the attempt that starts now sends. */
   #nextRequest(): Request {
-    const { node, clock } = this.#router.parts;
+    const { clock } = this.#router.parts;
     const { repeats } = this.#call;
     this.#sentAtMs = clock.nowMs();
-    if (repeats === undefined || node.featureLevel < 2 || !this.#writes) return this.#request;
+    if (repeats === undefined || !this.#writes) return this.#request;
     this.#use ??= this.#router.inFlight(this.#partition).slots.take();
     const { slot, serial } = this.#use;
     const doubtMs = this.#doubt && this.#sentAtMs - this.#doubt.sinceMs;

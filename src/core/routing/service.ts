@@ -4,7 +4,6 @@
  */
 import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../contracts/prefixes.ts";
 import type { ReadSource } from "../contracts/proposer.ts";
-import { LEVEL_PENDING } from "../contracts/protocol.ts";
 import { sizeOfResults } from "../contracts/retry-slot.ts";
 import type { FoundEntry, KvService } from "../contracts/service.ts";
 import { Timing } from "../contracts/timing.ts";
@@ -17,7 +16,6 @@ import {
   transactionOf,
 } from "../contracts/transaction.ts";
 import type { Wait, Waiting } from "../contracts/wait.ts";
-import { checkOldKeys, refusalBelowLevel4 } from "../engine/legacy/old-features.ts";
 import { mayWrite } from "../engine/operations/table.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import { INCOMPLETE } from "../entries/chunks.ts";
@@ -28,8 +26,6 @@ import type { Node } from "../replication/node.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
 import { blockHere } from "./blocking/routed-wait.ts";
 import { RoutedWaits } from "./blocking/routed-waits.ts";
-import { PartitionKeys, withOldLoads } from "./legacy/level-2.ts";
-import { executeWidened } from "./legacy/widened.ts";
 import { deleteBatch } from "./prefixes/delete-batch.ts";
 import { deletePrefix } from "./prefixes/delete-prefix.ts";
 import { behind, manyPartitions, PAUSED } from "./refusals.ts";
@@ -87,7 +83,6 @@ export class Service {
   readonly #router: Router | undefined;
   readonly #waits: RoutedWaits | undefined;
   readonly #shared: SharedWrites | undefined;
-  readonly #partitionKeys: PartitionKeys;
 
   /** Without a router, it never forwards or waits: it refuses requests for another leader. */
   constructor(node: Node, topology: Topology, router?: Router) {
@@ -98,7 +93,6 @@ export class Service {
     this.#router = router;
     this.#waits = router && new RoutedWaits(router);
     this.#shared = router && new SharedWrites(router, this.#execute);
-    this.#partitionKeys = new PartitionKeys(topology);
   }
 
   get warning(): string | undefined {
@@ -124,23 +118,10 @@ export class Service {
       // The leader may change during the pause, so the request is routed again.
       return this.#after(paused, this.execute.bind(this, transaction, timing), timing);
     },
-    there: (port, to, transaction, sender) => {
-      const { featureLevel, builds, clock } = this.#node;
-      const tooOld = featureLevel < 4 && refusalBelowLevel4(transaction);
-      if (tooOld) {
-        const error = builds.isLevelPending(clock) ? LEVEL_PENDING : tooOld;
-        return Promise.resolve({ kind: "error", error });
-      }
-      if (featureLevel >= 3) return port.execute(to, transaction, sender);
-      const keyed = this.#partitionKeys.withKey(transaction);
-      const execute = (older: Transaction) => port.execute(to, withOldLoads(older), sender);
-      if (featureLevel === 2) return execute(keyed);
-      return executeWidened(execute, keyed, builds.isLevelPending(clock));
-    },
+    there: (port, to, transaction, sender) => port.execute(to, transaction, sender),
   };
 
   block(wait: Wait): Waiting {
-    if (this.#node.featureLevel < 2) checkOldKeys(wait.call.keys);
     const partition = this.#partitionOfAll(transactionOf(wait.call));
     if (this.#waits !== undefined) return this.#waits.start(partition, wait);
     const leader = this.#node.groups.get(partition)?.leader;

@@ -36,8 +36,8 @@ export class SharedWrites {
 
   /** Returns undefined if the transaction must be routed in the usual way. */
   add(partition: number, transaction: Transaction, timing: Timing | undefined) {
-    const { groups, featureLevel } = this.#router.parts.node;
-    if (groups.get(partition)?.leader || featureLevel < 3 || !isSmall(transaction)) return;
+    const { groups } = this.#router.parts.node;
+    if (groups.get(partition)?.leader || !isSmall(transaction)) return;
     const request = new RoutedRequest(this.#router, partition, this.#execute, transaction);
     const answer = request.hold(timing);
     if (answer === undefined) return;

@@ -1,6 +1,6 @@
 /** The requests about a worker itself. */
 import { refusal } from "#base/errors.ts";
-import { changedDelays, checkRevertible } from "../routing/lab-config.ts";
+import { changedDelays } from "../routing/lab-config.ts";
 import { invalid } from "../routing/refusals.ts";
 import { countersOf, digestOf, sumOver } from "../routing/replicas.ts";
 import type { Admin } from "../routing/service.ts";
@@ -62,7 +62,6 @@ export function workerAdmin(parts: ReadinessOptions, topology: WorkerTopology): 
           "The write quorum of a partitioned cluster is fixed when the cluster is created.",
         );
       }
-      checkRevertible(node, options);
       await node.configRevert.apply({ ...options, delays: changedDelays(lab, change) });
       return config();
     },

@@ -86,7 +86,6 @@ async function fetchPages(options: ListingOptions, page: ListOptions): Promise<L
   }
   const asked = [...others].map(async (to) => {
     const sent = await forward.list(to, page);
-    if (sent.kind === "error" && sent.error.code === "upgrade_first") throw sent.error;
     return sent.kind === "answer" ? [sent.answer] : [];
   });
   return (await Promise.all([Promise.try(here), ...asked])).flat();

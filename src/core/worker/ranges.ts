@@ -1,5 +1,6 @@
 /** A worker's listings, usage, watches and backups, which span partitions. */
 
+import { maxOf } from "#base/arrays.ts";
 import { refusal } from "#base/errors.ts";
 import type { ForwardPort } from "../contracts/forward-port.ts";
 import type { Held, HoldCall } from "../contracts/hold.ts";
@@ -21,7 +22,6 @@ import { backupFormatOf } from "../routing/replicas.ts";
 import type { Router } from "../routing/router.ts";
 import type { Ranges } from "../routing/service.ts";
 import { holdHere } from "./hold-here.ts";
-import { probePrimaries } from "./legacy/old-primaries.ts";
 import { listEverywhere, listLed } from "./listing.ts";
 import { notMember } from "./refusals.ts";
 import type { TopologyParts, WorkerTopology } from "./topology.ts";
@@ -114,7 +114,12 @@ export function clusterRanges(parts: RangeParts) {
     moments += 1;
     const id = `${nodeId} ${moments} ${clock.nowMs()}`;
     const others = [...primaries()].filter((each) => each !== address).sort();
-    const format = Math.max(await probePrimaries(others, forward, id), backupFormatOf(node));
+    // Releasing a hold that does not exist only asks for the format that a primary's data needs.
+    const held = await Promise.all(others.map((to) => ask(to, { id, does: "release" })));
+    const format = maxOf(
+      held.map((one) => one?.format ?? 0),
+      backupFormatOf(node),
+    );
     const watch = watchAt({ prefix: EVERY_DATABASE, after: undefined }, partitions, (partition) => {
       const primary = primaryOf(partition);
       return primary === undefined ? [] : [primary];

@@ -50,6 +50,5 @@ async function askWorker(
   if (to === undefined) return undefined;
   if (to === address) return here(step);
   const sent = await forward.usagePage(to, step);
-  if (sent.kind === "error" && sent.error.code === "upgrade_first") throw sent.error;
   return sent.kind === "answer" ? sent.answer : undefined;
 }

@@ -24,12 +24,11 @@ export function warningsOf(status: ControllerStatus, { statuses }: WorkerReports
   ];
 }
 
-export function standbyWarnings({ node, election, upgraded }: ControllerStatus): Note[] {
+export function standbyWarnings({ node, election }: ControllerStatus): Note[] {
   if (election?.standbys?.length !== 0) return [];
-  const old = upgraded ? "" : " One that still runs release 0.3 can take over, but is not listed.";
   const message =
     `warning: No standby controller is connected to etcd, so none takes over if ${node} fails. ` +
-    `Start one with the same CONTROLLER_STORE and CLUSTER.${old}`;
+    `Start one with the same CONTROLLER_STORE and CLUSTER.`;
   return [note(message)];
 }
 

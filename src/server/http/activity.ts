@@ -18,7 +18,6 @@ const LOGGED = new Set([
   "/batch",
   "/settle",
   "/usage",
-  "/transact",
   "/set",
   "/get",
   "/write",

@@ -26,7 +26,6 @@ import { keyHandlers, keysFirst, kv } from "./kv/kv.ts";
 import { leaderProxy } from "./kv/leader-proxy.ts";
 import { databases, listKeys, usage } from "./kv/list.ts";
 import { transactions } from "./kv/transactions.ts";
-import { transact } from "./legacy/transact.ts";
 import { Metrics } from "./metrics/metrics.ts";
 import { addStaleWarning } from "./metrics/requests.ts";
 import { memberDirectory, workerDirectory } from "./overview/directories.ts";
@@ -76,7 +75,6 @@ export function createApp(options: NodeAppOptions) {
     databases(parts),
     prefixSteps(parts),
     transactions(parts),
-    transact(parts),
     watch(parts),
     partitioned ? workerStatus(parts, partitioned) : status(parts, statusData(service)),
     overview(directory.look),

@@ -7,14 +7,13 @@ import type { Node } from "#core/replication/node.ts";
 import { Caller } from "#core/routing/calls/caller.ts";
 import { createHttpForward } from "../transport/http-forward.ts";
 import { HttpSender } from "../transport/http-sender.ts";
-import { createHttpCalls } from "../transport/legacy/http-calls.ts";
 
 /** Requests on keys go over call links, and the others over HTTP. */
 export function createForward(node: Node, network: Network): LeaderForward {
   const { nodeId, replicationTimeoutMs } = node.settings;
   const timeoutMs = replicationTimeoutMs + FORWARD_MARGIN_MS;
   const http = new HttpSender({ nodeId, timeoutMs });
-  const caller = new Caller({ node, network, clock, timeoutMs, fallback: createHttpCalls(http) });
+  const caller = new Caller({ node, network, clock, timeoutMs });
   return {
     ...createHttpForward(http),
     execute: (to, transaction, sender) => caller.execute(to, transaction, sender),

@@ -13,7 +13,7 @@ import { clientKey, databaseOf, storedKey } from "#core/entries/databases.ts";
 import { compareKeys } from "#core/entries/key-order.ts";
 import type { ListOptions } from "#core/entries/replica.ts";
 import { dumpOverHttp } from "./http-dump.ts";
-import { type HttpSender, tooOld } from "./http-sender.ts";
+import type { HttpSender } from "./http-sender.ts";
 import { watchOverHttp } from "./http-watch.ts";
 import { readEntry } from "./read-entry.ts";
 
@@ -21,7 +21,7 @@ export function createHttpForward(
   http: HttpSender,
 ): Omit<LeaderForward, keyof KeyForward | "block" | "confirm" | "close"> {
   const post = (to: string, path: string, call: object) =>
-    http.sendIfSupported(to, { method: "POST", path, body: JSON.stringify(call) }, JSON.parse);
+    http.send(to, { method: "POST", path, body: JSON.stringify(call) }, JSON.parse);
   return {
     configure: (to, { writeQuorum, minDelayMs: minDelay, maxDelayMs: maxDelay }, options) => {
       const how = { force: options.force || undefined, revertAfter: options.revertAfterMs };
@@ -54,14 +54,10 @@ function delayMsOf(text: string): number {
   return ms;
 }
 
-/** Older nodes reject the parameters that they do not know. */
-async function list(http: HttpSender, to: string, options: ListOptions): Promise<Sent<ListPage>> {
+function list(http: HttpSender, to: string, options: ListOptions): Promise<Sent<ListPage>> {
   const database = databaseOf(options.prefix);
   const request = { method: "GET", path: listPath(options, database) };
-  const sent = await http.send(to, request, (body) => readListPage(body, database));
-  if (sent.kind !== "error" || sent.error.code !== "invalid_request") return sent;
-  const isNew = options.values === false || options.delimiters !== undefined || database > 0;
-  return isNew ? tooOld(to) : sent;
+  return http.send(to, request, (body) => readListPage(body, database));
 }
 
 function listPath(options: ListOptions, database: number): string {

@@ -1,6 +1,6 @@
 /** Sends HTTP requests to other nodes, with a header that marks them as forwarded. */
 
-import { errorIn, refusal } from "#base/errors.ts";
+import { errorIn } from "#base/errors.ts";
 import { type HttpRequest, requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
 import { forwardedBy, type Sent } from "#core/contracts/forward-port.ts";
@@ -13,8 +13,6 @@ export interface HttpSenderOptions {
 
 /** Converts a JSON response body to the request's result. */
 type Reader<T> = (body: string) => T;
-
-type Request = Omit<HttpRequest, "headers"> & { readonly headers?: readonly string[] };
 
 /** Connections stay open until `close` is called. */
 export class HttpSender {
@@ -29,9 +27,12 @@ export class HttpSender {
   }
 
   /** Never rejects. */
-  async send<T>(to: string, request: Request, read: Reader<T>): Promise<Sent<T>> {
-    const headers = [this.mark, ...(request.headers ?? [])];
-    const written = requestTo(to, { ...request, headers });
+  async send<T>(
+    to: string,
+    request: Omit<HttpRequest, "headers">,
+    read: Reader<T>,
+  ): Promise<Sent<T>> {
+    const written = requestTo(to, { ...request, headers: [this.mark] });
     const exchange = await this.#pool.exchange(to, written, this.timeoutMs);
     if (exchange.kind !== "answer") {
       return exchange;
@@ -44,24 +45,9 @@ export class HttpSender {
     }
   }
 
-  /** Like `send`, for an endpoint that earlier releases lack: they respond with `not_found`. */
-  async sendIfSupported<T>(to: string, request: Request, read: Reader<T>): Promise<Sent<T>> {
-    const sent = await this.send(to, request, read);
-    if (sent.kind !== "error" || sent.error.code !== "not_found" || "key" in sent.error.details) {
-      return sent;
-    }
-    return tooOld(to);
-  }
-
   close(): void {
     this.#pool.close();
   }
-}
-
-/** The result of a request that the other node's release does not know. */
-export function tooOld(to: string): Sent<never> {
-  const message = `The leader ${to} is too old to support this request; upgrade it.`;
-  return { kind: "error", error: refusal("upgrade_first", message, { nodes: [to] }) };
 }
 
 /** Converts a response to the request's result, or to the error that the other node returned. */

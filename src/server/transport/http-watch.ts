@@ -45,7 +45,6 @@ async function* readEvents(
   const isOfAll = asked.prefix === EVERY_DATABASE;
   const prefix = isOfAll ? "" : asked.prefix;
   const body = JSON.stringify({ ...asked, prefix, after: Object.fromEntries(after) });
-  // The flags go in the query string, because older workers reject unknown fields in the body.
   const flags = [...(requireLeader ? [] : ["stale=true"]), ...(isOfAll ? ["all=true"] : [])];
   const path = flags.length === 0 ? "/watch" : `/watch?${flags.join("&")}`;
   const request = { method: "POST", path, headers: [mark], body };

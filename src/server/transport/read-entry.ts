@@ -12,13 +12,11 @@ export function readEntry(members: ReadonlyMap<string, string>): FoundEntry {
   const text = (name: string): string => JSON.parse(members.get(name) ?? "");
   const ttlMs = members.has("ttl") ? readMs(text("ttl")) : undefined;
   const expiry = ttlMs === undefined ? {} : { ttlMs };
-  const node = members.has("node") ? { node: text("node") } : {};
   return {
     key: keyIn(members),
     ...(members.has("type") ? collectionIn(members) : valueIn(members)),
     ...readVersion(text("version")),
     ...expiry,
-    ...node,
   };
 }
 
@@ -30,10 +28,7 @@ function collectionIn(members: ReadonlyMap<string, string>): Value {
 }
 
 /** Parses a version: `"1.42"` is epoch 1, sequence number 42. */
-export function readVersion(text: string): Version;
-export function readVersion(text: string | null): Version | null;
-export function readVersion(text: string | null): Version | null {
-  if (text === null) return null;
+function readVersion(text: string): Version {
   const [epoch, sequence] = text.split(".");
   return { epoch: Number(epoch), sequence: Number(sequence) };
 }

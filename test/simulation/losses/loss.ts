@@ -31,8 +31,6 @@ export interface LossStage {
   converge(): void;
 }
 
-/** Chunks need this feature level. */
-const CHUNKS_LEVEL = 3;
 export const STEP_MS = 3_000;
 const PROGRESS_MS = 60_000;
 
@@ -60,8 +58,7 @@ export class Loss {
         this.#onPage?.(laggard, message.page.upTo);
       }
     });
-    const level = () => this.groupOf(this.leader)?.reads.readSource()?.featureLevel ?? 0;
-    world.pollUntil(() => level() >= CHUNKS_LEVEL, STEP_MS);
+    world.pollUntil(() => this.groupOf(this.leader)?.reads.readSource() !== undefined, STEP_MS);
   }
 
   /** The running machines that have data of the group. */

@@ -14,7 +14,7 @@ interface Evaluated {
   readonly wrote: boolean;
 }
 
-/** The bits of the byte before each result. The second is used from feature level 3 on. */
+/** The bits of the byte before each result. */
 const HAS = { otherKey: 1, ownVersion: 2 } as const;
 
 const writer = new ByteWriter();
@@ -23,7 +23,6 @@ const writer = new ByteWriter();
 export function encodeResults(
   { results, wrote }: Evaluated,
   { operations, shared }: Transaction,
-  featureLevel: number,
 ): string {
   const isLarge = sizeOfResults(results) > RECORDED_BYTES_MAX;
   if (isLarge && shared) throw refusal("too_large", "The replies are too large together.");
@@ -33,7 +32,7 @@ export function encodeResults(
   for (let at = 0; at < results.length; at++) {
     const result = results[at] as DraftResult;
     const hasOtherKey = result.key !== operations[at]?.key;
-    const isOwn = result.version === OWN_VERSION && featureLevel >= 3;
+    const isOwn = result.version === OWN_VERSION;
     writer.byte((hasOtherKey ? HAS.otherKey : 0) | (isOwn ? HAS.ownVersion : 0));
     if (hasOtherKey) writer.key(result.key);
     writeResult(writer, result, isOwn ? null : result.version);

@@ -52,26 +52,25 @@ export const COUNTER_HANDLERS: Handlers<CounterOperation> = {
     },
   },
   increment: {
-    run({ key, by, safe }, view) {
+    run({ key, by }, view) {
       const item = view.get(key);
       const total = sum(item, by, view);
       if (typeof total === "string") return failed(key, total);
-      if (safe && typeof total === "bigint") return failed(key, "overflow");
       const value = typeof total === "number" ? String(total) : `"${total}"`;
       return shown(view.put(key, { value }, item?.expiresAtMs), view);
     },
     codec: {
-      write(to, { key, by, safe }) {
+      write(to, { key, by }) {
         KEY.write(to, key);
         INTEGER_TEXT.write(to, by);
-        to.flag(safe === true);
+        to.flag(false);
       },
-      read: (from) => ({
-        do: "increment",
-        key: KEY.read(from),
-        by: INTEGER_TEXT.read(from),
-        safe: from.flag(),
-      }),
+      read(from) {
+        const [key, by] = [KEY.read(from), INTEGER_TEXT.read(from)];
+        // The flag is unused, but 0.6 sends and expects it.
+        from.flag();
+        return { do: "increment", key, by };
+      },
     },
   },
   addDecimal: {

@@ -12,13 +12,12 @@ import {
 } from "#base/codec.ts";
 import { COLLECTION_TYPES, hasIds, hasPositions } from "#base/collection-types.ts";
 import { hasFieldTtls } from "../../contracts/check-load.ts";
-import { fromOldHistory } from "../../contracts/legacy/transact.ts";
+import { fromOldHistory } from "../../contracts/legacy/old-operations.ts";
 import type { Load } from "../../contracts/operations.ts";
 import { type GroupRecord, parseRecord } from "../../entries/collections/group-records.ts";
 import { isRecord } from "../../entries/collections/member-json.ts";
 import { idOfName, MIN_ID, nameOfId, splitId } from "../../entries/collections/stream-entry.ts";
 import type { LoadedHistory } from "../../entries/collections/stream-history.ts";
-import { needsUpgrade } from "../legacy/old-features.ts";
 import { absent, described } from "../results.ts";
 import { Collection } from "../types/collection.ts";
 import { ConsumerGroup } from "../types/consumer-group.ts";
@@ -27,7 +26,6 @@ import { Stream } from "../types/streams.ts";
 import type { View } from "../view.ts";
 import { type Handlers, KEY, TTL } from "./handler.ts";
 
-/** The form with fields needs feature level 3. */
 const FORM = oneOf([undefined, "text", "fields"]);
 const FIELDS = fields({ lastId: BYTE_STRING, entriesAdded: NUMBER, maxDeletedId: BYTE_STRING });
 
@@ -44,7 +42,7 @@ const HISTORY: Codec<LoadedHistory | undefined> = {
   },
 };
 
-/** A "timed hash" needs feature level 4. It is followed by the TTL of each field, or 0. */
+/** A "timed hash" is followed by the TTL of each field, or 0. */
 const TYPES = [...COLLECTION_TYPES, "timed hash"] as const;
 const TTLS = list(NUMBER, 8);
 const LOAD = fields<Omit<Load, "type"> & { type: (typeof TYPES)[number] }>({
@@ -115,8 +113,7 @@ function addEntries({ key, type, members, history: loaded }: Load, view: View): 
     if (!isRecord(type, member)) {
       stream.set(member.name, member.value);
       last = higher(last, member.name);
-    } else if (view.featureLevel < 2) throw needsUpgrade("Consumer groups");
-    else addRecord(stream, parseRecord(member));
+    } else addRecord(stream, parseRecord(member));
   }
   stream.update({
     lastId: idOfName(higher(last, nameOfId(history.lastId))),

@@ -4,7 +4,6 @@ import { BYTE_STRING, COUNT, constant, FLAG, fields } from "#base/codec.ts";
 import type { StringOperation } from "../../contracts/operations.ts";
 import { checkValueBytes } from "../../contracts/transaction.ts";
 import { bytesOf, isCollection, sliceOf } from "../../entries/value.ts";
-import { comparisonsNeedUpgrade } from "../legacy/old-features.ts";
 import { absent, described, failed, shown } from "../results.ts";
 import { bytesOfItem, StringValue } from "../types/strings.ts";
 import type { Item } from "../view.ts";
@@ -80,8 +79,6 @@ export const STRING_HANDLERS: Handlers<StringOperation> = {
     readOnly: true,
     skips: ({ guards }, result) => (result.failed ? guards : 0),
     run({ key, value, equal }, view) {
-      // It would work here, but not at the other nodes, and no longer after a failover.
-      if (view.featureLevel < 4) throw comparisonsNeedUpgrade();
       const item = view.live(view.outline(key));
       if (isCollection(item?.type)) return failed(key, "wrong type");
       const bytes = item && bytesOfItem(view, item);

@@ -27,7 +27,6 @@ import {
   toDigits,
 } from "../../entries/collections/metadata.ts";
 import { PackedMembers, type PackedOrder } from "../../entries/collections/packed-members.ts";
-import { needsUpgrade } from "../legacy/old-features.ts";
 import { type View, wrongType } from "../view.ts";
 import { ChunkedMembers } from "./chunked-members.ts";
 import { COPIED_ABOVE, copiesRest, type Rest } from "./copy-rest.ts";
@@ -134,10 +133,7 @@ export class Collection {
 
   /** Returns true if the member is new. Only a hash's field can have an expiry time. */
   set(name: string, value: string, expiresAtMs?: number): boolean {
-    if (expiresAtMs !== undefined) {
-      checkFieldTtls(this.view);
-      this.#extra = TTL_MARK;
-    }
+    if (expiresAtMs !== undefined) this.#extra = TTL_MARK;
     if (this.#id === "") this.#create();
     const isNew =
       this.#members.set(name, value, expiresAtMs) ?? this.#unpack().set(name, value, expiresAtMs);
@@ -332,9 +328,8 @@ export class Collection {
   #create(): void {
     this.#id = this.view.pending.newId(this.type);
     const { type } = this;
-    if (!hasIds(type) && this.view.featureLevel >= (hasPositions(type) ? 3 : 2)) {
-      this.#members = new PackedMembers("", 0, 0, packedOrderOf(type));
-    } else this.#unpack();
+    if (hasIds(type)) this.#unpack();
+    else this.#members = new PackedMembers("", 0, 0, packedOrderOf(type));
   }
 
   /** The ID stays, and with it the order of HTTP's pages. */
@@ -351,8 +346,8 @@ export class Collection {
 
   #largeForm(metadata: Metadata): SeparateMembers | ChunkedMembers {
     const { type, view } = this;
-    const { id, size, bytes, ends } = metadata;
-    return ends !== undefined || ((hasPositions(type) || hasIds(type)) && view.featureLevel >= 3)
+    const { id, size, bytes } = metadata;
+    return hasPositions(type) || hasIds(type)
       ? new ChunkedMembers(view, metadata, hasIds(type))
       : new SeparateMembers(view, id, size, bytes);
   }
@@ -389,11 +384,6 @@ export class Collection {
       expiresAtMs: this.#expiresAtMs,
     });
   }
-}
-
-/** Throws `upgrade_first` unless every node knows fields with a TTL. */
-export function checkFieldTtls({ featureLevel }: Pick<View, "featureLevel">): void {
-  if (featureLevel < 4) throw needsUpgrade("Hash fields with a TTL", "0.6");
 }
 
 function packedOrderOf(type: CollectionType): PackedOrder {

@@ -62,7 +62,7 @@ export class List extends Collection {
     const { length } = this;
     for (let step = start; step < end; ) {
       const passed = this.passed(from === "first" ? step : length - 1 - step, value, from);
-      this.view.work.examined(passed || 1, Math.max(passed, LOOKUP_COST));
+      this.view.work.examined(Math.max(passed, LOOKUP_COST));
       if (passed === 0) return step;
       step += passed;
     }

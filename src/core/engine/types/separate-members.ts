@@ -108,7 +108,7 @@ export class SeparateMembers {
   passed(rank: number, value: string): number {
     const compared = this.order.mismatchAt(rank, value);
     if (compared > BYTES_PER_EXAMINED)
-      this.#view.work.examined(0, Math.floor(compared / BYTES_PER_EXAMINED));
+      this.#view.work.examined(Math.floor(compared / BYTES_PER_EXAMINED));
     return Math.sign(compared);
   }
 

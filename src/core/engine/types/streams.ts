@@ -6,7 +6,6 @@ import { type CollectionMember, prefixOf } from "../../entries/collections/membe
 import {
   compareIds,
   formatHistory,
-  formatId,
   idOfName,
   joinFields,
   nameOfId,
@@ -46,7 +45,7 @@ export class Stream extends Collection {
   /** This creates an absent stream. */
   update(change: Partial<StreamHistory>): void {
     this.#history = { ...this.history, ...change };
-    this.extra = this.view.featureLevel < 2 ? formatId(this.lastId) : formatHistory(this.#history);
+    this.extra = formatHistory(this.#history);
   }
 
   get firstId(): StreamId | undefined {

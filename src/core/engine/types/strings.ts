@@ -95,7 +95,7 @@ export class StringValue {
   write(offset: number, patch: string): void {
     const [view, key, old] = [this.#view, this.#key, this.bytes];
     const length = Math.max(old.length, offset + patch.length);
-    if (!isChunked(view, length)) {
+    if (length <= CHUNKED_ABOVE) {
       const edited = editString(view, key, length);
       edited.write(patch, offset, "latin1");
       this.bytes = edited;
@@ -142,19 +142,12 @@ function wholeOf(view: View, item: Item): Item {
  */
 function inChunks(view: View, item: Item): PresentValue | undefined {
   const { valueBytes = 0 } = item;
-  if (!isChunked(view, valueBytes)) return undefined;
+  if (valueBytes <= CHUNKED_ABOVE) return undefined;
   // GETEX has read the value already. Only JSON is not a byte string.
   const stored = item.type === undefined ? view.storedBytes(item.key) : wholeOf(view, item).value;
   const id = newId(view);
-  const chunkBytes = view.featureLevel >= 4 ? valueBytes : CHUNK_BYTES;
-  for (let at = 0; at < valueBytes; at += chunkBytes) {
-    view.putChunk(chunkKey(id, at / chunkBytes), sliceOf(stored, at, at + chunkBytes));
-  }
-  return { value: chunksMetadata(id, valueBytes, item.type, chunkBytes), type: "chunks" };
-}
-
-function isChunked(view: View, bytes: number): boolean {
-  return bytes > CHUNKED_ABOVE && view.featureLevel >= 3;
+  view.putChunk(chunkKey(id, 0), sliceOf(stored, 0, valueBytes));
+  return { value: chunksMetadata(id, valueBytes, item.type, valueBytes), type: "chunks" };
 }
 
 function newId({ pending }: View): string {

@@ -1,6 +1,6 @@
 /**
  * The consumer groups of a stream as *group records*: further members, whose names start with `~`
- * and so sort after all entries. They need feature level 2.
+ * and so sort after all entries.
  *
  * | record | name | value |
  * |---|---|---|

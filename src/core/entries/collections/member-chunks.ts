@@ -1,5 +1,5 @@
 /**
- * From feature level 3 on, neighboring short members of a list or stream share an entry, a *chunk*.
+ * Neighboring short members of a list or stream share an entry, a *chunk*.
  * Its value is in the format of packed-members.ts. Its name is that of its first member, followed
  * by one character above U+0100 that holds their number. So chunks sort among single members, and
  * the index can count members without reading values.

@@ -15,14 +15,14 @@ export const MEMBER_BYTES = 96;
 /** The first character of the ID of a string in chunks, which sorts before those of all types. */
 export const CHUNKS_CODE = "A";
 
-/** Follows the ID if the members are packed. That needs feature level 2. */
+/** Follows the ID if the members are packed. */
 export const PACKED_MARK = "+".charCodeAt(0);
 
-/** Follows the ID of a list or stream that may have chunks. That needs feature level 3. */
+/** Follows the ID of a list or stream that may have chunks. */
 const ENDS_MARK = "*".charCodeAt(0);
 
 /**
- * Marks a hash whose fields may have a TTL, which needs feature level 4. In a packed hash, it comes
+ * Marks a hash whose fields may have a TTL. In a packed hash, it comes
  * after PACKED_MARK, with the earliest expiry time. In a large one, it is the `extra`.
  */
 export const TTL_MARK = "!";

@@ -2,7 +2,7 @@
  * An entry of a stream as a member. The name is its ID, with a letter for the length before each
  * part: `15-0` is `b15a0`. Such names sort like the IDs, and none is the start of another. The
  * value is its fields and their values, each after its length and a colon. The metadata's `extra`
- * is the stream's history, as in `15-0,7,0-0`. Below feature level 2 it has only the last ID.
+ * is the stream's history, as in `15-0,7,0-0`. Release 0.3 stored only the last ID.
  */
 
 /** Two unsigned 64-bit integers in decimal without leading zeros, so that few need a BigInt. */

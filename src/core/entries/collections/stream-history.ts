@@ -12,7 +12,7 @@ export const HISTORY_RULE =
 type Field = (typeof HISTORY_FIELDS)[number];
 export type HistoryJson = { readonly [Name in Field]?: unknown };
 
-/** Picks the fields, except those that `size` entries imply, because 0.3 knows only `lastId`. */
+/** Picks the fields, except those that `size` entries imply, so that 0.3 can read a backup. */
 export function historyIn(json: HistoryJson, size?: number): HistoryJson {
   const { lastId, entriesAdded, maxDeletedId } = json;
   const isImplied = entriesAdded === size && maxDeletedId === "0-0";

@@ -28,7 +28,6 @@ import {
   stopping,
   storageFailed,
   tooFewForWrites,
-  upgradeFirst,
 } from "./refusals.ts";
 import type { SendingParts } from "./sender.ts";
 
@@ -118,25 +117,6 @@ export class LeaderProposer implements Proposer {
 
   holdersOf(sequence: number): number {
     return this.#parts.leader.holdersOf(sequence);
-  }
-
-  checkUpgraded(wereAll: boolean): void {
-    const { links, leader } = this.#parts;
-    const { builds } = links;
-    if (wereAll && !builds.metOld) {
-      return;
-    }
-    const old = links.peers.filter(({ address }, index) => {
-      const mayBeOld = wereAll ? builds.isOld(address) : !builds.isNew(address);
-      return leader.followers[index]?.removed === false && mayBeOld;
-    });
-    if (old.length > 0) {
-      throw upgradeFirst(old, builds);
-    }
-  }
-
-  get featureLevel(): number {
-    return this.#parts.links.builds.featureLevel;
   }
 
   get levelPending(): KvError | undefined {

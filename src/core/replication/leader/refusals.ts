@@ -1,7 +1,6 @@
 /** The errors with which a leader rejects client requests. */
 import { KvError, refusal } from "#base/errors.ts";
 import { anyOf, list } from "#base/words.ts";
-import type { Builds } from "../../links/builds.ts";
 import type { PeerLink } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import type { Leader } from "./leader.ts";
@@ -110,20 +109,6 @@ export function storageFailed(failure: Error): KvError {
 
 export function handingOver(): KvError {
   return refusal("recovering", "Leadership is being handed over to another node; try again.");
-}
-
-/** The error for a feature that some members are too old to store. */
-export function upgradeFirst(peers: readonly Pick<PeerLink, "address">[], builds: Builds): KvError {
-  const addresses = peers.map(({ address }) => address);
-  const old = addresses.filter((address) => builds.isOld(address));
-  const unanswered = addresses.filter((address) => !builds.isOld(address));
-  const those = old.length > 1 ? "them" : "it";
-  const upgrade = `${list(old)} cannot store this kind of write yet: upgrade ${those} first`;
-  const start = `${list(unanswered)} may be too old to store this kind of write: start ${
-    unanswered.length > 1 ? "them" : "it"
-  } once, so that the leader can check the version`;
-  const message = [...(old.length > 0 ? [upgrade] : []), ...(unanswered.length > 0 ? [start] : [])];
-  return refusal("upgrade_first", `${message.join("; ")}.`, { nodes: [...old, ...unanswered] });
 }
 
 /** The error for reads that are waiting when the node stops. */

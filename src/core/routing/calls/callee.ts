@@ -7,7 +7,6 @@ import { peerBytesOf } from "#base/memory/shares.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { HelloMessage } from "../../contracts/messages.ts";
 import type { SlowLog } from "../../contracts/slow-log.ts";
-import { levelMaxOf } from "../../links/builds.ts";
 import type { Link, LinkEvents } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
 import { IncomingCalls } from "./incoming-calls.ts";
@@ -69,7 +68,6 @@ export class Callee {
       link,
       clock: options.clock,
       from,
-      levelMax: levelMaxOf(from),
       isCallerWorking: () => options.clock.longWork.isWorking(from.instance),
       slowLog: options.slowLog,
       run(method, request, bytes, timing) {

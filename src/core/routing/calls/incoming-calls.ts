@@ -18,8 +18,6 @@ export const SILENCE_MS = 60_000;
 
 export interface IncomingCallsOptions extends Omit<IncomingWaitsOptions, "errorOf" | "reply"> {
   readonly from: CallingNode;
-  /** The highest feature level that the caller supports. */
-  readonly levelMax: number;
   readonly slowLog: SlowLog | undefined;
   /** Runs a call that had this size on the link. It may throw synchronously. */
   run(method: Method, request: unknown, bytes: number, timing: Timing | undefined): unknown;
@@ -169,7 +167,7 @@ export class IncomingCalls implements LinkEvents {
     }
     if (reply.kind === "served" || reply.kind === "failed") this.#waits.answered();
     else if (reply.kind !== "stopping") this.#unanswered -= 1;
-    writeReply(to, reply, this.#options.levelMax);
+    writeReply(to, reply);
     return true;
   }
 

@@ -1,7 +1,6 @@
-/** The kinds of calls: how each is encoded, how the callee runs it, and its HTTP equivalent. */
+/** The kinds of calls: how each is encoded, and how the callee runs it. */
 
 import { type Codec, fields, NAME, NUMBER, oneOf, optional } from "#base/codec.ts";
-import type { KeyForward, Sent } from "../../contracts/forward-port.ts";
 import type { FoundEntry, KvService, ReadLevel } from "../../contracts/service.ts";
 import type { Timing } from "../../contracts/timing.ts";
 import type {
@@ -37,8 +36,6 @@ export interface Method<Request = unknown, Answer = unknown> {
   run(target: Target, request: Request, timing?: Timing): Answer | Promise<Answer>;
   /** Adds the callee's name to an answer that was just decoded. */
   servedBy(answer: Answer, node: string): Answer;
-  /** Makes the same call through another port. */
-  forward(port: KeyForward, to: string, request: Request): Promise<Sent<Answer>>;
 }
 
 export const EXECUTE: Method<Transaction, TransactionAnswer> = {
@@ -53,7 +50,6 @@ export const EXECUTE: Method<Transaction, TransactionAnswer> = {
     (answer as { node: string }).node = node;
     return answer;
   },
-  forward: (port, to, transaction) => port.execute(to, transaction),
 };
 
 const OUTCOME = oneOf(["applied", "void", "unknown"]);
@@ -80,7 +76,6 @@ export const SETTLE: Method<InDoubtRequest, Settled> = {
   },
   run: ({ service }, request, timing) => service.settle(checkRequestId(request), timing),
   servedBy: (settled) => settled,
-  forward: (port, to, request) => port.settle(to, request),
 };
 
 interface Read {
@@ -113,7 +108,6 @@ export const READ: Method<Read, FoundEntry | undefined> = {
   run: ({ service }, { key, level }, timing) =>
     level === "local" ? service.readLocal(key) : service.readLinearizable(key, timing),
   servedBy: (entry, node) => entry && { ...entry, node },
-  forward: (port, to, { key, level }) => port.read(to, key, level),
 };
 
 export const METHODS: readonly Method[] = [EXECUTE, SETTLE, READ];

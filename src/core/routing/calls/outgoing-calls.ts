@@ -9,11 +9,8 @@ import type { KvError } from "#base/errors.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { ForwardedWait, Sender, Sent } from "../../contracts/forward-port.ts";
 import type { HelloMessage } from "../../contracts/messages.ts";
-import { OLD_PROTOCOL } from "../../contracts/protocol.ts";
 import type { Receipt } from "../../contracts/retry-slot.ts";
 import type { Wait } from "../../contracts/wait.ts";
-import { needsUpgrade } from "../../engine/legacy/old-features.ts";
-import { levelMaxOf } from "../../links/builds.ts";
 import { dial, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { SequenceWindow } from "../../replication/leader/sequence-window.ts";
@@ -48,7 +45,7 @@ export interface Call extends Invocation {
   /** On the clock that leaves out long commands. */
   readonly deadlineMs: number;
   isWithdrawn: boolean;
-  resolve(sent: Sent<unknown> | Promise<Sent<unknown>>): void;
+  resolve(sent: Sent<unknown>): void;
 }
 
 export interface OutgoingCallsOptions {
@@ -58,8 +55,6 @@ export interface OutgoingCallsOptions {
   readonly clock: ProcessClock;
   readonly timeoutMs: number;
   greeted(peer: HelloMessage): void;
-  /** Sends a call to a peer that speaks protocol 3. */
-  fallBack(call: Call): Promise<Sent<unknown>>;
   /** Called once, when this link takes no more calls. */
   retired(): void;
 }
@@ -75,7 +70,6 @@ export class OutgoingCalls {
   readonly #receipts: Receipt[] = [];
   /** The numbers of the calls whose withdrawal has not been sent. */
   readonly #withdrawals: number[] = [];
-  #takesWithdrawals = false;
   /** The number of the last call that the peer may have run. */
   #lastSent = 0;
   /** How many sent calls have no reply, including those that have timed out. */
@@ -156,16 +150,9 @@ export class OutgoingCalls {
   #onHello(peer: HelloMessage): void {
     this.#heard();
     this.#options.greeted(peer);
-    if (this.#link.protocol === OLD_PROTOCOL) {
-      this.#endAfter(0, this.#options.fallBack);
-      this.#blocked.endAll({ kind: "error", error: needsUpgrade("Blocking commands", "0.3") });
-      this.retire();
-    } else {
-      this.#node = peer.node;
-      this.#peerAddress = peer.address;
-      this.#takesWithdrawals = levelMaxOf(peer) >= 3;
-      this.#resume();
-    }
+    this.#node = peer.node;
+    this.#peerAddress = peer.address;
+    this.#resume();
   }
 
   #resume(): void {
@@ -209,7 +196,7 @@ export class OutgoingCalls {
     }
     if (reply.id > this.#lastSent) throw new FrameError("a reply to a call that was not sent");
     if (reply.kind === "stopping") {
-      this.#endAfter(reply.id, () => UNSENT);
+      this.#endAfter(reply.id, UNSENT);
       this.retire();
       return;
     }
@@ -257,7 +244,7 @@ export class OutgoingCalls {
       this.#close(isSilent ? `silent for more than ${timeoutMs} ms` : "no longer needed");
       return;
     }
-    if (this.#takesWithdrawals) this.#withdrawUnwanted(nowMs);
+    this.#withdrawUnwanted(nowMs);
     const leftMs = oldest ? Math.min(oldest.deadlineMs - dueMs, BUSY_SWEEP_MS_MAX) : timeoutMs;
     this.#cancelSweep = clock.after(Math.min(Math.ceil(leftMs), SWEEP_MS_MAX), () => this.#sweep());
   }
@@ -285,20 +272,20 @@ export class OutgoingCalls {
 
   #closed(): void {
     this.#cancelSweep();
-    this.#endAfter(this.#lastSent, () => UNSENT);
-    this.#endAfter(0, () => LOST);
+    this.#endAfter(this.#lastSent, UNSENT);
+    this.#endAfter(0, LOST);
     this.#blocked.endAll();
     this.retire();
   }
 
   /** Ends every call with a higher number than `id`. */
-  #endAfter(id: number, result: (call: Call) => Parameters<Call["resolve"]>[0]): void {
+  #endAfter(id: number, result: Sent<never>): void {
     const calls = this.#calls;
     for (let next = Math.max(id + 1, calls.first); next <= calls.newest; next++) {
       const call = calls.get(next);
       if (call !== undefined) {
         calls.delete(next);
-        call.resolve(result(call));
+        call.resolve(result);
       }
     }
   }

@@ -98,10 +98,10 @@ export class OutgoingWaits {
   }
 
   /** Ends every wait, by default as the closing of the link does. */
-  endAll(result?: SentWait): void {
+  endAll(): void {
     this.#stopPings?.();
     for (const [id, { resolve }] of this.#waits) {
-      resolve(result ?? (id > this.#lastSent ? UNSENT : this.#lost()));
+      resolve(id > this.#lastSent ? UNSENT : this.#lost());
     }
     this.#waits.clear();
   }

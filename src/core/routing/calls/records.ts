@@ -34,11 +34,11 @@ const SILENCE_MS = { min: 100, max: 3_600_000 };
 const WAIT_ANSWER = optional(ANSWER);
 const RECEIPT = fields<Receipt>({ partition: COUNT, slot: NAME, serial: COUNT });
 
-/** The client of this call has left. Only for callees that support feature level 3. */
+/** The client of this call has left. */
 const WITHDRAWN = 249;
-/** A replayed answer to `execute`, for callers that support feature level 3. */
+/** A replayed answer to `execute`. */
 const REPLAYED = 250;
-/** A receipt, from feature level 2 on. It has no number and no reply. */
+/** A receipt. It has no number and no reply. */
 const RECEIVED = 251;
 /** A wait, or its answer. */
 const WAITS = 252;
@@ -122,12 +122,11 @@ export function readCall(from: ByteReader): CallRecord | WaitRecord {
   return { id, method, request: method.request.read(from) };
 }
 
-/** `levelMax` is the highest feature level that the caller supports. */
-export function writeReply(to: ByteWriter, reply: Reply, levelMax: number): void {
+export function writeReply(to: ByteWriter, reply: Reply): void {
   to.count(reply.id);
   if (reply.kind === "answer") {
     const isReplayed = reply.method === EXECUTE && (reply.answer as TransactionAnswer).replayed;
-    to.byte(isReplayed && levelMax >= 3 ? REPLAYED : reply.method.tag);
+    to.byte(isReplayed ? REPLAYED : reply.method.tag);
     reply.method.answer.write(to, reply.answer);
   } else if (reply.kind === "served") {
     to.byte(WAITS);

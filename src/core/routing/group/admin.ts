@@ -4,7 +4,7 @@ import { refusal } from "#base/errors.ts";
 import type { KvService } from "../../contracts/service.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { Node } from "../../replication/node.ts";
-import { changedDelays, checkRevertible } from "../lab-config.ts";
+import { changedDelays } from "../lab-config.ts";
 import { invalid, stopping } from "../refusals.ts";
 import { countersOf, digestOf } from "../replicas.ts";
 import type { Admin } from "../service.ts";
@@ -35,7 +35,6 @@ export function groupAdmin(
 
     async configure(change, options = {}) {
       topology.leader();
-      checkRevertible(node, options);
       const { writeQuorum } = { ...config(), ...change };
       const followers = Math.max(0, group.roster.voterAddresses.length - 1);
       if (!Number.isInteger(writeQuorum) || writeQuorum < 0 || writeQuorum > followers) {

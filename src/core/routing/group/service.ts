@@ -11,7 +11,6 @@ import { isLeaving } from "../../entries/membership.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import { cutOffError } from "../../replication/contact.ts";
 import type { Node } from "../../replication/node.ts";
-import { checkRevertible } from "../lab-config.ts";
 import { listPage } from "../list-page.ts";
 import { measureUsage } from "../prefixes/usage.ts";
 import { usagePage } from "../prefixes/usage-page.ts";
@@ -59,8 +58,6 @@ export function createForwardingService(
       const local = () => here.configure(change, options);
       // A leader fails immediately instead of retrying, because no other node could succeed.
       if (node.group.leader !== undefined) return local();
-      // A leader of release 0.1 or 0.2 would only call the field unknown.
-      checkRevertible(node, options);
       const there = (_port: unknown, to: string) => forward.configure(to, change, options);
       return routed({ writes: true, here: local, there }, undefined);
     },

@@ -20,7 +20,7 @@ import { type Answer, type Message, PROBE } from "./records.ts";
 const UNANSWERED_PROBES_MAX = 3;
 
 export interface MeshOptions {
-  readonly node: Pick<Node, "hello" | "featureLevel" | "settings" | "acceptors" | "builds">;
+  readonly node: Pick<Node, "hello" | "settings" | "acceptors" | "builds">;
   readonly directory: Directory;
   readonly network: Network;
   readonly clock: ProcessClock;
@@ -62,8 +62,9 @@ export class Mesh implements Peers {
     node.acceptors.topics = (link, from) => this.#accept(link, from);
   }
 
-  get featureLevel(): number {
-    return this.#options.node.featureLevel;
+  get isJoining(): boolean {
+    const { directory } = this.#options;
+    return directory.identity() === undefined && !directory.isRemoved?.();
   }
 
   get isLevelPending(): boolean {
@@ -165,9 +166,7 @@ export class Mesh implements Peers {
       clock.endOfTurn(() => {
         this.#isCurrent = false;
       });
-      // At level 0, an address may belong to a node of release 0.1 or 0.2.
-      const maySend = this.featureLevel >= 1 && directory.identity() !== undefined;
-      this.#keepOnly(maySend ? directory.addresses() : []);
+      this.#keepOnly(directory.identity() === undefined ? [] : directory.addresses());
     }
     return this.#destinations.values();
   }

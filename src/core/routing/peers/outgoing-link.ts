@@ -8,7 +8,6 @@ import type { ByteReader, ByteWriter } from "#base/codec.ts";
 import type { LongWork } from "#base/scheduling/long-work.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { HelloMessage } from "../../contracts/messages.ts";
-import { PROTOCOL } from "../../contracts/protocol.ts";
 import { dial, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
@@ -69,7 +68,6 @@ export class OutgoingLink {
     this.#link = dial(address, parts, {
       greeted: (peer) => {
         this.#greeted = peer;
-        if (this.#link.protocol !== PROTOCOL) this.close("it runs release 0.1 or 0.2");
       },
       message: (message) => this.#message(message),
       closed: (reason, refusal) => {

@@ -62,7 +62,7 @@ const TABLE: readonly (readonly [Rule, ...endpoints: string[]])[] = [
   [
     { needs: "node" },
     "GET /peer",
-    "POST /heartbeat /presence /hold /watch /transact /steps/delete /steps/usage",
+    "POST /heartbeat /presence /hold /watch /steps/delete /steps/usage",
   ],
 ];
 

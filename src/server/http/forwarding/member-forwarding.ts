@@ -3,7 +3,7 @@
  * leader's audit log names the client. All of them are safe to repeat.
  */
 
-import { errorIn, KvError, refusal } from "#base/errors.ts";
+import { errorIn, KvError } from "#base/errors.ts";
 import { onBehalfOf } from "#base/net/http-relay.ts";
 import type { MemberChange, MemberList } from "#core/contracts/members.ts";
 import type { HttpParts } from "../parts.ts";
@@ -78,10 +78,6 @@ async function ask(
   const answer: unknown = await response.json().catch(() => undefined);
   if (response.ok && answer instanceof Object) return answer;
   const error = errorIn(answer);
-  if (error?.code === "not_found") {
-    const message = `The leader at ${leader} runs an earlier release; upgrade all members first.`;
-    throw refusal("upgrade_first", message, { nodes: [leader] });
-  }
   const message = `The answer of the leader at ${leader} was lost; repeat the request.`;
   throw error ?? new KvError({ code: "forward_lost", message, outcome: "indeterminate", details });
 }

@@ -80,7 +80,6 @@ export function createProxy(
     const body = answer.body && relayed(answer.body, () => clearTimeout(limit));
     const response = new Response(body, {
       status: answer.status,
-      // Workers of earlier releases send no Cache-Control.
       headers: chosen(answer.headers, ANSWER_HEADERS, { "cache-control": NO_STORE }),
     });
     return holding(Number(answer.headers.get("content-length")), response);

@@ -290,7 +290,7 @@ const BACKUP_DOC: RouteDoc = {
     contentType: "application/x-ndjson",
     example: '{"kvnode":"backup","format":1,"made":"2026-01-31T12:00:00.000Z"}\n',
   },
-  errors: ["invalid_request", "not_leader", "upgrade_first", "recovering", "storage_failed"],
+  errors: ["invalid_request", "not_leader", "recovering", "storage_failed"],
 };
 
 const RESTORE_DOC: RouteDoc = {

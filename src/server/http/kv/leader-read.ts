@@ -10,7 +10,7 @@ import { valueIn } from "#core/entries/value.ts";
 import type { HttpParts } from "../parts.ts";
 import { pathOfKey } from "../request/path.ts";
 import { databaseIn, queryOf } from "../request/query.ts";
-import { holding, NO_STORE } from "../response/answers.ts";
+import { holding } from "../response/answers.ts";
 import { PAGE_PARAMETERS } from "./collection-page.ts";
 import { isRaw, notRaw, rawAnswer } from "./raw.ts";
 
@@ -71,8 +71,7 @@ function rawAnswerOf(key: string, body: string): Response {
 }
 
 function passedHeaders(head: string): Headers {
-  // Leaders of earlier releases send no Cache-Control.
-  const headers = new Headers({ "cache-control": NO_STORE });
+  const headers = new Headers();
   for (const [, name = "", value = ""] of head.matchAll(/^([\w-]+): *(.*)\r$/gm)) {
     if (PASSED_HEADERS.has(name.toLowerCase())) headers.set(name, value);
   }

@@ -10,7 +10,6 @@ import {
   toKeyCursor,
 } from "#base/binary-keys.ts";
 import { KEY_TYPES } from "#base/collection-types.ts";
-import { KvError } from "#base/errors.ts";
 import { compileKeyGlob, prefixOfGlob } from "#base/glob.ts";
 import { sharesOf } from "#base/memory/shares.ts";
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
@@ -204,14 +203,8 @@ export function databases(parts: HttpParts) {
 export async function databasesInUse(service: KeyService, slice: TimeSlice): Promise<number[]> {
   const found: number[] = [];
   for (const database of ALL_DATABASES) {
-    try {
-      const page = await listPastEmptyPages(databaseService(service, database), FIRST_KEY, slice);
-      if (page.items.length > 0 || page.next !== null) found.push(database);
-    } catch (error) {
-      // While a node of an earlier release takes part, only database 0 has keys.
-      if (database > 0 && error instanceof KvError && error.code === "upgrade_first") break;
-      throw error;
-    }
+    const page = await listPastEmptyPages(databaseService(service, database), FIRST_KEY, slice);
+    if (page.items.length > 0 || page.next !== null) found.push(database);
   }
   return found;
 }

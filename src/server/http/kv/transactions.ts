@@ -121,7 +121,7 @@ export function transactions(parts: HttpParts) {
   async function settle(request: Request): Promise<Response> {
     const { idempotencyKey, key, age } = parseBody(await readBody(request, parts), IN_DOUBT);
     const inDoubt = {
-      ...requestIdOf(request, idempotencyKey),
+      ...requestIdOf(idempotencyKey),
       key: keyReaderOf(request.url)(key),
       ...(age === undefined ? {} : { ageMs: ttlOf(age, "age") }),
     };

@@ -82,8 +82,7 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
   ],
   not_empty: "The store already contains keys; restore the backup into an empty group or cluster.",
   upgrade_first: [
-    "http://127.0.0.1:5002 runs an older kvnode, which can't take part in a backup: upgrade " +
-      "it first.",
+    "This feature needs a later release on every node; upgrade or start the remaining nodes.",
     { nodes: ["http://127.0.0.1:5002"] },
   ],
   wrong_type: [

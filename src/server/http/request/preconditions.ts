@@ -1,9 +1,8 @@
 /** Entity tags, the headers that compare them (RFC 9110, 13.1), and idempotency keys. */
 
 import { sha256Prefix } from "#base/hash.ts";
-import { FORWARDED_HEADER } from "#core/contracts/forward-port.ts";
-import { ALIAS_HEADER, parseRequestId, type RequestId } from "#core/contracts/idempotency-key.ts";
-import { toOldOperation } from "#core/contracts/legacy/transact.ts";
+import { parseRequestId, type RequestId } from "#core/contracts/idempotency-key.ts";
+import { toOldOperation } from "#core/contracts/legacy/old-operations.ts";
 import type { Condition, Transaction } from "#core/contracts/transaction.ts";
 import { errorAnswer, READS } from "../response/answers.ts";
 import { invalidField, invalidRequest } from "./body.ts";
@@ -84,9 +83,8 @@ export function hasPreconditions({ headers }: Request): boolean {
 }
 
 /**
- * Returns the preconditions that the headers set on this key. Their fields are in the same order as
- * in `readBatch`: a request must have the same fingerprint whether or not it was forwarded as a
- * batch.
+ * Returns the preconditions that the headers set on this key. The order of their fields is part of
+ * the fingerprint of a request.
  */
 export function conditionsOf({ headers }: Request, key: string): Condition[] {
   const match = headers.get(IF_MATCH);
@@ -103,7 +101,7 @@ function ifMatch(key: string, tags: "*" | readonly EntityTag[]): Condition {
   if (tags === "*") return { key, exists: true };
   const versionIn = versionsOf(tags.filter(({ weak }) => !weak));
   const [version] = versionIn;
-  // Leaders of earlier releases understand a single version only.
+  // A single version has its own form, on which stored fingerprints depend.
   const isSingle = version !== undefined && versionIn.length === 1;
   return isSingle ? { key, exists: true, version } : { key, versionIn };
 }
@@ -130,11 +128,11 @@ export function onceOf(
   const operations = transaction.operations.map(toOldOperation);
   const fingerprint =
     mark + sha256Prefix(JSON.stringify({ ...transaction, operations })).toString(36);
-  return { ...transaction, once: { ...requestIdOf(request, given), fingerprint } };
+  return { ...transaction, once: { ...requestIdOf(given), fingerprint } };
 }
 
-/** The idempotency key `text` of this request; throws `invalid_request` if it is malformed. */
-export function requestIdOf({ headers }: Request, text: string): RequestId {
+/** Parses an idempotency key; throws `invalid_request` if it is malformed. */
+export function requestIdOf(text: string): RequestId {
   const id = parseRequestId(text);
   if (id === undefined) {
     throw invalidField(
@@ -143,6 +141,5 @@ export function requestIdOf({ headers }: Request, text: string): RequestId {
         "a UUID.",
     );
   }
-  const alias = headers.has(FORWARDED_HEADER) ? headers.get(ALIAS_HEADER) : null;
-  return alias === null ? id : { ...id, alias };
+  return id;
 }

@@ -1,6 +1,5 @@
 /** The commands that watch and control connections. */
 
-import { needsUpgrade } from "#core/engine/legacy/old-features.ts";
 import { syntaxError } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { integer, OK, type Reply, ReplyError, verbatim } from "../resp/reply.ts";
@@ -42,7 +41,7 @@ async function kill(args: Args, client: Client): Promise<Reply> {
     if (value === undefined) throw syntaxError();
     if (name === "id" && toInteger(value, INVALID_ID) < 1) throw new ReplyError(INVALID_ID);
     if (/^(id|l?addr|user)$/.test(name)) wanted[name] = value;
-    else if (name === "maxage") wanted.maxage = toAge(value, client);
+    else if (name === "maxage") wanted.maxage = toAge(value);
     else if (name === "type") wanted.type = toType(value);
     else if (name !== "skipme" || !/^(yes|no)$/i.test(value)) throw syntaxError();
     else wanted.skip = /yes/i.test(value) ? client.id : "";
@@ -60,11 +59,9 @@ async function unblock([, , id, reason = "timeout", ...others]: Args, client: Cl
   return integer(total(await actEverywhere(client, action, [`id=${toInteger(id)}`])));
 }
 
-function toAge(arg: string, { server }: Client): number {
+function toAge(arg: string): number {
   const seconds = toInteger(arg, "ERR maxage is not an integer or out of range");
   if (seconds < 1) throw new ReplyError("ERR maxage should be greater than 0");
-  // An older node would ignore the filter, and close all of its connections.
-  if (server.peers.featureLevel < 4) throw needsUpgrade("Filters by age", "0.6");
   return seconds;
 }
 

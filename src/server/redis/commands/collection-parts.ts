@@ -57,7 +57,7 @@ export function scanning(
     const collection = open(key, session, view);
     const of = collection.type === "hash" ? "fields" : "members";
     const { pattern, limit, values } = scanOptionsOf(collection.exists ? words : [], of);
-    const page = stampedPageOf(collection, cursor, Math.min(limit, PAGE_SIZE_MAX), view);
+    const page = stampedPageOf(collection, cursor, Math.min(limit, PAGE_SIZE_MAX));
     const matches = pattern === "*" ? undefined : compileGlob(pattern);
     const items = page.members.flatMap((one) =>
       matches?.(one.name) === false ? [] : values ? itemsOf(one) : one.name,
@@ -69,18 +69,12 @@ export function scanning(
 /**
  * A collection that is rewritten gets a new ID, and its members new slots. So a cursor has a stamp
  * of the ID above its slot. If that is outdated, the scan starts over, now without a stamp so that
- * it is certain to end. Release 0.3 takes a stamped cursor for the end.
+ * it is certain to end.
  */
-function stampedPageOf(
-  collection: Collection,
-  cursor: number,
-  count: number,
-  view: View,
-): MemberPage {
+function stampedPageOf(collection: Collection, cursor: number, count: number): MemberPage {
   const stamp = SLOTS * (1 + (Bun.hash.crc32(collection.id) % 2 ** 20));
   const slot = cursor % SLOTS;
-  const isStamped = cursor === 0 ? view.featureLevel >= 2 : cursor >= SLOTS;
-  if (!isStamped) return pageOf(collection, slot, count);
+  if (cursor > 0 && cursor < SLOTS) return pageOf(collection, slot, count);
   if (cursor > 0 && cursor - slot !== stamp) return pageOf(collection, 0, PAGE_SIZE_MAX);
   const page = pageOf(collection, slot, count);
   return { ...page, cursor: page.cursor === 0 ? 0 : stamp + page.cursor };

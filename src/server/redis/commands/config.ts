@@ -7,7 +7,6 @@ import type { RedisCall } from "#core/contracts/operations.ts";
 import { SLOW_REQUESTS_KEPT } from "#core/contracts/slow-log.ts";
 import { transactionOf } from "#core/contracts/transaction.ts";
 import { EVENT_FLAGS_KEY } from "#core/engine/key-events.ts";
-import { needsUpgrade } from "#core/engine/legacy/old-features.ts";
 import type { View } from "#core/engine/view.ts";
 import { DATABASES } from "#core/entries/databases.ts";
 import { syntaxError } from "../resp/errors.ts";
@@ -24,14 +23,14 @@ const FIRST = 0;
 
 export const CONFIG: Commands = {
   "config|get": atNode(-3, get, { evaluate }),
-  "config|set": atNode(-4, set, { needs: "admin", check, evaluate }),
+  "config|set": atNode(-4, set, { needs: "admin", evaluate }),
   "config|resetstat": atNode(2, resetStatistics, { needs: "admin" }),
 };
 
 async function get(args: Args, { server, protocol, database }: Client): Promise<Reply> {
   const names = args.slice(2).map((arg) => arg.toLowerCase());
   // Dashboards send `CONFIG GET *`, which must work without a leader.
-  const asksLeader = names.includes(NOTIFY) && server.peers.featureLevel >= 2;
+  const asksLeader = names.includes(NOTIFY);
   const { memory } = server.service.status();
   const settings = {
     save: "",
@@ -52,11 +51,6 @@ async function get(args: Args, { server, protocol, database }: Client): Promise<
   const patterns = names.map((name) => compileGlob(name));
   const asked = Object.entries(settings).filter(([name]) => patterns.some((fits) => fits(name)));
   return map(protocol, Object.fromEntries(asked.map(([name, is]) => [name, bulk(String(is))])));
-}
-
-function check([, , name]: Args, { server }: Client): void {
-  const isEarly = name?.toLowerCase() === NOTIFY && server.peers.featureLevel < 2;
-  if (isEarly) throw needsUpgrade("Keyspace notifications");
 }
 
 async function set(args: Args, client: Client): Promise<Reply> {

@@ -1,5 +1,4 @@
 /** Commands that read or change the TTLs of a hash's fields, and HGETDEL, as in Redis 8. */
-import { checkFieldTtls } from "#core/engine/types/collection.ts";
 import { Hash } from "#core/engine/types/hashes.ts";
 import type { View } from "#core/engine/view.ts";
 import { wrongArity } from "../resp/errors.ts";
@@ -16,26 +15,23 @@ const NO_TTL = -1;
 /** The latest Unix time that Redis accepts for a field. It is below the limit for keys. */
 const TIME_MS_MAX = 2 ** 46 - 1;
 const CONDITIONS = ["NX", "XX", "GT", "LT"];
-/** Checked at the client's node too, because an older leader would not know the command. */
-const AT_LEVEL_4: Partial<ViewCommand> = { check: (_, { server }) => checkFieldTtls(server.peers) };
 
 export const FIELD_TTLS: Commands = {
   httl: timeOf(1_000, "left"),
   hpttl: timeOf(1, "left"),
   hexpiretime: timeOf(1_000, "unix"),
   hpexpiretime: timeOf(1, "unix"),
-  hexpire: writes(-6, OWN_EVENTS, expiring("EX"), AT_LEVEL_4),
-  hpexpire: writes(-6, OWN_EVENTS, expiring("PX"), AT_LEVEL_4),
-  hexpireat: writes(-6, OWN_EVENTS, expiring("EXAT"), AT_LEVEL_4),
-  hpexpireat: writes(-6, OWN_EVENTS, expiring("PXAT"), AT_LEVEL_4),
-  hpersist: writes(-5, changes("h hpersist"), persist, AT_LEVEL_4),
-  hgetex: writes(-5, OWN_EVENTS, getAndExpire, AT_LEVEL_4),
-  hsetex: writes(-6, OWN_EVENTS, setAndExpire, AT_LEVEL_4),
-  hgetdel: writes(-5, changes("h hdel"), getAndDelete, AT_LEVEL_4),
+  hexpire: writes(-6, OWN_EVENTS, expiring("EX")),
+  hpexpire: writes(-6, OWN_EVENTS, expiring("PX")),
+  hexpireat: writes(-6, OWN_EVENTS, expiring("EXAT")),
+  hpexpireat: writes(-6, OWN_EVENTS, expiring("PXAT")),
+  hpersist: writes(-5, changes("h hpersist"), persist),
+  hgetex: writes(-5, OWN_EVENTS, getAndExpire),
+  hsetex: writes(-6, OWN_EVENTS, setAndExpire),
+  hgetdel: writes(-5, changes("h hdel"), getAndDelete),
 };
 
 function open(args: Args, session: Session, view: View): Hash {
-  checkFieldTtls(view);
   return new Hash(view, toKey(args[1], session));
 }
 
@@ -46,7 +42,7 @@ function timeOf(unitMs: number, form: "left" | "unix"): Command {
     const shiftMs = form === "unix" ? view.clockOriginMs : -Math.ceil(view.clockMs);
     return eachTtl(hash, args, (_, expiresAtMs) => Math.ceil((expiresAtMs + shiftMs) / unitMs));
   }
-  return reads(-5, evaluate, { ...AT_LEVEL_4, local: false });
+  return reads(-5, evaluate, { local: false });
 }
 
 function persist(args: Args, session: Session, view: View): Reply {

@@ -5,7 +5,6 @@
  */
 import { KvError } from "#base/errors.ts";
 import { fromByteString } from "#base/utf8.ts";
-import { needsUpgrade } from "#core/engine/legacy/old-features.ts";
 import type { View } from "#core/engine/view.ts";
 import { ALL_DATABASES } from "#core/entries/databases.ts";
 import { storedPrefix } from "#core/entries/internal-keys.ts";
@@ -41,7 +40,6 @@ function check(_: Args, { queue, server }: Client): void {
   if (server.service.partitioned !== undefined) {
     throw new ReplyError("ERR A transaction can't flush a partitioned cluster; omit the MULTI.");
   }
-  if (server.peers.featureLevel < 2) throw needsUpgrade("Flushes inside MULTI");
 }
 
 function planInMulti(typed: Args, client: Client, isListed: boolean): Plan {

@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import os from "node:os";
 import { hostnameOf } from "#base/loopback.ts";
 import { residentBytes } from "#base/net/open-files.ts";
-import { redisVersion } from "#base/redis-version.ts";
+import { REDIS_VERSION } from "#base/redis-version.ts";
 import type { MemoryStatus } from "#core/contracts/memory.ts";
 import type { NodeStatus } from "#core/contracts/status.ts";
 import { ALL_DATABASES } from "#core/entries/databases.ts";
@@ -55,7 +55,7 @@ function sectionsOf({ server, token, database }: Session): Readonly<Record<strin
   const uptime = Math.floor(process.uptime());
   const ofHandshakes = {
     Server: {
-      redis_version: redisVersion(server.peers),
+      redis_version: REDIS_VERSION,
       redis_mode: "standalone",
       tcp_port: server.port,
       kvnode_version: server.version,

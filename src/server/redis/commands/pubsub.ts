@@ -47,7 +47,7 @@ function asking(arity: number, run: NodeCommand["run"]): Command {
 
 function publishing(kind: ChannelKind): Command {
   function check([, channel = ""]: Args, { server, token }: Client): void {
-    server.channels.checkPublish(channel, token, kind);
+    server.channels.checkPublish(channel, token);
     const { isolation } = server.discovery;
     if (isolation === undefined) return;
     const why = isolation === "removed" ? "was removed from its group" : "reaches no other node";
@@ -70,8 +70,7 @@ function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
     if (verb === "unsubscribe") return;
     for (const name of args.slice(1)) {
       const isOpen = kind === "pattern" || OF_KEYSPACE.test(name);
-      if (!SENTINEL_CHANNELS.has(name))
-        server.channels.check([name], isOpen ? undefined : token, kind);
+      if (!SENTINEL_CHANNELS.has(name)) server.channels.check([name], isOpen ? undefined : token);
     }
   };
   const confirmations = (args: Args, client: Client) =>

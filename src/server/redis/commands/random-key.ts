@@ -1,6 +1,6 @@
 /**
  * RANDOMKEY takes the key with a random rank, in a cluster within a random partition. If that finds
- * none, or is not possible (in MULTI, or below feature level 3), it descends through listings.
+ * none, or is not possible (in MULTI), it descends through listings.
  *
  * For that, the keys form a tree, with a branch for each next character. The descent lists the
  * branches below a prefix by seeking past each, and follows one at random, until a page is left.
@@ -46,7 +46,6 @@ function randomKey(args: Args, client: Client, rewind?: Rewind): Reply | Promise
   const pick = () => {
     const view = client.keyspace.viewHere([]);
     if (view !== undefined) return orDescend(evaluate(args, client, view));
-    if (client.server.peers.featureLevel < 3) return descend(client);
     return pickAtLeader(args, client).then(orDescend);
   };
   return client.keyspace.passBarrier()?.then(pick) ?? pick();

@@ -92,7 +92,7 @@ function select([, arg]: Args, script: InScript): Reply {
 function publish([, channel = "", message = ""]: Args, script: InScript, kind: ChannelKind): Reply {
   const { token } = script;
   if (token && !channel.startsWith(toByteString(token.prefix))) throw beyondPrefix(token);
-  script.server.channels.checkPublish(channel, undefined, kind);
+  script.server.channels.checkPublish(channel);
   return integer(script.publish(channel, message, kind));
 }
 

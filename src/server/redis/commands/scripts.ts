@@ -1,6 +1,6 @@
 /** EVAL and SCRIPT. A script runs at the leader (../interpreter). */
 import type { CalledScript } from "#core/contracts/operations.ts";
-import { needsUpgrade } from "#core/engine/legacy/old-features.ts";
+import { checkJoined } from "#core/contracts/peers.ts";
 import { beyondPrefix } from "../../security/scope.ts";
 import type { Script } from "../lua/run.ts";
 import { hasFlag } from "../lua/shebang.ts";
@@ -25,7 +25,10 @@ export const SCRIPTS: Commands = {
   evalsha_ro: { ...SCRIPT, prepare, plan: (args, session) => bySha(args, session, false) },
   "script|load": atNode(3, load, { prepare: loadEarly }),
   "script|exists": atNode(-3, exists),
-  "script|flush": atNode(-2, flush, { needs: "write", check: checkPeersKnown }),
+  "script|flush": atNode(-2, flush, {
+    needs: "write",
+    check: (_, { server }) => checkJoined(server.peers),
+  }),
   "script|kill": atNode(2, kill, { needs: "write" }),
 };
 
@@ -135,11 +138,6 @@ async function exists(args: Args, client: Client): Promise<Reply> {
     replies.push(integer(find(sha, client) !== undefined));
   }
   return array(replies);
-}
-
-/** A node that has just started would tell no other. With this error, the command waits. */
-function checkPeersKnown(_: Args, { server }: Client): void {
-  if (server.peers.isLevelPending) throw needsUpgrade("Scripts", "0.3");
 }
 
 async function flush([, , ...options]: Args, { server, token }: Client): Promise<Reply> {

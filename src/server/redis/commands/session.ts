@@ -1,6 +1,6 @@
 /** Connection commands, including those that client libraries send when they connect. */
 
-import { redisVersion } from "#base/redis-version.ts";
+import { REDIS_VERSION } from "#base/redis-version.ts";
 import { syntaxError, wrongArity } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import {
@@ -64,7 +64,7 @@ async function hello([, version, ...options]: Args, client: Client): Promise<Rep
   client.protocol = protocol;
   return map(protocol, {
     server: bulk("redis"),
-    version: bulk(redisVersion(client.server.peers)),
+    version: bulk(REDIS_VERSION),
     proto: integer(protocol),
     id: integer(client.id),
     mode: bulk("standalone"),

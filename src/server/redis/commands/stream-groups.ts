@@ -1,5 +1,4 @@
 /** Commands that manage consumer groups, and read from them. */
-import { needsUpgrade } from "#core/engine/legacy/old-features.ts";
 import { ConsumerGroup } from "#core/engine/types/consumer-group.ts";
 import type { View } from "#core/engine/view.ts";
 import { GROUP_NAME_BYTES_MAX } from "#core/entries/collections/group-records.ts";
@@ -97,7 +96,6 @@ function open(args: Args, session: Session, view: View, creates = false): Consum
 }
 
 function create(args: Args, session: Session, view: View): Reply {
-  if (view.featureLevel < 2) throw needsUpgrade("Consumer groups");
   const { creates, entriesRead } = parseOptions(args, true);
   const group = open(args, session, view, creates);
   const { stream } = group;

@@ -41,8 +41,8 @@ export const STREAM_INFO: Commands = {
     const consumers = group.consumers().map(({ name, seenAtMs }) => {
       const pending = integer(group.countPending(name));
       const idle = integer(msSince(seenAtMs, nowMs));
-      const inactive = since72(stream, { inactive: idle });
-      return map(protocol, { name: echoed(name), pending, idle, ...inactive });
+      // A read that finds nothing is not recorded, so a consumer was last seen when it was active.
+      return map(protocol, { name: echoed(name), pending, idle, inactive: idle });
     });
     return array(consumers.toArray());
   }),
@@ -55,11 +55,6 @@ function describing(arity: number, describe: typeof describeStream): Command {
     return describe(stream, args, session.protocol);
   };
   return reads(arity, evaluate, SECOND_KEY);
-}
-
-/** A read that finds nothing is not recorded, so a consumer was last seen when it was active. */
-function since72({ view }: Stream, fields: Record<string, Reply>) {
-  return view.featureLevel >= 4 ? fields : {};
 }
 
 function positionOf({ position, lag }: ConsumerGroup, protocol: Protocol) {
@@ -121,8 +116,12 @@ function fullGroup(group: ConsumerGroup, count: number, protocol: Protocol): Rep
   };
   const consumers = Array.from(group.consumers(), ({ name, seenAtMs }) => {
     const seen = integer(seenAtMs);
-    const active = since72(group.stream, { "active-time": seen });
-    return map(protocol, { name: echoed(name), "seen-time": seen, ...active, ...pendingOf(name) });
+    return map(protocol, {
+      name: echoed(name),
+      "seen-time": seen,
+      "active-time": seen,
+      ...pendingOf(name),
+    });
   });
   const fields = { name: echoed(group.name), ...positionOf(group, protocol), ...pendingOf() };
   return map(protocol, { ...fields, consumers: array(consumers) });

@@ -171,8 +171,6 @@ function append(key: string, args: Args, session: Session): Plan {
     operations: [{ do: "append", key, value, type: "string", bytesMax }],
     reply([found = {}]) {
       if (found.failed === "wrong type") throw new ReplyError(WRONG_TYPE);
-      // Only a leader of 0.3 or earlier fails this operation alone.
-      if (found.failed) throw new ReplyError("ERR The value is too large; raise MAX_VALUE_BYTES.");
       return integer(Number(found.value));
     },
   };

@@ -1,6 +1,6 @@
 /** The commands of client-side caching; see ../tracking/DESIGN.md. */
 
-import { needsUpgrade } from "#core/engine/legacy/old-features.ts";
+import { checkJoined } from "#core/contracts/peers.ts";
 import { syntaxError } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { array, bulk, echoed, fail, integer, map, OK, set } from "../resp/reply.ts";
@@ -23,8 +23,7 @@ export const TRACKING: Commands = {
 };
 
 function check([, , state = ""]: Args, { server }: Client): void {
-  const isTooOld = server.peers.featureLevel < 4 && /^on$/i.test(state);
-  if (isTooOld) throw needsUpgrade("Client-side caches", "0.6");
+  if (/^on$/i.test(state)) checkJoined(server.peers);
 }
 
 async function tracking([, , state = "", ...options]: Args, client: Client) {

@@ -4,7 +4,6 @@
  */
 
 import { isTouchesTooMuch } from "#core/contracts/transaction.ts";
-import { isUpgradeFirst } from "#core/engine/legacy/old-features.ts";
 import { enqueue, QUEUED } from "../commands/multi.ts";
 import { callOf, type Part, planOfCall, replyTo } from "../commands/plans.ts";
 import { commandOf } from "../commands/table.ts";
@@ -14,7 +13,7 @@ import { type Reply, ReplyError } from "../resp/reply.ts";
 import type { Client, Command, NamedCommand, Plan, ScriptCommand } from "../session/client.ts";
 import { admit, isPointless } from "./admit.ts";
 import { block } from "./blocked.ts";
-import { awaitLevel } from "./level-wait.ts";
+import { awaitJoining, hold, isEarly } from "./level-wait.ts";
 import { merge } from "./merge.ts";
 import { track } from "./tracked.ts";
 
@@ -46,10 +45,8 @@ export function dispatch(
     admit(command, args, client);
     if (client.queue !== undefined && enqueue(client, command, args)) return QUEUED;
   } catch (error) {
-    if (args instanceof Error || !isUpgradeFirst(error) || !client.server.peers.isLevelPending) {
-      return refuse(args, client, error);
-    }
-    return awaitLevel(args, client, following, (late) => refuse(args, client, late));
+    if (args instanceof Error || !isEarly(error, client)) return refuse(args, client, error);
+    return hold({ args, error, following }, client, (late) => refuse(args, client, late));
   }
   if (isPointless(command, client)) return "";
   if (needsRoom(command, args, client)) return dispatchWithRoom(args, client, following);
@@ -70,7 +67,7 @@ export function dispatch(
       case "view": {
         const timeoutMs = command.blocking?.timeoutMs(args);
         if (timeoutMs !== undefined) {
-          if (client.server.peers.isLevelPending) return awaitLevel(args, client, following);
+          if (client.server.peers.isJoining) return awaitJoining(args, client, following);
           return block(command, args, timeoutMs, client);
         }
         if (command.local && waitsForBarrier(client, resume)) return undefined;
@@ -83,8 +80,8 @@ export function dispatch(
       case "script": {
         const prepared = command.prepare?.(args, client);
         // A node that has just started can't ask the others for the script yet.
-        if (prepared !== undefined && client.server.peers.isLevelPending) {
-          return awaitLevel(args, client, following);
+        if (prepared !== undefined && client.server.peers.isJoining) {
+          return awaitJoining(args, client, following);
         }
         if (prepared !== undefined) return runAfter(prepared, command, args, client);
         const plan = command.plan(args, client);

@@ -1,10 +1,12 @@
 /**
- * Holds a command that needs a feature level until this node knows the level. Libraries subscribe
- * again by themselves after they reconnect, and do not repeat that after an error.
+ * Holds a command at a node that has just started, until it knows the feature level or the other
+ * nodes. Libraries subscribe again after they reconnect, and do not repeat that after an error.
  */
 
 import { poll } from "#base/clock.ts";
+import { JOINING } from "#core/contracts/peers.ts";
 import { LEVEL_PENDING } from "#core/contracts/protocol.ts";
+import { isUpgradeFirst } from "#core/contracts/upgrade-first.ts";
 import { errorReply } from "../resp/errors.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import { type Reply, ReplyError } from "../resp/reply.ts";
@@ -12,22 +14,31 @@ import type { Client } from "../session/client.ts";
 
 const CHECK_EVERY_MS = 50;
 
-/** Puts the command back once the level is known, or refuses it at its deadline. */
-export async function awaitLevel(
-  args: Args,
+/** Whether a command was refused only because the node or its group has just started. */
+export function isEarly(error: unknown, { server: { peers } }: Client): boolean {
+  return error === JOINING ? peers.isJoining : isUpgradeFirst(error) && peers.isLevelPending;
+}
+
+export function awaitJoining(args: Args, client: Client, following: Parser): Promise<Reply> {
+  return hold({ args, error: JOINING, following }, client);
+}
+
+/** Puts the command back once its error is no longer early, or refuses it at its deadline. */
+export async function hold(
+  { args, error, following }: { args: Args; error: unknown; following: Parser },
   client: Client,
-  following: Parser,
   refuse: (error: ReplyError) => Reply = errorReply,
 ): Promise<Reply> {
-  const { peers, clock, counts, requestTimeoutMs } = client.server;
+  const { clock, counts, requestTimeoutMs } = client.server;
   const subscribes = client.command?.typed.endsWith("SUBSCRIBE");
   const timeoutMs = subscribes ? Number.POSITIVE_INFINITY : requestTimeoutMs;
   client.started = false;
-  const isOver = () => !peers.isLevelPending || client.ended;
+  const isOver = () => !isEarly(error, client) || client.ended;
   await poll(clock, isOver, { timeoutMs, everyMs: CHECK_EVERY_MS });
-  if (peers.isLevelPending) {
+  if (isEarly(error, client)) {
     if (client.command?.needs === "write") client.writeRefused();
-    return refuse(new ReplyError(`LOADING ${LEVEL_PENDING.message}`));
+    const { message } = error === JOINING ? JOINING : LEVEL_PENDING;
+    return refuse(new ReplyError(`LOADING ${message}`));
   }
   counts.commands -= 1;
   following.putBack(args);

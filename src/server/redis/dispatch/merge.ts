@@ -26,8 +26,6 @@ export function merge(
   if (next === undefined || client.muted === 1) return undefined;
   // Some clients send this after every write, and it ends a pipeline.
   if (!(next instanceof Error) && next[0] === "WAIT") return undefined;
-  // Together they would wait for a feature level, which plain writes do not need.
-  if (client.server.peers.isLevelPending) return undefined;
   const pipeline = new Pipeline(args, client, following);
   try {
     let part = plan ?? takeTransaction(pipeline, client, following);

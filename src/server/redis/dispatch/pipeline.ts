@@ -113,8 +113,8 @@ export class Pipeline implements Part {
   }
 
   replyToError(error: unknown): Reply | Promise<Reply> {
-    // A group with nodes of 0.1 rejects transactions, but still accepts plain writes. A full one
-    // still accepts reads and deletes. Replies that are too large together may fit separately.
+    // A full group still accepts reads and deletes, and replies that are too large together may fit
+    // separately.
     const mayPassAlone =
       error instanceof KvError && (error.status < 500 || error.code === "out_of_memory");
     if (!mayPassAlone) return this.#fail(error);

@@ -10,7 +10,6 @@ const TOTAL_MS_MAX = 60_000;
 
 /** Returns what was earned since the last call. `lateMs` is how long ago the deadline passed. */
 export function takeAllowanceMs(view: View, timeoutMs: number, lateMs: number): number {
-  if (!view.work.mayBeLong) return 0;
   const tally = view.work.scriptTally();
   const { keys, examined } = tally;
   const members = tally.members + tally.longestSearch;

@@ -1,5 +1,5 @@
 /** A Lua state set up like Redis's, with its compiled scripts. */
-import { OLD_VERSION } from "#base/redis-version.ts";
+import { REDIS_VERSION } from "#base/redis-version.ts";
 import { CLOSURE, GLOBALS, JSON_SETTINGS, USERDATA } from "./abi.ts";
 import { failureReply, HANDLER, locate, missingGlobal, protectedCall } from "./errors.ts";
 import { type HostFunction, Machine } from "./machine.ts";
@@ -22,8 +22,6 @@ const COMPILED_INDEX = 3;
 
 /** Compiles and runs scripts. If a method throws, the interpreter must not be used again. */
 export class Interpreter {
-  /** The release of Redis that scripts see. */
-  readonly version: string;
   readonly #machine = new Machine();
   readonly #tables = new Tables(this.#machine);
   readonly #encoder = new ReplyEncoder(this.#machine, this.#tables);
@@ -43,11 +41,10 @@ export class Interpreter {
   readonly #jsonConfig: number;
   readonly #jsonDefaults: Int32Array;
 
-  constructor(memoryBytes: number, version: string) {
+  constructor(memoryBytes: number) {
     const machine = this.#machine;
     const { api, main } = machine;
     this.#memoryBytes = memoryBytes;
-    this.version = version;
     this.#load(HANDLER, machine.allocate("@err_handler_def"));
     machine.pushFunction(main, (thread) => locate(machine, thread));
     api.lua_pcall(main, 1, 0);
@@ -190,14 +187,12 @@ export class Interpreter {
     });
     api.lua_pushvalue(main, GLOBALS);
     api.lua_enablereadonlytable(main, GLOBALS, 0);
-    this.#redis.push(this.version);
+    this.#redis.push(REDIS_VERSION);
     api.lua_enablereadonlytable(main, -1, 1);
     machine.setField(main, "redis");
-    if (this.version !== OLD_VERSION) {
-      api.lua_createtable(main, 0, 0);
-      machine.setField(main, "os");
-      replace("os", { clock: (thread) => clock(machine, thread) });
-    }
+    api.lua_createtable(main, 0, 0);
+    machine.setField(main, "os");
+    replace("os", { clock: (thread) => clock(machine, thread) });
     api.lua_enablereadonlytable(main, GLOBALS, 1);
     api.lua_settop(main, COMPILED_INDEX);
   }

@@ -2,7 +2,6 @@
 
 import { refusal } from "#base/errors.ts";
 import { checkMemory } from "#base/progress.ts";
-import { OLD_VERSION } from "#base/redis-version.ts";
 import { Interpreter } from "./interpreter.ts";
 import { HostFailure } from "./redis-library.ts";
 import { BudgetExceeded, type Run, type Script } from "./run.ts";
@@ -14,11 +13,9 @@ export const MAX_IDLE_BYTES = 32 * 1024 * 1024;
 /** The Lua runtime of a node. It loads nothing until the first script. */
 export class Lua {
   readonly #memoryBytes: number;
-  readonly #version: () => string;
   #interpreter: Interpreter | undefined;
 
-  constructor(options: { readonly memoryBytes: number; readonly version?: () => string }) {
-    this.#version = options.version ?? (() => OLD_VERSION);
+  constructor(options: { readonly memoryBytes: number }) {
     this.#memoryBytes = options.memoryBytes;
   }
 
@@ -58,10 +55,10 @@ export class Lua {
     // An exception leaves the interpreter inconsistent, so it is kept only if there is none.
     this.#interpreter = undefined;
     try {
-      if (interpreter?.version !== this.#version()) {
+      if (interpreter === undefined) {
         // The time to start an interpreter is not the script's.
         untilMs -= runningMs();
-        interpreter = new Interpreter(this.#memoryBytes, this.#version());
+        interpreter = new Interpreter(this.#memoryBytes);
         untilMs += runningMs();
       }
       const result = work(interpreter, untilMs);

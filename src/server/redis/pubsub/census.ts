@@ -35,8 +35,7 @@ export class Census {
 
   /** Like the size of `names`, but lists them only if several nodes have some and one changed. */
   async patternCount(prefix: string): Promise<number> {
-    const isListed = prefix !== "" || this.#peers.featureLevel < 3;
-    if (isListed) return (await this.names("pattern", prefix)).size;
+    if (prefix !== "") return (await this.names("pattern", prefix)).size;
     const counts = (await this.#askAll(["count patterns"])).filter(([count]) => count !== "0");
     if (counts.length <= 1) return Number(counts[0]?.[0] ?? 0);
     const stamps = counts.sort().join();

@@ -9,8 +9,7 @@ import type { Logger } from "#base/logging/log.ts";
 import type { Budget } from "#base/memory/budget.ts";
 import type { Budgets } from "#base/memory/budgets.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { Isolation, Peers } from "#core/contracts/peers.ts";
-import { needsUpgrade } from "#core/engine/legacy/old-features.ts";
+import { checkJoined, type Isolation, type Peers } from "#core/contracts/peers.ts";
 import { checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
 import { type Protocol, ReplyError } from "../resp/reply.ts";
@@ -80,16 +79,8 @@ export class Channels {
   }
 
   /** Throws unless these names may be used now. For a pattern, `token` is left out. */
-  check(names: readonly string[], token?: Token, kind?: Kind): void {
-    if (kind === "shard" && this.#options.peers.featureLevel < 2)
-      throw needsUpgrade("Shard channels");
-    if (this.#options.peers.featureLevel < 1) {
-      throw refusal(
-        "upgrade_first",
-        "Pub/sub works only after all nodes have run 0.3 or later at the same time; start the " +
-          "ones that are down, and upgrade the rest.",
-      );
-    }
+  check(names: readonly string[], token?: Token): void {
+    checkJoined(this.#options.peers);
     const prefix = prefixOf(token);
     for (const name of names) {
       if (name.length > TEXT_KEY_BYTES_MAX) {
@@ -104,8 +95,8 @@ export class Channels {
   }
 
   /** Like `check`, for a channel that a client or a script publishes to. */
-  checkPublish(channel: string, token?: Token, kind?: Kind): void {
-    this.check([channel], token, kind);
+  checkPublish(channel: string, token?: Token): void {
+    this.check([channel], token);
     if (channel !== SWITCH_MASTER) return;
     throw new ReplyError(`ERR Only nodes publish to ${SWITCH_MASTER}; use another channel.`);
   }

@@ -24,7 +24,7 @@ const REPORT_EVERY_MS = 500;
 const FIRST_REPORT_MS = 250;
 
 export interface NotifierParts extends Omit<GapsParts, "uptimeMs"> {
-  readonly peers: Pick<Peers, "serve" | "broadcast" | "room" | "featureLevel" | "count">;
+  readonly peers: Pick<Peers, "serve" | "broadcast" | "room" | "count">;
   readonly channels: Pick<Channels, "notify">;
   readonly clock: ProcessClock;
   /** Limits the memory of unsent events. Further ones are dropped, so that no write waits. */
@@ -61,10 +61,9 @@ export class Notifier implements EventSink {
 
   /** Looks for leaders that have become silent. Call it every second. */
   check(): void {
-    const { peers, clock } = this.#parts;
+    const { clock } = this.#parts;
     if (clock.longWork.isAnyPeerWorking) return;
-    // Otherwise a successor may have taken over that sends no reports.
-    this.#gaps.check(peers.featureLevel >= 3 && /[KE]/.test(this.localFlags));
+    this.#gaps.check(/[KE]/.test(this.localFlags));
   }
 
   opened(source: EventSource): void {
@@ -98,7 +97,6 @@ export class Notifier implements EventSink {
 
   #report(all: readonly EventPosition[]): void {
     const { peers, clock } = this.#parts;
-    if (peers.featureLevel < 2) return;
     // What a single node has loaded was written before any of its subscribers connected.
     const positions = all.map((one) => (peers.count > 0 ? one : { ...one, start: -1 }));
     const quietMs = clock.nowMs() - this.#lastEventAtMs;
@@ -145,7 +143,7 @@ function eventPayload({ flags, type, key }: KeyEvent & { readonly flags: string 
   return [flags, `${databaseOf(key)}`, type.slice(2), bytesOfKey(clientKey(key))];
 }
 
-/** Release 0.4 takes it for an event without flags, and ignores it. */
+/** The empty first field tells it from an event, which starts with its flags. */
 function reportPayload({ count, quietMs, positions }: Report): string[] {
   const texts = positions.map(({ partition, epoch, start, sequence, ageMs, state }) =>
     [partition, epoch, start, sequence, Math.floor(ageMs), EVENT_STATES.indexOf(state)].join(),

@@ -5,7 +5,6 @@ import { formatDuration } from "#base/duration.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { type ShareSettings, sharesOf } from "#base/memory/shares.ts";
-import { redisVersion } from "#base/redis-version.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { Peers } from "#core/contracts/peers.ts";
 import { TOUCHED_BYTES_MAX } from "#core/contracts/transaction.ts";
@@ -31,8 +30,7 @@ export class Scripts {
 
   constructor(parts: ScriptsParts) {
     this.parts = parts;
-    const version = () => redisVersion(parts.peers);
-    this.lua = new Lua({ memoryBytes: sharesOf(parts).scripts, version });
+    this.lua = new Lua({ memoryBytes: sharesOf(parts).scripts });
     this.cache = new ScriptCache(parts.peers, () => this.lua.reset());
     this.readBytesMax = Math.min(TOUCHED_BYTES_MAX, sharesOf(parts).replies);
   }

@@ -154,7 +154,7 @@ export class Discovery {
     const { fault, epoch, leads, commits } = standing();
     if (fault !== undefined || this.#stopping) return "failed";
     if (commits) return "serving";
-    const surveys = own !== undefined && peers.featureLevel >= 2;
+    const surveys = own !== undefined;
     if (isWorker) {
       const isAlone = surveys ? this.#surveys.reached.length === 0 : peers.isolation !== undefined;
       return isAlone || peers.count === 0 ? "waiting" : "serving";
@@ -194,9 +194,8 @@ export class Discovery {
     const own = this.#options.own as Endpoint;
     const isServing = this.#health() === "serving";
     if (this.#options.isWorker) {
-      const others = endpointsOf(this.#surveys.reached.filter((one) => one.health === "serving"));
-      if (isServing) return [own, ...others];
-      return others.length > 0 ? others : this.#selfNamed();
+      const others = endpointsOf(this.#surveys.reached.filter(serves));
+      return isServing ? [own, ...others] : others;
     }
     if (this.#options.standing().leads) return isServing ? [own] : [];
     const leader = this.#leader();
@@ -206,9 +205,7 @@ export class Discovery {
 
   /** The other nodes that send clients to themselves, which this node would not choose. */
   #selfNamed(): Endpoint[] {
-    const { reached } = this.#surveys;
-    if (this.#options.isWorker) return endpointsOf(reached.filter((one) => !one.health));
-    return this.#hasLeaderWithoutPort() ? endpointsOf(reached.filter(serves)) : [];
+    return this.#hasLeaderWithoutPort() ? endpointsOf(this.#surveys.reached.filter(serves)) : [];
   }
 
   /** Tells the other nodes and the subscribers whatever has changed. */
@@ -259,8 +256,7 @@ export class Discovery {
   }
 }
 
-/** A node of release 0.4 is assumed to. */
-function serves({ health = "serving" }: Description): boolean {
+function serves({ health }: Description): boolean {
   return health === "serving";
 }
 

@@ -24,8 +24,7 @@ export interface Description {
   readonly led: number;
   /** Undefined unless it has a Redis port that this node's clients can use. */
   readonly endpoint: Endpoint | undefined;
-  /** Release 0.4 does not report it. */
-  readonly health: Health | undefined;
+  readonly health: Health;
 }
 
 export interface SurveysOptions {
@@ -74,7 +73,6 @@ export class Surveys {
   /** Asks all nodes to describe themselves, unless that has just been done. */
   async refresh(): Promise<void> {
     const { peers, clock, describe } = this.#options;
-    if (peers.featureLevel < 2) return;
     if (this.isOutdated || clock.nowMs() - this.#latest.atMs >= FRESH_MS) {
       const number = this.#latest.number + 1;
       const own = encode(describe());
@@ -106,16 +104,20 @@ export class Surveys {
   }
 }
 
-/** Release 0.4 sends and reads only the first four fields. */
-function encode({ id, led, endpoint, health = "serving" }: Description): string[] {
+function encode({ id, led, endpoint, health }: Description): string[] {
   const { host = "", port = "", isLocal = false } = endpoint ?? {};
   return [String(led), host, port, isLocal ? "local" : "", health, id];
 }
 
 function decode(fields: readonly string[], own: Endpoint | undefined): Description {
-  const [led, host, port, local, health, id = `${host} ${port}`] = fields;
+  const [led, host, port, local, health, id = ""] = fields;
   const isLocal = local === "local";
   const isUsable = host && port && (!isLocal || own?.isLocal);
   const endpoint = isUsable ? { host, port, isLocal } : undefined;
-  return { id, led: Number(led), endpoint, health: HEALTHS.find((one) => one === health) };
+  return {
+    id,
+    led: Number(led),
+    endpoint,
+    health: HEALTHS.find((one) => one === health) ?? "failed",
+  };
 }

@@ -46,9 +46,7 @@ export async function actEverywhere(client: Client, action: Action, filters: rea
     ...filters,
   ];
   // It always yields, because a connection can't kill itself while it is being dispatched.
-  const others = await (peers.featureLevel < 2
-    ? []
-    : peers.ask("clients", question, { timeoutMs: ANSWER_MS }));
+  const others = await peers.ask("clients", question, { timeoutMs: ANSWER_MS });
   return [actHere(server, question), ...others.flat()];
 }
 
@@ -108,7 +106,7 @@ export function lineOf(client: Client, more?: { node: string }): string {
     sub: subscriber?.names.channel.size ?? 0,
     psub: subscriber?.names.pattern.size ?? 0,
     ssub: subscriber?.names.shard.size ?? 0,
-    ...(client.server.peers.featureLevel >= 4 && { watch: client.watched.size }),
+    watch: client.watched.size,
     ...UNCOUNTED,
     cmd: command?.typed.toLowerCase().replace(" ", "|") ?? "NULL",
     user: token?.name ?? "default",

@@ -64,7 +64,7 @@ export class Cursors {
   /** Like `keyOf`, also for the cursor of another node. */
   async find(cursor: number, prefix = ""): Promise<string | null> {
     const peers = this.#peers;
-    if (cursor === 0 || this.#keys.get(prefix)?.has(cursor) || !peers || peers.featureLevel < 4) {
+    if (cursor === 0 || this.#keys.get(prefix)?.has(cursor) || !peers) {
       return this.keyOf(cursor, prefix);
     }
     // The first answer is the only one, so a frozen node delays nothing.

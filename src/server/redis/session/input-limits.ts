@@ -20,9 +20,7 @@ export const READ_AHEAD_FACTORS = { refuses: 3, drops: 3.5 };
 export function refuseSize(client: Client, bytes: number, args: number): ReplyError | undefined {
   if (!client.admitted) return notAdmitted();
   const { server, input } = client;
-  // A node of an earlier release would seem to have failed while it applied a larger one.
-  const { featureLevel, isLevelPending } = server.peers;
-  const memoryBytes = featureLevel >= 2 || isLevelPending ? server.maxMemoryBytes : 0;
+  const memoryBytes = server.maxMemoryBytes;
   const affordable = Math.floor((memoryBytes - MEMORY.smallest) / MEMORY.perArg);
   const argsMax = Math.max(ARGS.min, Math.min(ARGS.max, affordable));
   if (args > argsMax) return tooLarge(`${args} arguments`, argsMax);

@@ -15,7 +15,6 @@ const LINGER_MS = 60_000;
 const TICKS_PER_REFRESH = 5;
 
 export interface Audience {
-  readonly node: { readonly featureLevel: number };
   recipients(): readonly Recipient[];
 }
 
@@ -52,8 +51,7 @@ export class ProgressReports implements Reporter {
   };
 
   start(): void {
-    // A long command is allowed from the moment that the level rises.
-    const recipients = this.#parts.node.featureLevel < 2 ? [] : this.#recipients;
+    const recipients = this.#recipients;
     if (recipients.length === 0 && this.#thread === undefined) return;
     clearTimeout(this.#linger);
     const credentials = this.#parts.credentials();

@@ -225,18 +225,9 @@ test("a blocking pop works in a group that is far above its memory limit", async
   expect(await leader.finish(reply)).toBe(encode("jobs a"));
 });
 
-test("waiters are refused when the leadership ends, and before the upgrade", async () => {
+test("waiters are refused when the leadership ends", async () => {
   const leader = new Leader();
   const { reply } = leader.block("BLPOP jobs 0");
   leader.engine.end(() => refusal("recovering", "Handing over."));
   expect(await reply).toBe("refused");
-  leader.featureLevel = 0;
-  expect(() => leader.block("BLPOP jobs 0")).toThrow("need 0.3 or later on every node");
-});
-
-test("a list with a binary key needs feature level 2", async () => {
-  const leader = new Leader();
-  leader.featureLevel = 1;
-  await expect(leader.ask("RPUSH \xff a")).rejects.toMatchObject({ code: "upgrade_first" });
-  expect(await leader.run(`RPUSH ${"k".repeat(1_024)} a`)).toBe(":1\r\n");
 });

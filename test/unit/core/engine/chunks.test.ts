@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { toByteString } from "#base/utf8.ts";
 import { putAgain, StringValue } from "#core/engine/types/strings.ts";
 import { type Item, View } from "#core/engine/view.ts";
-import { CHUNK_BYTES, chunkKey, isChunkKey } from "#core/entries/chunks.ts";
+import { CHUNK_BYTES, chunkKey, chunksMetadata, isChunkKey } from "#core/entries/chunks.ts";
 import { parseMetadata } from "#core/entries/collections/metadata.ts";
 import { EVERY_DATABASE } from "#core/entries/internal-keys.ts";
 import { contentsOf, piecesOf } from "#core/entries/json-string.ts";
@@ -40,29 +40,22 @@ test("a full group converts a string and changes it, but does not extend it", as
   await expect(change("a", TEXT)).rejects.toMatchObject({ code: "out_of_memory" });
 });
 
-test.each([
-  [3, SIZE / CHUNK_BYTES + 1],
-  [4, 1],
-])(
-  "at level %d, the first new TTL or name writes %d chunks, and no later one any",
-  async (level, count) => {
-    const { leader, change } = leaderWith("a");
-    leader.featureLevel = level;
-    const written = () => leader.batches.at(-1)?.filter(({ key }) => isChunkKey(key)).length;
-    const read = (view: View) => sliceOf(new StringValue(view, "a").bytes, 1_022, 1_026);
-    await leader.run("a", (view) => {
-      putAgain(view, view.outline("a") as Item, { key: "a" });
-      expect(read(view)).toBe("xxxx");
-    });
-    expect(written()).toBe(count);
-    await leader.finish(leader.redis(RENEW));
-    expect([written(), read(new View(leader))]).toEqual([0, "xxxx"]);
-    expect(new View(leader).get("a")?.value).toBe(TEXT);
-    expect(planRepair(leader.replica, 0).writes).toEqual([]);
-    await change("a", "ab");
-    expect([written(), read(new View(leader))]).toEqual([SIZE / CHUNK_BYTES, "xabx"]);
-  },
-);
+test("the first new TTL or name writes one chunk, and no later one any", async () => {
+  const { leader, change } = leaderWith("a");
+  const written = () => leader.batches.at(-1)?.filter(({ key }) => isChunkKey(key)).length;
+  const read = (view: View) => sliceOf(new StringValue(view, "a").bytes, 1_022, 1_026);
+  await leader.run("a", (view) => {
+    putAgain(view, view.outline("a") as Item, { key: "a" });
+    expect(read(view)).toBe("xxxx");
+  });
+  expect(written()).toBe(1);
+  await leader.finish(leader.redis(RENEW));
+  expect([written(), read(new View(leader))]).toEqual([0, "xxxx"]);
+  expect(new View(leader).get("a")?.value).toBe(TEXT);
+  expect(planRepair(leader.replica, 0).writes).toEqual([]);
+  await change("a", "ab");
+  expect([written(), read(new View(leader))]).toEqual([SIZE / CHUNK_BYTES, "xabx"]);
+});
 
 test.each([
   ["is forwarded", (doubtMs?: number) => ({ attempt: { slot: "node:0", serial: 1, doubtMs } })],
@@ -126,8 +119,15 @@ test("a backup joins one string at a time, as it was when the last page was made
 
 test("a lost write is saved as its value, and as a string if JSON has lost a chunk", async () => {
   const { leader } = leaderWith("a");
-  leader.featureLevel = 3;
-  await leader.finish(leader.redis(RENEW));
+  // Release 0.5 divided a JSON string that got a TTL.
+  await leader.run("a", (view) => {
+    const id = view.pending.newId("chunks");
+    for (let at = 0; at < TEXT.length; at += CHUNK_BYTES) {
+      view.putChunk(chunkKey(id, at / CHUNK_BYTES), TEXT.slice(at, at + CHUNK_BYTES));
+    }
+    const value = chunksMetadata(id, TEXT.length, undefined);
+    view.putMetadata({ key: "a", value, type: "chunks", expiresAtMs: view.expiryOf(9_000) });
+  });
   const { replica } = leader;
   const entry = replica.get("a")!;
   const saved = () => JSON.parse([...lineOf(entry, replica, 1)].join(""));

@@ -10,13 +10,13 @@ import { toSortable } from "#core/entries/collections/sortable.ts";
 import { Recent } from "#core/entries/recent.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { SEED } from "../../../support/seed.ts";
-import { UnpackedLeader } from "./view-leader.ts";
+import { putUnpacked, unpackedSet, ViewLeader } from "./view-leader.ts";
 
 const names = (count: number) => Array.from({ length: count }, (_, index) => `m${index}`);
 
-function fill(leader: UnpackedLeader, key: string, count: number): Promise<void> {
+function fill(leader: ViewLeader, key: string, count: number): Promise<void> {
   return leader.run(key, (view) => {
-    const set = new MemberSet(view, key);
+    const set = unpackedSet(view, key);
     for (const name of names(count)) set.add(name);
   });
 }
@@ -24,10 +24,11 @@ function fill(leader: UnpackedLeader, key: string, count: number): Promise<void>
 test("ranks agree with a sorted array, through open batches, aborts and compaction", async () => {
   const random = createSeededRandom(SEED);
   const below = (limit: number) => Math.floor(random.next() * limit);
-  const leader = new UnpackedLeader();
+  const leader = new ViewLeader();
   let model = new Map<string, string>();
   function change(view: View, deletes: number, aborts: boolean): void {
     const draft = new Map(model);
+    putUnpacked(view, { key: "z", type: "zset" });
     const zset = new Collection(view, "z", "zset");
     for (let left = below(120); left > 0; left--) {
       const name = `${"\xff".repeat(126 * below(2))}${below(2_000)}`;
@@ -61,11 +62,12 @@ test("ranks agree with a sorted array, through open batches, aborts and compacti
 test.each([0, 2 ** 40])(
   "inserts at one place of a list at position %d keep its order",
   async (at) => {
-    const leader = new UnpackedLeader();
+    const leader = new ViewLeader();
     const model = names(50);
     await leader.run("l", (view) => {
+      const members = model.map((value, index) => ({ name: toSortable(at + index), value }));
+      putUnpacked(view, { key: "l", type: "list" }, members);
       const list = new List(view, "l");
-      for (const [index, name] of model.entries()) list.set(toSortable(at + index), name);
       for (let step = 0; step < 1_500; step++) {
         const index = step % 3 === 0 ? 20 : 20 + (step >> 1);
         list.insert(index, `new${step}`);
@@ -77,7 +79,7 @@ test.each([0, 2 ** 40])(
 );
 
 test("a scan returns every member that stays, while others come and go", async () => {
-  const leader = new UnpackedLeader();
+  const leader = new ViewLeader();
   await fill(leader, "s", 1_000);
   const seen = new Set<string>();
   for (let cursor = 0, page = 0; page === 0 || cursor !== 0; page++) {
@@ -95,7 +97,7 @@ test("a scan returns every member that stays, while others come and go", async (
 });
 
 test("deleting a collection is one write, and its members go after that commits", async () => {
-  const leader = new UnpackedLeader();
+  const leader = new ViewLeader();
   await fill(leader, "s", 5_000);
   await fill(leader, "kept", 10);
   void leader.redis({ do: "put", key: "s", value: "1" });
@@ -107,7 +109,7 @@ test("deleting a collection is one write, and its members go after that commits"
 });
 
 test("a new leader cleans up what the last one left, but no renamed collection", async () => {
-  const old = new UnpackedLeader();
+  const old = new ViewLeader();
   await fill(old, "deleted", 100);
   await fill(old, "from", 7);
   await old.finish(old.redis({ do: "delete", key: "deleted" }));
@@ -116,16 +118,16 @@ test("a new leader cleans up what the last one left, but no renamed collection",
     view.delete("from");
   });
   old.engine.end(() => refusal("stopping", "It ends."));
-  const leader = new UnpackedLeader(old.replica);
+  const leader = new ViewLeader(old.replica);
   leader.cleanUp();
   expect(leader.replica.collections.members).toBe(7);
   expect([leader.replica.keys, runAtOnce(leader.replica.digesting()).keys]).toEqual([1, 1]);
 });
 
 test("a collection that is created and deleted in one batch leaves nothing", async () => {
-  const leader = new UnpackedLeader();
+  const leader = new ViewLeader();
   await leader.run("s", (view) => {
-    new MemberSet(view, "s").add("a");
+    unpackedSet(view, "s").add("a");
     view.delete("s");
     expect(new MemberSet(view, "s").has("a")).toBe(false);
   });
@@ -134,7 +136,7 @@ test("a collection that is created and deleted in one batch leaves nothing", asy
 });
 
 test("a full group refuses new members, but still removes them", async () => {
-  const leader = new UnpackedLeader();
+  const leader = new ViewLeader();
   await fill(leader, "s", 3);
   Object.assign(leader.memory, { tight: true, full: true });
   await expect(fill(leader, "s", 4)).rejects.toMatchObject({ code: "out_of_memory" });
@@ -143,9 +145,9 @@ test("a full group refuses new members, but still removes them", async () => {
 });
 
 test("the digest covers members, even if the metadata is the same", async () => {
-  const [one, other] = [new UnpackedLeader(), new UnpackedLeader()];
-  await one.run("s", (view) => void new MemberSet(view, "s").add("a"));
-  await other.run("s", (view) => void new MemberSet(view, "s").add("b"));
+  const [one, other] = [new ViewLeader(), new ViewLeader()];
+  await one.run("s", (view) => void unpackedSet(view, "s").add("a"));
+  await other.run("s", (view) => void unpackedSet(view, "s").add("b"));
   expect(one.replica.get("s")).toEqual(other.replica.get("s"));
   expect(runAtOnce(one.replica.digesting()).toHex()).not.toBe(
     runAtOnce(other.replica.digesting()).toHex(),
@@ -153,7 +155,7 @@ test("the digest covers members, even if the metadata is the same", async () => 
 });
 
 test("eviction takes a collection whole, and no more until its memory is used again", async () => {
-  const leader = new UnpackedLeader();
+  const leader = new ViewLeader();
   const { replica, memory } = leader;
   const put = (key: string) =>
     leader.finish(leader.redis({ do: "put", key, value: "1".repeat(1_000) }));
@@ -178,7 +180,7 @@ test("eviction takes a collection whole, and no more until its memory is used ag
 });
 
 test("a collection that expires frees its members", async () => {
-  const leader = new UnpackedLeader();
+  const leader = new ViewLeader();
   await fill(leader, "s", 5_000);
   await leader.finish(leader.redis({ do: "renew", key: "s", ttlMs: 1_000 }));
   leader.nowMs += 2_000;
@@ -187,7 +189,7 @@ test("a collection that expires frees its members", async () => {
 });
 
 test("the recent history keeps a write's members, which a backup needs", async () => {
-  const leader = new UnpackedLeader();
+  const leader = new ViewLeader();
   const recent = new Recent(0);
   leader.replica.record(recent);
   await fill(leader, "s", 1_000);

@@ -223,12 +223,10 @@ test("a backup gets the time that packed fields have left", async () => {
   expect(fields.map(({ expiresAtMs }) => expiresAtMs)).toEqual([0, 50, undefined]);
 });
 
-test("a TTL beyond the limit is refused, and so is any below feature level 4", async () => {
+test("a TTL beyond the limit is refused", async () => {
   const store = new Store();
   expect(await store.ask("HSETEX h EX 80000000000 FIELDS 1 a 1")).toStartWith(
     "-ERR invalid expire",
   );
-  store.featureLevel = 3;
-  await expect(store.ask("HSETEX h EX 9 FIELDS 1 a 1")).rejects.toThrow("need 0.6");
   expect(store.batches).toEqual([]);
 });

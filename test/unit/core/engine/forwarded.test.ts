@@ -1,10 +1,14 @@
 /** What a leader does with the attempts of a forwarded write. */
 import { expect, test } from "bun:test";
+import { ByteWriter } from "#base/codec.ts";
 import type { Operation } from "#core/contracts/operations.ts";
 import { RECORDED_BYTES_MAX, RecordedRefusal } from "#core/contracts/retry-slot.ts";
 import type { Transaction } from "#core/contracts/transaction.ts";
+import { decodeOutcome } from "#core/engine/once/recorded-outcome.ts";
 import { REMEMBERED_MS } from "#core/engine/once/retention.ts";
 import { slotKeyOf } from "#core/engine/once/slot-record.ts";
+import { absent, OWN_VERSION } from "#core/engine/results.ts";
+import { writeResult } from "#core/engine/wire.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 const APPEND: Operation = { do: "append", key: "k", value: "x", bytesMax: 1_000 };
@@ -22,12 +26,20 @@ function write(more: Partial<Transaction> = {}, slot = "node:0", serial = 1) {
 test("the next leader repeats the answer, although the precondition no longer holds", async () => {
   const conditions = [{ key: "k", exists: false }];
   const { first, retry } = write({ conditions, operations: [PUT], unversioned: false });
-  const old = Object.assign(new ManualLeader(), { featureLevel: 2 });
+  const old = new ManualLeader();
   const answer = await old.finish(first(old));
   const next = new ManualLeader(old.replica);
   expect(answer.replayed).toBeUndefined();
   expect(await retry(next)).toEqual({ ...answer, replayed: true });
   expect(next.batches).toEqual([]);
+});
+
+test("a record in the form of release 0.4 has its own version as 0.0", () => {
+  const to = new ByteWriter();
+  // It has results, it wrote, and its one result has no flags.
+  for (const byte of [1, 1, 0]) to.byte(byte);
+  writeResult(to, absent("k"), { epoch: 0, sequence: 0 });
+  expect(decodeOutcome(to.takeByteString(), [PUT]).results[0]?.version).toBe(OWN_VERSION);
 });
 
 test("an idempotency record replaces the slot's, and a retry never outlives it", async () => {

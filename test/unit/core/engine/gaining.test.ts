@@ -4,7 +4,6 @@ import { expect, test } from "bun:test";
 import { recordKeyOf } from "#core/engine/once/request-record.ts";
 import { REMEMBERED_MS } from "#core/engine/once/retention.ts";
 import { slotKeyOf } from "#core/engine/once/slot-record.ts";
-import { MemberSet } from "#core/engine/types/sets.ts";
 import { stableQuorum } from "#core/entries/quorum-entry.ts";
 import { Quota, STEP_ENTRIES } from "#core/entries/quota.ts";
 import { Replica } from "#core/entries/replica.ts";
@@ -13,7 +12,7 @@ import { Leader } from "#core/replication/leader/leader.ts";
 import { NOTHING } from "#core/replication/leader/progress.ts";
 import { TombstoneDropper } from "#core/replication/tombstone-dropper.ts";
 import { ManualLeader } from "./manual-leader.ts";
-import { UnpackedLeader } from "./view-leader.ts";
+import { unpackedSet, ViewLeader } from "./view-leader.ts";
 
 /** Without its quota, a step handles about 2,000 entries. */
 const WRITES_PER_STEP = 2_500;
@@ -71,10 +70,10 @@ test.each([
   expect(quota.take({ stored: 2 * stored })).toBe(STEP_ENTRIES);
 });
 
-function addSets(leader: UnpackedLeader, keys: string[], members = 1): Promise<void> {
+function addSets(leader: ViewLeader, keys: string[], members = 1): Promise<void> {
   return leader.run("any", (view) => {
     for (const key of keys) {
-      const set = new MemberSet(view, key);
+      const set = unpackedSet(view, key);
       for (const name of keysOf(0, members)) set.add(name);
     }
   });
@@ -84,7 +83,7 @@ test.each([
   ["large collections", 1, WRITES_PER_STEP],
   ["many collections", WRITES_PER_STEP, 1],
 ])("cleanup gains on a steady writer that deletes %s", async (_, collections, members) => {
-  const leader = new UnpackedLeader();
+  const leader = new ViewLeader();
   // This ends the new leader's check of all collections, which would help.
   leader.engine.tick();
   for (const step of STEPS) {
@@ -98,7 +97,7 @@ test.each([
 });
 
 test("cleanup spreads what it owes over steps that do not wait for a commit", async () => {
-  const leader = new UnpackedLeader();
+  const leader = new ViewLeader();
   await addSets(leader, ["replaced"], 36_000);
   leader.cleanUp();
   await leader.finish(leader.redis({ do: "delete", key: "replaced" }));
@@ -112,7 +111,7 @@ test("cleanup spreads what it owes over steps that do not wait for a commit", as
 });
 
 test("a large writer waits for short steps of cleanup, and other commands do not", async () => {
-  const leader = new UnpackedLeader();
+  const leader = new ViewLeader();
   leader.engine.tick();
   await addSets(leader, ["replaced"], 28_000);
   await leader.finish(leader.redis({ do: "delete", key: "replaced" }));
@@ -132,7 +131,7 @@ test("a large writer waits for short steps of cleanup, and other commands do not
 });
 
 test("the check of all collections gains on a steady writer that creates them", async () => {
-  const leader = new UnpackedLeader();
+  const leader = new ViewLeader();
   await addSets(leader, ["early"]);
   for (const step of STEPS) {
     await addSets(leader, keysOf(step));

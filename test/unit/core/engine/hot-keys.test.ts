@@ -133,7 +133,7 @@ test("a delete reports the version of a tombstone that its own batch writes", as
   expect(results[0]).toMatchObject({ existed: false, tombstone: { epoch: 2, sequence: 2 } });
 });
 
-test("plain writes to different keys share no batch, for release 0.1's sake", async () => {
+test("plain writes to different keys share no batch", async () => {
   const leader = new ManualLeader();
   await leader.finish(
     Promise.all([

@@ -5,7 +5,6 @@ import type { Engine } from "#core/contracts/engine.ts";
 import type { MemoryPressure } from "#core/contracts/memory.ts";
 import type { Operation } from "#core/contracts/operations.ts";
 import type { Proposer, Waiter } from "#core/contracts/proposer.ts";
-import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import type { Interpreter } from "#core/engine/view.ts";
@@ -121,10 +120,6 @@ export class ManualLeader implements Proposer {
   holdersOf(sequence: number): number {
     return this.#leader.holdersOf(sequence);
   }
-
-  checkUpgraded(): void {}
-
-  featureLevel = FEATURE_LEVEL_MAX;
 
   readonly nextCommit = { startedMs: Number.NaN, endedMs: Number.NaN };
 

@@ -7,6 +7,7 @@ import { Stream } from "#core/engine/types/streams.ts";
 import { walkForBackup } from "#core/entries/backup-walk.ts";
 import { isMemberKey } from "#core/entries/collections/member-entry.ts";
 import { toSortable } from "#core/entries/collections/sortable.ts";
+import { joinFields, nameOfId } from "#core/entries/collections/stream-entry.ts";
 import { EVERY_DATABASE } from "#core/entries/internal-keys.ts";
 import type { ReadEntry } from "#core/entries/reading.ts";
 import { Feed } from "#core/watching/feed.ts";
@@ -15,7 +16,7 @@ import { MemberLines } from "#server/http/kv/backup-lines.ts";
 import { times } from "../../../redis/wire.ts";
 import { SEED } from "../../../support/seed.ts";
 import { TurnClock } from "../../../support/turn-clock.ts";
-import { ViewLeader } from "./view-leader.ts";
+import { putUnpacked, ViewLeader } from "./view-leader.ts";
 
 test("ranks agree with an array across blocks of the index, from old entries on", async () => {
   const random = createSeededRandom(SEED);
@@ -24,9 +25,8 @@ test("ranks agree with an array across blocks of the index, from old entries on"
   let unique = 0;
   const element = () => `${unique++}`.padEnd([0, 200, 200, 300][below(4)] as number);
   const model = times(600, element);
-  leader.featureLevel = 2;
-  await leader.run("l", (view) => new List(view, "l").push("last", model));
-  leader.featureLevel = 3;
+  const members = model.map((value, at) => ({ name: toSortable(at), value }));
+  await leader.run("l", (view) => putUnpacked(view, { key: "l", type: "list" }, members));
   for (let round = 0; round < 60; round++) {
     const changes = times(3, () =>
       leader.start("l", (view) => {
@@ -87,18 +87,24 @@ test("approximate trimming keeps the wanted entries, and less than a chunk more"
 });
 
 test.each([
-  ["chunks", 3, "v", 20_000],
-  ["single entries", 3, "v".repeat(300), 1_000],
-  ["entries of feature level 2", 2, "v", 1_000],
-])("a trim of %s without a limit stops where memory ends", async (_, level, value, length) => {
+  ["chunks", false, "v", 20_000],
+  ["single entries", false, "v".repeat(300), 1_000],
+  ["entries of release 0.3", true, "v", 1_000],
+])("a trim of %s without a limit stops where memory ends", async (_, isOld, value, length) => {
   const leader = new ViewLeader();
-  leader.featureLevel = level;
   const onStream = (work: (stream: Stream) => void) =>
     leader.run("s", (view) => work(new Stream(view, "s")));
-  await onStream((stream) => {
-    for (let ms = 1; ms <= length; ms++) {
-      stream.append({ id: { ms: `${ms}`, sequence: "0" }, fields: ["f", value] });
-    }
+  const entries = times(length, (at) => ({
+    id: { ms: `${at + 1}`, sequence: "0" },
+    fields: ["f", value],
+  }));
+  await leader.run("s", (view) => {
+    const members = entries.map(({ id, fields }) => ({
+      name: nameOfId(id),
+      value: joinFields(fields),
+    }));
+    if (isOld) putUnpacked(view, { key: "s", type: "stream", extra: `${length}-0` }, members);
+    else for (const entry of entries) new Stream(view, "s").append(entry);
   });
   Object.assign(leader, { workBytesMax: 100_000 });
   const retention = { maxLength: length / 2 };

@@ -8,7 +8,7 @@ import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { MemberLines } from "#server/http/kv/backup-lines.ts";
 import { times } from "../../../redis/wire.ts";
 import { SEED } from "../../../support/seed.ts";
-import { UnpackedLeader, ViewLeader } from "./view-leader.ts";
+import { putUnpacked, ViewLeader } from "./view-leader.ts";
 
 const TOO_LONG = "x".repeat(PACKED_MAX.bytes);
 
@@ -73,10 +73,11 @@ test("a collection that is unpacked and deleted in one batch leaves nothing", as
   expect(leader.replica.collections.members).toBe(0);
 });
 
-test("nothing is packed below feature level 2, and such a collection stays as it is", async () => {
-  const leader = new UnpackedLeader();
-  await setAll(leader, ["a"]);
-  leader.featureLevel = 2;
+test("a small collection that release 0.3 has stored stays unpacked", async () => {
+  const leader = new ViewLeader();
+  await leader.run("k", (view) =>
+    putUnpacked(view, { key: "k", type: "hash" }, [{ name: "a", value: "v" }]),
+  );
   await setAll(leader, ["b"]);
   expect(leader.replica.collections.members).toBe(2);
 });

@@ -34,7 +34,7 @@ test("an old clock is stored again, so that a restarted node does not extend the
   expect(storedWith(leader, 3_600_000)).toBe(3_600_000);
 });
 
-test("a plain write or delete stores no metadata, so release 0.1 can still hold it", () => {
+test("a plain write or delete stores no metadata", () => {
   const leader = new ManualLeader();
   void leader.redis({ do: "put", key: "a", value: "caf\xc3\xa9", type: "string" });
   void leader.finish(leader.http({ do: "delete", key: "a" }));

@@ -1,5 +1,9 @@
 /** A ManualLeader whose requests are functions over the view. */
+import type { CollectionType } from "#base/collection-types.ts";
+import { SeparateMembers } from "#core/engine/types/separate-members.ts";
+import { MemberSet } from "#core/engine/types/sets.ts";
 import type { Interpreter, View } from "#core/engine/view.ts";
+import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
@@ -52,7 +56,24 @@ export class ViewLeader extends ManualLeader {
   }
 }
 
-/** Gives each member its own entry, even in a small collection. */
-export class UnpackedLeader extends ViewLeader {
-  override featureLevel = 1;
+/**
+ * Creates a collection with an entry for each member, however small it is, as releases 0.3 and 0.4
+ * stored it. It leaves an existing key alone.
+ */
+export function putUnpacked(
+  view: View,
+  { key, type, extra = "" }: { key: string; type: CollectionType; extra?: string },
+  members: readonly CollectionMember[] = [],
+): void {
+  if (view.has(key)) return;
+  const id = view.pending.newId(type);
+  view.pending.created.push(id);
+  const entries = new SeparateMembers(view, id);
+  for (const { name, value } of members) entries.set(name, value);
+  view.putMetadata({ key, type, value: `${id}${entries.size},${entries.bytes},${extra}` });
+}
+
+export function unpackedSet(view: View, key: string): MemberSet {
+  putUnpacked(view, { key, type: "set" });
+  return new MemberSet(view, key);
 }

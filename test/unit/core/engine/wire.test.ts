@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { ByteReader, ByteWriter, type Codec, FrameError } from "#base/codec.ts";
-import { toOldOperation } from "#core/contracts/legacy/transact.ts";
+import { toOldOperation } from "#core/contracts/legacy/old-operations.ts";
 import type { Operation } from "#core/contracts/operations.ts";
 import {
   type Transaction,
@@ -10,7 +10,6 @@ import {
 } from "#core/contracts/transaction.ts";
 import { OPERATION_NAMES } from "#core/engine/operations/table.ts";
 import { ANSWER, TRANSACTION } from "#core/engine/wire.ts";
-import { withOldLoads } from "#core/routing/legacy/level-2.ts";
 import { cases } from "../../../support/tier.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
@@ -32,7 +31,7 @@ const TRANSACTION_EXAMPLE: Transaction = {
     { do: "renew", key, ttlMs: null },
     { do: "delete", key },
     { do: "add", key, by: -3 },
-    { do: "increment", key, by: "-9223372036854775808", safe: false },
+    { do: "increment", key, by: "-9223372036854775808" },
     { do: "addDecimal", key, by: "0.1" },
     { do: "watch", key },
     { do: "inspect", key, fact: "range", start: 1, end: -2 },
@@ -105,9 +104,10 @@ test("every operation and every field of a transaction and its answer cross the 
   expect(ANSWER.read(new ByteReader(encode(ANSWER, ANSWER_EXAMPLE)))).toEqual(ANSWER_EXAMPLE);
 });
 
-test("a stream's history keeps its old spelling below level 3, and in a fingerprint", () => {
+test("a stream's history is read in its old spelling, and keeps that in a fingerprint", () => {
   const load = TRANSACTION_EXAMPLE.operations.find((it) => it.do === "load") as Operation;
-  const bytes = Buffer.from(encode(TRANSACTION, withOldLoads(transactionOf(load))));
+  const old = { ...load, history: { lastId: "a5a0,7,a3a0" } };
+  const bytes = Buffer.from(encode(TRANSACTION, transactionOf(old)));
   expect(bytes.includes("a5a0,7,a3a0")).toBe(true);
   expect(TRANSACTION.read(new ByteReader(bytes)).operations).toEqual([load]);
   expect(JSON.stringify(toOldOperation(load))).toEndWith('true,"lastId":"a5a0,7,a3a0","ttlMs":5}');

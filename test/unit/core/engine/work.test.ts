@@ -12,11 +12,10 @@ import { ViewLeader } from "./view-leader.ts";
 const ELEMENTS = times(4_000, String);
 
 test.each([
-  [2, "members", 1_000_000, "writes at least 1,000,001 members, but the limit is 1,000,000,"],
-  [2, "keys", 1_000_000, "writes at least 1,000,001 keys, but the limit is 1,000,000,"],
-  [1, "members", 50_000, "the limit is 50,000 until all nodes are upgraded"],
-] as const)("at feature level %d, the limit for %s is %d", (featureLevel, what, max, error) => {
-  const work = new Work(Object.assign(new ViewLeader(), { featureLevel }));
+  ["members", 1_000_000, "writes at least 1,000,001 members, but the limit is 1,000,000,"],
+  ["keys", 1_000_000, "writes at least 1,000,001 keys, but the limit is 1,000,000,"],
+] as const)("the limit for %s is %d", (what, max, error) => {
+  const work = new Work(new ViewLeader());
   for (let count = 0; count < max; count++) work.wrote(what, true, 1);
   work.wrote(what, false, 1);
   expect(() => work.wrote(what, true, 1)).toThrow(error);

@@ -7,8 +7,6 @@ import { ALL_DATABASES, clientKey, storedKey } from "#core/entries/databases.ts"
 import { INTERNAL_PREFIX, storedPrefix } from "#core/entries/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { lineOf } from "#core/replication/rollback/missing-writes.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { ManualLeader } from "../engine/manual-leader.ts";
 
 /** The reserved range lies between the first two. */
 const NAMES = ["\u0000a", "\u0000z", "a"];
@@ -77,19 +75,4 @@ test("a key has the same partition in every database", () => {
 test("a write that is saved after a rollback names its database", () => {
   const entry = { key: storedKey(3, "a"), value: "1", epoch: 1, sequence: 1 };
   expect([...lineOf(entry, new Replica(), 0)].join("")).toBe('{"key":"a","db":3,"value":1}\n');
-});
-
-test("only database 0 can be written before the upgrade marker", async () => {
-  const leader = new ManualLeader();
-  leader.featureLevel = 0;
-  const put = (database: number) =>
-    leader.redis({ do: "put", key: storedKey(database, "a"), value: "1" });
-  expect(await kvErrorOf(() => put(1))).toMatchObject({
-    code: "upgrade_first",
-    outcome: "refused",
-  });
-  await leader.finish(put(0));
-  leader.featureLevel = 1;
-  await leader.finish(put(1));
-  expect(leader.replica.keys).toBe(2);
 });

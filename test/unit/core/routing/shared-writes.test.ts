@@ -25,7 +25,7 @@ function setUp(ownNode: object = {}) {
   const clock = new VirtualClock();
   const settings = { address: "http://follower", replicationTimeoutMs: 2_000 };
   const hello = { instance: "follower" };
-  const node = { settings, hello, featureLevel: 3, groups: new Map(), ...ownNode };
+  const node = { settings, hello, groups: new Map(), ...ownNode };
   const topology = {
     route: () => ({ primary: "http://leader" }),
     leaderFields() {},
@@ -129,7 +129,6 @@ test.each<[string, Partial<Transaction>, object?]>([
   ["is large", { operations: [put("a", "1".repeat(2_048))] }],
   ["has many operations", { operations: [..."abcdefghi"].map((key) => put(key)) }],
   ["returns a value", { operations: [put("a"), { do: "get", key: "a" }] }],
-  ["may go to an older leader", {}, { featureLevel: 2 }],
   ["is at its leader", {}, { groups: new Map([[0, { leader: {} }]]) }],
 ])("a write that %s is routed as usual", (_what, change, node = {}) => {
   const { shared } = setUp(node);

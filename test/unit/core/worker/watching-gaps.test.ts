@@ -58,7 +58,7 @@ describe("a cluster watch", () => {
     expect(() => watchAt(first)).toThrow("cut off");
   });
 
-  test("relays a gap only as event types that older workers know", async () => {
+  test("relays a gap as a repeated begins", async () => {
     const cluster = await startPartitioned({ workers: 3, partitions: 1 });
     const { service } = cluster.primaryOf("key");
     const relay = service.partitioned.watchReplicas({ prefix: "", after: new Map([[0, 0]]) });

@@ -16,9 +16,9 @@ const MIB = 1024 * 1024;
 const endOfTurn = () => new Promise((resolve) => setImmediate(resolve));
 
 /** The subscriptions of a node that has no peers. */
-function alone(pendingBytes = 64 * MIB, upgraded = true) {
+function alone(pendingBytes = 64 * MIB, isJoining = false) {
   const peers: Peers = {
-    featureLevel: upgraded ? 3 : 0,
+    isJoining,
     isLevelPending: false,
     count: 0,
     isolation: undefined,
@@ -177,7 +177,7 @@ test("the index finds the patterns that matching each one would", () => {
   expect([patterns.weight, patterns.matching("a")]).toEqual([0, []]);
 });
 
-test("pub/sub is refused until the upgrade is complete", () => {
-  const { channels } = alone(MIB, false);
-  expect(() => channels.check(["c"])).toThrow(expect.objectContaining({ code: "upgrade_first" }));
+test("pub/sub is refused while the node is joining", () => {
+  const { channels } = alone(MIB, true);
+  expect(() => channels.check(["c"])).toThrow(expect.objectContaining({ code: "recovering" }));
 });

@@ -325,19 +325,6 @@ describe("workers", () => {
     await world.clock.advance(20_000);
     expect(await w1?.names()).toBe(name);
   });
-
-  test("do not choose one of release 0.4, but take over its clients", async () => {
-    const { w1, rest, answersAfter } = await cluster();
-    w1.discovery.check = () => {};
-    w1.peers.ask = async () => [];
-    w1.peers.serve("discovery", () => ["0", "w1", "1", ""]);
-    const answers = await answersAfter(5_000, rest);
-    expect(answers).not.toContain("w1");
-    w1.peers.close();
-    await answersAfter(5_000, rest);
-    const moves = answers.map((to) => `+switch-master m w1 1 ${to} 1`);
-    for (const { events } of rest) expect(events.map((heard) => heard.at(-2))).toEqual(moves);
-  });
 });
 
 test.each([

@@ -22,7 +22,6 @@ function network() {
     });
     const notifier = new Notifier({
       peers: {
-        featureLevel: 3,
         count: 2,
         serve: (_, handler) => handlers.set(name, handler),
         broadcast(_, payload) {

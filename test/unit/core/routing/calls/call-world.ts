@@ -1,7 +1,6 @@
 /** A caller and a callee on the in-memory network, with a service that the test controls. */
 
 import { type Logger, silentLogger } from "#base/logging/log.ts";
-import type { KeyForward } from "#core/contracts/forward-port.ts";
 import type { PeerMessage } from "#core/contracts/messages.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
 import { createEngine } from "#core/engine/engine.ts";
@@ -25,8 +24,6 @@ export function put(key: string, value = "1"): Transaction {
 export class CallWorld extends VirtualWorld {
   /** The keys of the transactions that reached the service, in order. */
   readonly ran: string[] = [];
-  /** The keys of the transactions that went over HTTP instead. */
-  readonly overHttp: string[] = [];
   readonly events: string[] = [];
   /** What the caller's links have received, and how many were dialed and are open. */
   readonly received: PeerMessage[] = [];
@@ -53,12 +50,6 @@ export class CallWorld extends VirtualWorld {
     clock: this.clock,
     timeoutMs: TIMEOUT_MS,
     network: this.#watchedNetwork(),
-    fallback: {
-      execute: async (_to, transaction) => {
-        this.overHttp.push(keyOf(transaction));
-        return { kind: "answer", answer: DONE };
-      },
-    } satisfies Partial<KeyForward> as Partial<KeyForward> as KeyForward,
   });
 
   constructor() {

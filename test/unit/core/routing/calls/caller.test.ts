@@ -3,10 +3,8 @@ import { describe, expect, spyOn, test } from "bun:test";
 import { KvError, refusal } from "#base/errors.ts";
 import { RecordedRefusal } from "#core/contracts/retry-slot.ts";
 import type { TransactionAnswer } from "#core/contracts/transaction.ts";
-import { instanceOf } from "#core/links/builds.ts";
 import type { Link } from "#core/links/network.ts";
 import { WINDOW_BYTES } from "#core/routing/calls/batch-stream.ts";
-import { OLD_FOR_MS } from "#core/routing/calls/caller.ts";
 import { IDLE_MS, REDIAL_MS, TRUSTED_MS } from "#core/routing/calls/outgoing-calls.ts";
 import { UNANSWERED_MAX } from "#core/routing/calls/records.ts";
 import { FRAME_BYTES_MAX } from "#server/transport/socket.ts";
@@ -31,15 +29,6 @@ function callMany(world: CallWorld, length: number, value?: string) {
 }
 
 describe("a call", () => {
-  test("with a binary key is not sent below feature level 2", async () => {
-    const { world } = await connected();
-    const send = () => world.outcome(world.caller.execute(TO, put("k".repeat(1_025))));
-    expect(await send()).toMatchObject({ error: { code: "recovering" } });
-    world.node.builds.learn(1);
-    expect(await send()).toMatchObject({ error: { code: "upgrade_first" } });
-    expect(world.received).toEqual([]);
-  });
-
   test("shares one message in each direction with the other calls of its turn", async () => {
     const { world } = await connected();
     expect(await world.outcome(callMany(world, 100))).toEqual(Array(100).fill("answer"));
@@ -59,18 +48,14 @@ describe("a call", () => {
     expect(await world.outcome(first)).toMatchObject({ answer: { acks: 3, node: "callee" } });
   });
 
-  test.each([
-    [2, undefined],
-    [3, true],
-  ])("learns of a replay only if its node can read that (level %d)", async (level, replayed) => {
+  test("learns of a replay", async () => {
     const world = new CallWorld();
-    Object.assign(world.node.hello, { instance: instanceOf("caller", level) });
     world.startCallee();
     world.serve = async () => ({ ...DONE, replayed: true });
     const sent = await world.outcome(world.caller.execute(TO, put("k")));
     expect<unknown>(sent).toEqual({
       kind: "answer",
-      answer: { ...DONE, node: "callee", replayed },
+      answer: { ...DONE, node: "callee", replayed: true },
     });
   });
 
@@ -257,19 +242,5 @@ describe("a call link", () => {
       "answer",
     ]);
     expect(world.open).toBe(0);
-  });
-
-  test("gives way to HTTP for a peer with protocol 3, until that is upgraded", async () => {
-    const world = new CallWorld();
-    world.network.listen(TO, (link) => ({
-      message: () => link.send({ ...world.node.hello, instance: "old~2" }),
-      closed() {},
-    }));
-    expect([await world.kindOf("a"), await world.kindOf("b")]).toEqual(["answer", "answer"]);
-    expect([world.overHttp, world.dialed, world.open]).toEqual([["a", "b"], 1, 0]);
-    world.startCallee();
-    await world.clock.advance(OLD_FOR_MS);
-    await world.kindOf("c");
-    expect(world.ran).toEqual(["c"]);
   });
 });

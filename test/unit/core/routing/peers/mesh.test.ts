@@ -6,11 +6,7 @@ import { CONGESTED_BYTES, RETRY_MS, SILENT_BYTES_MAX } from "#core/routing/peers
 import { type Directory, groupDirectory } from "#core/routing/peers/directory.ts";
 import { Mesh } from "#core/routing/peers/mesh.ts";
 import { ScriptCache, scriptOf } from "#server/redis/scripts/cache.ts";
-import {
-  type Member,
-  MemoryCluster,
-  startMemoryCluster,
-} from "../../../../support/memory-cluster.ts";
+import { type Member, startMemoryCluster } from "../../../../support/memory-cluster.ts";
 import { startPartitioned } from "../../../../support/memory-partitioned.ts";
 import type { VirtualWorld } from "../../../../support/virtual-world.ts";
 import { Changing } from "../../replication/changing-cluster.ts";
@@ -48,7 +44,7 @@ function join(world: VirtualWorld, node: Node, directory: Directory) {
 async function group(change: Partial<Directory> = {}) {
   const world = await startMemoryCluster({ followers: 2, writeQuorum: 1 });
   const members = [world.leader, ...world.followers];
-  await world.untilHolds(() => members.every(({ node }) => node.featureLevel >= 1));
+  await world.untilHolds(() => members.every(({ node }) => groupDirectory(node).identity()));
   const at = ({ node }: Member, own = {}) => join(world, node, { ...groupDirectory(node), ...own });
   const [leader, first] = [at(world.leader), at(world.follower(0), change)];
   const pass = (ms: number) => world.clock.runUntil(() => false, ms);
@@ -254,13 +250,9 @@ describe("messages in a group", () => {
     expect(counts.aheadMax).toBeLessThan(15 * 16);
   });
 
-  test("are not sent before the upgrade is complete", async () => {
-    const world = new MemoryCluster({ followers: 2, writeQuorum: 1 });
-    for (const member of [world.follower(0), world.leader]) member.start();
-    const { node } = world.leader;
-    const directory = { ...groupDirectory(node), identity: () => ({ id: "group", slot: 0 }) };
-    const leader = join(world, node, { ...directory, addresses: () => ["http://follower1"] });
-    expect([node.featureLevel >= 1, await leader.names(), leader.dials]).toEqual([false, [], 0]);
+  test("are not sent while the node is joining", async () => {
+    const { first } = await group({ identity: () => undefined });
+    expect([first.mesh.isJoining, await first.names(), first.dials]).toEqual([true, [], 0]);
   });
 });
 
@@ -268,9 +260,7 @@ test("messages in a partitioned cluster also reach the workers without a replica
   const world = await startPartitioned({ workers: 4, partitions: 1, replicas: 2, writeQuorum: 1 });
   const workers = world.workers.map(({ worker }) => worker);
   await world.untilHolds(() =>
-    workers.every(
-      ({ node, directory }) => node.featureLevel >= 1 && directory.addresses().length === 3,
-    ),
+    workers.every(({ directory }) => directory.addresses().length === 3),
   );
   const meshes = workers.map(({ node, directory }) => join(world, node, directory));
   for (const { names } of meshes) expect((await names()).length).toBe(3);

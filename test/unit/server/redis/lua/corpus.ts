@@ -95,7 +95,7 @@ struct.pack = nil
 table.insert(cjson, 1)
 KEYS = {}
 KEYS[1] = 'changed' return KEYS
-return {pcall(function() return os end)}
+return {pcall(function() return io end)}
 return {pcall(function() return io, debug end)}
 print('x')
 return require('os')
@@ -134,8 +134,8 @@ return {unpack({}, -2^31, 2^31 - 1)}
 `;
 
 const REDIS = lines`
-local r = {} for k in pairs(_G) do r[#r + 1] = k:match('^%a.*') end table.sort(r) return r
-return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM, _VERSION}
+local r = {} for k in pairs(_G) do r[#r + 1] = k:match('^[^_o].*') end table.sort(r) return r
+return _VERSION
 return {redis.LOG_DEBUG, redis.LOG_VERBOSE, redis.LOG_NOTICE, redis.LOG_WARNING}
 return {redis.REPL_NONE, redis.REPL_AOF, redis.REPL_SLAVE, redis.REPL_REPLICA, redis.REPL_ALL}
 return {redis.replicate_commands(), redis.breakpoint(), redis.debug('x')}

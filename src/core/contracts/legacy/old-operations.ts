@@ -1,0 +1,47 @@
+/**
+ * Operations as 0.2 spelled them. The stored fingerprints of idempotency keys are computed from
+ * this form, so it must never change. Values are JSON text with a flag for base64.
+ */
+
+import type { JsonValue } from "#base/value-bytes.ts";
+import type { LoadedHistory } from "../../entries/collections/stream-history.ts";
+import { toJson } from "../../entries/value.ts";
+import type { Operation } from "../operations.ts";
+
+type WithJson<T> = T extends { readonly value: string } ? Omit<T, "type"> & JsonValue : T;
+
+type OldOperation = WithJson<Exclude<Operation, { readonly do: "increment" | "compare" }>>;
+
+/** The order of the fields is part of a request's fingerprint. */
+export function toOldOperation(operation: Operation): OldOperation {
+  const { key } = operation;
+  switch (operation.do) {
+    case "put": {
+      const { ttlMs, keepsTtl } = operation;
+      return { do: "put", key, ...toJson(operation), ttlMs, keepsTtl: keepsTtl || undefined };
+    }
+    case "append":
+      return { do: "append", key, ...toJson(operation), bytesMax: operation.bytesMax };
+    case "get":
+    case "watch":
+      return { do: "get", key };
+    case "increment":
+      return { do: "add", key, by: Number(operation.by) };
+    case "load": {
+      const { history, ttlMs, ...load } = operation;
+      return { ...load, lastId: history && toOldHistory(history), ttlMs } as OldOperation;
+    }
+    default:
+      return operation as OldOperation;
+  }
+}
+
+function toOldHistory({ lastId, entriesAdded, maxDeletedId }: LoadedHistory): string {
+  return entriesAdded === undefined ? lastId : `${lastId},${entriesAdded},${maxDeletedId}`;
+}
+
+/** A node of 0.6 that does not know its feature level yet forwards a `load` in this form. */
+export function fromOldHistory(text: string): LoadedHistory {
+  const [lastId = "", added, maxDeletedId = ""] = text.split(",");
+  return added === undefined ? { lastId } : { lastId, entriesAdded: Number(added), maxDeletedId };
+}
