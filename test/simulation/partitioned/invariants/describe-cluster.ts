@@ -9,7 +9,8 @@ export function describeCluster(world: Surroundings): string[] {
     const groups = [...(process?.worker.node.groups ?? [])].map(([partition, group]) => {
       const { role, record, waitsFor } = group;
       const why = waitsFor === undefined ? "" : ` waiting: ${waitsFor.message}`;
-      const numbers = `voted ${record.promised} synced ${record.syncedEpoch} replica ${record.copy}`;
+      const { promised, syncedEpoch, copy } = record;
+      const numbers = `voted ${promised} synced ${syncedEpoch} replica ${copy}`;
       return `${partition}: ${role} ${numbers} revision ${group.assignment?.revision}${why}`;
     });
     const map = process?.worker.map.version;

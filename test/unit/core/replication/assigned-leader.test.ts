@@ -41,8 +41,8 @@ describe("a partition's group", () => {
     await workers.untilHolds(() => workers.valueAt("b", "k") === '"k"');
     expect(workers.group("a").report()).toMatchObject({
       copy: 1,
-      empty: false,
-      syncedEpoch: 1,
+      blank: false,
+      synced: 1,
       leads: { generation: 1, open: true },
     });
   });
