@@ -1,7 +1,7 @@
 /** Project conventions that neither the linter nor the dependency checker can enforce. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
 
 const ROOT = join(import.meta.dir, "../..");
@@ -40,6 +40,22 @@ describe("project conventions", () => {
     );
     expect(files.length).toBeGreaterThan(50);
     expect(linesWhere(files, (line) => IMPURE.test(line), false)).toEqual([]);
+  });
+
+  test("imports between the five folders use an alias, and those within one are relative", () => {
+    const folderOf = (path: string) => /^src\/([^/]+)\//.exec(path)?.[1];
+    const files = ["src", "test", "bench", "scripts"].flatMap((folder) => filesIn(folder));
+    const imports = files.flatMap((file) => {
+      const found = withoutComments(read(file)).matchAll(/(?:from |import[ (])"([.#][^"]+)"/g);
+      return [...found].map(([, path = ""]) => ({ file, path }));
+    });
+    const wrong = imports.filter(({ file, path }) => {
+      const isAlias = path.startsWith("#");
+      const target = folderOf(isAlias ? `src/${path.slice(1)}` : join(dirname(file), path));
+      return target !== undefined && isAlias === (target === folderOf(file));
+    });
+    expect(imports.length).toBeGreaterThan(1000);
+    expect(wrong.map(({ file, path }) => `${file}: ${path}`)).toEqual([]);
   });
 
   test("no array is spread into a call, which overflows the stack when the array is long", () => {
