@@ -9,6 +9,10 @@ import { settingsTable } from "../../scripts/doc-tables.ts";
 import { commandLine } from "../support/command-line.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
+const CODE = "{src,test,bench,scripts}";
+const FULL_PATH = /^`?(src|test|bench|scripts)\//;
+const FILE_NAME = /(\w\.(tsx?|mjs)|\/[A-Z]+\.md)`?$/;
+const QUOTED_FOLDER = /^`.+\/`$/;
 const DOCS = filesMatching("docs/*/*.md");
 const PAGES = ["README.md", "CONTRIBUTING.md", "SECURITY.md", "docs/README.md", ...DOCS];
 
@@ -23,6 +27,28 @@ function read(file: string): string {
 /** A page without its code blocks, where `#` starts a comment instead of a heading. */
 function proseOf(file: string): string {
   return read(file).replace(/^```[\s\S]*?^```/gm, "");
+}
+
+/** The comments of a source file that have their lines to themselves. */
+function commentsOf(file: string): string {
+  return (read(file).match(/^ *(\/\/|\/?\*).*$/gm) ?? []).join("\n");
+}
+
+/** The words of a text that have one of these forms. Patterns and output files are left out. */
+function pathsIn(text: string, ...forms: RegExp[]): string[] {
+  const words = text.replace(/https?:\S+/g, "").match(/`?[\w.*<{#@$~/-]*[\w/*]`?/g) ?? [];
+  return words
+    .filter((word) => forms.some((form) => form.test(word)))
+    .map((word) => word.replaceAll("`", ""))
+    .filter((path) => !/[*<{#@$~]|^\/|^(bench\/out|dist)\b/.test(path));
+}
+
+/** The short forms of a file's path and of its folders, such as `leader/reads.ts` and `leader/`. */
+function endingsOf(file: string): string[] {
+  const parts = file.split(/(?<=\/)/);
+  return parts.flatMap((_, end) =>
+    parts.slice(0, end + 1).map((_, start) => parts.slice(start, end + 1).join("")),
+  );
 }
 
 /** A page's explicit anchors, and those that GitHub derives from its headings. */
@@ -86,14 +112,23 @@ describe("the docs", () => {
     expect(mentions.filter(({ path }) => !exists(path))).toEqual([]);
   });
 
-  test("mention only source files that exist", () => {
-    for (const page of PAGES) {
-      const names = [
-        ...proseOf(page).matchAll(/`((?:src|test|bench(?!\/out)|scripts)\/[\w./-]+)`/g),
-      ];
-      const lost = names.flatMap(([, name = ""]) => (existsSync(join(ROOT, name)) ? [] : [name]));
-      expect({ page, lost }).toEqual({ page, lost: [] });
-    }
+  test("and the comments name only source files and folders that exist", () => {
+    const sources = filesMatching(`${CODE}/**/*`);
+    const endings = new Set(sources.flatMap(endingsOf));
+    const pathsOf = (file: string) => {
+      if (PAGES.includes(file)) return pathsIn(proseOf(file), FULL_PATH);
+      if (file.endsWith(".md")) return pathsIn(proseOf(file), FULL_PATH, FILE_NAME, QUOTED_FOLDER);
+      return /\.(tsx?|mjs)$/.test(file) ? pathsIn(commentsOf(file), FULL_PATH, FILE_NAME) : [];
+    };
+    const mentions = [...PAGES, ...sources].flatMap((file) =>
+      pathsOf(file).map((path) => ({ file, path })),
+    );
+    const lost = mentions.filter(({ file, path }) => {
+      const fromFile = join(ROOT, dirname(file), path);
+      return !(endings.has(path) || existsSync(fromFile) || existsSync(join(ROOT, path)));
+    });
+    expect(mentions.length).toBeGreaterThan(500);
+    expect(lost.map(({ file, path }) => `${file}: ${path}`)).toEqual([]);
   });
 
   test("mention only existing npm scripts, and CONTRIBUTING.md lists them all", () => {

@@ -20,7 +20,7 @@ export const MAP_GROUP = 2 ** 31 - 1;
 const HEAD_KEY = "cluster";
 /**
  * Replaces HEAD_KEY in a cluster with hash tags. An older kvnode without them rejects a file that
- * contains such a key (see src/core/storage/batch-format.ts).
+ * contains such a key (see src/core/storage/legacy/batch-format.ts).
  */
 const TAGGED_HEAD_KEY = `${INTERNAL_PREFIX}${HEAD_KEY}`;
 

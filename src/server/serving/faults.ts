@@ -1,4 +1,4 @@
-/** Injects faults into a process's connections to other nodes; see api/link-rules.ts. */
+/** Injects faults into a process's connections to other nodes (contracts/link-rules.ts). */
 
 import { takeDetour } from "#base/net/dial.ts";
 import type { OnLinkRules } from "#core/contracts/link-rules.ts";

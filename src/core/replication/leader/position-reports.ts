@@ -56,7 +56,8 @@ export class PositionReports {
       const slot = this.#slots.get(incarnation);
       return learner || !synced || slot === undefined ? [] : [at(slot, incarnation, watermark)];
     });
-    // Until one is synced, they must keep the position that this node had before its election.
+    // Until a follower is synced, the leader reports no position of its own in this epoch. The
+    // members must keep the one that it had before its election.
     if (followers.length === 0) return [];
     return [at(leadership.slot, leadership.incarnation, commitWatermark), ...followers];
   }

@@ -68,7 +68,8 @@ export class QuorumChange {
     this.#asked = sequence;
     sender.send([entry], nowMs);
     const isFinal = isStable(leader.quorum);
-    // A quorum is kept for good only when the next leader will not find the revert either.
+    // Two changes must be committed before the reply. Until then, a new leader could still use the
+    // higher quorum, or revert a temporary quorum that this request makes permanent.
     if (isFinal ? isSame && !force : lower) {
       const { promise, resolve, reject } = Promise.withResolvers<void>();
       const ended = isFinal && { endedBy: sequence };

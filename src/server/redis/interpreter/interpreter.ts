@@ -28,7 +28,8 @@ export function createInterpreter(parts: InterpreterParts): Interpreter {
     },
     isFlooded: (operations, sinceMs) =>
       parts.server.clock.scheduler.isFlooded(kindOf(operations), sinceMs),
-    // Many clients may take turns at one slow command, and none of them would seem slow lately.
+    // The time is charged to the command or script. If many clients each sent it once, the
+    // scheduler would otherwise find no slow client to hold back.
     ran(operations, spentMs) {
       if (spentMs > SLICE_MS) parts.server.clock.scheduler.ran(kindOf(operations), spentMs);
     },

@@ -1,5 +1,5 @@
 /**
- * HyperLogLogs in Redis's format, which the opening comment of its src/hyperloglog.c specifies.
+ * HyperLogLogs in Redis's format, which the opening comment of its hyperloglog.c specifies.
  * A header has "HYLL", the encoding, three unused bytes and a cached count. The registers follow:
  *
  * | encoding | registers |
