@@ -41,7 +41,7 @@ export async function deletePrefix(
     }
   }
 
-  // The first round deletes nothing, so a leader that is down or too old refuses the whole request.
+  // The first round deletes nothing, so a leader that is down refuses the whole request.
   for (let isFirst = true; steps.length > 0; isFirst = false) {
     const due = steps.values();
     const runners = Math.min(steps.length, PARTITIONS_AT_ONCE);

@@ -63,14 +63,9 @@ export function ActivityView({ parameters }: { readonly parameters: RouteParamet
 
 /** Why a node's activity can't be shown, if it can't. */
 function obstacleOf(node: OverviewNode | undefined): Finding | undefined {
-  if (node?.state === "down") {
-    const sentence = "Start it, or select another node to see its events.";
-    return { tone: "warn", title: `${nodeAsSubject(node.name)} is down.`, sentence };
-  }
-  // A node that responds without traffic counters has no slow log either.
-  if (node === undefined || node.keys === null || node.traffic !== null) return undefined;
-  const sentence = "Upgrade it to see its activity, or select another node.";
-  return { tone: "warn", title: `${nodeAsSubject(node.name)} runs an earlier release.`, sentence };
+  if (node?.state !== "down") return undefined;
+  const sentence = "Start it, or select another node to see its events.";
+  return { tone: "warn", title: `${nodeAsSubject(node.name)} is down.`, sentence };
 }
 
 /** A controller's events have no level. */
