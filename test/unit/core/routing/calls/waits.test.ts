@@ -31,7 +31,10 @@ class WaitWorld extends CallWorld {
   readonly router = new Router({
     node: this.node,
     clock: this.clock,
-    forward: { block: (to, wait) => this.caller.block(to, wait) } as ForwardPort,
+    forward: {
+      block: (to, wait) => this.caller.block(to, wait),
+      confirm: (to, receipt) => this.caller.confirm(to, receipt),
+    } as ForwardPort,
     topology: {
       route: (partition) => ({ partition, ...(this.leader && { primary: this.leader }) }),
       outdated() {},

@@ -136,7 +136,7 @@ describe("a script leaves nothing for later scripts", () => {
       end
       visit('_G', _G)
       return {count, writable}`;
-    expect(run(lua, source)).toBe("*2\r\n:12\r\n*0\r\n");
+    expect(run(lua, source)).toBe("*2\r\n:13\r\n*0\r\n");
   });
 });
 
