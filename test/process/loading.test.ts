@@ -8,6 +8,7 @@ import type { Answer } from "../support/call.ts";
 import { freePort } from "../support/free-port.ts";
 import { logged } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
+import { LONG_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const { nodes, directory } = redisNodes();
@@ -101,7 +102,7 @@ test("a large damaged database ends the process with the usual advice", async ()
   expect(stderr).toMatch(/kvnode\.db is damaged \(.*\); move the directory away/);
 });
 
-test("a worker answers while it loads its partitions", async () => {
+test.if(LONG_SUITE)("a worker answers while it loads its partitions", async () => {
   const shared = { PARTITIONS: "4", REPLICAS: "1", HEARTBEAT_INTERVAL: "100ms" };
   const PORT = String(freePort());
   const { url: CONTROLLER } = nodes.start({

@@ -5,13 +5,14 @@ import { dial, redisNodes } from "../redis/nodes.ts";
 import { bulk, type Line, OK } from "../redis/wire.ts";
 import { logged } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
+import { byTier, LONG_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const { nodes, directory } = redisNodes();
 const { tls, access, authority } = nodes.credentials;
 const SECURE = { ...tls, PEER_SECRET: access.PEER_SECRET, REPLICATION_TIMEOUT: "2s" };
 const SCRIPTS = { SCRIPT_TIMEOUT: "4s" };
-const MEMBERS = 100_000;
+const MEMBERS = byTier({ all: 10_000, long: 100_000 });
 const FILL = `for i = 1, ${MEMBERS} do redis.call('zadd', KEYS[1], i, i) end return 1`;
 const SLOW_READ = `ZINTERCARD 10${" large".repeat(10)}`;
 const ENDLESS = ["EVAL", "redis.call('set', KEYS[1], 1) while true do end", "1", "{a}half"];
@@ -72,26 +73,29 @@ test("a leader is kept while it works, and replaced if it freezes in the middle"
   expect(await ask(follower, "ZCARD large")).toBe(`:${MEMBERS}\r\n`);
 });
 
-test("followers finish at most a few slow reads before they replace a frozen leader", async () => {
-  const [leader, ...followers] = await startGroup();
-  await ask(leader, ["EVAL", FILL, "1", "large"]);
-  let reads = 0;
-  let isOver = false;
-  const readers = [...followers, ...followers].map(async (node) => {
-    using wire = dial(node, { ca: authority.cert });
-    await wire.ask("READONLY");
-    for (; !isOver; reads++) expect(await wire.ask(SLOW_READ)).toBe(`:${MEMBERS}\r\n`);
-  });
-  await waitUntil(() => reads > readers.length, { what: "slow reads" });
-  leader.kill("SIGSTOP");
-  const before = reads;
-  await waitUntil(() => followers.some((node) => logged(node, "leader.leads").length > 0));
-  isOver = true;
-  expect(reads - before).toBeLessThanOrEqual(5 * followers.length);
-  await Promise.all(readers);
-});
+test.if(LONG_SUITE)(
+  "followers replace a frozen leader after a few slow reads at most",
+  async () => {
+    const [leader, ...followers] = await startGroup();
+    await ask(leader, ["EVAL", FILL, "1", "large"]);
+    let reads = 0;
+    let isOver = false;
+    const readers = [...followers, ...followers].map(async (node) => {
+      using wire = dial(node, { ca: authority.cert });
+      await wire.ask("READONLY");
+      for (; !isOver; reads++) expect(await wire.ask(SLOW_READ)).toBe(`:${MEMBERS}\r\n`);
+    });
+    await waitUntil(() => reads > readers.length, { what: "slow reads" });
+    leader.kill("SIGSTOP");
+    const before = reads;
+    await waitUntil(() => followers.some((node) => logged(node, "leader.leads").length > 0));
+    isOver = true;
+    expect(reads - before).toBeLessThanOrEqual(5 * followers.length);
+    await Promise.all(readers);
+  },
+);
 
-test("a leader that is killed in the middle leaves all or nothing", async () => {
+test.if(LONG_SUITE)("a leader that is killed in the middle leaves all or nothing", async () => {
   const [leader, ...followers] = await startGroup();
   const reply = ask(leader, ["EVAL", FILL, "1", "large"]);
   await Promise.race([reply, untilBlocked(followers[0])]);

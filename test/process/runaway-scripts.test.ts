@@ -2,19 +2,20 @@
 import { expect, test } from "bun:test";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { times } from "../redis/wire.ts";
+import { byTier } from "../support/tier.ts";
 
 const { nodes } = redisNodes();
 const ENDLESS = "redis.call('set', KEYS[1], 1) while true do pcall(string.rep, 'x', 1e6) end";
 
 test("runaway scripts cause no election, and other clients are still served", async () => {
-  // Back to back, these scripts would silence the leader for 20 s.
+  // Back to back, these scripts would silence the leader for 10 s or more.
   const group = await nodes.group({ FAILOVER_TIMEOUT: "5s", REPLICATION_TIMEOUT: "6s" });
   const epochs = () =>
     Promise.all(group.map(async (node) => (await nodes.ask(node, "GET /status")).body.epoch));
   const before = await epochs();
   let isOver = false;
   const replies = Promise.all(
-    times(40, async (client) => {
+    times(byTier({ all: 20, long: 40 }), async (client) => {
       using wire = dial(group[0]);
       return await wire.ask(["EVAL", ENDLESS, "1", `runaway${client}`]);
     }),

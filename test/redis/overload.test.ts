@@ -1,6 +1,7 @@
 /** Bursts of expensive requests, large replies, and pipelines that are sent before any is read. */
 import { beforeAll, expect, test } from "bun:test";
 import type { GroupNode } from "../support/kvnode-process.ts";
+import { byTier } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, encode, OK, times, type Wire } from "./wire.ts";
@@ -67,7 +68,7 @@ test("a transaction whose reply can't fit is refused, and applies nothing", asyn
 test.each(["leader", "follower"] as const)(
   "a burst of large writes at the %s waits",
   async (role) => {
-    using wires = dialMany(pair[role], 50);
+    using wires = dialMany(pair[role], byTier({ all: 25, long: 50 }));
     const set = ["SET", "page", "x".repeat(900_000)];
     const replies = await Promise.all(wires.map((wire) => wire.pipelined([set, set])));
     expect(new Set(replies.flat())).toEqual(new Set([OK]));

@@ -25,7 +25,9 @@ export function followServers() {
   }
 
   async function redis(flags = "", reference: Reference = "Redis 7.0", port = freePort()) {
-    const all = `--port ${port} --bind ${HOST} --enable-debug-command yes ${flags}`.trim();
+    // By default, Redis answers BUSY once a test's script has taken 5 s on a busy machine.
+    const fixed = `--bind ${HOST} --enable-debug-command yes --lua-time-limit 600000`;
+    const all = `--port ${port} ${fixed} ${flags}`.trim();
     const command = [REFERENCES[reference].program, "--save", "", ...all.split(" ")];
     const child = Bun.spawn(command, { cwd: fleet.newDirectory(), stdout: "ignore" });
     open.defer(() => child.kill("SIGKILL"));

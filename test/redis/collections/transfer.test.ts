@@ -6,6 +6,7 @@ import { SortedBackup } from "#tools/cli/transfer/sorted-backup.ts";
 import { freePort } from "../../support/free-port.ts";
 import { type GroupNode, KVNODE_COMMAND, runKvnode } from "../../support/kvnode-process.ts";
 import { has } from "../../support/needs.ts";
+import { byTier, LONG_SUITE } from "../../support/tier.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { portOf, redisNodes } from "../nodes.ts";
 import { times } from "../wire.ts";
@@ -13,6 +14,7 @@ import { addPending, expectCopy, fill, LONG, MANY, SOME, streamOf } from "./all-
 
 const { nodes, directory } = redisNodes();
 const PATIENT = { REPLICATION_TIMEOUT: "20s", MAX_VALUE_BYTES: "100000" };
+const LEVELS = byTier({ all: ["linearizable"], long: ["linearizable", "local"] });
 const clients: Redis[] = [];
 let leader: GroupNode;
 let follower: GroupNode;
@@ -137,7 +139,7 @@ test.each(["group", "cluster"])("a backup of a %s is exact while elements move",
   expect((await copy.scard("{q}s")) + (await copy.scard("{q}t"))).toBe(50);
 });
 
-test.each(["linearizable", "local"])("a %s backup follows changes of chunks", async (level) => {
+test.each(LEVELS)("a %s backup follows changes of chunks", async (level) => {
   const redis = await emptied(leader);
   await redis.lpush("list", ...MANY, LONG);
   for (const name of SOME) await redis.xadd("stream", "1-*", name, "");
@@ -162,41 +164,38 @@ test.each(["linearizable", "local"])("a %s backup follows changes of chunks", as
   expect(await streamOf(copy, "stream")).toEqual(await streamOf(redis, "stream"));
 });
 
-test.each(["linearizable", "local"])(
-  "a %s backup is exact while consumers change",
-  async (level) => {
-    const redis = await emptied(leader);
-    await addPending(redis, "jobs", LONG);
-    // Each step hands ten entries to a new consumer, and deletes the previous one.
-    const ids = (await redis.xrange("jobs", "-", "+", "COUNT", 10)).map(([id]) => id);
-    const step = (at: number) =>
-      redis
-        .multi()
-        .xclaim("jobs", LONG, `w${at}`, 0, ...ids)
-        .xgroup("DELCONSUMER", "jobs", LONG, `w${at - 1}`)
-        .exec();
-    await step(0);
-    // The backup can't end before its reader has taken these.
-    for (const at of times(300, String)) await redis.set(at, "x".repeat(100_000));
-    let backup = "";
-    let steps = 0;
-    const { body } = await nodes.open(leader, `GET /backup?level=${level}`);
-    for await (const text of body!.pipeThrough(new TextDecoderStream())) {
-      backup += text;
-      if (steps > 0) continue;
-      // Only the leader's backup is in write order.
-      if (level === "local" || backup.includes('"consumer":"w0","deliveredAtMs"')) {
-        while (steps < 3) await step(++steps);
-      }
+test.each(LEVELS)("a %s backup is exact while consumers change", async (level) => {
+  const redis = await emptied(leader);
+  await addPending(redis, "jobs", LONG);
+  // Each step hands ten entries to a new consumer, and deletes the previous one.
+  const ids = (await redis.xrange("jobs", "-", "+", "COUNT", 10)).map(([id]) => id);
+  const step = (at: number) =>
+    redis
+      .multi()
+      .xclaim("jobs", LONG, `w${at}`, 0, ...ids)
+      .xgroup("DELCONSUMER", "jobs", LONG, `w${at - 1}`)
+      .exec();
+  await step(0);
+  // The backup can't end before its reader has taken these.
+  for (const at of times(300, String)) await redis.set(at, "x".repeat(100_000));
+  let backup = "";
+  let steps = 0;
+  const { body } = await nodes.open(leader, `GET /backup?level=${level}`);
+  for await (const text of body!.pipeThrough(new TextDecoderStream())) {
+    backup += text;
+    if (steps > 0) continue;
+    // Only the leader's backup is in write order.
+    if (level === "local" || backup.includes('"consumer":"w0","deliveredAtMs"')) {
+      while (steps < 3) await step(++steps);
     }
-    expect(backup.includes('"removed"')).toBe(true);
-    // The entries, each of them pending, a group and two consumers.
-    expect(sortedValues(backup, "jobs")).toHaveLength(2 * MANY.length + 3);
-    const copy = await emptied(target);
-    await run(target, ["restore", "-"], backup);
-    expect(await streamOf(copy, "jobs")).toEqual(await streamOf(redis, "jobs"));
-  },
-);
+  }
+  expect(backup.includes('"removed"')).toBe(true);
+  // The entries, each of them pending, a group and two consumers.
+  expect(sortedValues(backup, "jobs")).toHaveLength(2 * MANY.length + 3);
+  const copy = await emptied(target);
+  await run(target, ["restore", "-"], backup);
+  expect(await streamOf(copy, "jobs")).toEqual(await streamOf(redis, "jobs"));
+});
 
 test("a pending entry always has its group and consumer, and bad records fail", async () => {
   const redis = await emptied(leader);
@@ -313,7 +312,7 @@ test("a chunk with an idempotency key is appended once, and a bad one is refused
   }
 });
 
-test.if(has("redis-server"))("all types are copied from Redis, and back", async () => {
+test.if(LONG_SUITE && has("redis-server"))("all types are copied to and from Redis", async () => {
   const port = freePort();
   const flags = ["--port", String(port), "--bind", "127.0.0.1", "--save", ""];
   await using _server = Bun.spawn(["redis-server", ...flags], {
