@@ -1,6 +1,7 @@
 /**
  * Assigns each test file to a tier. `npm test` runs the quick tier, `npm run test:all` adds the
- * slow one, and `npm run test:long` runs the files that would not fit into its time.
+ * slow one and runs on each push, and `npm run test:long` runs the files that would not fit into
+ * its time. No guarantee may depend on those; see test/guarantee-tests.md.
  *
  * A file that can start real nodes is slow, and any other is quick, unless it is listed here. To
  * move a single test, or to give it more iterations in the full suite, see test/support/tier.ts.
@@ -34,6 +35,7 @@ export const LISTED = {
     "simulation/partitioned/seeds.test.ts",
     // Each of these takes about ten seconds, with many nodes or much data.
     "playground/experiment.test.ts",
+    "playground/session.test.ts",
     "playground/stage.test.ts",
     "unit/core/engine/repair.test.ts",
     "unit/server/redis/discovery.test.ts",
@@ -42,6 +44,18 @@ export const LISTED = {
     "unit/core/replication/memory.test.ts",
     "unit/core/replication/stale-members.test.ts",
     "unit/core/storage/image.test.ts",
+    // Each of these takes a few seconds of CPU time, for which `npm test` has no room.
+    "http/backup.test.ts",
+    "http/every-route.test.ts",
+    "http/fuzz.test.ts",
+    "http/openapi.test.ts",
+    "package/executable.test.ts",
+    "playground/challenges.test.ts",
+    "playground/stories.test.ts",
+    "unit/core/replication/unreliable-peers.test.ts",
+    "unit/core/storage/compaction.test.ts",
+    "unit/core/storage/power-cut.test.ts",
+    "unit/server/redis/lua/budgets.test.ts",
   ],
   long: [
     // These search random seeds for each injected bug that has no schedule.
@@ -125,6 +139,11 @@ export const DURATIONS = {
   "process/torture/torture.test.ts": 130,
   "simulation/schedules/": 100,
   "simulation/seeds.test.ts": 100,
+  "process/follow/faults.test.ts": 90,
+  "process/torture/overload/": 50,
+  "redis/collections/transfer.test.ts": 60,
+  "redis/overload.test.ts": 60,
+  "unit/core/storage/image.test.ts": 40,
   "libraries/": 90,
   "simulation/": 40,
   "browser/": 30,
