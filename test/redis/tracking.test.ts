@@ -115,6 +115,15 @@ describe.each(["Redis", "leader", "follower"] as const)("at %s", (place) => {
     }
   });
 
+  check("CLIENT CACHING NO does not cover a second GET of the same pipeline", async () => {
+    using writer = await openWriter();
+    using wire = await track(port(), "OPTOUT");
+    await writer.ask("MSET counter 1 price old");
+    await wire.pipelined(["CLIENT CACHING NO", "GET counter", "GET price"]);
+    await writer.oneByOne(["SET counter 2", "SET price new"]);
+    await expectPushes(wire, "price");
+  });
+
   check("BCAST reports prefixes, and NOLOOP leaves out the client's own writes", async () => {
     using writer = await openWriter();
     using wire = await track(port(), "BCAST PREFIX a: PREFIX b NOLOOP");

@@ -46,8 +46,9 @@ function nextGet(first: Args, client: Client, following: Parser): Args | undefin
   const next = following.peek();
   if (next === undefined || next instanceof Error || next.length !== 2 || next[0] !== first[0])
     return undefined;
-  const { reads, server, muted } = client;
-  if (muted > 0 || server.monitors.size > 0) return undefined;
+  const { reads, server, muted, tracker } = client;
+  // CLIENT CACHING NO exempts only the first GET from tracking.
+  if (muted > 0 || server.monitors.size > 0 || tracker !== undefined) return undefined;
   // With a threshold of 0, the slow log lists every command.
   return reads.needsBarrier || server.slowLog.thresholdMs === 0 ? undefined : next;
 }
