@@ -3,6 +3,7 @@ import { between, chance, createStream, pick } from "#playground/simulation/draw
 import { drawLoss, withLoss } from "./losses/parameters.ts";
 import { drawFreely, type Parameters, scheduleOf, withMemberChanges } from "./parameters.ts";
 import { SCHEDULES, type Schedule, type ScheduleName } from "./schedules/schedules.ts";
+import { drawOldSlots } from "./upgrades.ts";
 
 /** The fraction of the runs without a schedule in which the members change. */
 const CHANGING = 0.4;
@@ -13,6 +14,7 @@ const LOSING = 0.3;
 const FOR_SCHEDULES = {
   durable: true,
   failoverMs: undefined,
+  oldSlots: [],
   limits: {},
   replicationTimeoutMs: 2_000,
   linkQueueBytes: 16 * 1024 * 1024,
@@ -41,5 +43,6 @@ function mayLoseWrites(drawn: Parameters): Parameters {
   if (random === undefined) return drawn;
   const nodes = pick(random, [2, 3, 3, 3, 4, 5]);
   const writeQuorum = between(random, 0, nodes - 2);
-  return withLoss({ ...drawn, nodes, writeQuorum }, random);
+  const oldSlots = drawOldSlots(drawn.seed, nodes);
+  return withLoss({ ...drawn, nodes, writeQuorum, oldSlots }, random);
 }

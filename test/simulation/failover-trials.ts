@@ -1,6 +1,7 @@
 /** Measures how long a fault leaves a group without a leader, and how many elections it causes. */
 import type { Random } from "#base/random.ts";
 import { createStream } from "#playground/simulation/draw.ts";
+import { connectToGroup } from "./connected/group.ts";
 import { drawParameters } from "./draw-parameters.ts";
 import { GroupClients } from "./group-clients.ts";
 import { Recovery } from "./recovery.ts";
@@ -25,7 +26,8 @@ export class Trial extends Stage {
     const parameters = { ...drawParameters(seed, "own-promise-alone"), ...group };
     const world = new World({ parameters, keepsTrace: false });
     const clients = new GroupClients(world);
-    super(world, clients, new TransactionClients(world));
+    const transactions = new TransactionClients(world);
+    super(world, { clients, transactions, connected: connectToGroup(world) });
     this.random = createStream(seed, "trial");
     for (const machine of world.machines) {
       machine.start();

@@ -89,7 +89,9 @@ export class FullMemory {
   }
 
   #write(): void {
-    const key = `session${this.#count++}`;
+    // Under any other policy than `lru`, the database of the cache is like all others.
+    const database = this.#count % 2 === 0 || this.#hasCache ? 0 : CACHE_DATABASE;
+    const key = storedKey(database, `session${this.#count++}`);
     const persists = chance(this.#random, 0.5);
     this.#send({ do: "put", key, value: "1", ttlMs: TTL_MS }, () => {
       if (persists) this.#send({ do: "renew", key, ttlMs: null }, () => this.#persisted.push(key));

@@ -11,6 +11,7 @@ import type { NetworkParameters } from "#playground/simulation/faulty-network.ts
 import { type CollectionParameters, drawCollections } from "./collections/workload.ts";
 import { FAULTS, type FaultKind, type FaultName } from "./faults/names.ts";
 import { drawForwarded, type ForwardedParameters } from "./forwarded/parameters.ts";
+import { drawOldSlots } from "./upgrades.ts";
 
 export interface ClientParameters {
   readonly count: number;
@@ -76,6 +77,8 @@ export interface RunParameters<Fault extends string = string> {
   readonly pendingBytes: number;
   /** The maximum deviation of a process's clock speed, as a fraction. */
   readonly clockDrift: number;
+  /** The machines that start with the previous release; see upgrades.ts. */
+  readonly oldSlots: readonly number[];
   readonly limits: LimitParameters;
   readonly network: NetworkParameters;
   readonly clients: ClientParameters;
@@ -131,6 +134,7 @@ export function drawFreely(seed: number): Parameters {
     minDelayMs: maxDelayMs * random.next(),
     maxDelayMs,
     clockDrift: chance(random, 0.7) ? 0 : logUniform(random, 0.001, 0.2),
+    oldSlots: drawOldSlots(seed, nodes),
     limits: drawLimits(createStream(seed, "limits")),
     network: drawNetwork(random),
     clients: drawClients(random),
@@ -161,6 +165,7 @@ export function withMemberChanges(drawn: Parameters, random: Random): Parameters
     ...drawn,
     nodes,
     writeQuorum,
+    oldSlots: [],
     rates: Object.fromEntries(rates),
     faultsMs: logUniform(random, 2_000, 10_000),
     membership: { spares: between(random, 1, 3), defaultQuorum },
@@ -253,7 +258,8 @@ export function drawRates<Fault extends string>(
 
 /** One line per section. Times are in ms and rates are per second. */
 export function formatParameters({ rates, ...parameters }: RunParameters): string[] {
-  const isSection = (value: unknown): value is object => typeof value === "object";
+  const isSection = (value: unknown): value is object =>
+    typeof value === "object" && !Array.isArray(value);
   const all: [string, unknown][] = Object.entries(parameters);
   return [
     formatLine(

@@ -98,7 +98,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   const stopLooking = clock.every(CHECK_EVERY_MS, () => look(world));
   if (parameters.schedule !== "none") {
     const { play } = SCHEDULES[parameters.schedule as ScheduleName];
-    new Stage(world, clients, transactions).play(play);
+    new Stage(world, { clients, transactions, connected }).play(play);
   }
   playLoss(groupStageOf(world, clients));
   // A schedule goes on until its bug has lost a write, so this check starts only now.
@@ -129,14 +129,16 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   recovery.untilWritable();
   concludeChanges(world, { recovery, operators: faults.memberOperators });
   recovery.untilEqual();
+  const recover = () => {
+    recovery.untilWritable();
+    recovery.untilEqual();
+  };
+  faults.completeUpgrades(recover, () => world.processes.map(({ node }) => node.featureLevel));
   recovery.staysSettled();
   playLastingFaults(world, {
     connected,
     canDoWithout: (member) => canDoWithout(world, member),
-    recover() {
-      recovery.untilWritable();
-      recovery.untilEqual();
-    },
+    recover,
   });
   playOutages(world, { recovery, faults });
   const values = recovery.readAll();
@@ -152,12 +154,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
     world,
     sites,
     keyOf: (name) => name,
-    running: ({ process }) =>
-      process && {
-        ...process,
-        group: process.node.group,
-        upgraded: process.node.featureLevel >= 1,
-      },
+    running: ({ process }) => process && { ...process, group: process.node.group },
     nudge(random) {
       if (parameters.failoverMs === undefined) recovery.promote(pick(random, world.processes));
     },

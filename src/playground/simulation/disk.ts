@@ -9,6 +9,7 @@ import type { GroupRecord } from "#core/contracts/group-record.ts";
 import {
   type CreateFile,
   type GroupChange,
+  LEVEL_GROUP,
   type Storage,
   StorageError,
   type StoredGroup,
@@ -98,6 +99,11 @@ export class Disk {
   /** Whether a node started on this disk would be empty, because it was never synced. */
   get empty(): boolean {
     return ![...this.#groups.values()].some(({ record }) => (record?.syncedEpoch ?? 0) > 0);
+  }
+
+  /** 0 if none is stored. */
+  get featureLevel(): number {
+    return this.#groups.get(LEVEL_GROUP)?.record?.featureLevel ?? 0;
   }
 
   sizeOf(group: number): number {

@@ -10,7 +10,6 @@ import type { Write } from "#core/entries/entry.ts";
 import type { Group } from "#core/replication/group.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
 import type { InterpreterParts } from "#server/redis/interpreter/script-session.ts";
-import { Changes } from "../invariants/changes.ts";
 import type { Rule } from "../invariants/violation.ts";
 import { LossChecks } from "../losses/loss-checks.ts";
 import { SCRIPT_INTERPRETER } from "../transactions/scripts.ts";
@@ -39,9 +38,6 @@ export class CollectionChecks {
   readonly #written = new Set<string>();
   /** What each replica was like when it was last checked. */
   readonly #checked = new WeakMap<Replica, string>();
-  readonly #changes = new Changes();
-  /** The groups that showed all their strings at the last look. */
-  readonly #showingStrings = new WeakSet<Group>();
 
   constructor(keys: readonly string[], world: Pick<SimulatedWorld, "broken" | "forgotten">) {
     this.keys = keys;
@@ -116,17 +112,13 @@ export class CollectionChecks {
 
   /** Unlike a collection, a string in chunks is also read where there are gaps. */
   #lookAtStrings(name: string, group: Group): void {
-    if (this.#changes.keepsValues(group) && this.#showingStrings.has(group)) return;
-    this.#showingStrings.add(group);
     for (const key of this.keys.filter((each) => group.replica.get(each)?.type === "chunks")) {
       try {
         const { value = "" } = group.reads.read(key) ?? {};
-        if (value === "") this.#showingStrings.delete(group);
         if (value.length <= CHUNKED_ABOVE || this.#written.has(textOfString(key, value))) continue;
         this.#broken("collection", `${name} shows a string that no leader had`, key);
       } catch (error) {
         if (!isClientError(error)) throw error;
-        this.#showingStrings.delete(group);
       }
     }
   }

@@ -3,6 +3,7 @@ import { between, chance, createStream } from "#playground/simulation/draw.ts";
 import type { NodeMachine, Process } from "#playground/simulation/machine.ts";
 import type { ProcessOf, SimulatedWorld } from "../world/simulated-world.ts";
 import { AbandonedWrites } from "./abandoned-writes.ts";
+import { Caches } from "./caches.ts";
 import { CachingClients } from "./caching.ts";
 import { ConnectedClient } from "./client.ts";
 import { openPort, type Port, type Served } from "./port.ts";
@@ -11,6 +12,8 @@ import { openPort, type Port, type Served } from "./port.ts";
 const SHARE = 0.3;
 /** The fraction of those that also have clients with caches. */
 const CACHING_SHARE = 0.5;
+/** With so many, a later write rarely hides a lost invalidation. */
+const CACHED_KEYS = 12;
 /** While a quorum is connected, every client is served within this time. */
 const SERVED_WITHIN_MS = 30_000;
 const LOOK_EVERY_MS = 50;
@@ -24,12 +27,20 @@ export interface ConnectedOptions<M extends NodeMachine> {
   servedBy(process: ProcessOf<M>): Served;
   /** The key of each client. */
   keyOf(client: number): string;
+  /** The keys of the clients with caches, from `drawCachedNames`. */
+  readonly cachedKeys: readonly string[];
 }
 
 /** How many of these clients the run has. */
 export function drawConnected(seed: number): number {
   const random = createStream(seed, "connected parameters");
   return chance(random, SHARE) ? between(random, 2, 4) : 0;
+}
+
+/** The names of the keys that clients cache. There are none if the run has no such clients. */
+export function drawCachedNames(seed: number): string[] {
+  const caches = drawConnected(seed) > 0 && chance(createStream(seed, "caching"), CACHING_SHARE);
+  return Array.from({ length: caches ? CACHED_KEYS : 0 }, (_, index) => `cached${index}`);
 }
 
 export class ConnectedClients<M extends NodeMachine = NodeMachine> {
@@ -46,8 +57,10 @@ export class ConnectedClients<M extends NodeMachine = NodeMachine> {
     this.keys = Array.from({ length: options.count }, (_, client) => options.keyOf(client));
   }
 
-  get cachedKeys(): readonly string[] {
-    return this.#caching?.keys ?? [];
+  /** Opens the Redis ports for connections with caches. */
+  openCaches(): Caches {
+    for (const process of this.#world.processes) this.#portOf(process);
+    return new Caches({ world: this.#world, portOf: this.#portAt });
   }
 
   /** The first call opens the Redis ports. Clients keep their connections after `stop`. */
@@ -95,7 +108,7 @@ export class ConnectedClients<M extends NodeMachine = NodeMachine> {
     const parts = {
       world,
       abandoned,
-      portOf: ({ process }: NodeMachine) => process && this.#portOf(process as ProcessOf<M>),
+      portOf: this.#portAt,
       nextName: () => `<w${names++}>`,
     };
     ports();
@@ -108,9 +121,13 @@ export class ConnectedClients<M extends NodeMachine = NodeMachine> {
       (key) => new ConnectedClient(parts, createStream(world.parameters.seed, key), key),
     );
     for (const client of this.#clients) void client.run();
-    const random = createStream(world.parameters.seed, "caching");
-    if (chance(random, CACHING_SHARE)) this.#caching = new CachingClients(parts, random, this.keys);
+    const keys = this.#options.cachedKeys;
+    if (keys.length === 0) return;
+    const random = createStream(world.parameters.seed, "caching clients");
+    this.#caching = new CachingClients(world, { caches: this.openCaches(), random, keys });
   }
+
+  readonly #portAt = ({ process }: NodeMachine) => process && this.#portOf(process as ProcessOf<M>);
 
   #portOf(process: ProcessOf<M>): Port {
     const port =

@@ -2,7 +2,7 @@
 import { groupDirectory } from "#core/routing/peers/directory.ts";
 import type { Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";
-import { ConnectedClients, drawConnected } from "./clients.ts";
+import { ConnectedClients, drawCachedNames, drawConnected } from "./clients.ts";
 
 export function connectToGroup(world: World): ConnectedClients<Member> {
   const { seed, network, maxDelayMs, replicationTimeoutMs } = world.parameters;
@@ -15,6 +15,7 @@ export function connectToGroup(world: World): ConnectedClients<Member> {
       return { node, service: forwarding, directory: groupDirectory(node) };
     },
     keyOf: (client) => `c${client}`,
+    cachedKeys: drawCachedNames(seed),
   });
 }
 

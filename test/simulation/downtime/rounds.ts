@@ -18,8 +18,7 @@ export function playOutages(world: World, parts: { recovery: Recovery; faults: F
   const random = createStream(seed, "outages");
   // Whether a key expires early can be told only if the monotonic clocks are exact.
   const isExact = clockDrift === 0 && rates.clockJump === 0;
-  const isUpgraded = world.processes.every(({ node }) => node.featureLevel >= 1);
-  if (!durable || !isExact || !isUpgraded) return;
+  if (!durable || !isExact) return;
 
   const { recovery, faults } = parts;
   using sessions = new Sessions(world);

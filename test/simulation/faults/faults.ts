@@ -35,7 +35,7 @@ export abstract class Faults<M extends NodeMachine = NodeMachine> {
   }
 
   start(): void {
-    const { network, parameters, listeners } = this.injector.world;
+    const { network, parameters, listeners, upgrades } = this.injector.world;
     network.noisy = true;
     for (const [name, rate] of Object.entries(parameters.rates)) {
       if (rate > 0) {
@@ -45,6 +45,12 @@ export abstract class Faults<M extends NodeMachine = NodeMachine> {
     listeners.push((message, from, to) => {
       if (this.injector.working) this.targeted.sent(message, from, to);
     });
+    upgrades.start(this.injector);
+  }
+
+  /** See Upgrades.complete. */
+  completeUpgrades(recover: () => void, levels: () => readonly number[]): void {
+    this.injector.world.upgrades.complete(this.injector, { recover, levels });
   }
 
   /**

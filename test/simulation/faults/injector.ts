@@ -69,6 +69,12 @@ export class FaultInjector<M extends NodeMachine> {
     }
   }
 
+  /** A controller always may, because it has a disk. */
+  mayRestart({ slot }: Machine): boolean {
+    const machine = this.world.machines[slot];
+    return machine === undefined || this.victims.mayDie(machine);
+  }
+
   wipe(machine: M | undefined): void {
     if (machine === undefined || !this.victims.mayLoseData(machine)) {
       return;

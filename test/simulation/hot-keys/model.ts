@@ -72,7 +72,7 @@ export function heldText(held: Held): string {
   return withTtl(valueText(held), held?.hasTtl ?? false);
 }
 
-/** The value as HTTP shows it, because protocol 3 does not tell a string from its JSON. */
+/** The value as HTTP shows it, because a failed precondition reports only that form. */
 export function valueText(held: Value | undefined): string {
   if (held?.value === undefined) {
     return "absent";

@@ -17,12 +17,12 @@ export class Bounds {
   readonly #queueBytesMax: number;
   readonly #broken: (rule: Rule, message: string) => void;
   readonly #highest = new Map<string, Highest>();
-  readonly #isUnexpected: (warning: string) => boolean;
+  readonly #isUnexpected: (warning: string, name: string) => boolean;
 
   constructor(
     parameters: Parameters,
     broken: (rule: Rule, message: string) => void,
-    isUnexpected: (warning: string) => boolean,
+    isUnexpected: (warning: string, name: string) => boolean,
   ) {
     const { linkQueueBytes, clients, membership } = parameters;
     const nodes = parameters.nodes + (membership?.spares ?? 0);
@@ -58,7 +58,7 @@ export class Bounds {
       );
     }
     this.#highest.set(name, { promised, epoch, commitWatermark });
-    const warnings = possibleLoss.filter(this.#isUnexpected);
+    const warnings = possibleLoss.filter((warning) => this.#isUnexpected(warning, name));
     if (warnings.length > 0) {
       this.#broken("loss", `${name} warns: ${warnings.join(" ")}`);
     }

@@ -11,7 +11,7 @@ import type { Entry, Write } from "#core/entries/entry.ts";
 import { METADATA_KEY, metadataOf } from "#core/entries/group-metadata.ts";
 import { isInternal } from "#core/entries/internal-keys.ts";
 import { formatVersion, type Version } from "#core/entries/version.ts";
-import { CACHE_DATABASE } from "../world/memory-limits.ts";
+import type { MemorySettings } from "#core/replication/memory.ts";
 import type { Rule } from "./violation.ts";
 
 /** The maximum age of the clock that a TTL rests on: a second, and rounding. */
@@ -23,12 +23,15 @@ interface StoredTime {
 }
 
 export class Proposals {
+  readonly #memory: MemorySettings;
   readonly #broken: (rule: Rule, message: string, key?: string) => void;
   /** By key and version, what was written. */
   readonly #writes = new Map<string, Write[]>();
   readonly #epochs = new Set<number>();
 
-  constructor(broken: (rule: Rule, message: string, key?: string) => void) {
+  /** All nodes have the policy and the EVICTION_DATABASES of `memory`. */
+  constructor(memory: MemorySettings, broken: (rule: Rule, message: string, key?: string) => void) {
+    this.#memory = memory;
     this.#broken = broken;
   }
 
@@ -87,12 +90,23 @@ export class Proposals {
   /** For a batch that no client has requested. */
   #checkRemovals(leader: Proposer, writes: readonly Write[]): void {
     for (const { key } of writes.filter(({ key }) => !isInternal(key))) {
-      const entry = leader.replica.get(key);
-      const mayGo = entry?.expiresAtMs !== undefined || databaseOf(key) === CACHE_DATABASE;
-      if (entry === undefined || !mayGo || !leader.isCommitted(entry.sequence)) {
-        this.#broken("evicted", `${key} is removed although it has no committed TTL`, key);
-      }
+      const why = this.#whyKept(leader, leader.replica.get(key));
+      if (why !== undefined) this.#broken("evicted", `${key} is removed although ${why}`, key);
     }
+  }
+
+  /** Why a leader may not remove this entry by itself, if it may not. */
+  #whyKept(leader: Proposer, entry: Entry | undefined): string | undefined {
+    if (entry === undefined || !leader.isCommitted(entry.sequence)) return "it is not committed";
+    const { key, expiresAtMs } = entry;
+    if (expiresAtMs !== undefined && expiresAtMs <= leader.clockMs()) return undefined;
+    const { eviction = "none", evictionDatabases } = this.#memory;
+    if (eviction === "none") return "it has not expired, and EVICTION is none";
+    if (evictionDatabases?.includes(databaseOf(key)) === false) {
+      return "it has not expired, and is outside EVICTION_DATABASES";
+    }
+    const needsTtl = eviction !== "lru" && expiresAtMs === undefined;
+    return needsTtl ? `it has no TTL, and EVICTION is ${eviction}` : undefined;
   }
 
   #checkCutoff({ replica }: Proposer, writes: readonly Write[], forgottenMs: number): void {

@@ -20,8 +20,6 @@ export interface Shown {
   readonly epoch: number;
   /** Changes when the node replaces its replica, for example with a snapshot. */
   readonly replica?: object;
-  /** See Changes.keepsValues. */
-  readonly keepsValues?: boolean;
   /** The visible entry of this key, which may be a tombstone. */
   read(key: string): Entry | "refused" | undefined;
   /** The stored entry of this key. During catch-up it can be newer than the visible one. */
@@ -46,8 +44,6 @@ interface KeyState {
   pendingAtDeath?: LoggedOperation | undefined;
   /** The replica was replaced, and the new one may never have received earlier tombstones. */
   renewed: boolean;
-  /** At the last look, the key had a value and showed one. */
-  hadValue?: boolean;
 }
 
 export interface StateWatchOptions {
@@ -88,11 +84,8 @@ export class StateWatch {
     }
     this.#options.keys.forEach((key, at) => {
       const state = this.#states[node.slot]?.[at] as KeyState;
-      if (node.keepsValues && state.hadValue && !state.renewed) return;
       const entry = node.read(key);
       const held = node.holds?.(key);
-      state.hadValue =
-        entry !== "refused" && entry?.value !== undefined && held?.value !== undefined;
       const leaderChanged = state.epoch !== node.epoch;
       state.held = newest(state.held, held);
       state.lastHeld = held ?? (leaderChanged || state.died ? undefined : state.lastHeld);

@@ -16,6 +16,11 @@ export function groupStageOf(world: World, clients: Clients): LossStage {
     clients,
     plainKeys: world.clientKeys,
     labOf: ({ slot }) => world.machine(slot).process?.node.lab,
+    toleratesWiped: world.parameters.writeQuorum,
+    groupsOf({ slot }) {
+      const { process } = world.machine(slot);
+      return new Map(process && [[0, process.node.group]]);
+    },
     promote({ slot }, force) {
       const { process } = world.machine(slot);
       const what = force ? "force a promotion" : "promote";

@@ -2,9 +2,19 @@
 import type { Proposer } from "#core/contracts/proposer.ts";
 import type { Version } from "#core/entries/version.ts";
 import type { Group } from "#core/replication/group.ts";
+import type { Process } from "#playground/simulation/machine.ts";
 import type { Stored } from "../collections/stored.ts";
 import { isUnexpected } from "../rollback/warnings.ts";
 import type { ConfirmedElements } from "./confirmed-elements.ts";
+
+export interface Strike {
+  /** The highest epoch before the loss. */
+  readonly epoch: number;
+  /** What the survivors had confirmed. */
+  readonly confirmed: Version;
+  /** Whether the loss explains this warning of the replica in this slot. */
+  justifies(warning: string, slot: number, partition: number): boolean;
+}
 
 export class LossChecks {
   /** How many elections may have lost writes. */
@@ -13,12 +23,12 @@ export class LossChecks {
   electionsMidway = 0;
   /** Undefined unless a loss is being prepared, or the model has yet to restart. */
   #elements: ConfirmedElements | undefined;
-  /** The highest epoch before the loss, and what the survivors had confirmed. */
-  #struck: { readonly epoch: number; readonly confirmed: Version } | undefined;
+  #struck: Strike | undefined;
   #isOver = false;
   #newestElection = 0;
   /** By process, whether it was in the middle of a catch-up when it last had its old state. */
   readonly #midway = new Map<string, boolean>();
+  /** The justified warnings, each with its process and partition. */
   readonly #warnings = new Set<string>();
   readonly #judged = new Set<string>();
 
@@ -36,8 +46,8 @@ export class LossChecks {
     this.#elements = elements;
   }
 
-  strike(epoch: number, confirmed: Version): void {
-    this.#struck = { epoch, confirmed };
+  strike(strike: Strike): void {
+    this.#struck = strike;
   }
 
   /** The model has restarted, and judges the contents from now on. */
@@ -59,7 +69,6 @@ export class LossChecks {
   /** Called after each step of a node. */
   stepped(name: string, group: Group): void {
     if (this.#struck === undefined || this.#isOver) return;
-    this.noteWarnings(group);
     const { epoch, partlyApplied, replica, watermark } = group.follower.core.holding;
     if (epoch <= this.#struck.epoch)
       this.#midway.set(name, partlyApplied || replica.newest > watermark);
@@ -72,13 +81,17 @@ export class LossChecks {
   }
 
   /** In a cluster, the failed workers may have had replicas of other partitions too. */
-  noteWarnings(group: Group): void {
+  noteWarnings({ name, slot }: Process, group: Group, partition: number): void {
     if (this.#struck === undefined || this.#isOver) return;
-    for (const warning of group.possibleLoss) this.#warnings.add(warning);
+    for (const warning of group.possibleLoss) {
+      if (!this.#struck.justifies(warning, slot, partition)) continue;
+      this.#warnings.add(`${name} ${partition} ${warning}`);
+    }
   }
 
-  isUnexpected(warning: string): boolean {
-    return isUnexpected(warning) && !this.#warnings.has(warning);
+  /** `name` is that of the process that warns. */
+  isUnexpected(warning: string, name: string, partition: number): boolean {
+    return isUnexpected(warning) && !this.#warnings.has(`${name} ${partition} ${warning}`);
   }
 
   /** Judges the collections that a node shows, if its state comes from a lossy election. */

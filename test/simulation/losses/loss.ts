@@ -15,6 +15,8 @@ import { CollectionClients } from "../collections/clients.ts";
 import type { CollectionWorld, Site } from "../collections/sites.ts";
 import { requestOf } from "../collections/workload.ts";
 import { ConfirmedElements } from "./confirmed-elements.ts";
+import { isJustified } from "./justified-warnings.ts";
+import type { Strike } from "./loss-checks.ts";
 import { modelStateOf } from "./model-state.ts";
 import { PlainHistory } from "./plain-history.ts";
 
@@ -24,6 +26,10 @@ export interface LossStage {
   readonly clients: Clients;
   /** The keys of the plain clients that are in this group. */
   readonly plainKeys: readonly string[];
+  /** How many replicas of a group may lose their data within the guarantees. */
+  readonly toleratesWiped: number;
+  /** The replicas of a machine's process, by partition. */
+  groupsOf(machine: NodeMachine): ReadonlyMap<number, Group>;
   labOf(machine: NodeMachine): LabSettings | undefined;
   /** Undefined in a cluster, where the controller chooses the candidate. */
   readonly promote?: (machine: NodeMachine, force: boolean) => void;
@@ -40,6 +46,8 @@ export class Loss {
   readonly #commands: CollectionClients;
   readonly #plain: PlainHistory;
   #laggards: readonly NodeMachine[] = [];
+  /** The addresses of the nodes that were promoted by force. */
+  readonly #forced: string[] = [];
   #heal = () => {};
   /** Called when a page is sent to a laggard. */
   #onPage: ((machine: NodeMachine, upTo: number) => void) | undefined;
@@ -154,11 +162,33 @@ export class Loss {
       .map(confirmedBy)
       .sort(compareVersions);
     world.trace.log(`the survivors have confirmed ${confirmed.epoch}.${confirmed.sequence}`);
-    world.collections.loss.strike(epoch, confirmed);
+    world.collections.loss.strike({ epoch, confirmed, justifies: this.#judgeOf(victims) });
     this.#plain.doubt(confirmed);
     for (const victim of victims) victim.kill("process");
     this.#heal();
     return victims;
+  }
+
+  /** Call it before the victims fail. Their disks may be erased later. */
+  #judgeOf(victims: readonly NodeMachine[]): Strike["justifies"] {
+    const { machines, clock } = this.#world;
+    const struckAtMs = clock.nowMs();
+    const replicas = machines.flatMap((machine) =>
+      [...this.#stage.groupsOf(machine).keys()].map((partition) => ({ machine, partition })),
+    );
+    const isWiped = (machine: NodeMachine) =>
+      victims.includes(machine) &&
+      (machine.disk === undefined || machine.diskLostAtMs >= struckAtMs);
+    return (warning, slot, partition) => {
+      const holders = replicas.flatMap((it) => (it.partition === partition ? it.machine : []));
+      const wiped = holders.filter(isWiped).map(({ address }) => address);
+      return isJustified(warning, this.#world.machine(slot).address, {
+        wiped,
+        exceedsQuorum: wiped.length > this.#stage.toleratesWiped,
+        hasSurvivor: wiped.length < holders.length,
+        forced: this.#forced,
+      });
+    };
   }
 
   /** Waits for a leader. Meanwhile an operator promotes this machine, if there is an operator. */
@@ -166,6 +196,7 @@ export class Loss {
     const world = this.#world;
     for (let leftMs = timeoutMs; leftMs > 0 && !world.violation; leftMs -= STEP_MS) {
       if (this.leader !== undefined) return true;
+      if (force && this.#stage.promote) this.#forced.push(candidate.address);
       this.#stage.promote?.(candidate, force);
       world.runUntil(() => this.leader !== undefined, STEP_MS);
     }

@@ -2,9 +2,11 @@
 
 import type { Random } from "#base/random.ts";
 import type { Operation } from "#core/contracts/operations.ts";
+import type { Disk } from "#playground/simulation/disk.ts";
 import { between, chance, createStream, logUniform, pick } from "#playground/simulation/draw.ts";
 import type { NodeMachine } from "#playground/simulation/machine.ts";
 import type { CollectionWorld } from "../collections/sites.ts";
+import { SPREAD_MS } from "../rollback/restores.ts";
 import { Loss, type LossStage, STEP_MS } from "./loss.ts";
 import { LossWorkload } from "./workload.ts";
 
@@ -18,6 +20,8 @@ class RandomLoss {
   readonly #random: Random;
   readonly #loss: Loss;
   readonly #workload: LossWorkload;
+  /** A partition with disks waits for empty members, but goes on if they were rolled back. */
+  readonly #copies = new Map<NodeMachine, Disk>();
 
   constructor(stage: LossStage) {
     this.#stage = stage;
@@ -29,9 +33,13 @@ class RandomLoss {
 
   play(): void {
     const [world, loss, random] = [this.#world, this.#loss, this.#random];
+    for (const machine of this.#stage.promote ? [] : world.machines) {
+      if (machine.disk !== undefined) this.#copies.set(machine, machine.disk.copy());
+    }
     loss.run(this.#workload.creations());
     this.#write(between(random, 0, 3));
     this.#stage.converge();
+    if (this.#copies.size > 0) world.runUntil(() => false, SPREAD_MS);
     const laggards = this.#chooseLaggards();
     if (world.violation !== undefined) return;
     for (let left = pick(random, [1, 1, 2, 3]); left > 0; left--) this.#fallBehind(laggards);
@@ -105,11 +113,20 @@ class RandomLoss {
     const [world, random] = [this.#world, this.#random];
     const { durable } = world.parameters;
     const hasOperator = this.#stage.promote !== undefined;
-    const isWiped = !durable || chance(random, 0.4);
-    if (durable && isWiped) for (const victim of victims) victim.loseDisk();
+    const isWiped = !durable || !hasOperator || chance(random, 0.4);
+    for (const victim of durable && isWiped ? victims : []) {
+      const copy = this.#copies.get(victim);
+      if (copy === undefined) victim.loseDisk();
+      else victim.restoreDisk(copy);
+    }
     world.clock.advanceNow(logUniform(random, 1, 1_000));
     const returnsFirst = isWiped && (!hasOperator || chance(random, 0.7));
-    if (returnsFirst) for (const victim of victims) victim.start();
+    for (const victim of returnsFirst ? victims : []) {
+      victim.start();
+      // Together, they could elect each other before a laggard tells them of their rollback.
+      const hasNoticed = () => this.#loss.groupOf(victim)?.rolledBack === true;
+      if (this.#copies.has(victim)) world.runUntil(hasNoticed, 5 * STEP_MS);
+    }
     const candidate = returnsFirst && chance(random, 0.3) ? pick(random, victims) : laggard;
     // In memory, the group needs no operator once all members have replied.
     if (returnsFirst && !durable) world.runUntil(() => this.#loss.leader !== undefined, STEP_MS);

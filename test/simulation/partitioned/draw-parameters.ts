@@ -8,11 +8,12 @@ import {
   type ClusterScheduleName,
 } from "./schedules/schedules.ts";
 
-/** The fraction of the runs in memory that begin with a loss. With disks, a partition stops. */
+/** The fraction of the runs without a schedule that begin with a loss. */
 const LOSING = 0.35;
 
 /** A well-behaved cluster, so that a schedule sees only the faults that it injects itself. */
 const FOR_SCHEDULES = {
+  oldSlots: [],
   limits: {},
   durable: true,
   lateWorkers: 0,
@@ -51,9 +52,13 @@ export function drawClusterParameters(
 /** In a run with a loss, a partition must be able to commit without one of its replicas. */
 function mayLoseWrites(drawn: ClusterParameters): ClusterParameters {
   const random = drawLoss(drawn.seed, LOSING);
-  if (random === undefined || drawn.durable) return drawn;
-  const writeQuorum = Math.min(drawn.writeQuorum, drawn.replicas - 1, drawn.workers - 1);
+  if (random === undefined) return drawn;
+  // Disks are rolled back, which would also lose the writes of their other partitions. With a
+  // quorum of 1, the primary would go on without asking a member that knows of its rollback.
+  const shape = drawn.durable
+    ? { partitions: 1, replicas: Math.max(3, drawn.replicas), writeQuorum: 2 }
+    : { writeQuorum: Math.min(drawn.writeQuorum, drawn.replicas - 1, drawn.workers - 1) };
   // The collections are larger than in other runs.
   const rebalanceBytesPerSecond = 30 * drawn.rebalanceBytesPerSecond;
-  return withLoss({ ...drawn, writeQuorum, rebalanceBytesPerSecond, lateWorkers: 0 }, random);
+  return withLoss({ ...drawn, ...shape, rebalanceBytesPerSecond, lateWorkers: 0 }, random);
 }

@@ -16,6 +16,7 @@ import {
   drawRates,
   type RunParameters,
 } from "../parameters.ts";
+import { drawOldSlots } from "../upgrades.ts";
 import { FAULTS, type FaultName } from "./faults/names.ts";
 
 /** Failure detection, and the faults of HTTP calls (heartbeats and forwarded listings). */
@@ -71,6 +72,8 @@ export function drawFreely(seed: number): ClusterParameters {
     // The first ping alone takes 10 KB of the queue.
     linkQueueBytes: chance(random, 0.8) ? 16 * 1024 * 1024 : logUniform(random, 12_000, 60_000),
     pendingBytes: 64 * 1024 * 1024,
+    // The last slot is that of the controller.
+    oldSlots: drawOldSlots(seed, workers + 1),
     limits: drawLimits(createStream(seed, "limits")),
     rebalanceBytesPerSecond: copyBytes * (chance(random, 0.6) ? 1e6 : logUniform(random, 0.2, 100)),
     clockDrift: chance(random, 0.7) ? 0 : logUniform(random, 0.001, 0.2),

@@ -84,6 +84,8 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
     clients,
     plainKeys: world.clientKeys.filter((key) => partitionOf(key, parameters.partitions) === 0),
     labOf: ({ slot }) => world.machine(slot).process?.worker.node.lab,
+    toleratesWiped: parameters.writeQuorum - 1,
+    groupsOf: ({ slot }) => world.machine(slot).process?.worker.node.groups ?? new Map(),
     converge() {
       recovery.untilWritable();
       recovery.untilInPlace();
@@ -107,6 +109,13 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   // The placement is not final until the operators have canceled their drains.
   world.runUntil(() => false, UNDRAIN_AFTER_MS);
   recovery.untilInPlace();
+  faults.completeUpgrades(
+    () => {
+      recovery.untilWritable();
+      recovery.untilInPlace();
+    },
+    () => world.processes.map(({ worker }) => worker.node.featureLevel),
+  );
   playLastingFaults(world, {
     connected: world.connected,
     canDoWithout: ({ id }) => canDoWithout(world, id),
@@ -128,12 +137,7 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
     running({ process }) {
       if (process === undefined) return undefined;
       const { node, service } = process.worker;
-      return {
-        gate: process.gate,
-        service,
-        group: node.groups.get(0),
-        upgraded: node.featureLevel >= 1,
-      };
+      return { gate: process.gate, service, group: node.groups.get(0) };
     },
     keyOf: (name) => keyOf(name, 0, parameters.partitions),
     nudge() {},
@@ -169,7 +173,9 @@ function listenForLoss(world: ClusterWorld): () => void {
   return world.clock.every(LISTEN_EVERY_MS, () => {
     for (const { name, worker } of world.processes) {
       for (const [partition, { possibleLoss }] of worker.node.groups) {
-        const warning = possibleLoss.find((it) => world.collections.loss.isUnexpected(it));
+        const warning = possibleLoss.find((it) =>
+          world.collections.loss.isUnexpected(it, name, partition),
+        );
         if (warning) world.broken("loss", `${name}, partition ${partition}: ${warning}`);
       }
     }

@@ -17,7 +17,7 @@ import type { SimulatedWorld } from "../world/simulated-world.ts";
 /** The fraction of the runs with disks that end this way. */
 const SHARE = 0.3;
 /** Long enough for the leader to tell every follower what the members have confirmed. */
-const SPREAD_MS = 2_500;
+export const SPREAD_MS = 2_500;
 const PROGRESS_MS = 60_000;
 const NUDGE_EVERY_MS = 2_000;
 
@@ -26,7 +26,6 @@ export interface Running {
   readonly gate: ProcessGate;
   readonly service: Writes;
   readonly group: Group | undefined;
-  readonly upgraded: boolean;
 }
 
 export interface RestoreStage<S extends NodeMachine> {
@@ -75,7 +74,7 @@ class Restores<S extends NodeMachine> {
     this.#wait(SPREAD_MS);
     const leader = this.#leader();
     const quorum = leader && this.#groupOf(leader)?.quorum;
-    if (leader === undefined || !quorum || !this.#stage.running(leader)?.upgraded) return;
+    if (leader === undefined || !quorum) return;
     if (quorum.elections === 0 || quorum.writes !== quorum.elections) return;
     const members = this.#stage.sites.filter((site) => this.#groupOf(site)?.empty === false);
     const others = members.filter((site) => site !== leader);

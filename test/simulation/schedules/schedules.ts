@@ -5,6 +5,7 @@
 
 import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 import type { Parameters } from "../parameters.ts";
+import * as caches from "./caches.ts";
 import * as collections from "./collections.ts";
 import * as elections from "./elections.ts";
 import * as forwarded from "./forwarded.ts";
@@ -289,6 +290,13 @@ export const SCHEDULES = {
   "shared-reply-lost": { finds: "probe-skipped", needs: SHARING, play: forwarded.sharedReplyLost },
   "shared-overtaken": { finds: undefined, needs: SHARING, play: forwarded.sharedOvertaken },
   "chunk-left-behind": { finds: "chunk-apart", needs: THREE, play: collections.chunkLeftBehind },
+  "invalidated-in-flight": {
+    finds: "invalidation-overtakes",
+    needs: { ...THREE, nodes: 5, writeQuorum: 2 },
+    play: caches.invalidatedInFlight,
+  },
+  "cache-cut-off": { finds: "silence-unflushed", needs: THREE, play: caches.cacheCutOff },
+  "opted-out": { finds: undefined, needs: THREE, play: caches.optedOut },
 } as const satisfies Record<string, Schedule>;
 
 export type ScheduleName = keyof typeof SCHEDULES;

@@ -12,6 +12,8 @@ import { createStream } from "#playground/simulation/draw.ts";
 import type { Clients } from "../clients.ts";
 import { CollectionClients } from "../collections/clients.ts";
 import { requestOf } from "../collections/workload.ts";
+import type { Caches } from "../connected/caches.ts";
+import type { ConnectedClients } from "../connected/clients.ts";
 import { GroupVictims } from "../faults/group-victims.ts";
 import { Operators } from "../faults/operators.ts";
 import { groupStageOf } from "../losses/group-stage.ts";
@@ -25,14 +27,22 @@ import { type Heal, PlayStage } from "./play-stage.ts";
 /** Longer than a candidate waits for unresponsive members, but shorter than it waits for votes. */
 const STEP_MS_MAX = 2_500;
 
+interface StageClients {
+  readonly clients: Clients;
+  readonly transactions: TransactionClients;
+  readonly connected: ConnectedClients<Member>;
+}
+
 export class Stage extends PlayStage<World, number> {
   readonly #transactions: TransactionClients;
+  readonly #connected: ConnectedClients<Member>;
   readonly #operators: Operators;
   readonly #cues: ((message: PeerMessage, from: number, to: number) => void)[] = [];
 
-  constructor(world: World, clients: Clients, transactions: TransactionClients) {
+  constructor(world: World, { clients, transactions, connected }: StageClients) {
     super(world, clients, STEP_MS_MAX);
     this.#transactions = transactions;
+    this.#connected = connected;
     const random = createStream(world.parameters.seed, "schedule");
     this.#operators = new Operators(world, random, new GroupVictims(world, random));
     world.listeners.push((message, from, to) => {
@@ -175,6 +185,13 @@ export class Stage extends PlayStage<World, number> {
     const { process } = this.at(slot);
     const site = process && this.world.siteOf(process);
     return new CollectionClients(this.world).ask(site, requestOf(operation));
+  }
+
+  /** For clients with CLIENT TRACKING. Their connections end with the schedule. */
+  openCaches(): Caches {
+    const caches = this.#connected.openCaches();
+    this.heals.push(() => caches.closeAll());
+    return caches;
   }
 
   /** Returns the steps of a loss beyond the guarantees. The schedule must play them to the end. */

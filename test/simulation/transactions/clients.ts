@@ -16,7 +16,7 @@ import { deleteAt, putAt } from "../../support/writes.ts";
 import type { Member } from "../world/member.ts";
 import { type CallEnd, callNode } from "../world/node-call.ts";
 import { readShown, type World } from "../world/world.ts";
-import { ExpiringKeys } from "./expiring-keys.ts";
+import { type ExpiringKeys, expiringClientsOf } from "./expiring-keys.ts";
 import { Locks } from "./locks.ts";
 import { RequestLog } from "./request-log.ts";
 import { PAIR, type Request } from "./requests.ts";
@@ -59,7 +59,7 @@ export class TransactionClients {
   /** The last value and version of ONE that each client received. */
   readonly #known = new Map<number, Known>();
   readonly #indeterminate = new Set<Submission>();
-  readonly #expiringKeys: ExpiringKeys;
+  readonly #expiring: readonly ExpiringKeys[];
   readonly #locks: Locks;
   readonly #watcher: Watcher;
   #working = true;
@@ -71,7 +71,7 @@ export class TransactionClients {
     this.#random = createStream(seed, "transactions");
     this.#leaderGuesses = new Array(transactions.clients).fill(0);
     this.log = new RequestLog(world);
-    this.#expiringKeys = new ExpiringKeys(world);
+    this.#expiring = expiringClientsOf(world);
     this.#locks = new Locks(world);
     this.#watcher = new Watcher(world, this.log);
     if (transactions.clients > 0) {
@@ -88,7 +88,7 @@ export class TransactionClients {
       this.#later(client);
     }
     if (this.#leaderGuesses.length > 0) {
-      this.#expiringKeys.start();
+      for (const client of this.#expiring) client.start();
       void this.#locks.start();
       this.#watcher.start();
     }
@@ -96,7 +96,7 @@ export class TransactionClients {
 
   stop(): void {
     this.#working = false;
-    this.#expiringKeys.stop();
+    for (const client of this.#expiring) client.stop();
     this.#locks.stop();
   }
 
@@ -121,7 +121,7 @@ export class TransactionClients {
       const submission = this.#submission(0, { operations: READ_ALL });
       this.#send(submission, slot, () => done(submission.request.outcome === "ok"));
     });
-    this.#expiringKeys.conclude();
+    for (const client of this.#expiring) client.conclude();
     this.#watcher.conclude();
     if (this.#world.violation !== undefined) {
       return 0;

@@ -21,13 +21,19 @@ const LATE_MS = 2_000;
 const GONE_MS = 20_000;
 /** The average number of reads of a key during its TTL. */
 const READS = 3;
-/** A run uses only keys, only the fields of packed hashes, or only those of large ones. */
-const FIELDS = ["", "", "", "f", "f".repeat(INLINE_LENGTH + 1)];
+/** Besides keys, some runs use the fields of packed hashes, or those of large ones. */
+const FIELDS = [[], [], [], ["f"], ["f".repeat(INLINE_LENGTH + 1)]];
 
 interface ExpiringKey {
   readonly key: string;
   readonly ttlMs: number;
   readonly writtenAtMs: number;
+}
+
+/** The clients of this run. */
+export function expiringClientsOf(world: World): ExpiringKeys[] {
+  const fields = pick(createStream(world.parameters.seed, "lives of fields"), FIELDS);
+  return ["", ...fields].map((field) => new ExpiringKeys(world, field));
 }
 
 export class ExpiringKeys {
@@ -40,11 +46,11 @@ export class ExpiringKeys {
   #count = 0;
   #working = true;
 
-  constructor(world: World) {
+  constructor(world: World, field: string) {
     const { seed, clockDrift, rates } = world.parameters;
     this.#world = world;
-    this.#random = createStream(seed, "lives");
-    this.#field = pick(createStream(seed, "lives of fields"), FIELDS);
+    this.#random = createStream(seed, field === "" ? "lives" : "expiring fields");
+    this.#field = field;
     this.#isExact = clockDrift === 0 && rates.clockJump === 0;
   }
 

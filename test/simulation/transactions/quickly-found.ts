@@ -34,7 +34,5 @@ export const QUICKLY_FOUND: readonly InjectedBug[] = [
   "lost-unsaved",
   "outlives-client",
   "draws-clients",
-  "invalidation-overtakes",
-  "silence-unflushed",
   "first-start-stuck",
 ];

@@ -9,7 +9,6 @@ import { KvError } from "#base/errors.ts";
 import type { Random } from "#base/random.ts";
 import type { Watch, WatchEvent } from "#core/contracts/watch.ts";
 import type { ReadEntry } from "#core/entries/reading.ts";
-import { toJson } from "#core/entries/value.ts";
 import { compareVersions, formatVersion } from "#core/entries/version.ts";
 import { createStream, pick, untilNextMs } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
@@ -149,11 +148,9 @@ export class Watcher {
   }
 
   #differenceTo({ service }: SimulatedProcess): string {
-    // Compare the JSON, because protocol 3 does not tell a string from its JSON.
-    const current = new Map(
-      liveOf(service.entries()).map((each) => [each.key, toJson(each).value]),
-    );
-    const held = new Map([...this.#known].map(([key, each]) => [key, toJson(each).value]));
+    const textOf = ({ type, value }: ReadEntry) => `${type ?? "JSON"} ${value}`;
+    const current = new Map(liveOf(service.entries()).map((each) => [each.key, textOf(each)]));
+    const held = new Map([...this.#known].map(([key, each]) => [key, textOf(each)]));
     const keys = new Set([...current.keys(), ...held.keys()]);
     return [...keys]
       .filter((key) => current.get(key) !== held.get(key))

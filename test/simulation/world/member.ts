@@ -19,6 +19,7 @@ import type { Candidates } from "../invariants/candidates.ts";
 import type { ForgottenLeaders } from "../invariants/forgotten-leaders.ts";
 import type { Proposals } from "../invariants/proposals.ts";
 import type { Parameters } from "../parameters.ts";
+import type { Upgrades } from "../upgrades.ts";
 import { memorySettingsOf } from "./memory-limits.ts";
 
 /** The parts of the world that a member uses. */
@@ -29,6 +30,7 @@ export interface Surroundings extends GroupWorld {
   readonly forwarded: ForwardedClients;
   readonly candidates: Candidates;
   readonly forgotten: ForgottenLeaders;
+  readonly upgrades: Upgrades;
   readonly hasLostFounder: boolean;
   died(member: Member): void;
   logged(event: string, member: Member): void;
@@ -130,5 +132,6 @@ function settingsOf(world: Surroundings, { slot, address }: Member): NodeSetting
     shareAfterMs: parameters.forwarded.shareAfterMs,
     ...memorySettingsOf(parameters, slot),
     failoverMs,
+    featureLevelMax: world.upgrades.levelMaxAt(slot),
   };
 }

@@ -12,6 +12,7 @@ import { OperationLog } from "../invariants/operation-log.ts";
 import type { StateWatch } from "../invariants/state-watch.ts";
 import type { Rule, Violation } from "../invariants/violation.ts";
 import type { RunParameters } from "../parameters.ts";
+import type { Upgrades } from "../upgrades.ts";
 
 /** How often `pollUntil` checks its condition. */
 const POLL_MS = 20;
@@ -21,6 +22,7 @@ export type ProcessOf<M extends NodeMachine> = NonNullable<M["process"]>;
 export abstract class SimulatedWorld<M extends NodeMachine = NodeMachine> {
   abstract readonly parameters: RunParameters;
   abstract readonly network: FaultyNetwork;
+  abstract readonly upgrades: Upgrades;
   /** The nodes or workers by slot, including those that have not joined yet or were removed. */
   abstract readonly machines: readonly M[];
   /** The keys of the plain clients (clients.ts). */

@@ -17,13 +17,14 @@ import { ForwardedClients } from "../forwarded/clients.ts";
 import { Acknowledgements } from "../invariants/acknowledgements.ts";
 import { Bounds } from "../invariants/bounds.ts";
 import { Candidates } from "../invariants/candidates.ts";
-import { Changes } from "../invariants/changes.ts";
 import { Proposals } from "../invariants/proposals.ts";
 import { StateWatch } from "../invariants/state-watch.ts";
 import { checkStoredReplicas } from "../invariants/stored-replicas.ts";
 import type { Rule } from "../invariants/violation.ts";
 import type { Parameters } from "../parameters.ts";
+import { Upgrades } from "../upgrades.ts";
 import { Member } from "./member.ts";
+import { memorySettingsOf } from "./memory-limits.ts";
 import { SimulatedWorld } from "./simulated-world.ts";
 
 /** The key for the final progress check. It is separate so that it cannot mask a lost write. */
@@ -63,6 +64,7 @@ export class World extends SimulatedWorld<Member> {
   readonly collections: CollectionChecks;
   readonly forwarded: ForwardedClients;
   readonly candidates: Candidates;
+  readonly upgrades: Upgrades;
   /** Called after each step of any process. */
   readonly observers: ((process: SimulatedProcess) => void)[] = [];
   /** The lowest write quorum that was ever requested. */
@@ -79,7 +81,6 @@ export class World extends SimulatedWorld<Member> {
    */
   wrongClockTrustedAtMs = Number.NEGATIVE_INFINITY;
   readonly #sabotage: Sabotage;
-  readonly #changes = new Changes();
 
   constructor({ parameters, keepsTrace, sabotage = {} }: WorldOptions) {
     super(keepsTrace);
@@ -104,8 +105,11 @@ export class World extends SimulatedWorld<Member> {
     this.watch = new StateWatch({ nodes, keys: this.keys, log: this.log, broken });
     const heldAt = (slot: number, key: string, sinceMs: number) => this.#heldAt(slot, key, sinceMs);
     this.acknowledgements = new Acknowledgements({ nodes, heldAt, broken });
-    this.bounds = new Bounds(parameters, broken, (it) => this.collections.loss.isUnexpected(it));
-    this.proposals = new Proposals(broken);
+    this.bounds = new Bounds(parameters, broken, (warning, name) =>
+      this.collections.loss.isUnexpected(warning, name, 0),
+    );
+    this.proposals = new Proposals(memorySettingsOf(parameters, 0), broken);
+    this.upgrades = new Upgrades(this, () => true);
     this.collections = new CollectionChecks(collectionKeysOf(parameters), this);
     this.forwarded = new ForwardedClients(this);
     this.candidates = new Candidates(broken);
@@ -169,6 +173,7 @@ export class World extends SimulatedWorld<Member> {
     if (node.group.rolledBack && disk?.isCopy !== true) {
       this.broken("rollback", `${process.name} believes that it was rolled back`);
     }
+    this.upgrades.stepped(process, node.featureLevel, disk);
     // Until a rolled-back node hears from another, it shows the data of its copy.
     if (this.restoring || disk?.outdated) return;
     checkStoredReplicas(this, node, disk);
@@ -179,10 +184,10 @@ export class World extends SimulatedWorld<Member> {
       slot,
       epoch,
       replica,
-      keepsValues: this.#changes.keepsValues(node.group),
       read: (key) => readShown(service, key),
       holds: (key) => replica.outline(key),
     });
+    this.collections.loss.noteWarnings(process, node.group, 0);
     this.collections.look(process.name, node.group);
     for (const observe of this.observers) {
       observe(process);

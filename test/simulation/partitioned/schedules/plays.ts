@@ -222,9 +222,6 @@ export function crashIsNoticed(stage: ClusterStage): void {
 
 /** The primary crashes after it has replicated a write that D forwarded, and before it replies. */
 export function diesBeforeReply(stage: ClusterStage): void {
-  const isUpgraded = () =>
-    stage.world.processes.every(({ worker }) => worker.node.featureLevel >= 2);
-  stage.until("all workers retry forwarded writes", isUpgraded);
   const request = stage.forward("D", "append");
   const holds = (letter: string) => stage.group(letter)?.replica.get(LEDGER) !== undefined;
   stage.until("a follower has the write", () => holds("B") || holds("C"));

@@ -15,18 +15,19 @@ import { ControllerMachine } from "#playground/simulation/controller-machine.ts"
 import { createStream } from "#playground/simulation/draw.ts";
 import { FaultyNetwork } from "#playground/simulation/faulty-network.ts";
 import { Calls } from "#playground/simulation/http-calls.ts";
-import type { Machine } from "#playground/simulation/machine.ts";
+import type { Machine, Process } from "#playground/simulation/machine.ts";
 import { removeAnswerOf, type WriteAnswer, writeAnswerOf } from "../../../support/writes.ts";
 import { CollectionChecks } from "../../collections/checks.ts";
 import type { Site } from "../../collections/sites.ts";
 import { collectionKeysOf } from "../../collections/workload.ts";
-import { ConnectedClients, drawConnected } from "../../connected/clients.ts";
+import { ConnectedClients, drawCachedNames, drawConnected } from "../../connected/clients.ts";
+import type { Served } from "../../connected/port.ts";
 import { ForwardedClients } from "../../forwarded/clients.ts";
-import { Changes } from "../../invariants/changes.ts";
 import type { LoggedOperation } from "../../invariants/operation-log.ts";
 import { StateWatch } from "../../invariants/state-watch.ts";
 import { checkStoredReplicas } from "../../invariants/stored-replicas.ts";
 import type { Rule } from "../../invariants/violation.ts";
+import { Upgrades } from "../../upgrades.ts";
 import { SimulatedWorld } from "../../world/simulated-world.ts";
 import { Decisions } from "../invariants/decisions.ts";
 import { describeCluster } from "../invariants/describe-cluster.ts";
@@ -59,11 +60,11 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
   readonly forwarded: ForwardedClients;
   readonly connected: ConnectedClients<WorkerMachine>;
   readonly decisions: Decisions;
+  readonly upgrades: Upgrades;
   /** Called with every response that the controller sends. */
   readonly answerListeners: ((answer: HeartbeatAnswer) => void)[] = [];
   /** Called after each step of any worker. */
   readonly observers: ((process: WorkerProcess) => void)[] = [];
-  readonly #changes = new Changes();
   readonly #checkers: readonly PartitionCheckers[];
   /** The acknowledged entries, by key and by version without the epoch's fraction. */
   readonly #acknowledged = new Map<string, Entry>();
@@ -86,7 +87,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
       random: createStream(seed, "calls"),
       delayMs: (from, to) => this.network.delayMs(from, to),
     });
-    this.keys = spreadKeys(partitions, parameters.clients.keys);
+    this.keys = spreadKeys(partitions, parameters.clients.keys, drawCachedNames(seed));
     this.collections = new CollectionChecks(
       collectionKeysOf(parameters).map((name) => keyOf(name, 0, partitions)),
       this,
@@ -96,12 +97,20 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     );
     this.connected = new ConnectedClients(this, {
       count: drawConnected(seed),
-      servedBy: ({ worker: { node, service, directory } }) => ({ node, service, directory }),
+      servedBy: (process) => this.#servedBy(process),
+      cachedKeys: this.keys.cached,
       keyOf: (client) => keyOf(`c${client}`, 0, partitions),
     });
     this.decisions = new Decisions((rule, message) => this.broken(rule, message));
     this.machines = Array.from({ length: workers }, (_, slot) => new WorkerMachine(this, slot));
-    this.controller = new ControllerMachine(this, workers, controllerSettingsOf(parameters));
+    const upgrades = new Upgrades(this, (machine) => this.#isMember(machine));
+    this.upgrades = upgrades;
+    this.controller = new ControllerMachine(this, workers, {
+      ...controllerSettingsOf(parameters),
+      get featureLevelMax() {
+        return upgrades.levelMaxAt(workers);
+      },
+    });
     this.#checkers = Array.from({ length: partitions }, (_, partition) =>
       this.#createCheckers(partition),
     );
@@ -133,8 +142,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
   /** Whether the key belongs to a workload that has its own checks. */
   isCheckedElsewhere(key: string): boolean {
     const { collections, forwarded, connected } = this;
-    const lists = [collections.keys, forwarded.keys, connected.keys, connected.cachedKeys];
-    return lists.some((keys) => keys.includes(key));
+    return [collections, forwarded, connected].some(({ keys }) => keys.includes(key));
   }
 
   watchOf(key: string): StateWatch {
@@ -154,7 +162,12 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
   stepped(process: WorkerProcess): void {
     const { slot, worker, machine } = process;
     this.steps += 1;
-    if (this.restoring) return;
+    this.upgrades.stepped(process, worker.node.featureLevel, machine.disk);
+    for (const [partition, group] of worker.node.groups) {
+      this.collections.loss.noteWarnings(process, group, partition);
+    }
+    // Until a rolled-back worker hears from another, it shows the data of its copy.
+    if (this.restoring || machine.disk?.outdated) return;
     checkStoredReplicas(this, worker.node, machine.disk);
     const kept = machine.disk && machine.dropped.find(machine.disk);
     if (kept !== undefined) {
@@ -165,10 +178,9 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
       return;
     }
     for (const [partition, group] of worker.node.groups) {
-      if (group.rolledBack) {
+      if (group.rolledBack && machine.disk?.isCopy !== true) {
         this.broken("rollback", `${machine.id} believes that it was rolled back`);
       }
-      this.collections.loss.noteWarnings(group);
       if (!group.empty) {
         const { watch, copies } = this.#checkersOf(partition);
         const { copy } = group.record;
@@ -183,7 +195,6 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
           slot,
           epoch,
           replica,
-          keepsValues: this.#changes.keepsValues(group),
           read: (key) => (group.follower.core.loading ? "refused" : group.reads.read(key)),
           holds: (key) => replica.outline(key),
         });
@@ -194,12 +205,17 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     }
   }
 
-  controllerStepped(): void {
+  controllerStepped({ slot }: Process): void {
+    this.upgrades.ran(slot);
     this.steps += 1;
   }
 
   controllerStored(changes: readonly RecordChange[]): void {
     this.decisions.stored(changes);
+    for (const { kind, value } of changes) {
+      if (kind === "upgrade")
+        this.upgrades.observe(this.controller, "the controller", Number(value));
+    }
   }
 
   died({ slot }: WorkerMachine): void {
@@ -215,7 +231,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     }
   }
 
-  /** Tells the checkers about each application of a plain client's write or delete. */
+  /** Tells the checkers about each application of a write or delete that is in the history. */
   observe(leader: Proposer): void {
     const propose = leader.propose.bind(leader);
     leader.propose = (writes, waiter) => {
@@ -270,14 +286,45 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     transaction: Transaction,
   ): Promise<TransactionAnswer> {
     const [operation] = transaction.operations;
-    const run = () => service.execute(transaction);
-    if (this.isCheckedElsewhere(operation?.key ?? "")) return run();
+    const run = () => this.#watchCached(process, transaction, service.execute(transaction));
+    const key = operation?.key ?? "";
+    if (this.isCheckedElsewhere(key) || this.keys.cached.includes(key)) return run();
     if (operation?.do === "delete") return this.#watchRemoval(process, operation.key, run);
     const answer = await run();
     if (operation?.do === "put" && (answer.node ?? process.machine.id) === process.machine.id) {
       this.#onAcknowledged(process, writeAnswerOf(operation.key, operation.value, answer));
     }
     return answer;
+  }
+
+  #servedBy(process: WorkerProcess): Served {
+    const { node, service, directory } = process.worker;
+    const execute = service.execute.bind(service);
+    service.execute = (asked, timing) => this.#watchCached(process, asked, execute(asked, timing));
+    return { node, service, directory };
+  }
+
+  /** A write of a client with a cache may be anywhere in a pipeline or a shared transaction. */
+  #watchCached(
+    process: WorkerProcess,
+    { operations }: Transaction,
+    answer: Promise<TransactionAnswer>,
+  ): Promise<TransactionAnswer> {
+    for (const put of operations) {
+      if (put.do !== "put" || !this.keys.cached.includes(put.key)) continue;
+      const check = (done: TransactionAnswer) => {
+        if ((done.node ?? process.machine.id) !== process.machine.id) return;
+        this.#onAcknowledged(process, writeAnswerOf(put.key, put.value, done));
+      };
+      answer.then(check, () => {});
+    }
+    return answer;
+  }
+
+  /** The level does not wait for a worker that has no replica. */
+  #isMember(machine: Machine): boolean {
+    const members = [...this.decisions.newest.values()].flatMap(({ members }) => members);
+    return machine === this.controller || members.some(({ worker }) => worker === machine.id);
   }
 
   /** Deletes a key at a worker that may be its primary, and records the resulting tombstone. */

@@ -8,11 +8,17 @@ export interface KeySpace {
   readonly probes: readonly string[];
   /** The key for scripted schedules, in partition 0. Random clients do not change it. */
   readonly staged: string;
+  /** The keys of the clients with caches, if the run has any. */
+  readonly cached: readonly string[];
   readonly all: readonly string[];
 }
 
 /** Creates `keys` client keys, but at least one per partition. */
-export function spreadKeys(partitions: number, keys: number): KeySpace {
+export function spreadKeys(
+  partitions: number,
+  keys: number,
+  cachedNames: readonly string[],
+): KeySpace {
   const count = Math.max(keys, partitions);
   const client = Array.from({ length: count }, (_, index) =>
     keyOf(`k${index}`, index % partitions, partitions),
@@ -21,7 +27,8 @@ export function spreadKeys(partitions: number, keys: number): KeySpace {
     keyOf(`probe${partition}`, partition, partitions),
   );
   const staged = keyOf("staged", 0, partitions);
-  return { client, probes, staged, all: [...client, ...probes, staged] };
+  const cached = cachedNames.map((name, index) => keyOf(name, index % partitions, partitions));
+  return { client, probes, staged, cached, all: [...client, ...probes, staged, ...cached] };
 }
 
 /** The first key with this prefix that hashes to the partition. */

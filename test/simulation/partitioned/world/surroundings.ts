@@ -8,6 +8,7 @@ import type { NodeMachine } from "#playground/simulation/machine.ts";
 import type { CollectionChecks } from "../../collections/checks.ts";
 import type { ForwardedClients } from "../../forwarded/clients.ts";
 import type { ForgottenLeaders } from "../../invariants/forgotten-leaders.ts";
+import type { Upgrades } from "../../upgrades.ts";
 import type { DroppedReplicas } from "../invariants/dropped-replicas.ts";
 import type { ClusterParameters } from "../parameters.ts";
 
@@ -26,6 +27,7 @@ export interface Surroundings extends WorkerWorld<WorkerProcess> {
   readonly collections: CollectionChecks;
   readonly forgotten: ForgottenLeaders;
   readonly forwarded: ForwardedClients;
+  readonly upgrades: Upgrades;
   readonly machines: readonly WorkerSite[];
   observe(leader: Proposer): void;
   died(machine: WorkerSite): void;

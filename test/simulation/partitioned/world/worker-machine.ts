@@ -33,8 +33,9 @@ export class WorkerMachine extends ClusterMachine<WorkerProcess> {
     const world = this.#world;
     Object.assign(process, { machine: this });
     this.added = true;
+    const featureLevelMax = world.upgrades.levelMaxAt(this.slot);
     return {
-      settings: settingsOf(this, world.parameters),
+      settings: { ...settingsOf(this, world.parameters), featureLevelMax },
       heartbeatCallTimeoutMs: world.parameters.calls.heartbeatCallTimeoutMs,
       logger: createTraceLogger(world.trace, process.name),
       createEngine: (leader) => {
