@@ -3,10 +3,12 @@
  * with illegal numbers, bytes that are not messages, and invalid WebSocket frames. A session is
  * everything that one link delivers, in any order.
  */
+
 import fc from "fast-check";
 import type { GroupIdentity } from "#core/contracts/group-record.ts";
 import type { PeerMessage } from "#core/contracts/messages.ts";
 import { QUORUM_KEY } from "#core/entries/quorum-entry.ts";
+import { instanceOf } from "#core/links/builds.ts";
 import { FrameEncoder } from "#server/transport/frames.ts";
 import { arbitraryMessage, arbitraryMessageOf } from "../support/arbitrary-messages.ts";
 import { OPCODE, type WireFrame } from "./web-socket-bytes.ts";
@@ -174,7 +176,7 @@ export function greetingOf(session: Session, knowledge: GroupKnowledge): WireFra
     encoder.encode({
       type: "hello",
       cluster,
-      instance: "fuzz",
+      instance: instanceOf("fuzz"),
       node: "fuzz",
       address,
     }),

@@ -202,10 +202,6 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   }),
   pause: fc.record({ type: fc.constant("pause"), ...scope, neededBytes: count }),
   level: fc.record({ type: fc.constant("level"), ...scope, featureLevel: fc.nat(255) }),
-  upgraded: fc.record({
-    type: fc.constant("upgraded"),
-    ...scope,
-  }),
   positions: fc.record({ type: fc.constant("positions"), ...scope, positions: knownPositions }),
   requestVote: fc.record({
     type: fc.constant("requestVote"),

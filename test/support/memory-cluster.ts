@@ -66,7 +66,7 @@ export class Member {
   }
 
   /** Creates the node, which accepts links but does nothing by itself until it is started. */
-  create(change: Partial<NodeSettings> = {}): Node {
+  create(change: Partial<NodeSettings> = {}, acceptOf = (node: Node) => node.accept): Node {
     const { clock, network, nextRandom, createStorage, createFile, logger } = this.#cluster;
     const settings = { ...this.settings, ...change };
     const node = new Node({
@@ -79,7 +79,7 @@ export class Member {
       createFile: createFile && ((name) => createFile(settings.nodeId, name)),
       logger,
     });
-    const stopListening = network.listen(settings.address, node.accept);
+    const stopListening = network.listen(settings.address, acceptOf(node));
     this.#running = { node, service: groupServiceOf(node), stopListening };
     return node;
   }

@@ -5,7 +5,7 @@
 
 import type { Clock } from "#base/clock.ts";
 import type { PeerMessage } from "#core/contracts/messages.ts";
-import { OLD_PROTOCOL, type Protocol, REFUSED } from "#core/contracts/protocol.ts";
+import { REFUSED } from "#core/contracts/protocol.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "#core/links/network.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
 
@@ -19,7 +19,6 @@ class MemoryLink implements Link {
   readonly #encoder = new FrameEncoder();
   events: LinkEvents | undefined;
   other: MemoryLink | undefined;
-  protocol: Protocol = OLD_PROTOCOL;
   receivedBytes = 0;
   #closed = false;
 
@@ -36,7 +35,7 @@ class MemoryLink implements Link {
     if (this.#closed || other === undefined) {
       return 0;
     }
-    const frame = this.#encoder.encode(message, this.protocol);
+    const frame = this.#encoder.encode(message);
     this.#clock.endOfTurn(() => other.#received(frame));
     return frame.length;
   }

@@ -6,7 +6,6 @@
 
 import type { Clock } from "#base/clock.ts";
 import type { PeerMessage } from "#core/contracts/messages.ts";
-import { OLD_PROTOCOL, type Protocol } from "#core/contracts/protocol.ts";
 import type { AcceptLink, Link, LinkEvents } from "#core/links/network.ts";
 import { FrameEncoder } from "#server/transport/frames.ts";
 import type { MemoryNetwork } from "./memory-network.ts";
@@ -26,14 +25,6 @@ interface Way {
 
 /** One end of a link; its own close is not held back by a stall. */
 class StallableEnd implements Link, LinkEvents {
-  get protocol(): Protocol {
-    return this.inner?.protocol ?? OLD_PROTOCOL;
-  }
-
-  set protocol(protocol: Protocol) {
-    if (this.inner !== undefined) this.inner.protocol = protocol;
-  }
-
   readonly #way: Way;
   readonly #events: LinkEvents;
   inner: Link | undefined;

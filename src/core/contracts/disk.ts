@@ -12,7 +12,7 @@ export const DISK = object({
 });
 export type DiskStatus = TypeOf<typeof DISK>;
 
-/** Whether `disk` is much faster than `than`. Releases before 0.3 report none. */
+/** Whether `disk` is much faster than `than`. A disk that is not known is neither. */
 export function isMuchFaster(disk: DiskStatus | null | undefined, than: DiskStatus): boolean {
   return (
     disk != null && than.commitMs >= SLOW_COMMIT_MS && disk.commitMs * FASTER_BY <= than.commitMs

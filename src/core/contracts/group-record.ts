@@ -97,9 +97,9 @@ export interface GroupRecord {
    * that an older state considers committed, so no part of an older state is kept.
    */
   readonly forcedEpoch: number;
-  /** When the record was stored. Absent at feature level 0, and before the first TTL. */
+  /** When the record was stored. Absent before the first TTL, and in records of 0.1 and 0.2. */
   readonly clock?: ClockReading | undefined;
-  /** Undefined at feature level 0. */
+  /** Undefined until it has had a leader, and in records of 0.1 and 0.2. */
   readonly positions?: KnownPositions | undefined;
   /** The earlier epochs that its state derives from, oldest first. */
   readonly history?: readonly EndedEpoch[] | undefined;

@@ -49,7 +49,7 @@ export interface RefuseMessage {
 /** The dialer's keep-alive, answered by `pong`. */
 export interface PingMessage {
   readonly type: "ping";
-  /** The sender's disk. Protocol 4 only, and not on call links. */
+  /** The sender's disk. Absent on call links. */
   readonly disk?: DiskStatus | undefined;
 }
 
@@ -93,7 +93,7 @@ export interface PreVoteMessage {
   readonly generation: number;
   /**
    * The sender could win an election but would rather have the receiver lead, which then campaigns
-   * without waiting for its timer. Protocol 4 only.
+   * without waiting for its timer.
    */
   readonly defers?: boolean | undefined;
   /** See LeadMessage. */
@@ -109,7 +109,7 @@ interface OfEpoch {
 /** Announces the sender as the leader of this epoch. Answered by `state`. */
 export interface LeadMessage extends OfEpoch {
   readonly type: "lead";
-  /** The leader's slot, and the members if they have ever changed. Absent in protocol 3. */
+  /** The leader's slot, and the members if they have ever changed. */
   readonly leaderSlot?: number | undefined;
   readonly membership?: Membership | undefined;
   readonly identity: GroupIdentity;
@@ -121,9 +121,9 @@ export interface LeadMessage extends OfEpoch {
   readonly sharedUpTo: number;
   /** See GroupRecord. */
   readonly forcedEpoch: number;
-  /** See GroupRecord. Protocol 4 only. */
+  /** See GroupRecord. */
   readonly history?: readonly EndedEpoch[] | undefined;
-  /** Lets the receiver check whether it was rolled back, before it replies. Protocol 4 only. */
+  /** Lets the receiver check whether it was rolled back, before it replies. */
   readonly positions?: KnownPositions | undefined;
 }
 
@@ -144,24 +144,22 @@ export interface StateMessage {
   readonly leader: string;
   /** Set by an empty sender that is connected to a node with data; see Sightings.witness. */
   readonly witness?: string | undefined;
-  /** The sender's feature level. Always 0 in protocol 3. */
+  /** The sender's feature level. */
   readonly featureLevel: number;
-  /** The present time according to the sender; see clock/DESIGN.md. Absent in protocol 3. */
+  /** The present time according to the sender; see clock/DESIGN.md. */
   readonly clock?: ClockReading | undefined;
 }
 
-/** Passes the feature level from a leader to a follower that is below it. It has no answer. */
+/**
+ * Passes the feature level from a leader to a follower that is below it, or may wait for it. It has
+ * no answer.
+ */
 export interface LevelMessage extends OfEpoch {
   readonly type: "level";
   readonly featureLevel: number;
 }
 
-/** The same for level 1, in the form that release 0.3 knows. */
-export interface UpgradedMessage extends OfEpoch {
-  readonly type: "upgraded";
-}
-
-/** Tells a follower what the members have confirmed. It has no answer. Protocol 4 only. */
+/** Tells a follower what the members have confirmed. It has no answer. */
 export interface PositionsMessage extends OfEpoch {
   readonly type: "positions";
   readonly positions: KnownPositions;
@@ -278,7 +276,7 @@ export interface HeartbeatMessage extends OfEpoch {
   readonly commitWatermark: number;
   /** Tombstones up to this sequence number may be dropped. */
   readonly stableWatermark: number;
-  /** Whether dropping them raises the horizon. Set from feature level 1 on. */
+  /** Whether dropping them raises the horizon. */
   readonly raisesHorizon?: boolean;
   readonly round: number;
 }
@@ -291,7 +289,7 @@ export interface AcknowledgeMessage extends OfEpoch {
   readonly ack: Acknowledgement;
 }
 
-/** Requests a read barrier. Answered by `barrier`. Protocol 4 only. */
+/** Requests a read barrier. Answered by `barrier`. */
 export interface RequestBarrierMessage extends OfEpoch {
   readonly type: "requestBarrier";
   /** Numbers the request. The answer repeats it. */
@@ -310,7 +308,7 @@ export interface BarrierMessage extends OfEpoch {
   readonly clockMs: number;
 }
 
-/** A follower's memory, sent when it joins and after changes. Protocol 4 only. */
+/** A follower's memory, sent when it joins and after changes. */
 export interface MemoryMessage extends OfEpoch {
   readonly type: "memory";
   /** Its MAX_MEMORY. */
@@ -320,7 +318,7 @@ export interface MemoryMessage extends OfEpoch {
   readonly replicaBytes: number;
 }
 
-/** Replication to the receiver pauses because of its memory, or resumes. Protocol 4 only. */
+/** Replication to the receiver pauses because of its memory, or resumes. */
 export interface PauseMessage extends OfEpoch {
   readonly type: "pause";
   /** The MAX_MEMORY with which it could catch up, or 0 if replication resumes. */
@@ -349,7 +347,6 @@ export type DialerMessage =
   | PreVoteMessage
   | LeadMessage
   | LevelMessage
-  | UpgradedMessage
   | CampaignMessage
   | AnnounceMessage
   | PositionsMessage

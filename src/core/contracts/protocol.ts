@@ -1,13 +1,5 @@
-/** The versions of the protocol between nodes. Each frame starts with its version. */
+/** The feature levels, and the states of a peer that is not available. */
 import { refusal } from "#base/errors.ts";
-
-/** Adds typed entries, forwarded calls and read barriers. */
-export const PROTOCOL = 4;
-
-/** What releases 0.1 and 0.2 speak. A link uses it until `hello` shows a newer peer. */
-export const OLD_PROTOCOL = 3;
-
-export type Protocol = typeof PROTOCOL | typeof OLD_PROTOCOL;
 
 /**
  * The feature levels that this build runs at; see src/core/links/DESIGN.md. A group or cluster uses

@@ -23,12 +23,12 @@ export interface VoteState {
   readonly sequence: number;
   /** See GroupRecord. */
   readonly forcedEpoch: number;
-  /** See Replica.horizon. Absent in protocol 3. */
+  /** See Replica.horizon. The default is 0. */
   readonly horizon?: number;
   /** The quorum according to the member's quorum entry. */
   readonly quorum: QuorumState;
   readonly incarnationRecords: readonly IncarnationRecord[];
-  /** Undefined in protocol 3, and until the member knows its group. */
+  /** Undefined until the member knows its group. */
   readonly provenance?: Provenance | undefined;
 }
 
@@ -66,7 +66,7 @@ export interface Acknowledgement {
   readonly round: number;
   /**
    * The commit watermark that it would have after a crash. The stored record trails the
-   * acknowledgements. Absent in protocol 3.
+   * acknowledgements. The default is 0.
    */
   readonly storedCommit?: number;
 }
@@ -87,7 +87,7 @@ export interface CatchUpPage {
    * it also has all new entries up to `needs`, and only then does its watermark jump.
    */
   readonly needs: number;
-  /** The leader's horizon and commit watermark when it built this page. Absent in protocol 3. */
+  /** The leader's horizon and commit watermark when it built this page. The default is 0. */
   readonly horizon?: number;
   readonly commitWatermark?: number;
 }
@@ -115,7 +115,7 @@ export interface Compared {
   readonly entries: readonly Entry[];
   /** The keys for which the leader has no entry. */
   readonly absent: readonly string[];
-  /** The leader's horizon. Absent in protocol 3. */
+  /** The leader's horizon. The default is 0. */
   readonly horizon?: number;
 }
 

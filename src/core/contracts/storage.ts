@@ -33,7 +33,7 @@ export type Change = Omit<GroupChange, "group" | "record">;
 /** The feature level is stored as an empty group whose number no partition can have. */
 export const LEVEL_GROUP = 2 ** 31 - 2;
 
-/** A storage keeps the format of the previous level until it gets this change. */
+/** Also migrates an older file. A node whose stored level is below 4 commits it before all else. */
 export function levelChange(featureLevel: number) {
   return { group: LEVEL_GROUP, record: { ...emptyRecord(""), featureLevel } } satisfies GroupChange;
 }

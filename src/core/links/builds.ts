@@ -5,38 +5,23 @@
 
 import type { Clock } from "#base/clock.ts";
 import type { HelloMessage } from "../contracts/messages.ts";
-import {
-  FEATURE_LEVEL_MAX,
-  FEATURE_LEVEL_MIN,
-  OLD_PROTOCOL,
-  PROTOCOL,
-  type Protocol,
-} from "../contracts/protocol.ts";
+import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "../contracts/protocol.ts";
 import type { LevelStatus } from "../contracts/status.ts";
 
 /** How long a new group or cluster may take to start all of its nodes. */
 const FIRST_START_MS = 60_000;
 
-/** Marks builds with batches and TTLs. Release 0.2 looks for it at the end. */
-const BATCHES_MARK = "~2";
-const PROTOCOL_MARK = `~${PROTOCOL}${BATCHES_MARK}`;
-
-/** From level 2 on, the build's highest feature level precedes the other marks. */
-const LEVEL_MARK = new RegExp(`~L(\\d+)${PROTOCOL_MARK}$`);
+/** Every release from 0.4 on ends its `instance` like this. Release 0.6 requires the `~4~2`. */
+const LEVEL_MARK = /~L(\d+)~4~2$/;
 
 /** Returns this build's `instance` value for a random ID. */
 export function instanceOf(id: string, levelMax = FEATURE_LEVEL_MAX): string {
-  return `${id}${levelMax > 1 ? `~L${levelMax}` : ""}${PROTOCOL_MARK}`;
+  return `${id}~L${levelMax}~4~2`;
 }
 
-/** The highest feature level that the sender of this `hello` supports. */
-export function levelMaxOf(hello: HelloMessage): number {
-  return protocolOf(hello) === PROTOCOL ? Number(LEVEL_MARK.exec(hello.instance)?.[1] ?? 1) : 0;
-}
-
-/** The newest protocol that the sender of this `hello` speaks. */
-export function protocolOf({ instance }: HelloMessage): Protocol {
-  return instance.endsWith(PROTOCOL_MARK) ? PROTOCOL : OLD_PROTOCOL;
+/** The highest feature level that the sender of this `hello` supports, or 0 before release 0.4. */
+export function levelMaxOf({ instance }: HelloMessage): number {
+  return Number(LEVEL_MARK.exec(instance)?.[1] ?? 0);
 }
 
 /** A call link forwards requests (routing/calls), and a topic link messages (routing/peers). */
@@ -50,8 +35,7 @@ export function helloFor(purpose: LinkPurpose, hello: HelloMessage): HelloMessag
 /** Undefined for a replication link. */
 export function purposeOf(hello: HelloMessage): LinkPurpose | undefined {
   const mark = hello.instance.split("~", 1)[0];
-  const isMarked = (mark === "calls" || mark === "topics") && protocolOf(hello) === PROTOCOL;
-  return isMarked ? mark : undefined;
+  return mark === "calls" || mark === "topics" ? mark : undefined;
 }
 
 export interface LevelOptions {
@@ -65,7 +49,6 @@ export class Builds {
   readonly #known = new Map<string, HelloMessage>();
   /** By address, the name of the node that was there before. */
   readonly #formerNames = new Map<string, string>();
-  #metOld = false;
   #pendingUntilMs = Number.POSITIVE_INFINITY;
   readonly #options: LevelOptions | undefined;
   #featureLevel: number;
@@ -123,8 +106,8 @@ export class Builds {
       return undefined;
     }
     return (
-      `${hello.node} runs an older kvnode, which the other nodes no longer accept because their ` +
-      `upgrade is complete; upgrade ${hello.node} to the version that they run`
+      `${hello.node} runs an older kvnode, which the other nodes no longer accept; ` +
+      `upgrade ${hello.node} to the version that they run`
     );
   }
 
@@ -132,7 +115,6 @@ export class Builds {
     const name = this.#known.get(address)?.node ?? hello.node;
     if (name !== hello.node) this.#formerNames.set(address, name);
     this.#known.set(address, hello);
-    this.#metOld ||= this.isOld(address);
     if (levelMaxOf(hello) < this.featureLevelMax) this.#pendingUntilMs = Number.NEGATIVE_INFINITY;
   }
 
@@ -145,28 +127,5 @@ export class Builds {
   namesOf(addresses: readonly string[]): Record<string, string> {
     const names = addresses.map((address) => [address, this.#known.get(address)?.node]);
     return Object.fromEntries(names.filter(([, name]) => name !== undefined));
-  }
-
-  /** The newest protocol that the node speaks. Undefined if it has never connected. */
-  protocolOf(address: string): Protocol | undefined {
-    const hello = this.#known.get(address);
-    return hello && protocolOf(hello);
-  }
-
-  /** Whether the node is known to support batches and TTLs, from its `hello` or the level. */
-  isNew(address: string): boolean {
-    return (
-      this.#featureLevel >= 1 || this.#known.get(address)?.instance.endsWith(BATCHES_MARK) === true
-    );
-  }
-
-  /** Whether the node is known not to support them. */
-  isOld(address: string): boolean {
-    return this.#known.has(address) && !this.isNew(address);
-  }
-
-  /** Whether any node has ever been known not to support them. */
-  get metOld(): boolean {
-    return this.#metOld;
   }
 }

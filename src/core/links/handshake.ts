@@ -1,6 +1,5 @@
 /** Dials another node and exchanges `hello`, which every kind of link starts with. */
 import type { HelloMessage, PeerMessage } from "../contracts/messages.ts";
-import { protocolOf } from "./builds.ts";
 import type { Link, Network } from "./network.ts";
 import type { LinkRefusals } from "./refusals.ts";
 
@@ -8,7 +7,7 @@ import type { LinkRefusals } from "./refusals.ts";
 export type LinkTraffic = Exclude<PeerMessage, { type: "hello" | "refuse" }>;
 
 export interface DialEvents {
-  /** Called once. The link then uses the newest protocol that the peer speaks. */
+  /** Called once. */
   greeted(peer: HelloMessage, helloBytes: number): void;
   message(message: LinkTraffic): void;
   transferring?(): void;
@@ -42,7 +41,6 @@ export function dial(
         link.close(`refused: ${refusal}`);
       } else if (message.type === "hello" && !isGreeted) {
         isGreeted = true;
-        link.protocol = protocolOf(message);
         events.greeted(message, helloBytes);
       } else if (message.type !== "hello" && isGreeted) {
         events.message(message);

@@ -4,7 +4,8 @@
  * dialer therefore sends a large message, which the peer echoes, followed by a ping. The link
  * preserves order, so the `pong` proves that both arrived.
  *
- * The probe and its echo are ordinary messages for a nonexistent group, so older nodes ignore them.
+ * The probe and its echo are ordinary messages for a nonexistent group, so they need no kind of
+ * their own.
  */
 import type { CompareMessage, EntriesMessage, PeerMessage } from "../contracts/messages.ts";
 

@@ -4,12 +4,9 @@
  */
 
 import type { PeerMessage } from "../contracts/messages.ts";
-import type { Protocol } from "../contracts/protocol.ts";
 
 /** One connection to another node. */
 export interface Link {
-  /** The protocol in which messages are sent. It starts as 3, and is raised after `hello`. */
-  protocol: Protocol;
   /** Sends a message in order. Returns its size in bytes, or 0 if the link is not open. */
   send(message: PeerMessage): number;
   /** How many bytes of messages have arrived on this link. */

@@ -75,7 +75,7 @@ export class PeerConnection {
   connected = false;
   /** The `hello` of the node that last replied at this address, if any. */
   peer: HelloMessage | undefined;
-  /** The peer's disk, from its last `pong`. Releases 0.1 and 0.2 do not report it. */
+  /** The peer's disk, from its last `pong`. */
   disk: DiskStatus | undefined;
   /** How many bytes have been sent on this connection. */
   sentBytes = 0;

@@ -237,7 +237,6 @@ function expectsAnswer(message: DialerMessage): boolean {
     case "level":
     case "pause":
     case "positions":
-    case "upgraded":
     case "usage":
       return false;
     default:

@@ -1,5 +1,5 @@
 /**
- * What the members of a group tell each other about eviction, from feature level 4 on. None of it
+ * What the members of a group tell each other about eviction. None of it
  * is stored or acknowledged, and a lost message costs only some hits.
  *
  * - Each node sees only its own reads. Followers send the marks of the keys that they have served
@@ -43,7 +43,7 @@ export class GroupCache implements Evictor {
     const { memory } = options;
     if (memory.evictsByUse) replica.trackUsage(memory.scope, this.#sendSoon);
     if (leader !== undefined) this.#filled = replica.usage;
-    const leadership = this.#leadership;
+    const leadership = this.#state.follower.leadership;
     if (leadership && assigned && memory.isCache) memory.evictors.add(this);
     else memory.evictors.delete(this);
     if (assigned && memory.isCache && memory.full) memory.evictExcess(options.clock.nowMs());
@@ -95,11 +95,6 @@ export class GroupCache implements Evictor {
     return this.#state.replica.evictable(this.#state.options.memory.scope);
   }
 
-  get #leadership(): Leadership | undefined {
-    const { follower, options } = this.#state;
-    return options.builds.featureLevel < 4 ? undefined : follower.leadership;
-  }
-
   /** A node that has restarted or was rebuilt knows nothing about earlier reads. */
   get #wantsAll(): boolean {
     return this.#state.replica.usage !== this.#filled && this.#state.follower.core.synced;
@@ -117,11 +112,8 @@ export class GroupCache implements Evictor {
   };
 
   #report(uses: readonly KeyUse[]): void {
-    const [leadership, wantsAll, neededBytes] = [
-      this.#leadership,
-      this.#wantsAll,
-      this.#neededBytes,
-    ];
+    const { leadership } = this.#state.follower;
+    const [wantsAll, neededBytes] = [this.#wantsAll, this.#neededBytes];
     this.#neededBytes = 0;
     if (leadership === undefined) return;
     this.#greeted = leadership;
@@ -132,7 +124,7 @@ export class GroupCache implements Evictor {
 
   #broadcast(uses: readonly KeyUse[]): void {
     const { leader, options } = this.#state;
-    if (leader === undefined || options.builds.featureLevel < 4) return;
+    if (leader === undefined) return;
     const message = { type: "usage", ...this.#fields(leader.epoch, uses) } as const;
     for (const { index } of leader.followerSlots) {
       const peer = this.#links()?.peers[index];

@@ -9,7 +9,7 @@ import type { LongWork } from "#base/scheduling/long-work.ts";
 import type { DiskStatus } from "../contracts/disk.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import { type HelloMessage, isAnswer, type PeerMessage } from "../contracts/messages.ts";
-import { type LinkPurpose, protocolOf, purposeOf } from "../links/builds.ts";
+import { type LinkPurpose, purposeOf } from "../links/builds.ts";
 import { answerToProbe, isProbe } from "../links/mtu-probe.ts";
 import type { Link, LinkEvents } from "../links/network.ts";
 import type { ConnectionParts } from "../links/peer-connection.ts";
@@ -136,18 +136,17 @@ export class InboundLinks {
       inbound.link.send({ type: "refuse", reason });
       return;
     }
+    if (this.#rejectsOutdated(inbound.link, hello)) {
+      return;
+    }
     const purpose = purposeOf(hello);
     if (purpose !== undefined) {
       this.#handOver(inbound, hello, purpose);
       return;
     }
-    if (this.#rejectsOutdated(inbound.link, hello)) {
-      return;
-    }
     inbound.hello = hello;
     this.#options.builds.met(hello.address, hello);
     inbound.link.send(own);
-    inbound.link.protocol = protocolOf(hello);
     logger.info("peer.connected", { peer: hello.node, address: hello.address });
     this.#options.dialed(hello.address);
     const { instance, address } = own;
@@ -169,7 +168,6 @@ export class InboundLinks {
     }
     this.#inbound.delete(inbound);
     link.send(this.#options.hello);
-    link.protocol = protocolOf(hello);
   }
 
   /** Refuses the link and returns true if the peer is too old. The peer then closes it. */

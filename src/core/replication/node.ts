@@ -335,8 +335,8 @@ export class Node {
 
   /** Nothing is stored before this call, unless the node is given a link. */
   start(): void {
-    const { members } = this.settings;
-    if (members !== undefined) this.group.moveMembers(members);
+    const { members, role } = this.settings;
+    if (members !== undefined && role !== "worker") this.group.moveMembers(members);
     this.clock.scheduler.holds = (ms) => !this.#stopping && this.#urgency.holdsSlowJobs(ms);
     this.#stopTicking = this.clock.every(TICK_EVERY_MS, () => this.#tick());
     for (const group of this.#groups.values()) {

@@ -95,8 +95,8 @@ export class CommitLog {
   }
 
   /** Encodes the next record to append. The buffer is valid until the next call. */
-  encode(changes: readonly LoggedChange[], sealed: boolean): Buffer {
-    const header = { salt: this.salt, number: this.#number + 1, sealed };
+  encode(changes: readonly LoggedChange[]): Buffer {
+    const header = { salt: this.salt, number: this.#number + 1 };
     return this.#writer.write(changes, header);
   }
 

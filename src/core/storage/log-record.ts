@@ -6,14 +6,14 @@
  *
  * The salt identifies the log, and the span its part of the log. Record numbers are consecutive.
  * An entry is its key, its body, its epoch and its sequence. Before node file 4, a sealed value
- * took the place of the body. A log may have records of both kinds; see HAS_BODIES.
+ * took the place of the body. Such records are still read; see HAS_BODIES.
  */
 import { crc32 } from "node:zlib";
 import { readKey, writeKey } from "#base/packed-keys.ts";
 import { madeProgress } from "#base/progress.ts";
 import type { TextBytes } from "#base/utf8.ts";
 import type { Entry } from "../entries/entry.ts";
-import { fromSealed, sealedValueOf } from "../entries/legacy/sealed-value.ts";
+import { fromSealed } from "../entries/legacy/sealed-value.ts";
 import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../entries/packed-entry.ts";
 import { allocateAligned, BLOCK_BYTES } from "./direct-file.ts";
 
@@ -43,8 +43,6 @@ export interface LogStart extends SpanId {
 export interface RecordHeader {
   readonly salt: number;
   readonly number: number;
-  /** Whether to write the encoding of node files 2 and 3. */
-  readonly sealed: boolean;
 }
 
 const HEADER_BYTES = 24;
@@ -62,11 +60,11 @@ export class RecordWriter {
   #length = HEADER_BYTES;
 
   /** Returns a record for `finishRecord`, which is valid until the next call. */
-  write(changes: readonly LoggedChange[], { salt, number, sealed }: RecordHeader): Buffer {
+  write(changes: readonly LoggedChange[], { salt, number }: RecordHeader): Buffer {
     if (this.#buffer.length > KEPT_BYTES_MAX) this.#buffer = allocateAligned(FIRST_BYTES);
     this.#length = HEADER_BYTES;
-    this.#uint32(changes.length + (sealed ? 0 : HAS_BODIES));
-    for (const change of changes) this.#change(change, sealed);
+    this.#uint32(changes.length + HAS_BODIES);
+    for (const change of changes) this.#change(change);
     this.#reserve(BLOCK_BYTES);
     const length = Math.ceil(this.#length / BLOCK_BYTES) * BLOCK_BYTES;
     const buffer = this.#buffer;
@@ -77,7 +75,7 @@ export class RecordWriter {
     return buffer.subarray(0, length);
   }
 
-  #change({ group, side, forgotten, entries, record }: LoggedChange, sealed: boolean): void {
+  #change({ group, side, forgotten, entries, record }: LoggedChange): void {
     this.#double(group);
     this.#double(side);
     this.#uint32(forgotten.length);
@@ -86,8 +84,7 @@ export class RecordWriter {
     for (const entry of entries) {
       madeProgress();
       this.#key(entry);
-      if (sealed) this.#text(sealedValueOf(entry));
-      else this.#body(entry);
+      this.#body(entry);
       this.#double(entry.epoch);
       this.#double(entry.sequence);
     }

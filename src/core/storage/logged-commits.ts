@@ -20,7 +20,6 @@ import {
 } from "./checkpoint-steps.ts";
 import { CommitLog, readLog, removeLog } from "./commit-log.ts";
 import type { LoggedChange } from "./log-record.ts";
-import { BODY_VERSION } from "./schema.ts";
 import type { Tables } from "./tables.ts";
 
 /** A span is half the size of the database, within these limits; see `#measure`. */
@@ -117,7 +116,7 @@ export class LoggedCommits {
     if (this.#spanBytesLimit === 0 || this.#failed) return false;
     this.#log ??= this.#begin();
     const log = this.#log;
-    const record = log.encode(changes, this.#tables.version < BODY_VERSION);
+    const record = log.encode(changes);
     if (isUrgent && log.spanBytes + record.length <= this.#spanBytesLimit) {
       this.#postponed = true;
     } else {
@@ -215,10 +214,7 @@ export class LoggedCommits {
     this.#backlog = new CheckpointBacklog();
   }
 
-  /**
-   * Raises the file's version in a transaction of its own. The log stays as it is, because each
-   * record names its encoding, and checkpointing two full spans would pause the node.
-   */
+  /** Raises the file's version in a transaction of its own. */
   migrate(version: number): void {
     const failed = this.#failed;
     this.#failed = true;

@@ -15,11 +15,10 @@
  * `groups`: each group record as JSON. It is read once and always written whole. A column per field
  * would cost a binding each, and a migration for every new field.
  *
- * Startup migrates only as far as release 0.1 can read, so that a node can be downgraded. Version 3
- * has the same tables as version 2, and marks a file with data that release 0.1 would misread (see
- * src/core/storage/legacy/batch-format.ts). Version 4 comes with feature level 1, and version 5,
- * which has the same tables, with level 2. In a controller's file, version 2 marks a cluster with
- * hash tags, version 3 feature level 1, and version 4 level 2.
+ * Opening a file migrates it only as far as release 0.1 can read, so a process that refuses to join
+ * older ones leaves it usable for them. A node's first commit migrates it the rest of the way, and
+ * a controller's file follows its records. An empty migration only keeps earlier releases from
+ * misreading the data. DESIGN.md lists the versions.
  */
 import type { Database } from "bun:sqlite";
 import { RECOVERY_ADVICE } from "./disk-error.ts";
@@ -89,11 +88,8 @@ const MIGRATIONS: readonly string[] = [
  */
 export const BODY_VERSION = 4;
 
-/** The version of a node's file from this feature level on, which older releases refuse to open. */
-export function fileVersionOf(featureLevel: number): number {
-  if (featureLevel < 2) return BODY_VERSION;
-  return Math.min(featureLevel + 3, MIGRATIONS.length);
-}
+/** The version of a node's file once it has the feature level. */
+export const NODE_VERSION = MIGRATIONS.length;
 
 export const NODE_SCHEMA: Schema = {
   owner: "a node",

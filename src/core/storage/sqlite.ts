@@ -20,11 +20,10 @@ import { type DirectoryOptions, openDatabase } from "./database.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
 import { DamagedRow, isDamage, toOpeningError, toStorageError } from "./disk-error.ts";
 import { FLUSHES_DRIVE } from "./drive.ts";
-import { BATCH_VERSION, needsBatchFormat } from "./legacy/batch-format.ts";
 import type { LoggedChange } from "./log-record.ts";
 import { LoggedCommits, spanBytesFor } from "./logged-commits.ts";
 import { recordFromJson, recordToJson } from "./record-json.ts";
-import { fileVersionOf } from "./schema.ts";
+import { NODE_VERSION } from "./schema.ts";
 import { Sides } from "./sides.ts";
 import { Tables } from "./tables.ts";
 import { Reconnecting, type Transactions } from "./transactions.ts";
@@ -165,17 +164,16 @@ class SqliteStorage implements DiskStorage {
       if (this.#damage) throw this.#damage;
       const connected = this.#connected();
       const { tables, sides } = connected;
-      for (const { group, record, adopt, forgotten } of changes) {
+      for (const { group, adopt, forgotten } of changes) {
         const removed = adopt ? Number.POSITIVE_INFINITY : forgotten?.length;
         if (removed) this.#removed.set(group, removed + (this.#removed.get(group) ?? 0));
-        const needed = group === LEVEL_GROUP ? fileVersionOf(record?.featureLevel ?? 1) : 0;
-        if (tables.version < needed) this.#logged.migrate(needed);
+        if (group === LEVEL_GROUP && tables.version < NODE_VERSION)
+          this.#logged.migrate(NODE_VERSION);
       }
-      const raises = tables.version < BATCH_VERSION && needsBatchFormat(changes);
-      const logged = raises ? undefined : toLogged(changes, sides);
+      const logged = toLogged(changes, sides);
       const isUrgent = changes.some(({ urgent }) => urgent);
       if (logged === undefined || !this.#logged.append(logged, isUrgent)) {
-        this.#commitToTables(connected, changes, raises ? BATCH_VERSION : undefined);
+        this.#commitToTables(connected, changes);
       }
     } catch (error) {
       throw toStorageError(error, this.#opened.path);
@@ -277,16 +275,13 @@ class SqliteStorage implements DiskStorage {
     return connected;
   }
 
-  /** If `version` is given, the same transaction raises the file to it. */
-  #commitToTables(connected: NodeTables, changes: readonly GroupChange[], version?: number): void {
-    const { sides, tables } = connected;
+  #commitToTables(connected: NodeTables, changes: readonly GroupChange[]): void {
     try {
       this.#logged.transaction(() => {
-        if (version !== undefined) tables.raise(version);
         for (const change of changes) apply(change, connected);
       });
     } catch (error) {
-      sides.forget();
+      connected.sides.forget();
       throw error;
     }
   }

@@ -4,7 +4,6 @@
  */
 
 import type { PeerMessage } from "#core/contracts/messages.ts";
-import { PROTOCOL, type Protocol } from "#core/contracts/protocol.ts";
 import type { Link, LinkEvents } from "#core/links/network.ts";
 import { decodeFrame, type FrameEncoder } from "#server/transport/frames.ts";
 import type { ProcessGate } from "./process-gate.ts";
@@ -49,7 +48,6 @@ export interface Carrier {
 }
 
 export class LinkEnd implements Link {
-  protocol: Protocol = PROTOCOL;
   readonly host: Host;
   readonly #carrier: Carrier;
   events: LinkEvents | undefined;

@@ -1,11 +1,11 @@
 /**
  * Packs the frames that one turn sends to one node into a single message, because each message
- * costs a system call. A bundle starts like a frame of protocol 3, with its own kind, followed by
- * the length-prefixed frames of any protocol. A single frame is sent unchanged.
+ * costs a system call. A bundle starts like a frame, with a kind of its own, followed by the
+ * length-prefixed frames. A single frame is sent unchanged.
  */
 
 import { FrameError } from "#base/codec.ts";
-import { OLD_PROTOCOL } from "#core/contracts/protocol.ts";
+import { HANDSHAKE_PROTOCOL } from "./frames.ts";
 
 /** The kind in a bundle's second byte. No message uses it. */
 const BUNDLE = 255;
@@ -21,7 +21,7 @@ export function bundleFrames(frames: readonly Uint8Array<ArrayBuffer>[]): Uint8A
   const bytes = frames.reduce((sum, { length }) => sum + LENGTH_BYTES + length, HEAD_BYTES);
   const bundle = new Uint8Array(bytes);
   const view = new DataView(bundle.buffer);
-  bundle.set([OLD_PROTOCOL, BUNDLE]);
+  bundle.set([HANDSHAKE_PROTOCOL, BUNDLE]);
   let at = HEAD_BYTES;
   for (const frame of frames) {
     view.setUint32(at, frame.length, true);
@@ -33,7 +33,7 @@ export function bundleFrames(frames: readonly Uint8Array<ArrayBuffer>[]): Uint8A
 
 /** Returns the frames of a message, bundled or not. Throws FrameError if a bundle is truncated. */
 export function unbundleFrames(message: Uint8Array): readonly Uint8Array[] {
-  if (message[0] !== OLD_PROTOCOL || message[1] !== BUNDLE) {
+  if (message[0] !== HANDSHAKE_PROTOCOL || message[1] !== BUNDLE) {
     return [message];
   }
   const view = new DataView(message.buffer, message.byteOffset, message.byteLength);

@@ -4,7 +4,6 @@ import {
   COUNT,
   type Codec,
   checked,
-  constant,
   EPOCH,
   FLAG,
   FrameError,
@@ -40,7 +39,6 @@ import type { KeyUse } from "#core/entries/key-usage.ts";
 import { isMembership, type Membership } from "#core/entries/membership.ts";
 import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "#core/entries/packed-entry.ts";
 import { QUORUM_KEY, type QuorumState, type QuorumTerms } from "#core/entries/quorum-entry.ts";
-import { SEALED_ENTRY } from "./legacy/protocol-3.ts";
 
 const KEY_TOO_LONG = "a key is too long";
 
@@ -72,26 +70,16 @@ const ENTRY: Codec<Entry> = {
     if (!isValidBody(packed)) {
       throw new FrameError("an entry's body is invalid");
     }
-    return new PackedEntry(packed, epoch, sequence);
+    const entry = new PackedEntry(packed, epoch, sequence);
+    if (keyLength > STORED_KEY_UNITS_MAX && entry.key.length > STORED_KEY_UNITS_MAX) {
+      throw new FrameError(KEY_TOO_LONG);
+    }
+    if (keyLength === QUORUM_KEY.length && !isQuorum(entry.value)) {
+      throw new FrameError("the quorum entry is invalid");
+    }
+    return entry;
   },
 };
-
-function validated({ write, read }: Codec<Entry>): Codec<Entry> {
-  return {
-    write,
-    read(from) {
-      const entry = read(from);
-      const keyLength = entry instanceof PackedEntry ? entry.keyLength : entry.key.length;
-      if (keyLength > STORED_KEY_UNITS_MAX && entry.key.length > STORED_KEY_UNITS_MAX) {
-        throw new FrameError(KEY_TOO_LONG);
-      }
-      if (keyLength === QUORUM_KEY.length && !isQuorum(entry.value)) {
-        throw new FrameError("the quorum entry is invalid");
-      }
-      return entry;
-    },
-  };
-}
 
 /**
  * The quorum entry is validated here, because every node parses it whenever it reports its state.
@@ -125,9 +113,7 @@ export const MEMBERSHIP = optional<Membership>({
   },
 });
 
-/** A list of entries, in the current protocol or in the old one. */
-export const ENTRIES = list(validated(ENTRY), SMALLEST_ENTRY_BYTES);
-export const OLD_ENTRIES = list(validated(SEALED_ENTRY), SMALLEST_ENTRY_BYTES);
+export const ENTRIES = list(ENTRY, SMALLEST_ENTRY_BYTES);
 
 /** The empty key is the quorum entry's; see entries/quorum-entry.ts. */
 const KEY = checked(PACKED_KEY, (key) => key.length <= STORED_KEY_UNITS_MAX, KEY_TOO_LONG);
@@ -140,25 +126,24 @@ export const USAGE = {
   uses: list(fields<KeyUse>({ key: KEY, mark: UINT32 }), SMALLEST_TEXT_BYTES + 4),
 };
 
-function identityOf(defaultQuorum: Codec<boolean | undefined>): Codec<GroupIdentity> {
-  return checked(
-    fields<GroupIdentity>({ groupId: NAME, members: TEXTS, firstQuorum: UINT32, defaultQuorum }),
-    ({ firstQuorum, members }) => firstQuorum < Math.max(1, members.length),
-    "the quorum is larger than its group",
-  );
-}
-
-export const IDENTITY = identityOf(optional(FLAG));
-export const OLD_IDENTITY = identityOf(constant(undefined));
+export const IDENTITY = checked(
+  fields<GroupIdentity>({
+    groupId: NAME,
+    members: TEXTS,
+    firstQuorum: UINT32,
+    defaultQuorum: optional(FLAG),
+  }),
+  ({ firstQuorum, members }) => firstQuorum < Math.max(1, members.length),
+  "the quorum is larger than its group",
+);
 
 export const INCARNATION_RECORDS = list(
   fields<IncarnationRecord>({ slot: UINT32, incarnation: NAME, epoch: EPOCH, sequence: COUNT }),
   SMALLEST_INCARNATION_RECORD_BYTES,
 );
 
-/** A count that protocol 3 lacks. If it is absent, it is sent as 0. */
-export const NEW_COUNT: Codec<number | undefined> = {
-  write: (to, count) => to.count(count ?? 0),
+export const COUNT_OR_ZERO: Codec<number | undefined> = {
+  write: (to, count = 0) => to.count(count),
   read: COUNT.read,
 };
 
@@ -189,9 +174,7 @@ const PROVENANCE = fields<Provenance>({
   ),
 });
 
-const QUORUM_FIELDS = { writes: UINT32, elections: UINT32, target: UINT32 };
-
-const VOTE_FIELDS = {
+export const VOTE_STATE = fields<VoteState>({
   empty: FLAG,
   incarnation: NAME,
   before: EPOCH,
@@ -201,18 +184,14 @@ const VOTE_FIELDS = {
   commitWatermark: COUNT,
   sequence: COUNT,
   forcedEpoch: EPOCH,
-  quorum: fields(QUORUM_FIELDS),
-  incarnationRecords: INCARNATION_RECORDS,
-};
-
-export const OLD_VOTE_STATE = fields<Omit<VoteState, "horizon" | "provenance">>(VOTE_FIELDS);
-export const VOTE_STATE = fields<VoteState>({
-  ...VOTE_FIELDS,
   quorum: fields<Omit<QuorumState, keyof QuorumTerms>>({
-    ...QUORUM_FIELDS,
+    writes: UINT32,
+    elections: UINT32,
+    target: UINT32,
     membership: MEMBERSHIP,
   }),
-  horizon: NEW_COUNT,
+  incarnationRecords: INCARNATION_RECORDS,
+  horizon: COUNT_OR_ZERO,
   provenance: optional(PROVENANCE),
 });
 
@@ -224,28 +203,18 @@ export const BUILDING = optional(
   fields<Building>({ epoch: EPOCH, watermark: COUNT, pagedTo: COUNT }),
 );
 
-const PAGE_FIELDS = { from: COUNT, upTo: COUNT, needs: COUNT, reset: FLAG, last: FLAG };
-
-export const OLD_PAGE = fields<Omit<CatchUpPage, "horizon" | "commitWatermark">>({
-  ...PAGE_FIELDS,
-  entries: OLD_ENTRIES,
-});
 export const PAGE = fields<CatchUpPage>({
-  ...PAGE_FIELDS,
+  from: COUNT,
+  upTo: COUNT,
+  needs: COUNT,
+  reset: FLAG,
+  last: FLAG,
   entries: ENTRIES,
-  horizon: NEW_COUNT,
-  commitWatermark: NEW_COUNT,
+  horizon: COUNT_OR_ZERO,
+  commitWatermark: COUNT_OR_ZERO,
 });
 
 const ABOVE = list(COUNT, COUNT_BYTES);
-
-export const OLD_ACK = fields<Omit<Acknowledgement, "storedCommit">>({
-  synced: FLAG,
-  watermark: COUNT,
-  pagedTo: COUNT,
-  round: COUNT,
-  above: ABOVE,
-});
 
 /** Written by hand for speed, because every write is acknowledged. */
 export const ACK: Codec<Acknowledgement> = {

@@ -22,7 +22,6 @@ import {
   optional,
   UINT32,
 } from "#base/codec.ts";
-import { invariant } from "#base/invariant.ts";
 import type { ClockReading } from "#core/contracts/group-record.ts";
 import type {
   AcknowledgeMessage,
@@ -30,11 +29,10 @@ import type {
   HeartbeatMessage,
   PeerMessage,
 } from "#core/contracts/messages.ts";
-import { OLD_PROTOCOL, PROTOCOL, type Protocol } from "#core/contracts/protocol.ts";
-import type { Entry } from "#core/entries/entry.ts";
 import {
   ACK,
   BUILDING,
+  COUNT_OR_ZERO,
   DISK,
   ENTRIES,
   HISTORY,
@@ -42,17 +40,18 @@ import {
   INCARNATION_RECORDS,
   KNOWN_POSITIONS,
   MEMBERSHIP,
-  NEW_COUNT,
-  OLD_ACK,
-  OLD_ENTRIES,
-  OLD_IDENTITY,
-  OLD_PAGE,
-  OLD_VOTE_STATE,
   PAGE,
   TEXTS,
   USAGE,
   VOTE_STATE,
 } from "./frame-parts.ts";
+
+const PROTOCOL = 4;
+/**
+ * `hello`, `refuse` and bundles carry the protocol version of releases 0.1 and 0.2. Every release
+ * reads them, so even those can be recognized, and told why they are rejected.
+ */
+export const HANDSHAKE_PROTOCOL = 3;
 
 type Kind = PeerMessage["type"];
 type MessageOf<K extends Kind> = Extract<PeerMessage, { readonly type: K }>;
@@ -78,23 +77,21 @@ function inEpoch<K extends Kind>(
  * The messages of every write have handwritten codecs, because iterating over fields takes twice as
  * long.
  */
-function entriesMessage(entries: Codec<readonly Entry[]>): Codec<EntriesMessage> {
-  return {
-    write(to, message) {
-      to.uint32(message.group);
-      to.epoch(message.epoch);
-      to.count(message.commitWatermark);
-      entries.write(to, message.entries);
-    },
-    read: (from) => ({
-      type: "entries",
-      group: from.uint32(),
-      epoch: from.epoch(),
-      commitWatermark: from.count(),
-      entries: entries.read(from),
-    }),
-  };
-}
+const ENTRIES_MESSAGE: Codec<EntriesMessage> = {
+  write(to, { group, epoch, commitWatermark, entries }) {
+    to.uint32(group);
+    to.epoch(epoch);
+    to.count(commitWatermark);
+    ENTRIES.write(to, entries);
+  },
+  read: (from) => ({
+    type: "entries",
+    group: from.uint32(),
+    epoch: from.epoch(),
+    commitWatermark: from.count(),
+    entries: ENTRIES.read(from),
+  }),
+};
 
 const ACKNOWLEDGE_MESSAGE: Codec<AcknowledgeMessage> = {
   write(to, { group, epoch, receivedBytes, ack }) {
@@ -134,70 +131,59 @@ const HEARTBEAT_MESSAGE: Codec<HeartbeatMessage> = {
   }),
 };
 
-function fetchedMessage(entries: Codec<readonly Entry[]>) {
-  return inEpoch("fetched", { incarnation: NAME, above: COUNT, upTo: COUNT, last: FLAG, entries });
-}
-
-function comparedWith(entries: Codec<readonly Entry[]>) {
-  return { from: COUNT, upTo: COUNT, entries, absent: TEXTS };
-}
-
-/** The fields of `preVote` in both protocols. */
-const PRE_VOTE = { group: UINT32, copy: COUNT, generation: COUNT };
-
 const CLOCK = optional(fields<ClockReading>({ epoch: EPOCH, clockMs: COUNT, timeOfDayMs: COUNT }));
 
-/** In `state`, release 0.3 reads this byte as a flag. */
 const LEVEL: Codec<number> = { write: (to, level) => to.byte(level), read: (from) => from.byte() };
 
-/** The fields of `lead` in both protocols. */
-const LEAD = {
-  identity: IDENTITY,
-  slot: UINT32,
-  copy: COUNT,
-  sharedUpTo: COUNT,
-  forcedEpoch: EPOCH,
-};
-
-/** The fields of `requestVote` in both protocols. */
-const REQUEST_VOTE = {
-  identity: IDENTITY,
-  slot: UINT32,
-  copy: COUNT,
-  number: COUNT,
-  candidate: UINT32,
-  incarnation: NAME,
-  empty: FLAG,
-};
-
 const POSITIONS = { positions: optional(KNOWN_POSITIONS) };
-const OLD_MEMBERS = { identity: OLD_IDENTITY, membership: constant(undefined) };
-const NO_POSITIONS = { positions: constant(undefined) };
 
-/** The fields of `state` in both protocols. */
-const STATE = {
-  copy: COUNT,
-  identity: optional(IDENTITY),
-  promised: EPOCH,
-  voteState: VOTE_STATE,
-  building: BUILDING,
-  leader: NAME,
-};
-
-/** The fields of each kind, in order. A kind's position is its byte on the wire, so only append. */
-const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
+/**
+ * The fields of each kind, in order. A kind's position is its byte on the wire, so only append.
+ * `retired` keeps the position of a kind that is no longer sent.
+ */
+const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } & { readonly retired: undefined } = {
   hello: plain("hello", { cluster: NAME, instance: NAME, node: NAME, address: NAME }),
   refuse: plain("refuse", { reason: NAME }),
-  preVote: plain("preVote", { ...PRE_VOTE, defers: optional(FLAG), ...POSITIONS }),
+  preVote: plain("preVote", {
+    group: UINT32,
+    copy: COUNT,
+    generation: COUNT,
+    defers: optional(FLAG),
+    ...POSITIONS,
+  }),
   lead: inEpoch("lead", {
-    ...LEAD,
+    identity: IDENTITY,
+    slot: UINT32,
+    copy: COUNT,
+    sharedUpTo: COUNT,
+    forcedEpoch: EPOCH,
     history: optional(HISTORY),
     ...POSITIONS,
     leaderSlot: optional(UINT32),
     membership: MEMBERSHIP,
   }),
-  state: inEpoch("state", { ...STATE, featureLevel: LEVEL, clock: CLOCK, witness: optional(NAME) }),
-  requestVote: inEpoch("requestVote", { ...REQUEST_VOTE, ...POSITIONS, membership: MEMBERSHIP }),
+  state: inEpoch("state", {
+    copy: COUNT,
+    identity: optional(IDENTITY),
+    promised: EPOCH,
+    voteState: VOTE_STATE,
+    building: BUILDING,
+    leader: NAME,
+    featureLevel: LEVEL,
+    clock: CLOCK,
+    witness: optional(NAME),
+  }),
+  requestVote: inEpoch("requestVote", {
+    identity: IDENTITY,
+    slot: UINT32,
+    copy: COUNT,
+    number: COUNT,
+    candidate: UINT32,
+    incarnation: NAME,
+    empty: FLAG,
+    ...POSITIONS,
+    membership: MEMBERSHIP,
+  }),
   vote: inEpoch("vote", {
     number: COUNT,
     voteState: VOTE_STATE,
@@ -205,7 +191,13 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   }),
   fenced: inEpoch("fenced", { promised: EPOCH }),
   fetch: inEpoch("fetch", { above: COUNT }),
-  fetched: fetchedMessage(ENTRIES),
+  fetched: inEpoch("fetched", {
+    incarnation: NAME,
+    above: COUNT,
+    upTo: COUNT,
+    last: FLAG,
+    entries: ENTRIES,
+  }),
   recordIncarnation: inEpoch("recordIncarnation", {
     sequence: COUNT,
     slot: UINT32,
@@ -216,10 +208,16 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     incarnation: NAME,
     empty: FLAG,
   }),
-  entries: entriesMessage(ENTRIES),
+  entries: ENTRIES_MESSAGE,
   page: inEpoch("page", { page: PAGE, incarnationRecords: INCARNATION_RECORDS }),
   compare: inEpoch("compare", { from: COUNT, keys: TEXTS }),
-  compared: inEpoch("compared", { ...comparedWith(ENTRIES), horizon: NEW_COUNT }),
+  compared: inEpoch("compared", {
+    from: COUNT,
+    upTo: COUNT,
+    entries: ENTRIES,
+    absent: TEXTS,
+    horizon: COUNT_OR_ZERO,
+  }),
   heartbeat: HEARTBEAT_MESSAGE,
   acknowledge: ACKNOWLEDGE_MESSAGE,
   ping: plain("ping", { disk: DISK }),
@@ -228,7 +226,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   requestBarrier: inEpoch("requestBarrier", { number: COUNT, receivedBytes: COUNT }),
   barrier: inEpoch("barrier", { number: COUNT, sequence: COUNT, clockMs: COUNT }),
   calls: plain("calls", { offset: COUNT, confirmed: COUNT, last: FLAG, bytes: BYTES }),
-  upgraded: inEpoch("upgraded", {}),
+  retired: undefined,
   memory: inEpoch("memory", { limitBytes: COUNT, dataBytes: COUNT, replicaBytes: COUNT }),
   pause: inEpoch("pause", { neededBytes: COUNT }),
   positions: inEpoch("positions", { positions: KNOWN_POSITIONS }),
@@ -239,49 +237,13 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   reportUsage: inEpoch("reportUsage", { ...USAGE, wantsAll: FLAG, neededBytes: COUNT }),
 };
 
-const KINDS = Object.keys(MESSAGES) as readonly Kind[];
-const KIND_BYTES = new Map(KINDS.map((kind, byte) => [kind, byte]));
-const CODECS: readonly Codec<PeerMessage>[] = Object.values(MESSAGES);
-/** Protocol 3 ends with `leave`. */
-const OLD_CODECS: readonly Codec<PeerMessage>[] = Object.values({
-  ...MESSAGES,
-  fetched: fetchedMessage(OLD_ENTRIES),
-  entries: entriesMessage(OLD_ENTRIES),
-  preVote: plain("preVote", { ...PRE_VOTE, defers: constant(undefined), ...NO_POSITIONS }),
-  lead: inEpoch("lead", {
-    ...LEAD,
-    history: constant(undefined),
-    ...NO_POSITIONS,
-    ...OLD_MEMBERS,
-    leaderSlot: constant(undefined),
-  }),
-  requestVote: inEpoch("requestVote", { ...REQUEST_VOTE, ...NO_POSITIONS, ...OLD_MEMBERS }),
-  ping: plain("ping", { disk: constant(undefined) }),
-  pong: plain("pong", { receivedBytes: COUNT, disk: constant(undefined) }),
-  state: inEpoch("state", {
-    ...STATE,
-    identity: optional(OLD_IDENTITY),
-    voteState: OLD_VOTE_STATE,
-    featureLevel: constant(0),
-    witness: constant(undefined),
-    clock: constant(undefined),
-  }),
-  vote: inEpoch("vote", {
-    number: COUNT,
-    voteState: OLD_VOTE_STATE,
-    clock: constant(undefined),
-  }),
-  page: inEpoch("page", { page: OLD_PAGE, incarnationRecords: INCARNATION_RECORDS }),
-  compared: inEpoch("compared", { ...comparedWith(OLD_ENTRIES), horizon: constant(undefined) }),
-  heartbeat: inEpoch("heartbeat", {
-    sequence: COUNT,
-    commitWatermark: COUNT,
-    stableWatermark: COUNT,
-    round: COUNT,
-    raisesHorizon: constant(undefined),
-  }),
-  acknowledge: inEpoch("acknowledge", { receivedBytes: COUNT, ack: OLD_ACK }),
-}).slice(0, KINDS.indexOf("leave") + 1);
+const KIND_BYTES = new Map(Object.keys(MESSAGES).map((kind, byte) => [kind, byte]));
+const CODECS: readonly (Codec<PeerMessage> | undefined)[] = Object.values(MESSAGES);
+
+/** `hello` and `refuse` are the first two kinds. */
+function protocolOf(kindByte: number): number {
+  return kindByte < 2 ? HANDSHAKE_PROTOCOL : PROTOCOL;
+}
 
 /**
  * Encodes messages. It caches the last frame, because a leader sends the same message on many
@@ -293,18 +255,12 @@ export class FrameEncoder {
   #lastFrame = new Uint8Array();
 
   /** A frame above `copiedBytesMax` is valid only until another one is encoded. */
-  encode(
-    message: PeerMessage,
-    protocol: Protocol = PROTOCOL,
-    copiedBytesMax?: number,
-  ): Uint8Array<ArrayBuffer> {
-    if (message !== this.#lastMessage || protocol !== this.#lastFrame[0]) {
+  encode(message: PeerMessage, copiedBytesMax?: number): Uint8Array<ArrayBuffer> {
+    if (message !== this.#lastMessage) {
       const kind = KIND_BYTES.get(message.type) as number;
-      const codec = (protocol === PROTOCOL ? CODECS : OLD_CODECS)[kind];
-      invariant(codec !== undefined, "a message is sent only in a protocol that has it");
-      this.#writer.byte(protocol);
+      this.#writer.byte(protocolOf(kind));
       this.#writer.byte(kind);
-      codec.write(this.#writer, message);
+      (CODECS[kind] as Codec<PeerMessage>).write(this.#writer, message);
       this.#lastFrame = this.#writer.take(copiedBytesMax);
       this.#lastMessage = message;
     }
@@ -316,11 +272,12 @@ export class FrameEncoder {
 export function decodeFrame(bytes: Uint8Array): PeerMessage {
   const reader = new ByteReader(bytes);
   const protocol = reader.byte();
-  if (protocol !== PROTOCOL && protocol !== OLD_PROTOCOL) {
-    const spoken = `${OLD_PROTOCOL} and ${PROTOCOL}`;
-    throw new FrameError(`protocol version ${protocol}, this node speaks ${spoken}`);
+  const kind = protocol === PROTOCOL || protocol === HANDSHAKE_PROTOCOL ? reader.byte() : undefined;
+  // Release 0.6 rejects a peer in the middle of a link with a `refuse` of version 4.
+  if (kind === undefined || protocol < protocolOf(kind)) {
+    throw new FrameError(`protocol version ${protocol}, this node speaks ${PROTOCOL}`);
   }
-  const codec = (protocol === PROTOCOL ? CODECS : OLD_CODECS)[reader.byte()];
+  const codec = CODECS[kind];
   if (codec === undefined) {
     throw new FrameError("unknown message kind");
   }

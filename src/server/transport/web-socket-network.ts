@@ -9,7 +9,7 @@ import { seenFrom } from "#base/loopback.ts";
 import { DialError, dialDirectly, whyClosed } from "#base/net/dial.ts";
 import { EXCUSED_MS_MAX } from "#base/scheduling/long-work.ts";
 import type { PeerMessage } from "#core/contracts/messages.ts";
-import { OLD_PROTOCOL, type Protocol, REFUSED } from "#core/contracts/protocol.ts";
+import { REFUSED } from "#core/contracts/protocol.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "#core/links/network.ts";
 import { bundleFrames, unbundleFrames } from "./frame-bundle.ts";
 import { decodeFrame, FrameEncoder } from "./frames.ts";
@@ -58,7 +58,6 @@ class SocketLink implements Link {
   readonly #encoder: FrameEncoder;
   readonly #meter: LinkMeter;
   events: LinkEvents | undefined;
-  protocol: Protocol = OLD_PROTOCOL;
   receivedBytes = 0;
   #closed = false;
   #held: Uint8Array<ArrayBuffer>[] | undefined;
@@ -85,7 +84,7 @@ class SocketLink implements Link {
     if (this.#closed || this.#socket.readyState !== WebSocket.OPEN) {
       return 0;
     }
-    const frame = this.#encoder.encode(message, this.protocol, HELD_BYTES_MAX);
+    const frame = this.#encoder.encode(message, HELD_BYTES_MAX);
     if (holding === undefined || frame.length > HELD_BYTES_MAX) {
       this.flush();
       this.#put(frame);

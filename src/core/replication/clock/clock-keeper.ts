@@ -92,10 +92,7 @@ export class ClockKeeper {
 
   /** The present time according to this node alone. Undefined if it cannot tell. */
   report(): ClockReading | undefined {
-    const { clock, builds } = this.#host.options;
-    if (builds.featureLevel < 1) {
-      return undefined;
-    }
+    const { clock } = this.#host.options;
     const { epoch } = this.sync();
     if (this.#restart !== undefined) {
       const { stored } = this.#restart;

@@ -67,7 +67,7 @@ export class LeaderClock implements Downtime {
     this.#members = members;
     this.totalMs = metadata.downtimeMs;
     const hasRun = !clock.restarted && this.#own?.report.epoch === metadata.epoch;
-    if (hasRun || metadata.epoch === undefined || !this.#matters) {
+    if (hasRun || metadata.epoch === undefined || !this.#host.replica.hasExpiringKeys) {
       clock.confirm(0);
       return false;
     }
@@ -81,7 +81,7 @@ export class LeaderClock implements Downtime {
    */
   joined(message: AnswerMessage): boolean {
     this.receive(message);
-    return this.#inherited === undefined ? this.#matters : this.#decide();
+    return this.#inherited === undefined ? this.#host.replica.hasExpiringKeys : this.#decide();
   }
 
   /** Called periodically. Returns whether the leader still waits for reports. */
@@ -99,10 +99,9 @@ export class LeaderClock implements Downtime {
 
   fix(): Pick<GroupMetadata, "epoch" | "originMs"> {
     const host = this.#host;
-    const { clock, builds } = host.options;
+    const { clock } = host.options;
     if (this.#inherited !== undefined) this.#giveUp();
     this.#fixed = true;
-    if (builds.featureLevel < 1) return {};
     const times = this.#reports(this.#others.values()).map(({ timeOfDayMs }) => timeOfDayMs);
     const now = { clockMs: host.clock.read(), members: this.#members };
     return { epoch: host.leader?.epoch, originMs: originOf([clock.timeOfDayMs(), ...times], now) };
@@ -135,12 +134,6 @@ export class LeaderClock implements Downtime {
   /** The reports as they would be now. */
   #reports(received: Iterable<Received>): ClockReading[] {
     return [...received].map(({ report, atMs }) => later(report, this.#nowMs - atMs));
-  }
-
-  /** Whether the rules for downtime apply, and there is anything that can expire. */
-  get #matters(): boolean {
-    const { options, replica } = this.#host;
-    return options.builds.featureLevel >= 1 && replica.hasExpiringKeys;
   }
 
   get #nowMs(): number {

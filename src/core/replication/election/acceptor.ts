@@ -84,10 +84,9 @@ export class Acceptor {
         this.#state.schedule();
         return;
       case "level":
-      case "upgraded":
         // A leader of another group knows nothing about this one's members.
         if (this.#state.follower.leadership?.link === link) {
-          this.#state.options.builds.learn(message.type === "level" ? message.featureLevel : 1);
+          this.#state.options.builds.learn(message.featureLevel);
         }
         return;
       default:
@@ -146,7 +145,7 @@ export class Acceptor {
     const isReachable = leader
       ? leader.followerView(index).connected
       : follower.leadership !== undefined;
-    if (options.copy === 0 && options.builds.featureLevel >= 1 && !isReachable) {
+    if (options.copy === 0 && !isReachable) {
       roster.announced(message, address);
     }
   }
@@ -175,10 +174,10 @@ export class Acceptor {
     }
     state.afterwards(() => {
       if (!this.#fences(link, epoch)) {
-        const { group, builds } = state.options;
+        const { group } = state.options;
         assertRule(state.storedPromise === epoch, "a vote is stored before it is sent");
-        // A vote shows only level 1, by its clock. The candidate must know any higher one.
-        if (builds.featureLevel > 1) this.#sendState(link, 0);
+        // The candidate must know the feature level before it fetches entries.
+        this.#sendState(link, 0);
         const clock = state.clock.report();
         link.send({ type: "vote", group, epoch, number, voteState: state.voteState, clock });
       }
@@ -341,7 +340,7 @@ export class Acceptor {
     }
     const members = membership?.members ?? inPlace(identity.members);
     // A node that has moved finds its address nowhere, and is known only by the slot it has stored.
-    const stored = kept.epoch > 0 && options.builds.featureLevel >= 1 ? record.slot : undefined;
+    const stored = kept.epoch > 0 ? record.slot : undefined;
     return ownSlot(members, slot, { address: options.address, dialer, stored });
   }
 

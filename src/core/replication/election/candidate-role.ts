@@ -101,8 +101,7 @@ export class CandidateRole {
       return;
     }
     const state = this.#state;
-    // Release 0.1 or 0.2 would lead without adding to the history, which would then be wrong.
-    const history = state.options.builds.featureLevel >= 1 ? won.victory.history : [];
+    const { history } = won.victory;
     if (!stateMerge.keepsOwn && !state.lostWrites.mayDrop({ epoch, history })) {
       this.#won = won;
       return;

@@ -16,7 +16,7 @@ export const LAG_MAX = 16;
 /** What a member's suitability depends on. */
 export interface Contender {
   readonly voteState: VoteState;
-  /** Undefined for releases 0.1 and 0.2. */
+  /** Undefined until the member has answered a ping. */
   readonly disk: DiskStatus | undefined;
 }
 

@@ -392,9 +392,7 @@ export class Roles {
   /** A candidate needs the level before it fetches entries, and a leader may have missed it. */
   #learnLevel(message: AnswerMessage): void {
     const { options, record } = this.#state;
-    if (message.type === "vote" && message.clock !== undefined) {
-      options.builds.raiseLevel(1);
-    } else if (message.type === "state" && record.identity !== undefined) {
+    if (message.type === "state" && record.identity !== undefined) {
       const isOurs = message.identity?.groupId === record.identity.groupId;
       if (isOurs) options.builds.raiseLevel(message.featureLevel);
     }

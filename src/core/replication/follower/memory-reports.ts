@@ -5,7 +5,6 @@
 
 import { roundBytes } from "#base/bytes.ts";
 import type { PauseMessage } from "../../contracts/messages.ts";
-import { OLD_PROTOCOL } from "../../contracts/protocol.ts";
 import type { Link } from "../../links/network.ts";
 import { marginOf } from "../memory.ts";
 import type { Leadership } from "./group-follower.ts";
@@ -41,7 +40,7 @@ export class MemoryReports {
     const { leadership } = follower;
     const { group, memory } = options;
     const { limited, limitBytes, roomBytes, full } = memory;
-    if (!limited || leadership === undefined || leadership.link.protocol === OLD_PROTOCOL) {
+    if (!limited || leadership === undefined) {
       return;
     }
     const change = Math.abs(roomBytes - this.#roomBytes);
@@ -50,7 +49,7 @@ export class MemoryReports {
       this.#reportedTo = leadership;
       this.#roomBytes = roomBytes;
       const { link, epoch } = leadership;
-      const yields = this.#state.assigned !== undefined && options.builds.featureLevel >= 4;
+      const yields = this.#state.assigned !== undefined;
       const dataBytes = Math.max(
         0,
         Math.ceil(memory.dataBytes - (yields ? memory.yieldingBytes : 0)),

@@ -10,7 +10,6 @@
 
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { BarrierMessage } from "../../contracts/messages.ts";
-import { OLD_PROTOCOL } from "../../contracts/protocol.ts";
 import type { BarrierReader, Freshness } from "../../contracts/service.ts";
 import type { Link } from "../../links/network.ts";
 import { assertRule } from "../assert-rule.ts";
@@ -113,9 +112,6 @@ export class ReadBarriers {
     if (leader !== undefined || leadership === undefined) {
       const freshness = leader === undefined ? "unknown" : "fresh";
       return this.leaderWait.holdsReads() ? undefined : freshness;
-    }
-    if (leadership.link.protocol === OLD_PROTOCOL) {
-      return "unknown";
     }
     const overdue = this.#overdue?.leadership === leadership ? this.#overdue.answer : undefined;
     return core.catchingUp || core.view.shownUpTo < (overdue?.sequence ?? 0) ? "behind" : undefined;

@@ -8,8 +8,6 @@ import type { AssignedReplica } from "../../contracts/assignment.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { StateMessage } from "../../contracts/messages.ts";
 import { hasData } from "../../contracts/replica-state.ts";
-import { METADATA_KEY } from "../../entries/group-metadata.ts";
-import type { Replica } from "../../entries/replica.ts";
 import type { Member } from "../../links/peer-link.ts";
 import { givesWay } from "../founding.ts";
 import { GroupAdmission } from "./group-admission.ts";
@@ -196,10 +194,6 @@ export class Joining {
     if (INJECTED_BUG !== "by-address" && !this.#recognizes(index, voteState.incarnation)) {
       return false;
     }
-    if (peer !== undefined && links.builds.isOld(peer.address) && hasMetadata(leadership.replica)) {
-      peer.reject("its kvnode version is too old to store this group's data; upgrade it");
-      return false;
-    }
     const claimed = voteState.syncedEpoch === leader.epoch ? voteState.watermark : 0;
     if (Math.max(claimed, building?.watermark ?? 0, building?.pagedTo ?? 0) > leader.sequence) {
       peer?.reject("it reports more entries of this epoch than the leader has written");
@@ -263,11 +257,6 @@ function sameIncarnation(other = "another node"): string {
     `it has the same data directory as ${other} and counts only once; if one is a copy of ` +
     "the other, stop the copy and start it with an empty DATA_DIR"
   );
-}
-
-/** Whether the group holds data that builds without batch support cannot store. */
-function hasMetadata(replica: Replica): boolean {
-  return replica.get(METADATA_KEY)?.value !== undefined;
 }
 
 function isSameCopy(one: AssignedReplica, other: AssignedReplica): boolean {

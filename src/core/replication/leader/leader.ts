@@ -499,8 +499,7 @@ export class Leader<Waiter> {
    * Inherited entries are committed like any other write, except that no client waits for them.
    *
    * The numbers before the first one are not tracked individually, because there may be trillions:
-   * a partition that restarts empty skips ahead (see `firstSequence`), and a follower that has just
-   * synced over protocol 3 does not know yet that those numbers are committed. A follower's
+   * a partition that restarts empty skips ahead (see `firstSequence`). A follower's
    * acknowledgements count only once it is synced, and it then holds all of them.
    */
   #inherit(committed: number, newest: number): PendingWrites<Waiter> {

@@ -154,8 +154,8 @@ export class MemberChanges {
   }
 
   #advance(): void {
-    const { leader, links } = this.#parts;
-    if (links.builds.featureLevel < 1 || !leader.quorumCommitted || !isStable(leader.quorum)) {
+    const { leader } = this.#parts;
+    if (!leader.quorumCommitted || !isStable(leader.quorum)) {
       return;
     }
     if (!this.#linkedCommitted) this.#link();

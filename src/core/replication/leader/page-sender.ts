@@ -79,10 +79,9 @@ export class PageSender {
     }
     if (!page.last) this.#sendQuorum(follower, page.upTo);
     const incarnationRecords = page.last ? host.record.incarnationRecords : [];
-    const entries =
-      page.last || links.builds.featureLevel < 4
-        ? page.entries
-        : withExtents(page.entries, page.upTo, this.#parts.leadership.replica);
+    const entries = page.last
+      ? page.entries
+      : withExtents(page.entries, page.upTo, this.#parts.leadership.replica);
     links.peers[follower]?.send({
       type: "page",
       group,

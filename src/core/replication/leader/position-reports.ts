@@ -36,7 +36,6 @@ export class PositionReports {
   /** Stores and sends the positions if they have changed. */
   report(): void {
     const { group, host, leader, leadership, links } = this.#parts;
-    if (links.builds.featureLevel < 1) return;
     host.learnPositions({ groupId: leadership.identity.groupId, members: this.#sample() });
     const positions = host.knownPositions;
     if (positions === undefined || positions.members === this.#sent) return;

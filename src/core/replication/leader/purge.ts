@@ -3,8 +3,7 @@
  *
  * A tombstone that every member has is dropped at once. One that exceeds a limit is dropped as soon
  * as a write quorum has stored everything up to it. Members that lack it are then *stale* and need
- * a snapshot (../follower/DESIGN.md). Releases 0.1 and 0.2 cannot receive one, so the limits apply
- * from feature level 1 on.
+ * a snapshot (../follower/DESIGN.md).
  */
 
 import { minOf } from "#base/arrays.ts";
@@ -35,7 +34,7 @@ export class Purge {
       INJECTED_BUG === "tombstone-at-quorum" ||
       INJECTED_BUG === "tombstones-not-kept" ||
       INJECTED_BUG === "old-copy-kept";
-    return this.#parts.links.builds.featureLevel >= 1 && !isBroken;
+    return !isBroken;
   }
 
   /** Tombstones up to this sequence number can be dropped. */

@@ -6,14 +6,6 @@ export function nameOf({ name, address }: GroupMember): string {
   return name === "" ? address : `${name} (${address})`;
 }
 
-export function notUpgraded(): KvError {
-  return refusal(
-    "upgrade_first",
-    "Members can change only after all of them have run 0.3 or later at the same time; start " +
-      "the ones that are down, and upgrade the rest.",
-  );
-}
-
 export function memberIsChanging(member: GroupMember): KvError {
   const message =
     member.role === "joining" || member.role === "voter"

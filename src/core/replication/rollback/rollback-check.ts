@@ -121,7 +121,6 @@ function reported(
 ): KnownPositions | undefined {
   if (groupId === undefined || reply.provenance === undefined) return undefined;
   const members = [...reply.provenance.positions];
-  if (members.length === 0 && state.options.builds.featureLevel < 1) return undefined;
   const voter = promised > 0 ? positionOf(reply, promised) : undefined;
   // Its `sequence` may include entries that it has discarded, which a restart forgets.
   if (voter !== undefined) members.push({ ...voter, sequence: 0 });

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test } from "bun:test";
 import { type Logger, silentLogger } from "#base/logging/log.ts";
 import type { GroupMessage, HelloMessage, PeerMessage } from "#core/contracts/messages.ts";
-import { Builds } from "#core/links/builds.ts";
+import { Builds, instanceOf } from "#core/links/builds.ts";
 import { LinkPool } from "#core/links/link-pool.ts";
 import { answerToProbe, isProbe } from "#core/links/mtu-probe.ts";
 import type { Link, LinkEvents } from "#core/links/network.ts";
@@ -19,7 +19,7 @@ const HELLO: HelloMessage = {
   type: "hello",
   cluster: "test",
   node: "w1",
-  instance: "one",
+  instance: instanceOf("one"),
   address: "http://w1",
 };
 
@@ -34,7 +34,7 @@ class OtherNode {
 
   constructor(network: StallableNetwork, name: string, instance = name) {
     this.address = `http://${name}`;
-    const hello = { ...HELLO, node: name, instance, address: this.address };
+    const hello = { ...HELLO, node: name, instance: instanceOf(instance), address: this.address };
     network.listen(this.address, (link) => this.#accept(link, hello));
   }
 
@@ -385,7 +385,7 @@ describe("a rejected peer", () => {
   });
 
   test("can be this node itself", async () => {
-    const self = new OtherNode(network, "myself", HELLO.instance);
+    const self = new OtherNode(network, "myself", "one");
     const one = await dialed(1, self.address);
     expect(one.connected).toEqual([false]);
     expect(one.events).toEqual(["down 0"]);

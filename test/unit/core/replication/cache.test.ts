@@ -102,13 +102,6 @@ describe("a group", () => {
     expect(await leftAfterScan(group, group.follower(0))).toBe(40);
   });
 
-  test("evicts by the leader's own reads beside a node that knows no marks", async () => {
-    const group = await groupOf(CACHE, CACHE, { ...CACHE, featureLevelMax: 3 });
-    await warm(group, group.leader);
-    for (const key of names("cold", 40)) group.follower(0).node.group.reads.read(key);
-    expect(await leftAfterScan(group, group.leader, [...hot, ...names("cold", 40)])).toBe(40);
-  });
-
   test("loses no job to a new leader that lacks EVICTION_DATABASES", async () => {
     const group = await groupOf(CONFINED, CACHE, CONFINED);
     const jobs = names("job", 50, 0);

@@ -1,5 +1,7 @@
 /** Common mistakes in setting up a group, and entries that were inserted manually. */
+
 import { describe, expect, test } from "bun:test";
+import { instanceOf } from "#core/links/builds.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import { MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
 
@@ -52,7 +54,7 @@ describe("a manually inserted entry", () => {
 describe("an unknown node that sends a generation to a group without a controller", () => {
   test("does not disturb the leader", async () => {
     const group = await startMemoryCluster({ followers: 1, writeQuorum: 1 });
-    const hello = { cluster: "test", node: "x", instance: "x", address: "http://x" };
+    const hello = { cluster: "test", node: "x", instance: instanceOf("x"), address: "http://x" };
     const link = group.network.connect(group.leader.settings.address, {
       opened: () => {
         link.send({ type: "hello", ...hello });

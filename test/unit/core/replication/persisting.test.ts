@@ -2,7 +2,6 @@
 
 import { describe, expect, test } from "bun:test";
 import type { PeerMessage } from "#core/contracts/messages.ts";
-import { OLD_PROTOCOL, type Protocol } from "#core/contracts/protocol.ts";
 import { type GroupChange, type Storage, StorageError } from "#core/contracts/storage.ts";
 import { instanceOf } from "#core/links/builds.ts";
 import type { Link } from "#core/links/network.ts";
@@ -35,7 +34,6 @@ class RecordingStorage implements Storage {
 }
 
 class RecordingLink implements Link {
-  protocol: Protocol = OLD_PROTOCOL;
   readonly sent: PeerMessage[] = [];
   receivedBytes = 0;
   onSend: (message: PeerMessage) => void = () => {};

@@ -7,7 +7,6 @@ import fc from "fast-check";
 import { FrameError } from "#base/codec.ts";
 import type { Random } from "#base/random.ts";
 import { type GroupMessage, isAnswer, type PeerMessage } from "#core/contracts/messages.ts";
-import { OLD_PROTOCOL, PROTOCOL, type Protocol } from "#core/contracts/protocol.ts";
 import { PackedEntry, unpacked } from "#core/entries/packed-entry.ts";
 import type { Link } from "#core/links/network.ts";
 import { between, chance, pick } from "#playground/simulation/draw.ts";
@@ -19,8 +18,6 @@ const ARBITRARY = fc.sample(arbitraryMessage, 600).filter(isOfGroup);
 const ANSWERS: GroupMessage[] = ARBITRARY.filter(isAnswer);
 const REQUESTS: GroupMessage[] = ARBITRARY.filter((message) => !isAnswer(message));
 const BY_TYPE = Map.groupBy(ARBITRARY, ({ type }) => type);
-/** Protocol 3 has no other messages of a group that carry state. */
-const OLD_TYPES = /^(lead|state|requestVote|vote|fetched|entries|page|compared|heartbeat|ack)/;
 /** The messages of an election are few, so they are altered more often. */
 const FREQUENT_TYPES = /^(heartbeat|acknowledge|entries|positions|memory|preVote)$/;
 const encoder = new FrameEncoder();
@@ -30,9 +27,9 @@ function isOfGroup(message: PeerMessage): message is GroupMessage {
 }
 
 /** Returns the message as its receiver decodes it, or undefined if it is no valid frame. */
-function decoded(message: PeerMessage, protocol: Protocol): PeerMessage | undefined {
+function decoded(message: PeerMessage): PeerMessage | undefined {
   try {
-    return decodeFrame(encoder.encode(message, protocol));
+    return decodeFrame(encoder.encode(message));
   } catch (error) {
     // The encoder throws a RangeError for a number that does not fit its field.
     if (error instanceof FrameError || error instanceof RangeError) return undefined;
@@ -49,7 +46,7 @@ export function rewriteMessages(
     const send = link.send.bind(link);
     // This network throws on an invalid frame, which a node that was misled may send too.
     const sendValid = (bytes: number, message: PeerMessage) =>
-      decoded(message, PROTOCOL) ? bytes + send(message) : bytes;
+      decoded(message) ? bytes + send(message) : bytes;
     link.send = (real) => (isOfGroup(real) ? instead(real).reduce(sendValid, 0) : send(real));
     return link;
   };
@@ -90,7 +87,6 @@ export class Tampering {
       () => [real, { ...pick(random, seen) }],
       () => [real, { ...this.#altered(pick(random, seen)), ...scope }],
       () => [real, { ...pick(random, arbitrary), ...scope }],
-      () => [(OLD_TYPES.test(real.type) && decoded(real, OLD_PROTOCOL)) || real],
       () => [this.#altered(real), real],
       ...Array.from({ length: 6 }, () => () => [this.#altered(real)]),
     ])();

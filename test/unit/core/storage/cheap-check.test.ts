@@ -35,7 +35,7 @@ test("a damaged file that loads has all its entries, and passes the full check",
   const storage = open(directory);
   // Large values make the load search the index several times.
   const entries = entriesOf(PREFIX, 600).map((it) => ({ ...it, value: "1".repeat(1_500) }));
-  storage.commit([levelChange(1)]);
+  storage.commit([levelChange(4)]);
   storage.commit([changeOf(entries, entries.length)]);
   storage.close();
   const kept = keptIn(directory);

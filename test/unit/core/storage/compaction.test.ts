@@ -36,7 +36,7 @@ const ENTRIES: readonly Entry[] = Array.from({ length: 8_000 }, (_, at) => ({
 const SURVIVORS = ENTRIES.filter((_, at) => at % 10 === 0);
 const DELETED = ENTRIES.filter((_, at) => at % 10 !== 0).map(({ key }) => key);
 const bytesOf = (entries: readonly Entry[]) => 670 * entries.length;
-const sorted = (entries: readonly Entry[]) => keptBy([{ ...levelChange(1), entries }])[0]?.entries;
+const sorted = (entries: readonly Entry[]) => keptBy([{ ...levelChange(4), entries }])[0]?.entries;
 const unfinishedIn = (directory: string) => `${databaseIn(directory)}.new`;
 
 /** Stores ENTRIES in the tables, and deletes nine of every ten. */
@@ -53,13 +53,11 @@ function startRewrite(storage: DiskStorage, directory: string) {
   return pass;
 }
 
-test.each([2, 3, 4])("a file of version %d shrinks, and keeps its version and mode", (version) => {
+test.each([2, 7])("a file of version %d shrinks, and keeps its version and mode", (version) => {
   const directory = newDirectory();
   const storage = open(directory);
   chmodSync(databaseIn(directory), 0o600);
-  const expiring = { key: "ttl", value: "1", expiresAtMs: 5, epoch: 1, sequence: 1 };
-  if (version === 3) storage.commit([{ ...changeOf([expiring]), group: 1 }]);
-  if (version === 4) storage.commit([levelChange(1)]);
+  if (version === 7) storage.commit([levelChange(4)]);
   fillAndDelete(storage);
   expect(compact(storage, bytesOf(SURVIVORS))?.type).toBe("rewritten");
   expect(storedBytes(directory)).toBeLessThan(MIB);
@@ -73,7 +71,7 @@ test.each([2, 3, 4])("a file of version %d shrinks, and keeps its version and mo
 test("a quiet node truncates its log and WAL, and does not rewrite a packed file", () => {
   const directory = newDirectory();
   const storage = open(directory);
-  storage.commit([levelChange(1), changeOf(ENTRIES.slice(0, 1))]);
+  storage.commit([levelChange(4), changeOf(ENTRIES.slice(0, 1))]);
   storage.commit([changeOf(ENTRIES)]);
   const logBytes = () => storedBytes(directory) - statSync(databaseIn(directory)).size;
   expect(compact(storage, bytesOf(ENTRIES))).toBeUndefined();
@@ -96,7 +94,7 @@ test("the rows of an earlier release are converted without being written again",
   const directory = newDirectory();
   const storage = open(directory);
   storage.commit([changeOf(SURVIVORS)]);
-  storage.commit([levelChange(1), changeOf(SURVIVORS.slice(300, 500))]);
+  storage.commit([levelChange(4), changeOf(SURVIVORS.slice(300, 500))]);
   compact(storage);
   storage.close();
   expect(query(directory, "SELECT count(*) FROM sealed_entries")).toEqual([0]);
@@ -106,7 +104,7 @@ test("the rows of an earlier release are converted without being written again",
 test("the state that a snapshot replaced leaves the disk without another commit", () => {
   const directory = newDirectory();
   const storage = open(directory);
-  storage.commit([levelChange(1), changeOf(ENTRIES)]);
+  storage.commit([levelChange(4), changeOf(ENTRIES)]);
   storage.commit([{ ...changeOf([]), incoming: ENTRIES, adopt: true }]);
   compact(storage, bytesOf(ENTRIES));
   expect(storedBytes(directory)).toBeLessThan(1.3 * bytesOf(ENTRIES));

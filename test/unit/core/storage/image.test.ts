@@ -57,7 +57,7 @@ async function start(directory: string, options: Partial<LoadOptions> = {}) {
 
 async function create(directory: string, entries: readonly Entry[] = ENTRIES) {
   const storage = open(directory);
-  storage.commit([levelChange(1), changeOf(entries)]);
+  storage.commit([levelChange(4), changeOf(entries)]);
   storage.close();
   return await start(directory);
 }

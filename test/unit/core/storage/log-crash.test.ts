@@ -64,8 +64,8 @@ test("a database that is older than its log is refused, or recovers all logged c
 });
 
 /**
- * Creates a directory in which every commit after the first is only in the log, half of them in
- * each encoding. Also returns the state after each commit.
+ * Creates a directory in which every commit after the first is only in the log, half of them from
+ * before the migration. Also returns the state after each commit.
  */
 function leaveLog(commits: number): { readonly directory: string; readonly states: Kept[] } {
   const used = newDirectory();
@@ -74,7 +74,7 @@ function leaveLog(commits: number): { readonly directory: string; readonly state
   const states: Kept[] = [];
   for (let commit = 0; commit < commits; commit++) {
     const changes = [changeOf(entriesOf(`k${commit}-`, commit + 1), commit)];
-    if (commit === commits / 2) changes.push(levelChange(1));
+    if (commit === commits / 2) changes.push(levelChange(4));
     storage.commit(changes);
     model.commit(changes);
     states.push(model.kept());

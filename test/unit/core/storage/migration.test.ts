@@ -5,9 +5,12 @@ import { type GroupChange, levelChange } from "#core/contracts/storage.ts";
 import { writeBody } from "#core/entries/body.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { PackedEntry } from "#core/entries/packed-entry.ts";
+import { CommitLog } from "#core/storage/commit-log.ts";
+import { openDatabase } from "#core/storage/database.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
+import { Tables } from "#core/storage/tables.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
-import { compact, copyTo, keptIn, open, query, walIn } from "./node-files.ts";
+import { compact, copyTo, databaseIn, keptIn, open, query, walIn } from "./node-files.ts";
 import { changeOf, entriesOf, StorageModel } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -46,11 +49,11 @@ test.each([
   const model = new StorageModel();
   const text: Entry = { key: "text", value: "Ã©", type: "string", ...at(9) };
   const steps: (readonly [GroupChange[], number])[] = [
-    [[changeOf(kindsOf("table-"))], 3],
-    [[changeOf(kindsOf("log-"))], 3],
-    [[changeOf(kindsOf("with-")), levelChange(1)], 4],
-    [[{ ...changeOf([...kindsOf("new-"), text]), forgotten: ["table-json", "log-bytes"] }], 4],
-    [[changeOf(entriesOf("table-tombstone", 1, 3))], 4],
+    [[changeOf(kindsOf("table-"))], 2],
+    [[changeOf(kindsOf("log-"))], 2],
+    [[changeOf(kindsOf("with-")), levelChange(4)], 7],
+    [[{ ...changeOf([...kindsOf("new-"), text]), forgotten: ["table-json", "log-bytes"] }], 7],
+    [[changeOf(entriesOf("table-tombstone", 1, 3))], 7],
   ];
   for (const [changes, version] of steps) {
     storage.commit(changes.map((one) => ({ ...one, entries: one.entries?.map(convert) ?? [] })));
@@ -62,6 +65,36 @@ test.each([
   expect(keptIn(directory)).toEqual(model.kept());
 });
 
+/** The changes of a log record as releases 0.1 and 0.2 encode them: one plain value for group 0. */
+function sealedChanges(side: number, { key, value = "", epoch, sequence }: Entry): Buffer {
+  const counts = (...numbers: number[]) => Buffer.from(Uint32Array.from(numbers).buffer);
+  const doubles = (...numbers: number[]) => Buffer.from(Float64Array.from(numbers).buffer);
+  const text = (it: string) => Buffer.concat([counts(Buffer.byteLength(it)), Buffer.from(it)]);
+  const entry = [text(key), text(value), doubles(epoch, sequence)];
+  return Buffer.concat([counts(1), doubles(0, side), counts(0, 1), ...entry, counts(0xffffffff)]);
+}
+
+test("the log that a crash of 0.1 or 0.2 left is replayed, and the file keeps its version", () => {
+  const directory = newDirectory();
+  const before = open(directory);
+  const [stored, logged] = entriesOf("k", 2) as [Entry, Entry];
+  before.commit([changeOf([stored])]);
+  before.close();
+  const [side] = query(directory, "SELECT side FROM sides") as [number];
+  const log = new CommitLog(databaseIn(directory), 7);
+  {
+    using database = openDatabase(databaseIn(directory));
+    new Tables(database).log = log.start;
+  }
+  const record = log.encode([]);
+  sealedChanges(side, logged).copy(record, 24);
+  log.reserve(record.length);
+  log.append(record);
+  log.close();
+  expect(keptIn(directory)[0]?.entries).toEqual([stored, logged]);
+  expect(query(directory, "PRAGMA user_version")).toEqual([2]);
+});
+
 test("the marker rewrites no row and checkpoints no span; rows move when they are written", () => {
   const directory = newDirectory();
   const before = open(directory);
@@ -69,7 +102,7 @@ test("the marker rewrites no row and checkpoints no span; rows move when they ar
   before.close();
   const storage = open(directory);
   storage.commit([changeOf(entriesOf("logged", 5_000))]);
-  storage.commit([levelChange(1)]);
+  storage.commit([levelChange(4)]);
   expect(statSync(walIn(directory)).size).toBeLessThan(40_000);
   storage.commit([changeOf(entriesOf("old", 10, 2))]);
   storage.close();
@@ -84,7 +117,7 @@ test("a snapshot that is staged across the marker keeps the newest entry of each
   const entry = (key: string, sequence: number) => ({ key, value: `${sequence}`, ...at(sequence) });
   storage.commit([changeOf(entriesOf("dropped", 300))]);
   storage.commit(staged([entry("a", 5), entry("b", 6)]));
-  storage.commit([levelChange(1), changeOf(entriesOf("dropped-too", 300))]);
+  storage.commit([levelChange(4), changeOf(entriesOf("dropped-too", 300))]);
   storage.commit(staged([entry("a", 4), entry("b", 7)]));
   storage.commit([{ ...changeOf([]), adopt: true }]);
   compact(storage);
@@ -102,7 +135,7 @@ test("a migration that fills the disk leaves the old format in use", () => {
   before.close();
   const [pagesMax] = query(directory, "PRAGMA page_count") as [number];
   const storage = openSqliteStorage({ directory, nodeId: "node", pagesMax });
-  expect(() => storage.commit([levelChange(1)])).toThrow("full");
+  expect(() => storage.commit([levelChange(4)])).toThrow("full");
   storage.commit([changeOf(entriesOf("k", 6))]);
   storage.close();
   expect(query(directory, "PRAGMA user_version")).toEqual([2]);
@@ -116,11 +149,11 @@ test.each([
   ["a side", "UPDATE entries SET side = 9"],
   ["an old value", "UPDATE sealed_entries SET value = '2'"],
   ["an old row's side", "UPDATE sealed_entries SET side = 9"],
-])("damage to %s in a version 4 file is detected", (_what, sql) => {
+])("damage to %s in a migrated file is detected", (_what, sql) => {
   const directory = newDirectory();
   const storage = open(directory);
   storage.commit([changeOf(entriesOf("old", 1))]);
-  storage.commit([levelChange(1), changeOf(entriesOf("new", 1))]);
+  storage.commit([levelChange(4), changeOf(entriesOf("new", 1))]);
   storage.close();
   query(directory, sql);
   expect(() => keptIn(directory)).toThrow("failed verification");

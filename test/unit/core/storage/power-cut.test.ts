@@ -115,7 +115,7 @@ const arbitraryCommits = fc
     ),
     fc.nat(),
   )
-  .map(([commits, place]) => commits.toSpliced(place % commits.length, 0, [levelChange(1)]));
+  .map(([commits, place]) => commits.toSpliced(place % commits.length, 0, [levelChange(4)]));
 
 const arbitraryRecords = fc.array(
   fc.array(

@@ -144,7 +144,7 @@ const arbitraryChange: fc.Arbitrary<GroupChange> = fc
 export const arbitraryChanges = fc.array(
   fc.oneof(
     { weight: 9, arbitrary: arbitraryChange },
-    { weight: 1, arbitrary: fc.constant<GroupChange>(levelChange(1)) },
+    { weight: 1, arbitrary: fc.constant<GroupChange>(levelChange(4)) },
   ),
   { minLength: 1, maxLength: 3 },
 );

@@ -85,7 +85,7 @@ describe("invalid frames", () => {
     const versions = fc.nat(255).filter((version) => version !== 3 && version !== 4);
     forAll(100, [versions, fc.uint8Array()], (version, rest) => {
       expect(() => decodeFrame(Uint8Array.of(version, ...rest))).toThrow(
-        `unreadable frame: protocol version ${version}, this node speaks 3 and 4`,
+        `unreadable frame: protocol version ${version}, this node speaks 4`,
       );
     });
   });
@@ -103,18 +103,18 @@ describe("invalid frames", () => {
   });
 
   test("do no harm when they are random", () => {
-    forAll(cases(5_000), [fc.uint8Array({ maxLength: 200 }), fc.nat(21)], (bytes, kind) => {
+    forAll(cases(5_000), [fc.uint8Array({ maxLength: 200 }), fc.nat(33)], (bytes, kind) => {
       decodesOrRefuses(bytes);
-      decodesOrRefuses(Uint8Array.of(3, kind, ...bytes));
+      decodesOrRefuses(Uint8Array.of(4, kind, ...bytes));
     });
   });
 
   test("allocate nothing when they claim huge lengths", () => {
     const before = process.memoryUsage().rss;
-    for (let kind = 0; kind <= 21; kind++) {
+    for (let kind = 0; kind <= 33; kind++) {
       for (let zeros = 0; zeros < 120; zeros++) {
         const bytes = Buffer.concat([
-          Buffer.of(3, kind),
+          Buffer.of(4, kind),
           Buffer.alloc(zeros),
           Buffer.alloc(8, 255),
         ]);
@@ -127,7 +127,9 @@ describe("invalid frames", () => {
 
   test.each([
     ["empty input", []],
-    ["an unknown message kind", [3, 200]],
+    ["an unknown message kind", [4, 200]],
+    ["a retired message kind", [4, 24, ...Array(12).fill(0)]],
+    ["a ping of protocol 3", [3, 18]],
     ["a name of more than 1,024 bytes", [3, 1, 1, 5, 0, 0, ...Array(1_281).fill(0x61)]],
     ["a string that is not UTF-8", [3, 1, 2, 0, 0, 0, 0xc3, 0x28]],
     ["a string with a lone surrogate", [3, 1, 3, 0, 0, 0, 0xed, 0xa0, 0x80]],

@@ -5,7 +5,6 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { PeerMessage } from "#core/contracts/messages.ts";
-import { PROTOCOL } from "#core/contracts/protocol.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "#core/links/network.ts";
 import { arbitraryMessage } from "../../../support/arbitrary-messages.ts";
 import { unpackedMessage } from "../../../support/unpacked-message.ts";
@@ -96,7 +95,6 @@ export function describeNetwork(name: string, open: OpenPlace): void {
     place.network.connect(place.address, near);
     await wait("the link to open", () => near.opens === 1 && visitors.length === 1);
     const far = visitors[0] as RecordingEnd;
-    for (const { link } of [near, far]) if (link) link.protocol = PROTOCOL;
     return { place, visitors, near, far, ends: [near, far] as const };
   }
 

@@ -213,11 +213,11 @@ describe("a peer that sends garbage", () => {
   test.each([
     ["a text", "hello", "unreadable frame: expected binary data, but received text"],
     ["an empty message", new Uint8Array(), "unreadable frame: truncated"],
-    ["bytes", Uint8Array.of(3, 99), "unreadable frame: unknown message kind"],
+    ["bytes", Uint8Array.of(4, 99), "unreadable frame: unknown message kind"],
     [
       "a frame of another version",
       wrongVersion,
-      "unreadable frame: protocol version 9, this node speaks 3 and 4",
+      "unreadable frame: protocol version 9, this node speaks 4",
     ],
   ])("is told why the link closes: %s", async (_, garbage, reason) => {
     const before = visitors.length;

@@ -1,8 +1,6 @@
 /** Read barriers in whole groups, on a virtual clock. */
 import { expect, test } from "bun:test";
-import { OLD_PROTOCOL } from "#core/contracts/protocol.ts";
 import type { Freshness } from "#core/contracts/service.ts";
-import type { Link } from "#core/links/network.ts";
 import { BARRIER_WAIT_MS } from "#core/replication/follower/read-barriers.ts";
 import { THRIFT_AFTER_TURNS } from "#core/replication/leader/thrift.ts";
 import {
@@ -41,13 +39,6 @@ const delayed = (ms: number) => ({ minDelayMs: ms, maxDelayMs: ms });
 test("a read at the leader does not wait", async () => {
   const group = await startGroup();
   expect(read(group.leader, "a").freshness).toBe("fresh");
-});
-
-test("a leader of an earlier release is not asked", async () => {
-  const group = await startGroup();
-  const link = group.follower(0).node.group.follower.leadership?.link as Link;
-  link.protocol = OLD_PROTOCOL;
-  expect(read(group.follower(0), "a").freshness).toBe("unknown");
 });
 
 test("a follower that is catching up sends reads to the leader", async () => {

@@ -3,7 +3,6 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { ByteWriter } from "#base/codec.ts";
 import type { CallsMessage } from "#core/contracts/messages.ts";
-import { PROTOCOL } from "#core/contracts/protocol.ts";
 import type { TransactionAnswer } from "#core/contracts/transaction.ts";
 import { helloFor } from "#core/links/builds.ts";
 import { PIECE_BYTES, WINDOW_BYTES } from "#core/routing/calls/batch-stream.ts";
@@ -33,7 +32,6 @@ function dialByHand(world: CallWorld, cluster = "test") {
     },
   });
   function send(bytes: Uint8Array, others: Partial<CallsMessage> = {}): void {
-    link.protocol = PROTOCOL;
     link.send({ type: "calls", offset: 0, confirmed: 0, last: true, bytes, ...others });
     world.clock.advanceNow(1);
   }
