@@ -11,6 +11,11 @@ import { refusal } from "#base/errors.ts";
 export const FEATURE_LEVEL_MIN = 4;
 export const FEATURE_LEVEL_MAX = 5;
 
+/** Whether this is a level of the releases before 0.6, at which this build cannot run. */
+export function isOldLevel(level: number): boolean {
+  return level < FEATURE_LEVEL_MIN;
+}
+
 /** Why a dialed link closes if the peer's machine is up, but nothing listens on the port. */
 export const REFUSED = "the connection was refused; start the node, or check the address";
 /** The close reason for a link to a node that is still starting. */

@@ -18,7 +18,7 @@ import type { ControllerStore, RecordChange } from "../contracts/controller-stor
 import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "../contracts/heartbeat.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import { OldReleaseError } from "../contracts/old-release.ts";
-import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "../contracts/protocol.ts";
+import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN, isOldLevel } from "../contracts/protocol.ts";
 import { StorageError } from "../contracts/storage.ts";
 import { firstEpoch } from "../entries/epoch.ts";
 import type { ClusterState, PlanSettings } from "./cluster-state.ts";
@@ -243,7 +243,7 @@ export class Controller implements ControllerPort {
     if (this.#stopped) {
       throw stopping();
     }
-    if (levelMaxOf(heartbeat) < FEATURE_LEVEL_MIN && !hasLeftOldReleases(this.#state)) {
+    if (isOldLevel(levelMaxOf(heartbeat)) && !hasLeftOldReleases(this.#state)) {
       this.#oldWorker = heartbeat;
       // With this code, the worker stays ready and keeps its map.
       throw refusal(

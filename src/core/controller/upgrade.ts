@@ -1,6 +1,6 @@
 /** Decides when the cluster's feature level rises; see src/core/links/DESIGN.md. */
 import type { Heartbeat } from "../contracts/heartbeat.ts";
-import { FEATURE_LEVEL_MIN } from "../contracts/protocol.ts";
+import { FEATURE_LEVEL_MIN, isOldLevel } from "../contracts/protocol.ts";
 import type { ClusterState, Worker } from "./cluster-state.ts";
 
 /**
@@ -18,7 +18,7 @@ export function levelMaxOf({ featureLevelMax = 0, instance }: Heartbeat): number
 export function hasLeftOldReleases(state: ClusterState | undefined): boolean {
   if (state === undefined) return false;
   const isRaised = (one: Worker) => one.featureLevelMax > FEATURE_LEVEL_MIN && one.instance !== "";
-  return state.featureLevel >= FEATURE_LEVEL_MIN || state.workers.some(isRaised);
+  return !isOldLevel(state.featureLevel) || state.workers.some(isRaised);
 }
 
 /**

@@ -14,7 +14,7 @@ import type { Logger } from "#base/logging/log.ts";
 import { isSamePlace } from "#base/loopback.ts";
 import type { HelloMessage } from "../contracts/messages.ts";
 import { CHECK_MS, OldReleaseError, type ReleaseReport } from "../contracts/old-release.ts";
-import { FEATURE_LEVEL_MIN } from "../contracts/protocol.ts";
+import { FEATURE_LEVEL_MIN, isOldLevel } from "../contracts/protocol.ts";
 import { levelMaxOf } from "../links/builds.ts";
 import { dial } from "../links/handshake.ts";
 import type { Link, LinkEvents, Network } from "../links/network.ts";
@@ -47,7 +47,7 @@ export class ReleaseCheck {
 
   constructor(parts: ReleaseCheckParts) {
     this.#parts = parts;
-    if (parts.node.builds.storedLevel >= FEATURE_LEVEL_MIN) this.#pass();
+    if (!isOldLevel(parts.node.builds.storedLevel)) this.#pass();
   }
 
   get hasPassed(): boolean {
@@ -161,8 +161,8 @@ export class ReleaseCheck {
   #take(address: string, report: ReleaseReport): void {
     if (!this.isRunning) return;
     const { name, featureLevelMax, featureLevel = 0, members = [] } = report;
-    if (featureLevel >= FEATURE_LEVEL_MIN) this.#pass();
-    if (featureLevelMax < FEATURE_LEVEL_MIN) this.#old ??= new OldReleaseError(name, address);
+    if (!isOldLevel(featureLevel)) this.#pass();
+    if (isOldLevel(featureLevelMax)) this.#old ??= new OldReleaseError(name, address);
     for (const member of members) this.#ask(member);
   }
 
