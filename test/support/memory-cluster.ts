@@ -12,6 +12,7 @@ import type { NodeSettings } from "#core/replication/options.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { type GroupService, groupServiceOf } from "#playground/simulation/group-service.ts";
 import { VirtualWorld } from "./virtual-world.ts";
+import { withWallClock } from "./wall-clock.ts";
 import { putAt, type WriteAnswer } from "./writes.ts";
 
 export interface MemoryClusterOptions {
@@ -72,7 +73,7 @@ export class Member {
     const node = new Node({
       createEngine,
       settings,
-      clock: clock.withWallClock(() => this.wallAheadMs),
+      clock: withWallClock(clock, () => this.wallAheadMs),
       network,
       random: nextRandom(),
       storage: createStorage(settings.nodeId),

@@ -59,7 +59,3 @@ export function routesBetween(these: readonly number[], those: readonly number[]
     ),
   );
 }
-
-export function formatRoutes(routes: readonly Route[]): string {
-  return routes.map(({ from, to }) => `${from}→${to}`).join(" ");
-}

@@ -64,10 +64,3 @@ export class Trace {
     this.#hash ^= this.#hash >>> 15;
   }
 }
-
-/** Formats lines for printing. "detail" lines are included only on request. */
-export function formatTrace(lines: readonly TraceLine[], withDetail: boolean): string[] {
-  return lines
-    .filter(({ level }) => withDetail || level === "story")
-    .map(({ atMs, text }) => `${atMs.toFixed(3).padStart(12)}  ${text}`);
-}

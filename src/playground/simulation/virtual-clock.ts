@@ -11,7 +11,7 @@
 import { drainMicrotasks } from "bun:jsc";
 import type { Cancel } from "#base/clock.ts";
 import { LongWork } from "#base/scheduling/long-work.ts";
-import { type ProcessClock, withScheduling } from "#base/scheduling/process-clock.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { Scheduler } from "#base/scheduling/scheduler.ts";
 import { FIRST_EPOCH_MS } from "#core/entries/epoch.ts";
 import { type Due, DueQueue } from "./due-queue.ts";
@@ -33,18 +33,6 @@ export class VirtualClock implements ProcessClock {
   /** Starts at the time of epoch 1, so the first group's epoch is 1. */
   timeOfDayMs(): number {
     return FIRST_EPOCH_MS + this.#nowMs;
-  }
-
-  /** The same clock on a machine whose wall clock is ahead by `aheadMs`. */
-  withWallClock(aheadMs: () => number): ProcessClock {
-    return withScheduling({
-      nowMs: () => this.nowMs(),
-      timeOfDayMs: () => this.timeOfDayMs() + aheadMs(),
-      after: (delayMs, run) => this.after(delayMs, run),
-      at: (deadlineMs, run) => this.at(deadlineMs, run),
-      every: (intervalMs, run) => this.every(intervalMs, run),
-      endOfTurn: (run) => this.endOfTurn(run),
-    });
   }
 
   after(delayMs: number, run: () => void): Cancel {

@@ -1,7 +1,8 @@
 /** A round in which a node of a group is killed, and an additional fault is injected. */
 
 import { randomBelow } from "#base/random.ts";
-import { pick, shuffled } from "#playground/simulation/draw.ts";
+import { pick } from "#playground/simulation/draw.ts";
+import { shuffled } from "../../simulation/draw.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { writeBallast } from "./ballast.ts";
 import { type Fixture, GroupRound } from "./group-round.ts";

@@ -8,14 +8,8 @@ import type { Random } from "#base/random.ts";
 import type { RedisCall } from "#core/contracts/operations.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
 import type { Wait } from "#core/contracts/wait.ts";
-import {
-  between,
-  chance,
-  createStream,
-  logUniform,
-  pick,
-  untilNextMs,
-} from "#playground/simulation/draw.ts";
+import { between, chance, createStream, logUniform, pick } from "#playground/simulation/draw.ts";
+import { untilNextMs } from "../draw.ts";
 import { isClientError } from "../world/node-call.ts";
 import { anySite, type CollectionWorld, type Site } from "./sites.ts";
 import { call, padded, requestOf } from "./workload.ts";

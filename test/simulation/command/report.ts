@@ -1,8 +1,8 @@
 /** Formats the output: totals over all runs, and the trace of a single run. */
 
-import { formatTrace } from "#playground/simulation/trace.ts";
 import { RULES } from "../invariants/violation.ts";
 import type { RunSums, SimulatedRun } from "../result.ts";
+import { formatTrace } from "../trace-text.ts";
 
 /** Without `--detail`, only this many lines from the end of a trace are printed. */
 const LINES_MAX = 200;

@@ -1,6 +1,7 @@
 /** Injects the faults of a group or cluster, each at its own rate, and heals them at the end. */
-import { untilNextMs } from "#playground/simulation/draw.ts";
+
 import type { Machine, NodeMachine, Process } from "#playground/simulation/machine.ts";
+import { untilNextMs } from "../draw.ts";
 import { busyFault } from "./busy.ts";
 import { halves, off, oneWay, pairs } from "./cut-patterns.ts";
 import { FaultInjector, type InjectorOptions } from "./injector.ts";

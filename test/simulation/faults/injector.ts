@@ -3,10 +3,11 @@
  * fault ends after a random time, or when all faults heal.
  */
 import type { Random } from "#base/random.ts";
-import { formatRoutes, type Route } from "#playground/simulation/cuts.ts";
+import type { Route } from "#playground/simulation/cuts.ts";
 import type { DiskConditions } from "#playground/simulation/disk.ts";
 import { chance, logUniform, pick } from "#playground/simulation/draw.ts";
 import type { Death, Machine, NodeMachine } from "#playground/simulation/machine.ts";
+import { formatRoutes } from "../trace-text.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { Victims } from "./victims.ts";
 

@@ -2,8 +2,9 @@
  * Runs scripted schedules without random faults. For each it prints the violated rule, or `ok`. Use
  * `--define KVNODE_SHORTCUT='"NAME"'` to inject a bug that one of them detects.
  */
-import { formatTrace } from "#playground/simulation/trace.ts";
+
 import type { SimulatedRun } from "../result.ts";
+import { formatTrace } from "../trace-text.ts";
 
 const SEED = 1;
 

@@ -1,7 +1,7 @@
 /** A round in which a group gets a network fault and, if necessary, its leader is replaced. */
 
 import { randomBelow } from "#base/random.ts";
-import { shuffled } from "#playground/simulation/draw.ts";
+import { shuffled } from "../../../simulation/draw.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import { type Fixture, GroupRound } from "../group-round.ts";
 import { randomSleep } from "../load.ts";

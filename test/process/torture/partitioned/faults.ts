@@ -2,7 +2,7 @@
  * The faults for a cluster. Each function injects its fault and returns a function that ends it.
  */
 
-import { shuffled } from "#playground/simulation/draw.ts";
+import { shuffled } from "../../../simulation/draw.ts";
 import { writeBallast } from "../ballast.ts";
 import type { RestartableNode } from "../restartable-node.ts";
 import type { Scenario } from "../tortured.ts";

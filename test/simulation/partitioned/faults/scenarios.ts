@@ -9,7 +9,8 @@
  */
 
 import { routesBetween } from "#playground/simulation/cuts.ts";
-import { between, chance, logUniform, pick, shuffled } from "#playground/simulation/draw.ts";
+import { between, chance, logUniform, pick } from "#playground/simulation/draw.ts";
+import { shuffled } from "../../draw.ts";
 import type { FaultInjector } from "../../faults/injector.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
 import type { WorkerMachine } from "../world/worker-machine.ts";

@@ -9,6 +9,7 @@ import { ScriptCache, scriptOf } from "#server/redis/scripts/cache.ts";
 import { type Member, startMemoryCluster } from "../../../../support/memory-cluster.ts";
 import { startPartitioned } from "../../../../support/memory-partitioned.ts";
 import type { VirtualWorld } from "../../../../support/virtual-world.ts";
+import { withWallClock } from "../../../../support/wall-clock.ts";
 import { Changing } from "../../replication/changing-cluster.ts";
 
 const MIB = 1024 * 1024;
@@ -224,7 +225,7 @@ describe("messages in a group", () => {
     const { clock: real, network } = world;
     // Each message takes this node 10 ms, and a new turn 1 ms.
     const clock = withScheduling({
-      ...real.withWallClock(() => 0),
+      ...withWallClock(real, () => 0),
       nowMs: () => real.nowMs() + 10 * counts.handled,
       endOfTurn: (run: () => void) => void real.after(1, run),
     });
