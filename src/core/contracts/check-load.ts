@@ -3,7 +3,7 @@ import { refusal } from "#base/errors.ts";
 import { isCount } from "../entries/collections/group-records.ts";
 import { isWellFormed, partsOf } from "../entries/collections/member-json.ts";
 import { isIdName } from "../entries/collections/stream-entry.ts";
-import type { Load, Operation } from "./operations.ts";
+import type { Load } from "./operations.ts";
 import { checkValueBytes, TTL_MS_MAX, TTL_YEARS_MAX } from "./transaction.ts";
 
 /** Throws `too_large` or `invalid_request` for what the Redis port would not store either. */
@@ -22,8 +22,4 @@ export function checkLoad(load: Load, maxValueBytes: number): Load {
     for (const part of partsOf(type, member)) checkValueBytes(part.length, maxValueBytes);
   }
   return load;
-}
-
-export function hasFieldTtls(operation: Operation): boolean {
-  return operation.do === "load" && operation.members.some(({ ttlMs }) => ttlMs !== undefined);
 }

@@ -54,13 +54,6 @@ export interface Sender {
   isUnwanted(nowMs: number): boolean;
 }
 
-/** Forwards the requests on keys. `to` is the other node's URL. The promises never reject. */
-export interface KeyForward {
-  execute(to: string, transaction: Transaction, sender?: Sender): Promise<Sent<TransactionAnswer>>;
-  settle(to: string, request: InDoubtRequest): Promise<Sent<Settled>>;
-  read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>>;
-}
-
 /** Like Sent. `heardAtMs` is when the other node was last known to hold the wait. */
 export type SentWait =
   | Exclude<Sent<WaitAnswer>, { kind: "lost" }>
@@ -71,12 +64,20 @@ export interface ForwardedWait extends Waiting<SentWait> {
   abandon(): void;
 }
 
-/** Forwards every kind of request. */
-export interface ForwardPort extends KeyForward {
+/** Forwards the requests on keys. `to` is the other node's URL. The promises never reject. */
+export interface KeyForward {
+  execute(to: string, transaction: Transaction, sender?: Sender): Promise<Sent<TransactionAnswer>>;
+  settle(to: string, request: InDoubtRequest): Promise<Sent<Settled>>;
+  read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>>;
   /** Makes one attempt of a blocking command. It lasts while the other node responds. */
   block(to: string, wait: Wait): ForwardedWait;
   /** It is not answered, and may get lost. */
   confirm(to: string, receipt: Receipt): void;
+  close(): void;
+}
+
+/** Forwards every kind of request. */
+export interface ForwardPort extends KeyForward {
   /** Returns a page of keys from the partitions that the worker leads, in key order. */
   list(to: string, options: ListOptions): Promise<Sent<ListPage>>;
   usagePage(to: string, step: UsageStep): Promise<Sent<UsagePage>>;
@@ -89,7 +90,6 @@ export interface ForwardPort extends KeyForward {
   hold(to: string, call: HoldCall): Promise<Sent<Held>>;
   /** Watches the worker's replicas. Ends if the worker is unreachable or silent for too long. */
   watch(to: string, options: ReplicasWatchOptions): ReplicasWatch;
-  close(): void;
 }
 
 /** Forwarding within a group, where settings changes must also go to the leader. */

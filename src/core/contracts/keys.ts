@@ -2,7 +2,6 @@
 
 import {
   CUT_OFF,
-  isBinaryKey,
   KEY_BYTES_MAX,
   keyFromBytes,
   TEXT_KEY_BYTES_MAX,
@@ -56,11 +55,6 @@ export function checkWritable(key: string): void {
   if (size === undefined) return;
   const message = `The key has ${size} bytes, but the limit is ${KEY_BYTES_MAX}; shorten it.`;
   throw refusal("too_large", message);
-}
-
-/** Whether one of these stored keys is empty, binary or too long for release 0.3. */
-export function hasBinaryKey(stored: readonly string[]): boolean {
-  return stored.some((key) => isBinaryKey(clientKey(key)));
 }
 
 /** Checks a key of any database that another node sends under its stored name. */

@@ -4,6 +4,7 @@ import { silentLogger } from "#base/logging/log.ts";
 import type { AssignedReplica, Assignment } from "#core/contracts/assignment.ts";
 import type { ForwardPort } from "#core/contracts/forward-port.ts";
 import type { HeartbeatAnswer } from "#core/contracts/heartbeat.ts";
+import { linkedForward } from "#core/routing/calls/caller.ts";
 import {
   ClusterMachine,
   type ClusterProcess,
@@ -15,7 +16,6 @@ import { createStream } from "../simulation/draw.ts";
 import type { Host } from "../simulation/faulty-link.ts";
 import { serveCalls } from "../simulation/forwarding.ts";
 import { Calls, type Returned } from "../simulation/http-calls.ts";
-import { linkedForward } from "../simulation/linked-forward.ts";
 import type { Process } from "../simulation/machine.ts";
 import { LETTERS, type MemberSettings, type MemberWorld, NODE_DEFAULTS } from "./member.ts";
 import { type Crowd, countLoad } from "./population.ts";

@@ -5,7 +5,6 @@ import { partitionIn } from "#core/contracts/placement.ts";
 import type { Proposer } from "#core/contracts/proposer.ts";
 import type { KvService } from "#core/contracts/service.ts";
 import { createEngine } from "#core/engine/engine.ts";
-import { QUORUM_KEY, quorumOf } from "#core/entries/quorum-entry.ts";
 import type { Group } from "#core/replication/group.ts";
 import type { Machine, NodeMachine, Process } from "../simulation/machine.ts";
 import { Trace } from "../simulation/trace.ts";
@@ -61,8 +60,6 @@ export class SteeredWorld {
   readonly added = new Set<Lane>();
   /** The exceptions that have ended a node, as they would end a real one. */
   readonly errors: unknown[] = [];
-  /** The nodes that were down when the last leader was elected, and the quorum then. */
-  lastElection = { down: [] as Lane[], quorum: 0 };
   /** Whether the messages of clients wait for the learner too. */
   stopsClients = false;
   /** Called when the nodes have finished reacting to something visible. */
@@ -247,9 +244,6 @@ export class SteeredWorld {
 
   createEngine(leader: Proposer) {
     this.history.observe(leader);
-    const down = this.lanes.filter((lane) => !this.isRunning(lane));
-    const { target } = quorumOf(leader.replica.get(QUORUM_KEY), this.settings.writeQuorum);
-    this.lastElection = { down, quorum: target };
     return createEngine(leader);
   }
 

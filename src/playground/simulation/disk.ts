@@ -15,6 +15,7 @@ import {
   type StoredGroup,
 } from "#core/contracts/storage.ts";
 import type { Entry } from "#core/entries/entry.ts";
+import { compareVersions } from "#core/entries/version.ts";
 import { type ProcessGate, ProcessKilled } from "./process-gate.ts";
 
 /** Whether the process crashes before or after its next commit takes effect. */
@@ -152,7 +153,7 @@ export class Disk {
       }
       for (const entry of change.incoming ?? []) {
         const standing = kept.incoming.get(entry.key);
-        if (standing === undefined || !isNewer(standing, entry)) {
+        if (standing === undefined || compareVersions(standing, entry) <= 0) {
           kept.incoming.set(entry.key, entry);
         }
       }
@@ -168,7 +169,8 @@ export class Disk {
       }
       for (const entry of change.adopt ? kept.current.values() : (change.entries ?? [])) {
         const name = `${change.group} ${entry.key}`;
-        if (!isNewer(this.#everStored.get(name) ?? entry, entry)) this.#everStored.set(name, entry);
+        const known = this.#everStored.get(name) ?? entry;
+        if (compareVersions(known, entry) <= 0) this.#everStored.set(name, entry);
       }
       kept.record = change.record ?? kept.record;
     }
@@ -182,10 +184,6 @@ export class Disk {
     }
     return kept;
   }
-}
-
-function isNewer(one: Entry, other: Entry): boolean {
-  return one.epoch > other.epoch || (one.epoch === other.epoch && one.sequence > other.sequence);
 }
 
 /** Runs one commit with the disk's current faults. `keep` makes its changes durable. */

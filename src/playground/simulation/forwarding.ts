@@ -6,8 +6,8 @@ import type { KvService } from "#core/contracts/service.ts";
 import type { Network } from "#core/links/network.ts";
 import type { Node } from "#core/replication/node.ts";
 import { Callee, type CalleeOptions } from "#core/routing/calls/callee.ts";
+import { linkedForward } from "#core/routing/calls/caller.ts";
 import { createForwardingService } from "#core/routing/group/service.ts";
-import { linkedForward } from "./linked-forward.ts";
 
 type Failed = (stack: unknown) => void;
 

@@ -4,7 +4,7 @@ import { systemClock as clock } from "#base/scheduling/system-clock.ts";
 import { FORWARD_MARGIN_MS, type LeaderForward } from "#core/contracts/forward-port.ts";
 import type { Network } from "#core/links/network.ts";
 import type { Node } from "#core/replication/node.ts";
-import { Caller } from "#core/routing/calls/caller.ts";
+import { linkedForward } from "#core/routing/calls/caller.ts";
 import { createHttpForward } from "../transport/http-forward.ts";
 import { HttpSender } from "../transport/http-sender.ts";
 
@@ -13,16 +13,12 @@ export function createForward(node: Node, network: Network): LeaderForward {
   const { nodeId, replicationTimeoutMs } = node.settings;
   const timeoutMs = replicationTimeoutMs + FORWARD_MARGIN_MS;
   const http = new HttpSender({ nodeId, timeoutMs });
-  const caller = new Caller({ node, network, clock, timeoutMs });
+  const links = linkedForward({ node, network, clock, timeoutMs });
   return {
     ...createHttpForward(http),
-    execute: (to, transaction, sender) => caller.execute(to, transaction, sender),
-    block: (to, wait) => caller.block(to, wait),
-    confirm: (to, receipt) => caller.confirm(to, receipt),
-    settle: (to, request) => caller.settle(to, request),
-    read: (to, key, level) => caller.read(to, key, level),
+    ...links,
     close() {
-      caller.close();
+      links.close();
       http.close();
     },
   };

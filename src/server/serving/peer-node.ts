@@ -186,7 +186,7 @@ async function startNode<S extends GroupNodeSettings | WorkerSettings>(
   closeLast(new Housekeeping({ node, storage, garbage, clock: systemClock, logger }));
   owner?.started({ service: anyKey, port, redisPort: redis?.port });
   return {
-    audience: { recipients: () => recipientsOf(served, faults) },
+    recipients: () => recipientsOf(served, faults),
     fetch: (request) => fetchInTurn(app, request, garbage),
     end() {
       server.discovery.stop();

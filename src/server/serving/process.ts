@@ -14,7 +14,7 @@ import { type ReadSettings, redisUrlOf } from "../config/read-settings.ts";
 import type { CommonSettings } from "../config/settings.ts";
 import { Connections } from "../http/connections.ts";
 import { listen, type PeerSockets } from "../http/server/server.ts";
-import { type Audience, ProgressReports } from "./progress/progress-reports.ts";
+import { ProgressReports, type ProgressReportsParts } from "./progress/progress-reports.ts";
 import { type Security, startSecurity } from "./security.ts";
 import { StallMonitor } from "./stall-monitor.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
@@ -53,7 +53,7 @@ export interface Application {
   /** Shuts down gracefully, finishing the requests in progress. The result is awaited. */
   end(): unknown;
   /** Who must hear of a long command. Undefined if the process runs no commands. */
-  readonly audience?: Audience;
+  readonly recipients?: ProgressReportsParts["recipients"];
 }
 
 /** What the process provides to its application. */
@@ -113,8 +113,8 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     });
     answer = (request) => application.fetch(request);
     started.resolve();
-    const audience = owner ? undefined : application.audience;
-    const reports = audience && new ProgressReports({ ...security, ...audience, logger });
+    const recipients = owner ? undefined : application.recipients;
+    const reports = recipients && new ProgressReports({ ...security, recipients, logger });
     if (reports !== undefined) stores.push(reports);
     stalls.start(() => {
       reports?.tick();

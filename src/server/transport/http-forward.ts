@@ -17,9 +17,7 @@ import type { HttpSender } from "./http-sender.ts";
 import { watchOverHttp } from "./http-watch.ts";
 import { readEntry } from "./read-entry.ts";
 
-export function createHttpForward(
-  http: HttpSender,
-): Omit<LeaderForward, keyof KeyForward | "block" | "confirm" | "close"> {
+export function createHttpForward(http: HttpSender): Omit<LeaderForward, keyof KeyForward> {
   const post = (to: string, path: string, call: object) =>
     http.send(to, { method: "POST", path, body: JSON.stringify(call) }, JSON.parse);
   return {

@@ -11,7 +11,6 @@ import {
   oneOf,
 } from "#base/codec.ts";
 import { COLLECTION_TYPES, hasIds, hasPositions } from "#base/collection-types.ts";
-import { hasFieldTtls } from "../../contracts/check-load.ts";
 import { fromOldHistory } from "../../contracts/legacy/old-operations.ts";
 import type { Load } from "../../contracts/operations.ts";
 import { type GroupRecord, parseRecord } from "../../entries/collections/group-records.ts";
@@ -71,7 +70,8 @@ export const LOAD_HANDLERS: Handlers<Load> = {
     },
     codec: {
       write(to, load) {
-        const ttlsMs = hasFieldTtls(load) && load.members.map(({ ttlMs = 0 }) => ttlMs);
+        const hasTtls = load.members.some(({ ttlMs }) => ttlMs !== undefined);
+        const ttlsMs = hasTtls && load.members.map(({ ttlMs = 0 }) => ttlMs);
         LOAD.write(to, { ...load, type: ttlsMs ? "timed hash" : load.type });
         if (ttlsMs) TTLS.write(to, ttlsMs);
       },

@@ -28,6 +28,19 @@ export interface CallerOptions {
   readonly timeoutMs: number;
 }
 
+/** A Caller as a plain object, to be spread into a ForwardPort. */
+export function linkedForward(options: CallerOptions): KeyForward {
+  const caller = new Caller(options);
+  return {
+    execute: (to, transaction, sender) => caller.execute(to, transaction, sender),
+    block: (to, wait) => caller.block(to, wait),
+    confirm: (to, receipt) => caller.confirm(to, receipt),
+    settle: (to, request) => caller.settle(to, request),
+    read: (to, key, level) => caller.read(to, key, level),
+    close: () => caller.close(),
+  };
+}
+
 export class Caller implements KeyForward {
   readonly #options: CallerOptions;
   /** The link that takes new calls, by address. */

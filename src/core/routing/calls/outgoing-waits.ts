@@ -97,7 +97,7 @@ export class OutgoingWaits {
     for (const id of this.#waits.keys()) this.#cancel(id);
   }
 
-  /** Ends every wait, by default as the closing of the link does. */
+  /** Ends every wait, because the link has closed. */
   endAll(): void {
     this.#stopPings?.();
     for (const [id, { resolve }] of this.#waits) {

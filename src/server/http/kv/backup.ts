@@ -3,6 +3,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { isBinaryKey } from "#base/binary-keys.ts";
 import { refusal } from "#base/errors.ts";
 import { SLICE_MS, type TimeSlice } from "#base/scheduling/time-slice.ts";
 import {
@@ -16,12 +17,11 @@ import {
   isReplacingLine,
 } from "#core/contracts/backup.ts";
 import { HELD, HOLD_CALL, HOLD_MS_MAX } from "#core/contracts/hold.ts";
-import { hasBinaryKey } from "#core/contracts/keys.ts";
 import { choice } from "#core/contracts/schema.ts";
 import type { PartitionedService } from "#core/contracts/service.ts";
 import { RECORDS } from "#core/entries/collections/group-records.ts";
 import { isGroupRecord, isMemberKey, shortNameIn } from "#core/entries/collections/member-entry.ts";
-import { databaseOf } from "#core/entries/databases.ts";
+import { clientKey, databaseOf } from "#core/entries/databases.ts";
 import type { ReadEntry } from "#core/entries/reading.ts";
 import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
 import { createProxy } from "../forwarding/proxy.ts";
@@ -230,7 +230,7 @@ class BackupText {
     }
     if (isMemberKey(key)) return this.#ofOneEntry(this.#memberLines.ofEntry(entry, partition));
     // There is nothing to delete, and the line would keep earlier releases from reading the backup.
-    const isFirstOfKind = hasBinaryKey([key])
+    const isFirstOfKind = isBinaryKey(clientKey(key))
       ? this.#counts.binary === 0
       : databaseOf(key) > 0 && this.#counts.others === 0;
     if (value === undefined && isFirstOfKind) return "";

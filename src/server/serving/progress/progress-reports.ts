@@ -14,12 +14,9 @@ declare const KVNODE_PROGRESS_THREAD: string | undefined;
 const LINGER_MS = 60_000;
 const TICKS_PER_REFRESH = 5;
 
-export interface Audience {
-  recipients(): readonly Recipient[];
-}
-
-export interface ProgressReportsParts extends Audience {
+export interface ProgressReportsParts {
   readonly logger: Logger;
+  recipients(): readonly Recipient[];
   credentials(): DialCredentials;
 }
 
