@@ -128,7 +128,10 @@ export const EXTENDED = [
   "test/redis/overload.test.ts",
   "test/unit/core/entries/image.test.ts",
   "test/unit/core/storage/cheap-check.test.ts",
+  "test/upgrade/first-start.test.ts",
+  "test/upgrade/older-nodes.test.ts",
   "test/upgrade/rolling.test.ts",
+  "test/upgrade/stored-data.test.ts",
 ];
 
 /**

@@ -2,11 +2,18 @@
 import { afterEach } from "bun:test";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { freePort, freePorts } from "../support/free-port.ts";
+import type { Version } from "../../bench/guard/releases.ts";
+import { freePort } from "../support/free-port.ts";
+import type { Env } from "../support/process-fleet.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { Fleet, type Place } from "./fleet.ts";
 
 export const PARTITIONS = 8;
+
+/** A controller raises the feature level only after this timeout, which is 6 s by default. */
+export const QUICK_HEARTBEATS = { HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOUT: "3s" };
+
+export type Storage = "in memory" | "on disk";
 
 /** The directory of the running test file. */
 let root = "";
@@ -22,74 +29,60 @@ export function newDirectory(): string {
   return mkdtempSync(join(root, "data-"));
 }
 
-type Kind = "in memory" | "on disk";
-type Planned = Omit<Place, "redisPort">;
+export function placeOf(id: string, storage: Storage, env: Env): Place {
+  const [port, redisPort] = [freePort(), freePort()];
+  const own = {
+    HOST: "127.0.0.1",
+    LOG_FORMAT: "json",
+    NODE_ID: id,
+    PORT: String(port),
+    ...(id !== "controller" && { REDIS_PORT: String(redisPort) }),
+    ...(storage === "on disk" && { DATA_DIR: newDirectory() }),
+  };
+  return { id, url: `http://127.0.0.1:${port}`, redisPort, env: { ...own, ...env } };
+}
 
-const dataIn = (kind: Kind) => (kind === "on disk" ? { DATA_DIR: newDirectory() } : {});
-
-/** A leader and two followers, each with its own settings. */
-export function groupOf(kind: Kind, quorum: Place["env"] = { WRITE_QUORUM: "1" }): Fleet {
-  const ports = freePorts(3).map(String);
-  const [leader = "", ...followers] = ports;
-  const common = { HOST: "127.0.0.1", LOG_FORMAT: "json", ...quorum };
-  const places: Planned[] = followers.map((port, index) => {
-    const id = `follower${index + 1}`;
-    const env = { ...common, ...dataIn(kind), ROLE: "follower", NODE_ID: id, PORT: port };
-    return { id, url: `http://127.0.0.1:${port}`, env };
+/** A designated leader and two followers. */
+export function groupOf(storage: Storage, env: Env = { WRITE_QUORUM: "1" }): Fleet {
+  const followers = ["follower1", "follower2"].map((id) => {
+    return placeOf(id, storage, { ...env, ROLE: "follower" });
   });
-  const addresses = followers.map((port) => `127.0.0.1:${port}`).join(",");
-  const env = { ...common, ...dataIn(kind), ROLE: "leader", NODE_ID: "leader", PORT: leader };
-  places.push({
-    id: "leader",
-    url: `http://127.0.0.1:${leader}`,
-    env: { ...env, FOLLOWERS: addresses },
-  });
-  return newFleet(places);
+  const leader = { ...env, ROLE: "leader", FOLLOWERS: addressesOf(followers) };
+  return newFleet([...followers, placeOf("leader", storage, leader)]);
 }
 
 /** Three nodes with automatic failover. */
-export function failoverGroupOf(kind: Kind): Fleet {
-  const ports = freePorts(3).map(String);
-  const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join(",");
-  const common = { HOST: "127.0.0.1", LOG_FORMAT: "json", FAILOVER_TIMEOUT: "1s", MEMBERS };
-  return newFleet(
-    ports.map((port, index) => {
-      const id = `node${index + 1}`;
-      const env = { ...common, ...dataIn(kind), NODE_ID: id, PORT: port };
-      return { id, url: `http://127.0.0.1:${port}`, env };
-    }),
-  );
+export function failoverGroupOf(storage: Storage, env: Env = {}): Fleet {
+  const shared = { FAILOVER_TIMEOUT: "1s", ...env };
+  const places = ["node1", "node2", "node3"].map((id) => placeOf(id, storage, shared));
+  const MEMBERS = addressesOf(places);
+  return newFleet(places.map((place) => ({ ...place, env: { ...place.env, MEMBERS } })));
 }
 
-/** A controller and four workers. */
-export function clusterOf(kind: Kind): Fleet {
-  const [controller = "", ...workers] = freePorts(5).map(String);
-  const url = `http://127.0.0.1:${controller}`;
-  const common = {
-    HOST: "127.0.0.1",
-    LOG_FORMAT: "json",
-    PARTITIONS: String(PARTITIONS),
-    CHECK_INTERVAL: "500ms",
-  };
-  const places: Planned[] = workers.map((port, index) => {
-    const id = `w${index + 1}`;
-    const env = { ...common, ...dataIn(kind), ROLE: "worker", NODE_ID: id, PORT: port };
-    return { id, url: `http://127.0.0.1:${port}`, env: { ...env, CONTROLLER: url } };
+/** A controller and four workers. The controller always has a directory. */
+export function clusterOf(storage: Storage, env: Env = {}, controllerEnv: Env = {}): Fleet {
+  const shared = { PARTITIONS: String(PARTITIONS), CHECK_INTERVAL: "500ms", ...env };
+  const own = { ...shared, ...controllerEnv, ROLE: "controller" };
+  const controller = placeOf("controller", "on disk", own);
+  const workers = ["w1", "w2", "w3", "w4"].map((id) => {
+    return placeOf(id, storage, { ...shared, ROLE: "worker", CONTROLLER: controller.url });
   });
-  const env = { ...common, ROLE: "controller", NODE_ID: "controller", PORT: controller };
-  // Without its directory, it would create a new cluster.
-  return newFleet([
-    { id: "controller", url, env: { ...env, DATA_DIR: newDirectory() } },
-    ...places,
-  ]);
+  return newFleet([controller, ...workers]);
 }
 
-function newFleet(planned: readonly Planned[]): Fleet {
-  const places = planned.map(({ id, url, env }): Place => {
-    const redisPort = freePort();
-    const redis = id === "controller" ? {} : { REDIS_PORT: String(redisPort) };
-    return { id, url, redisPort, env: { ...env, ...redis } };
-  });
+export type Kind = "group" | "cluster";
+
+/** A group has automatic failover, except in release 0.1, which lacks it. */
+export function fleetFor(kind: Kind, version: Version, storage: Storage = "on disk"): Fleet {
+  if (kind === "cluster") return clusterOf(storage, QUICK_HEARTBEATS);
+  return version === "0.1" ? groupOf(storage) : failoverGroupOf(storage);
+}
+
+function addressesOf(places: readonly Place[]): string {
+  return places.map(({ url }) => new URL(url).host).join();
+}
+
+function newFleet(places: readonly Place[]): Fleet {
   const fleet = new Fleet(places);
   fleets.push(fleet);
   return fleet;

@@ -1,57 +1,79 @@
-/** Nodes at fixed addresses, each of which can be restarted with another version of kvnode. */
+/** Nodes at fixed addresses, each of which can be restarted with another release of kvnode. */
 import type { FollowerStatus } from "#core/contracts/status.ts";
+import { untilSettled } from "../process/etcd/etcd-cluster.ts";
 import { call } from "../support/call.ts";
-import {
-  type Finished,
-  type KvnodeProcess,
-  runKvnode,
-  startKvnode,
-} from "../support/kvnode-process.ts";
+import { type Finished, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
+import type { Env } from "../support/process-fleet.ts";
+import { untilBody } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 export interface Place {
   readonly id: string;
   readonly url: string;
   readonly redisPort: number;
-  readonly env: Readonly<Record<string, string>>;
+  readonly env: Env;
 }
 
 type Command = readonly string[];
 
 export class Fleet {
   readonly places: readonly Place[];
-  readonly #running = new Map<string, KvnodeProcess>();
+  readonly #running: Map<string, KvnodeProcess>;
 
-  constructor(places: readonly Place[]) {
+  constructor(places: readonly Place[], running = new Map<string, KvnodeProcess>()) {
     this.places = places;
+    this.#running = running;
   }
 
-  get urls(): readonly string[] {
-    return this.places.map(({ url }) => url);
+  /** The nodes that hold keys. */
+  get replicas(): readonly Place[] {
+    return this.places.filter(({ id }) => id !== "controller");
   }
 
-  /** The nodes that accept HTTP writes. */
+  /** The nodes that accept HTTP writes, unless a follower was promoted. */
   get writable(): readonly Place[] {
-    return this.places.filter(({ env }) => env.ROLE !== "follower" && env.ROLE !== "controller");
+    return this.replicas.filter(({ env }) => env.ROLE !== "follower");
   }
 
-  /** Resolves to the controller, or to the leader once all its followers are synced. */
+  /** The same running nodes, except these. */
+  without(...places: Place[]): Fleet {
+    const others = this.places.filter((place) => !places.includes(place));
+    return new Fleet(others, this.#running);
+  }
+
+  with(place: Place): Fleet {
+    return new Fleet([...this.places, place], this.#running);
+  }
+
+  /** Resolves to the controller, or to the leader once all the other places are synced with it. */
   leader(): Promise<Place> {
+    const isSynced = ({ connected, synced }: FollowerStatus) => connected && synced;
     const find = async () => {
       for (const place of this.places) {
-        const { role, followers } = (await call("GET", `${place.url}/status`)).body;
-        const isSynced = ({ connected, synced }: FollowerStatus) => connected && synced;
-        if (role === "controller" || (role === "leader" && followers.every(isSynced))) return place;
+        const { role, followers } = (await call("GET", `${place.url}/status?data=false`)).body;
+        if (role === "controller") return place;
+        const synced = role === "leader" ? followers.filter(isSynced).length : -1;
+        if (synced >= this.places.length - 1) return place;
       }
       return undefined;
     };
     return waitUntil(find, { what: "a leader whose followers are synced" });
   }
 
-  /** Resolves when every node has the highest feature level that it supports. */
-  async untilUpgraded(): Promise<void> {
-    for (const { id, url } of this.places) {
-      await waitUntil(() => isUpgraded(url), { what: `${id} to complete the upgrade` });
+  /** Resolves to the leader or a worker, once every partition has all of its replicas. */
+  async entry(): Promise<Place> {
+    const leader = await this.leader();
+    if (leader.id !== "controller") return leader;
+    await untilSettled(leader);
+    return this.replicas[0] as Place;
+  }
+
+  /** Resolves when every node has this feature level. Releases before 0.4 do not show a number. */
+  async untilLevel(level: number): Promise<void> {
+    for (const { url } of this.places) {
+      const has = ({ featureLevel, upgraded = false }: Record<string, unknown>) =>
+        (featureLevel ?? Number(upgraded)) === level;
+      await untilBody(`${url}/status?data=false`, has);
     }
   }
 
@@ -61,68 +83,76 @@ export class Fleet {
     return place;
   }
 
-  async startAll(command: Command | ((id: string) => Command)): Promise<void> {
+  /** Returns at once. The place must not be running. */
+  start({ id, env }: Place, command: Command, extra: Env = {}): KvnodeProcess {
+    const node = startKvnode(["serve"], { env: { ...env, ...extra }, command });
+    this.#running.set(id, node);
+    return node;
+  }
+
+  async startAll(command: Command | ((place: Place) => Command), extra: Env = {}): Promise<void> {
     for (const place of this.places) {
-      this.#start(place, typeof command === "function" ? command(place.id) : command);
+      this.start(place, typeof command === "function" ? command(place) : command, extra);
     }
-    await Promise.all(this.places.map((place) => this.#ready(place)));
+    await this.untilReady();
+  }
+
+  /** Fails at once if a node exits. */
+  async untilReady(places = this.places): Promise<void> {
+    const untilReady = async (place: Place) => {
+      const node = this.processOf(place);
+      let hasExited = false;
+      void node.finished.then(() => (hasExited = true));
+      const isOver = async () => hasExited || (await fetch(`${place.url}/ready`)).ok;
+      if ((await waitUntil(isOver).catch(() => false)) && !hasExited) return;
+      throw new Error(`${place.id} is not ready: ${node.stderr()}${node.stdout().slice(-3_000)}`);
+    };
+    await Promise.all(places.map(untilReady));
   }
 
   /** Stops the node with SIGTERM and starts another executable. Resolves when that is ready. */
-  async restart(id: string, command: Command, { waits = true, env = {} } = {}): Promise<void> {
+  async restart(place: Place, command: Command, { waits = true, env = {} } = {}): Promise<void> {
     // A leader is ready with a bare quorum, which stopping the next node would take away.
     if (waits) await this.leader();
-    await this.#end(id, "SIGTERM");
-    const place = this.place(id);
-    this.#start({ ...place, env: { ...place.env, ...env } }, command);
-    await this.#ready(place);
+    await this.end(place);
+    this.start(place, command, env);
+    await this.untilReady([place]);
     await this.leader();
   }
 
-  /** Restarts the node with an executable that the others are expected to reject with this text. */
-  async startRejected(id: string, command: Command, reason: RegExp): Promise<void> {
-    await this.#end(id, "SIGTERM");
-    this.#start(this.place(id), command);
-    const logs = () => [...this.#running.values()].map((node) => node.stdout() + node.stderr());
-    await waitUntil(() => logs().some((log) => reason.test(log)), { what: `${id} to be rejected` });
-    if ((await fetch(`${this.place(id).url}/ready`).catch(() => undefined))?.ok) {
-      throw new Error(`${id} is ready although it was rejected`);
-    }
+  /** Stops the node and starts an executable that is expected to exit. */
+  async startRefused(place: Place, command: Command): Promise<Finished> {
+    await this.end(place);
+    const node = this.start(place, command);
+    let end: Finished | undefined;
+    void node.finished.then((finished) => (end = finished));
+    const hasExited = () => {
+      if (end === undefined) throw new Error(node.stdout());
+      return end;
+    };
+    return await waitUntil(hasExited, { what: `${place.id} to exit` });
   }
 
-  /** Stops the node and starts an executable that is expected to refuse to start. */
-  async startRefused(id: string, command: Command): Promise<Finished> {
-    await this.#end(id, "SIGTERM");
-    return await runKvnode(["serve"], { env: this.place(id).env, command });
+  processOf({ id }: Place): KvnodeProcess {
+    const node = this.#running.get(id);
+    if (node === undefined) throw new Error(`${id} is not running`);
+    return node;
   }
 
-  async killAll(): Promise<void> {
-    await Promise.all(this.places.map(({ id }) => this.#end(id, "SIGKILL")));
+  /** Resolves when a line in the log of one of the places matches. */
+  async untilLogged(pattern: RegExp): Promise<void> {
+    const isLogged = () => this.places.some((one) => pattern.test(this.processOf(one).stdout()));
+    await waitUntil(isLogged, { what: `${pattern} in a log` });
   }
 
-  async stop(): Promise<void> {
-    await Promise.all(this.places.map(({ id }) => this.#end(id, "SIGTERM")));
-  }
-
-  async #end(id: string, signal: NodeJS.Signals): Promise<void> {
+  async end({ id }: Pick<Place, "id">, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     const node = this.#running.get(id);
     this.#running.delete(id);
-    node?.kill(signal);
-    await node?.finished;
+    await node?.stop(signal);
   }
 
-  #start({ id, env }: Place, command: Command): void {
-    this.#running.set(id, startKvnode(["serve"], { env, command }));
+  /** Includes the nodes that `with` has added, and those that `without` has left out. */
+  async killAll(): Promise<void> {
+    await Promise.all([...this.#running.keys()].map((id) => this.end({ id }, "SIGKILL")));
   }
-
-  async #ready({ id, url }: Place): Promise<void> {
-    const node = this.#running.get(id);
-    await waitUntil(async () => (await fetch(`${url}/ready`)).ok, {
-      what: `${id} to be ready (${node?.stderr()}${node?.stdout().slice(-500)})`,
-    });
-  }
-}
-
-export async function isUpgraded(url: string): Promise<boolean> {
-  return (await call("GET", `${url}/status`)).body.upgraded;
 }

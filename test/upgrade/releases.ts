@@ -3,9 +3,16 @@ import { beforeAll } from "bun:test";
 import { takeRelease } from "../../bench/guard/builds.ts";
 import { RELEASES, type Version } from "../../bench/guard/releases.ts";
 import { has, succeeds } from "../support/needs.ts";
+import { byTier } from "../support/tier.ts";
 
 /** The only release from which a rolling upgrade works. */
 export const PREVIOUS: Version = "0.6";
+
+/** The releases before that. The tests of each push use only the first and the last. */
+export const OLDER = byTier<Version[]>({
+  all: ["0.1", "0.5"],
+  long: ["0.1", "0.2", "0.3", "0.4", "0.5"],
+});
 
 /** The highest feature level of each release. */
 export const LEVELS: Readonly<Record<Version, number>> = {

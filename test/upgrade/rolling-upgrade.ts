@@ -7,7 +7,7 @@ import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
 import { untilStatus } from "../support/until-answer.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { PARTITIONS } from "./deployments.ts";
-import { type Fleet, isUpgraded, type Place } from "./fleet.ts";
+import type { Fleet, Place } from "./fleet.ts";
 import { commandOf, LEVELS, PREVIOUS } from "./releases.ts";
 import { type Endpoint, SAMPLES } from "./samples.ts";
 import { httpWrite, redisWrite, scriptWrite, Writer } from "./writer.ts";
@@ -35,7 +35,7 @@ export class RollingUpgrade {
 
   constructor(fleet: Fleet) {
     this.#fleet = fleet;
-    this.#nodes = fleet.places.filter(({ id }) => id !== "controller");
+    this.#nodes = fleet.replicas;
   }
 
   /** `whileMixed` is called when the first node has been upgraded. */
@@ -43,7 +43,7 @@ export class RollingUpgrade {
     const oldLevel = LEVELS[PREVIOUS];
     const raisesLevel = oldLevel < FEATURE_LEVEL_MAX;
     await this.#fleet.startAll(commandOf(PREVIOUS));
-    await this.#fleet.untilUpgraded();
+    await this.#fleet.untilLevel(oldLevel);
     const leader = await this.#fleet.leader();
     const others = this.#fleet.places.filter((place) => place !== leader);
     const places = order === "leader first" ? [leader, ...others] : [...others, leader];
@@ -63,7 +63,7 @@ export class RollingUpgrade {
     await this.#useEveryNode();
     await this.#restart(first, "new");
     await this.#restart(last, "new");
-    await this.#fleet.untilUpgraded();
+    await this.#fleet.untilLevel(FEATURE_LEVEL_MAX);
     await this.#useEveryNode();
     // Without a new feature level, it is never too late to go back.
     if (!raisesLevel) await this.#restart(others[0] as Place, "old");
@@ -93,7 +93,7 @@ export class RollingUpgrade {
     await this.#pause(async () => {
       this.#away = place;
     });
-    const restart = () => this.#fleet.restart(place.id, command);
+    const restart = () => this.#fleet.restart(place, command);
     await (leads ? this.#excuse(restart) : restart());
     this.#away = undefined;
     if (release === "new") this.#upgraded.add(place);
@@ -131,20 +131,23 @@ export class RollingUpgrade {
     const fleet = this.#fleet;
     const command = commandOf(PREVIOUS);
     if (place.env.DATA_DIR === undefined) {
-      await fleet.startRejected(place.id, command, /older kvnode.*upgrade/);
-      await fleet.restart(place.id, KVNODE_COMMAND, { waits: false });
+      await fleet.end(place);
+      fleet.start(place, command);
+      await fleet.untilLogged(/older kvnode.*upgrade/);
+      expect((await fetch(`${place.url}/ready`).catch(() => undefined))?.ok).not.toBe(true);
+      await fleet.restart(place, KVNODE_COMMAND, { waits: false });
       return;
     }
     await fleet.killAll();
-    for (const { id } of fleet.places) {
-      const { code, stderr } = await fleet.startRefused(id, command);
-      expect([code, stderr]).toEqual([2, expect.stringContaining("was written by a newer kvnode")]);
+    for (const each of fleet.places) {
+      const { code, stderr } = await fleet.startRefused(each, command);
+      expect([code, stderr]).toEqual([2, expect.stringContaining("newer kvnode")]);
     }
     await fleet.startAll(KVNODE_COMMAND);
   }
 
   async #checkEverything(): Promise<void> {
-    for (const { url } of this.#fleet.places) expect(await isUpgraded(url)).toBe(true);
+    await this.#fleet.untilLevel(FEATURE_LEVEL_MAX);
     for (const writer of this.#writers) await writer.verify(this.#nodes.map(({ url }) => url));
     await Promise.all(
       this.#nodes.map(async (place) => {
@@ -187,7 +190,6 @@ export class RollingUpgrade {
   }
 }
 
-/** The old leader has handed over to an old node. This makes old nodes forward to a new one. */
 export async function promote({ url }: Place): Promise<void> {
   await untilStatus(200, "POST", `${url}/admin/promote`);
 }

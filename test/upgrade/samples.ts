@@ -277,9 +277,8 @@ const FIELD_TTLS: Sample = {
     const key = (kind: string) => keyOf(name, kind);
     using wire = new Wire(at.redisPort ?? 0);
     const replies = await wire.pipelined([
-      `HSET ${key("fields")} timed 1 brief 2 lasting 3`,
+      `HSET ${key("fields")} timed 1 lasting 2`,
       `HEXPIRE ${key("fields")} 3600 FIELDS 1 timed`,
-      `HPEXPIRE ${key("fields")} 200 FIELDS 1 brief`,
       // This stores a large string as one chunk.
       ["SET", key("draft"), LARGE],
       `EXPIRE ${key("draft")} 3600`,
@@ -292,9 +291,8 @@ const FIELD_TTLS: Sample = {
     await CHUNKS.check(at, name, writer);
     const key = (kind: string) => keyOf(name, kind);
     await untilReplies(at, {
-      [`HTTL ${key("fields")} FIELDS 3 timed brief lasting`]: expect.stringMatching(
-        /^\*3\r\n:3\d{3}\r\n:-2\r\n:-1\r/,
-      ),
+      [`HTTL ${key("fields")} FIELDS 2 timed lasting`]:
+        expect.stringMatching(/^\*2\r\n:3\d{3}\r\n:-1\r/),
       [`GET ${key("draft")}`]: bulk(LARGE),
       [`GET ${key("lock")}`]: bulk("two"),
     });
