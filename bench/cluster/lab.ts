@@ -1,7 +1,9 @@
 /** Configures a running group and compares its nodes, using only the HTTP API. */
 import { durationMs, readDuration } from "#base/duration.ts";
-import { compareDumps, type Differences, type Dump } from "#tools/cli/check/compare.ts";
+import { compareDumps, type Differences, type DumpedValue } from "#tools/cli/check/dumps.ts";
 import { BenchError } from "../runner/bench-error.ts";
+
+type Dump = Readonly<Record<string, DumpedValue>>;
 
 /** The leader's key count, and how each follower differs from the leader. */
 export interface Consistency {
@@ -94,11 +96,14 @@ export class Lab {
     const nodes = [this.leader, ...this.followers];
     const dumps = await Promise.all(nodes.map((node) => call(node, "/dump") as Promise<Dump>));
     const [reference = {}, ...replicas] = dumps;
-    const followers = this.followers.map((follower, index) => ({
+    async function* whole(dump: Dump = {}) {
+      yield Object.entries(dump);
+    }
+    const followers = this.followers.map(async (follower, index) => ({
       follower,
-      differences: compareDumps(reference, replicas[index] ?? {}),
+      differences: await compareDumps(whole(reference), whole(replicas[index])),
     }));
-    return { keys: Object.keys(reference).length, followers };
+    return { keys: Object.keys(reference).length, followers: await Promise.all(followers) };
   }
 
   async #checkReach(): Promise<void> {

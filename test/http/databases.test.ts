@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { storedKey } from "#core/entries/databases.ts";
-import { fetchDigest, findDifferences } from "#tools/cli/check/compare.ts";
+import { Digests, findDifferences } from "#tools/cli/check/compare.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
 import { BackupCheck } from "#tools/cli/transfer/backup-format.ts";
 import { connect } from "#tools/client/connect.ts";
@@ -83,8 +83,9 @@ describe.each(["group", "cluster"] as const)("in a %s", (kind) => {
     }
     expect((await ask("GET /digest")).body.otherDatabases).toEqual([15]);
     // What `kvnode check` would report about a node that has nothing.
-    const full = await fetchDigest("it", new NodeClient(store.urls[0] ?? "", 20_000));
-    const [found] = (await findDifferences(full, [{ ...full, client: undefined }])).values();
+    const full = await new Digests().fetch("it", new NodeClient(store.urls[0] ?? "", 20_000));
+    const empty = { ...full, client: undefined, digest: "0" };
+    const [found] = (await findDifferences(full, [empty])).values();
     expect(found?.missing[0]).toMatch(/^[a-l] \(db 15\)$/);
     const counted = kind === "group" && { keys: 12 };
     expect((await ask("GET /databases")).body).toEqual({ databases: [{ db: 15, ...counted }] });

@@ -4,6 +4,7 @@
  */
 
 import { systemRandom } from "#base/random.ts";
+import type { Storage } from "#core/contracts/storage.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import { Node } from "#core/replication/node.ts";
 import { createGroupService } from "#core/routing/group/service.ts";
@@ -24,6 +25,7 @@ const MEBIBYTE = 1024 * 1024;
 export interface HttpNode extends HttpMember, AsyncDisposable {
   readonly id: string;
   readonly port: number;
+  readonly node: Node;
 }
 
 export interface HttpGroup extends AsyncDisposable {
@@ -44,6 +46,7 @@ export interface HttpGroupOptions {
 interface HttpNodeOptions extends Omit<HttpGroupOptions, "followers"> {
   readonly id: string;
   readonly addresses: readonly string[] | undefined;
+  readonly storage?: Storage;
 }
 
 /** Starts a leader and its followers in memory, without delay; resolves when all are ready. */
@@ -86,7 +89,7 @@ export function startHttpNode(options: HttpNodeOptions): HttpNode {
     clock: firstEpochClock,
     random: systemRandom,
     network: createWebSocketNetwork(),
-    storage: createMemoryStorage(),
+    storage: options.storage ?? createMemoryStorage(),
     logger,
   });
   const app = createApp({
@@ -106,7 +109,7 @@ export function startHttpNode(options: HttpNodeOptions): HttpNode {
     node.stop();
     await server.kill();
   };
-  return { id, url, port, errors, routes: app.routes, stop, [Symbol.asyncDispose]: stop };
+  return { id, url, port, node, errors, routes: app.routes, stop, [Symbol.asyncDispose]: stop };
 }
 
 /** Resolves when the node's /ready succeeds. */

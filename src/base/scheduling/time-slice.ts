@@ -40,12 +40,22 @@ export class TimeSlice {
   }
 }
 
-/** Runs a generator to its end. It may be paused at every `yield`. */
-export async function runInSlices<T>(steps: Iterator<unknown, T>, slice: TimeSlice): Promise<T> {
-  for (;;) {
-    const step = steps.next();
-    if (step.done) return step.value;
-    if (slice.over) await slice.next();
+/** Runs a generator to its end. It may be paused at every `yield`, whose value `onPause` gets. */
+export async function runInSlices<Step, T>(
+  steps: Iterator<Step, T>,
+  slice: TimeSlice,
+  onPause?: (step: Step) => void,
+): Promise<T> {
+  try {
+    for (;;) {
+      const step = steps.next();
+      if (step.done) return step.value;
+      if (!slice.over) continue;
+      onPause?.(step.value);
+      await slice.next();
+    }
+  } finally {
+    steps.return?.();
   }
 }
 

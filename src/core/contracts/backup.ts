@@ -40,6 +40,9 @@ export const COLLECTIONS_BACKUP_FORMAT = 2;
 /** Tells the format in the response to a HEAD request too. */
 export const FORMAT_HEADER = "x-kvnode-backup-format";
 
+/** Present if the backup is `partial`, also in the response to a HEAD request. */
+export const PARTIAL_HEADER = "x-kvnode-backup-partial";
+
 export function isEntryLine(line: string): boolean {
   return line.startsWith('{"key":') || line.startsWith('{"db":') || isBinaryKeyLine(line);
 }
@@ -72,6 +75,8 @@ export interface BackupHead {
   readonly made: string;
   /** The backup was read without a leader, so it may lack acknowledged writes. */
   readonly stale?: true;
+  /** A replica was in the middle of a catch-up, so the backup may hold parts of batches. */
+  readonly partial?: true;
 }
 
 export interface BackupEnd {

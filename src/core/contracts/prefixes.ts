@@ -51,6 +51,8 @@ export interface UsageOptions extends Grouping {
   readonly limit: number;
   /** Stops the scan, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
+  /** Called after each step, with the number of keys so far. */
+  readonly onProgress?: (keys: number) => void;
 }
 
 /** Each key is searched for every delimiter. */

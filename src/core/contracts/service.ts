@@ -7,7 +7,7 @@
 import type { ErrorCode } from "#base/errors.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
-import type { ReadEntry, ReadScope } from "../entries/reading.ts";
+import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Version } from "../entries/version.ts";
 import type { Usage } from "./answers.ts";
@@ -175,7 +175,13 @@ export interface KvService {
    * during writes. It yields undefined while it passes deleted and expired keys, so that the caller
    * can pause there too.
    */
-  entries(scope?: ReadScope): Iterable<ReadEntry | undefined>;
+  entries(database?: number): Iterable<ReadEntry | undefined>;
+  /**
+   * Reads the local replica, on a worker that of one partition, for a backup without a leader. It
+   * works while reads are refused, unless the node was removed. Undefined if the replica has no
+   * data.
+   */
+  rescue(partition?: number): Rescue | undefined;
   status(): NodeStatus;
   counters?(): NodeCounters;
   /** Counts one database's share of the keys in `status`, whatever their number. */
@@ -205,10 +211,8 @@ export interface KvService {
    * votes are needed. With `force` it proceeds without them, and logs possible data loss.
    */
   promote(options: { readonly force: boolean }): Promise<void>;
-  /**
-   * Computes the digest in steps, so that other work can run between them. See Replica.digesting.
-   */
-  digest(): Generator<undefined, KeysDigest>;
+  /** Computes the digest in steps. Each yields how much of the current replica is done, up to 1. */
+  digest(): Generator<number, KeysDigest>;
   readiness(): Readiness;
   /**
    * Stores a manual entry with version 0.n, for `POST /replicate`. A leader rejects it with
@@ -263,11 +267,9 @@ export interface PartitionedService {
   /** Like KvService.entries, for the keys of all local replicas in key order. */
   keys(): Iterable<string | undefined>;
   /** Computes a local replica's digest in steps. Throws `not_member` if there is no replica. */
-  digest(partition: number): Generator<undefined, PartitionDigest>;
+  digest(partition: number): Generator<number, PartitionDigest>;
   /** Like KvService.entries, for one local replica. Throws `not_member` if there is none. */
-  entries(partition: number, scope?: ReadScope): Iterable<ReadEntry | undefined>;
-  /** Whether the local replica of the partition has data that may be read. */
-  hasReadableCopy(partition: number): boolean;
+  entries(partition: number, database?: number): Iterable<ReadEntry | undefined>;
   /** URLs of the workers that should have a replica of the partition. */
   workersWith(partition: number): readonly string[];
   /** The last map that this worker has received. */
@@ -284,6 +286,16 @@ export interface PartitionedService {
    * keys if `keys` is undefined. Resolves with the number of keys.
    */
   pull(options: { source: string; keys: readonly string[] | undefined }): Promise<number>;
+}
+
+export interface Rescue {
+  /** Whether a catch-up is incomplete, so that the replica may hold parts of batches. */
+  readonly isPartial: boolean;
+  /**
+   * The keys and members of all databases, and deletes; see backup-walk.ts. Unlike a listing, it
+   * has the keys that only the node's wall clock says have expired, because that may be wrong.
+   */
+  readonly entries: Iterable<ReadEntry | undefined>;
 }
 
 /** It covers all databases. */

@@ -2,20 +2,27 @@
 import { refusal } from "#base/errors.ts";
 import { isChunkKey } from "./chunks.ts";
 import { idOfMember, isMemberKey } from "./collections/member-entry.ts";
-import type { Entry } from "./entry.ts";
+import { parseMetadata } from "./collections/metadata.ts";
+import { type Entry, toEntry } from "./entry.ts";
 import { isInternal } from "./internal-keys.ts";
 import { asInitial, type ReadEntry, readChange } from "./reading.ts";
+import { planRepair } from "./repair/repair.ts";
 import type { Replica } from "./replica.ts";
+import { compareVersions } from "./version.ts";
 
 const PAGE_BUDGET = 64 * 1024;
 
 /**
  * Yields all keys and members, and then what has changed in the meantime, including deletes. So the
  * last entry of each key is from the moment at which the walk ends. Undefined is a chance to pause.
+ *
+ * If the replica has gaps at that moment, `wholeUpTo` returns a sequence number below them, and the
+ * last entries are the repairs that a forced election would make.
  */
 export function* walkForBackup(
   replica: Replica,
   clockMs: () => number,
+  wholeUpTo: () => number | undefined = () => undefined,
 ): Generator<ReadEntry | undefined> {
   const read = (entry: Entry) => {
     const { key } = entry;
@@ -37,8 +44,22 @@ export function* walkForBackup(
     const page = replica.above(position, Number.POSITIVE_INFINITY, PAGE_BUDGET);
     const end = page.at(-1)?.sequence ?? replica.newest;
     const entries = [...replica.removals.between(position, end), ...page];
-    if (entries.length === 0) return;
+    if (entries.length === 0) break;
     for (const entry of entries) yield read(entry);
     position = end;
   }
+  const watermark = wholeUpTo();
+  if (watermark !== undefined) yield* repairsAbove(replica, watermark).map(read);
+}
+
+function repairsAbove(replica: Replica, watermark: number): Entry[] {
+  const { writes } = planRepair(replica, watermark);
+  const deleted = writes.filter(({ key, value }) => value === undefined && !isMemberKey(key));
+  const entryOf = (key: string) => replica.get(key) as Entry;
+  const ids = deleted.map(({ key }) => [parseMetadata(entryOf(key).value ?? "").id, key] as const);
+  // The old name of a renamed list has added its own ends to that ID. The new name replaces them.
+  const owners = [...replica.collections.keysOf(new Map(ids)).values()].flat().map(entryOf);
+  return [...owners.sort(compareVersions), ...writes].map((write, at) =>
+    toEntry({ ...write, clientVersion: undefined }, 0, replica.newest + 1 + at),
+  );
 }

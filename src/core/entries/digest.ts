@@ -107,11 +107,11 @@ export class DigestWalk {
   }
 }
 
-/** Hashes all live entries, in steps of about a millisecond. The result is as of the last step. */
-export function* digesting(
-  store: EntryStore,
-  digests: Set<DigestWalk>,
-): Generator<undefined, Digest> {
+/**
+ * Hashes all live entries, in steps of about a millisecond, and yields the share that is done. The
+ * result is as of the last step.
+ */
+export function* digesting(store: EntryStore, digests: Set<DigestWalk>): Generator<number, Digest> {
   const walk = new DigestWalk();
   digests.add(walk);
   try {
@@ -121,7 +121,7 @@ export function* digesting(
       walk.visit(number, entry);
       left -= weightOf(entry);
       if (left > 0) continue;
-      yield;
+      yield number / store.highest;
       left = STEP_BYTES;
     }
     return walk.digest;

@@ -23,13 +23,6 @@ export function asInitial(entry: ReadEntry): ReadEntry {
   return hasPart ? { ...entry, isInitial: true } : entry;
 }
 
-/**
- * The number of a database to list, or `backup` for all of them. After a restart, a listing omits
- * the keys that only the node's own wall clock says have expired. A backup includes them, because
- * that clock may be wrong. It also has members and deletes; see backup-walk.ts.
- */
-export type ReadScope = number | "backup";
-
 /** Reads an entry at the current group time. Returns undefined if it has expired. */
 export function readAt(entry: Entry | undefined, clockMs: () => number): ReadEntry | undefined {
   const read = entry && readEntry(entry, clockMs);

@@ -407,7 +407,7 @@ export class Replica {
   }
 
   /** Hashes all live entries, in steps of about 1 ms. The result is as of the last step. */
-  *digesting(): Generator<undefined, Digest> {
+  *digesting(): Generator<number, Digest> {
     const { store, digests } = this.#data;
     return yield* digesting(store, digests);
   }

@@ -2,13 +2,14 @@
 
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { ReadSource } from "../contracts/proposer.ts";
+import type { Rescue } from "../contracts/service.ts";
 import { walkForBackup } from "../entries/backup-walk.ts";
 import { type BodyBytes, expiryAt } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
 import { storedKey } from "../entries/databases.ts";
 import type { Entry } from "../entries/entry.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
-import { type ReadEntry, type ReadScope, readAll, readAt, readEntry } from "../entries/reading.ts";
+import { type ReadEntry, readAll, readAt, readEntry } from "../entries/reading.ts";
 import type { KeyRun } from "../entries/store/key-run.ts";
 import type { ReadBarriers } from "./follower/read-barriers.ts";
 import type { GroupCache } from "./group-cache.ts";
@@ -95,18 +96,36 @@ export class GroupReads {
   }
 
   /** Yields this replica's live entries; see KvService.entries. */
-  *entries(scope: ReadScope = 0): Generator<ReadEntry | undefined> {
-    const { replica } = this.#state;
-    const isBackup = scope === "backup";
-    const range = { prefix: storedKey(isBackup ? 0 : scope, ""), after: null };
-    const entries = isBackup
-      ? walkForBackup(replica, this.clockMs)
-      : readAll(replica.walk(range), this.#hiddenUpToMs);
+  *entries(database = 0): Generator<ReadEntry | undefined> {
+    const walk = this.#state.replica.walk({ prefix: storedKey(database, ""), after: null });
+    for (const entry of this.#withWholeStrings(readAll(walk, this.#hiddenUpToMs))) {
+      yield entry?.value === undefined ? undefined : entry;
+    }
+  }
+
+  /** See KvService.rescue. */
+  rescue(): Rescue | undefined {
+    const state = this.#state;
+    const { leader, follower, kept, replica } = state;
+    const hasNoData = follower.core.loading || (kept.epoch === 0 && replica.keys === 0);
+    if (leader === undefined && hasNoData) return undefined;
+    const wholeUpTo = () => {
+      if (state.leader?.replica === replica) return undefined;
+      const { watermark, commitWatermark } = state.replica === replica ? state.kept : kept;
+      return replica.newest > watermark ? commitWatermark : undefined;
+    };
+    return {
+      isPartial: leader === undefined && kept.partlyApplied === true,
+      entries: this.#withWholeStrings(walkForBackup(replica, this.clockMs, wholeUpTo)),
+    };
+  }
+
+  *#withWholeStrings(entries: Iterable<ReadEntry | undefined>): Generator<ReadEntry | undefined> {
     for (const entry of entries) {
       if (entry?.type === "chunks") {
         const whole = yield* awaitedEntry(entry.key, this.#state);
         yield whole && readEntry(whole, this.clockMs);
-      } else yield isBackup || entry?.value !== undefined ? entry : undefined;
+      } else yield entry;
     }
   }
 }

@@ -9,7 +9,8 @@ import type { KeysDigest, ListPage, NodeCounters } from "../contracts/service.ts
 import type { DatabaseStats } from "../entries/database-counts.ts";
 import { ALL_DATABASES } from "../entries/databases.ts";
 import { Digest } from "../entries/digest.ts";
-import type { ReadEntry, ReadScope } from "../entries/reading.ts";
+import type { ReadEntry } from "../entries/reading.ts";
+import type { Replica } from "../entries/replica.ts";
 import type { Group } from "../replication/group.ts";
 import type { Node } from "../replication/node.ts";
 import { listPage } from "./list-page.ts";
@@ -52,13 +53,16 @@ export function backupFormatOf({ groups }: Pick<Node, "groups">): number {
 }
 
 /** See KvService.digest. */
-export function* digestOf(node: Node): Generator<undefined, KeysDigest> {
+export function* digestOf(groups: readonly Group[]): Generator<number, KeysDigest> {
   const digest = new Digest();
-  for (const { replica } of node.groups.values()) digest.addAll(yield* replica.digesting());
-  return keysDigestOf(digest, [...node.groups.values()]);
-}
-
-export function keysDigestOf(digest: Digest, groups: readonly Group[]): KeysDigest {
+  for (const group of groups) {
+    // A snapshot may replace the replica between two steps.
+    for (let hashed: Replica | undefined; hashed !== group.replica; ) {
+      hashed = group.replica;
+      const own = yield* hashed.digesting();
+      if (hashed === group.replica) digest.addAll(own);
+    }
+  }
   const otherDatabases = ALL_DATABASES.filter(
     (database) =>
       database > 0 && groups.some((group) => group.reads.databaseStats(database).keys > 0),
@@ -68,9 +72,9 @@ export function keysDigestOf(digest: Digest, groups: readonly Group[]): KeysDige
 }
 
 /** See KvService.entries. */
-export function* entriesOf({ groups }: Node, scope?: ReadScope): Generator<ReadEntry | undefined> {
+export function* entriesOf({ groups }: Node, database = 0): Generator<ReadEntry | undefined> {
   for (const group of groups.values()) {
-    if (!group.rolledBack) yield* group.reads.entries(scope);
+    if (!group.rolledBack) yield* group.reads.entries(database);
   }
 }
 

@@ -5,7 +5,7 @@
 import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../contracts/prefixes.ts";
 import type { ReadSource } from "../contracts/proposer.ts";
 import { sizeOfResults } from "../contracts/retry-slot.ts";
-import type { FoundEntry, KvService } from "../contracts/service.ts";
+import type { FoundEntry, KvService, Rescue } from "../contracts/service.ts";
 import { Timing } from "../contracts/timing.ts";
 import {
   type InDoubtRequest,
@@ -20,7 +20,7 @@ import { mayWrite } from "../engine/operations/table.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import { INCOMPLETE } from "../entries/chunks.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
-import type { ReadEntry, ReadScope } from "../entries/reading.ts";
+import type { ReadEntry } from "../entries/reading.ts";
 import type { Version } from "../entries/version.ts";
 import type { Node } from "../replication/node.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
@@ -213,9 +213,13 @@ export class Service {
     }
   }
 
-  entries(scope?: ReadScope): Iterable<ReadEntry | undefined> {
+  entries(database?: number): Iterable<ReadEntry | undefined> {
     this.#topology.checkReadable();
-    return entriesOf(this.#node, scope);
+    return entriesOf(this.#node, database);
+  }
+
+  rescue(partition = this.#topology.partitionOf("")): Rescue | undefined {
+    return this.#node.groups.get(partition)?.reads.rescue();
   }
 
   backupFormat(): number {

@@ -52,7 +52,7 @@ export function workerAdmin(parts: ReadinessOptions, topology: WorkerTopology): 
 
     digest() {
       topology.checkReadable();
-      return digestOf(node);
+      return digestOf([...node.groups.values()]);
     },
 
     async configure(change, options = {}) {

@@ -2,7 +2,7 @@
 import type { ForwardPort } from "../contracts/forward-port.ts";
 import type { PartitionedService } from "../contracts/service.ts";
 import { pull } from "../routing/pull.ts";
-import { keysDigestOf, keysOf } from "../routing/replicas.ts";
+import { digestOf, keysOf } from "../routing/replicas.ts";
 import { Router } from "../routing/router.ts";
 import { Service } from "../routing/service.ts";
 import { workerAdmin } from "./admin.ts";
@@ -32,22 +32,21 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
     usagePage,
     partitionOf: (key) => topology.partitionOf(key),
     countPartitions: () => topology.partitionsWith("").length,
-    hasReadableCopy: (partition) => topology.readable(partition) !== undefined,
     workersWith: (partition) => topology.workersWith(partition),
     assignments: () => [...parts.map.assignments.values()],
     status: () => workerStatusOf(parts),
     keys: () => keysOf(node),
     pull: (asked) => pull({ ...parts, timeoutMs: node.settings.replicationTimeoutMs }, asked),
-    entries(partition, scope) {
+    entries(partition, database) {
       topology.checkReadable();
-      return topology.copyOf(partition).reads.entries(scope);
+      return topology.copyOf(partition).reads.entries(database);
     },
     *digest(partition) {
       const group = topology.copyOf(partition);
-      const digest = yield* group.replica.digesting();
+      const digest = yield* digestOf([group]);
       const { watermark } = group.watermarks;
       const generation = group.report().synced;
-      return { partition, generation, watermark, ...keysDigestOf(digest, [group]) };
+      return { partition, generation, watermark, ...digest };
     },
   };
   return Object.assign(new Service(node, topology, router), {

@@ -58,7 +58,7 @@ const SWEEP_INTERVAL_MS = 100;
 const SHORT_ABOVE = (FIRST_RESERVED + FILES_MAX) / 2;
 
 /** Monitoring endpoints are cheap, so they are always served. */
-const ALWAYS_ANSWERED = /^\w+:\/\/[^/]+\/(?:health|ready|metrics)(?:\?|$)/;
+const ALWAYS_ANSWERED = /^\w+:\/\/[^/]+\/(?:(?:health|ready|metrics)(?:\?|$)|status\?data=false$)/;
 
 export class Connections {
   /** Counts the call links. They are open connections, and must not crowd out replication links. */

@@ -1,23 +1,25 @@
 /** `kvnode check`: verifies that all nodes hold the same keys, values and versions. */
 import type { Command } from "commander";
-import { CommandError, EXIT } from "#base/exit-code.ts";
+import { CommandError } from "#base/exit-code.ts";
 import { leaderAmong, type Member, nameOf } from "#server/diagnosis/group.ts";
 import { checkCluster } from "./check/check-cluster.ts";
 import {
   areEqual,
   countDifferences,
-  type Differences,
-  fetchDigest,
+  Digests,
   findDifferences,
+  incomplete,
   printDifferences,
   type Replica,
+  showAbsence,
   showCounts,
 } from "./check/compare.ts";
+import type { Differences } from "./check/dumps.ts";
 import { addClientOptions, type ClientOptions, clientOf, waitOption } from "./client-options.ts";
 import { findGroup, findPartitioned } from "./nodes/discovery.ts";
 import type { NodeClient } from "./nodes/node-client.ts";
 import { pollUntil } from "./nodes/retry.ts";
-import { colors, count, printJson, printLine, printTable } from "./output.ts";
+import { count, printJson, printLine, printTable } from "./output.ts";
 
 interface CheckOptions extends ClientOptions {
   readonly wait: number;
@@ -25,7 +27,7 @@ interface CheckOptions extends ClientOptions {
 
 type Digested = Member & Replica & { readonly node: string };
 
-/** The differences of each node, except the reference and unreachable nodes. */
+/** The differences of each node whose digest is not the reference's. */
 type AllDifferences = ReadonlyMap<Digested, Differences>;
 
 /** A hung node must not delay the result for the others. */
@@ -64,7 +66,8 @@ async function check(options: CheckOptions): Promise<void> {
 }
 
 async function checkGroup(client: NodeClient, options: CheckOptions): Promise<void> {
-  const nodes = await pollUntil(options.wait, () => fetchDigests(client), hasConverged);
+  const digests = new Digests();
+  const nodes = await pollUntil(options.wait, () => fetchDigests(client, digests), hasConverged);
   const silent = nodes.filter(({ digest }) => digest === undefined);
   const equal = areEqual(nodes);
   const differences: AllDifferences = equal ? new Map() : await compareAll(nodes);
@@ -74,14 +77,11 @@ async function checkGroup(client: NodeClient, options: CheckOptions): Promise<vo
   } else printComparison(nodes, differences);
   if (!equal) throw new CommandError("The nodes differ.");
   if (silent.length > 0) {
-    const names = silent.map(({ node, address }) => `${node} (${address})`).join(", ");
     const advice = silent.every(({ isHostUnknown }) => isHostUnknown)
       ? " from here: run this where their host names resolve (docker compose exec)"
       : "";
-    throw new CommandError(
-      `The reachable nodes are equal, but ${names} can't be reached${advice}.`,
-      EXIT.unreachable,
-    );
+    const nameOf = ({ node, address }: Digested) => `${node} (${address})`;
+    throw incomplete(nodes, { noun: "nodes", nameOf, advice });
   }
   if (!options.json) {
     const all = nodes.length === 1 ? "The only node has" : `All ${nodes.length} nodes are equal:`;
@@ -89,11 +89,14 @@ async function checkGroup(client: NodeClient, options: CheckOptions): Promise<vo
   }
 }
 
-async function fetchDigests(client: NodeClient): Promise<readonly Digested[]> {
+async function fetchDigests(client: NodeClient, digests: Digests): Promise<readonly Digested[]> {
   const { members } = await findGroup(client);
-  const digested = members.map(async ({ problem: _, ...member }) => {
+  const digested = members.map(async (member) => {
     const node = nameOf(member);
-    return { ...member, node, ...(await fetchDigest(node, client.at(member.url))) };
+    // A second request would double the time that it takes to report a frozen node.
+    const absent = { client: undefined, partition: undefined, isBusy: member.isLoading };
+    const replica = member.status ? await digests.fetch(node, client.at(member.url)) : absent;
+    return { ...member, node, ...replica };
   });
   return Promise.all(digested);
 }
@@ -118,7 +121,7 @@ function printComparison(nodes: readonly Digested[], differences: AllDifferences
   const headings = ["NODE", "ADDRESS", "KEYS", "MISSING", "EXTRA", "STALE", "DIGEST"];
   const rows = nodes.map((one) => {
     const { node, address, keys, digest } = one;
-    if (digest === undefined) return [node, address, colors.red("unreachable")];
+    if (digest === undefined) return [node, address, showAbsence(one)];
     const counts = showCounts([differences.get(one) ?? []].flat());
     return [node, address, String(keys), ...counts, digest.slice(0, 12)];
   });

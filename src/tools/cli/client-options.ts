@@ -90,7 +90,7 @@ export function nodeOption(defaultNode?: string): Option {
 
 /** The --timeout option, which applies to each request. */
 export function timeoutOption(byDefaultMs: number): Option {
-  return new Option("--timeout <duration>", "how long to wait for each response")
+  return new Option("--timeout <duration>", "how long a node may be silent")
     .argParser(asOption(parseTimeout(1, WAIT_MS_MAX)))
     .default(byDefaultMs, formatDuration(byDefaultMs));
 }

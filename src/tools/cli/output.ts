@@ -110,7 +110,7 @@ export class Progress {
   #shownAtMs = this.#isTerminal ? Number.NEGATIVE_INFINITY : this.#startedAtMs;
 
   /** `total` may be an estimate. */
-  constructor(total: number) {
+  constructor(total = 0) {
     this.#total = total;
   }
 
@@ -129,9 +129,14 @@ export class Progress {
     else printNote(text);
   }
 
+  /** Erases the line. */
+  clear(): void {
+    if (this.#isTerminal && this.#shownAtMs > 0) process.stderr.write("\r\x1b[K");
+  }
+
   /** Erases the line, and returns text such as ` in 2.1 s (47,000 a second)`. */
   end(done: number): string {
-    if (this.#isTerminal && this.#shownAtMs > 0) process.stderr.write("\r\x1b[K");
+    this.clear();
     const seconds = Math.max(0.001, (performance.now() - this.#startedAtMs) / 1_000);
     const rate = Math.round(done / seconds).toLocaleString("en-US");
     return ` in ${seconds.toFixed(1)} s (${rate} a second)`;

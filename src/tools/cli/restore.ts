@@ -20,6 +20,7 @@ import {
 } from "./transfer/backup-format.ts";
 import { BackupSource } from "./transfer/backup-source.ts";
 import { type BulkOperation, BulkWriter } from "./transfer/bulk-writer.ts";
+import { PARTIAL_WARNING } from "./transfer/download.ts";
 import { putText } from "./transfer/operations.ts";
 
 interface RestoreOptions extends ClientOptions {
@@ -50,8 +51,9 @@ async function restore(file: string, options: RestoreOptions): Promise<void> {
   const check = new BackupCheck(source.name);
   for await (const bytes of source.read()) check.add(bytes);
   const end = check.end();
-  const { made, stale } = check.head ?? {};
+  const { made, stale, partial } = check.head ?? {};
   if (stale) printNote("Warning: this backup was made with --stale and may lack some writes.");
+  if (partial) printNote(PARTIAL_WARNING);
   if (options.verify) {
     const entries = countsOf(end);
     if (options.json) printJson({ file, entries: end.entries, members: end.members, made, stale });
@@ -66,7 +68,7 @@ async function restore(file: string, options: RestoreOptions): Promise<void> {
 }
 
 async function refuseUnlessEmpty(client: NodeClient): Promise<void> {
-  const request = { method: "POST", path: "/restore" } as const;
+  const request = { method: "POST", path: "/restore", isLong: true } as const;
   const reply = await requestAtLeader(client, request).catch((error: unknown) => {
     // The request is a POST, but it writes nothing.
     if (!isIndeterminate(error)) throw error;

@@ -8,16 +8,13 @@ import { pathWith, type Query } from "../client/keys.ts";
 import { addKeyOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
 import { type NodeClient, requestKeys } from "./nodes/node-client.ts";
 import { errorOfReply } from "./nodes/replies.ts";
-import { printJson, printNote, printTable, showKey } from "./output.ts";
+import { Progress, printJson, printNote, printTable, showKey } from "./output.ts";
 
 interface UsageOptions extends ClientOptions {
   readonly prefix: string;
   readonly delimiter?: readonly string[];
   readonly limit: number;
 }
-
-/** The node scans all keys before it responds. */
-const TIMEOUT_MS = 60_000;
 
 export function addUsage(program: Command): void {
   const command = program
@@ -36,7 +33,7 @@ export function addUsage(program: Command): void {
     "kvnode usage --prefix user/ --limit 10",
     "kvnode usage --delimiter : --json",
   ];
-  addKeyOptions(command, examples, TIMEOUT_MS);
+  addKeyOptions(command, examples);
 }
 
 async function usage(options: UsageOptions): Promise<void> {
@@ -73,7 +70,11 @@ export function delimiterOption(meaning: string): Option {
 }
 
 export async function readUsage(client: NodeClient, query: Query): Promise<Usage> {
-  const reply = await requestKeys(client, { path: pathWith("/usage", query) });
+  const progress = new Progress();
+  const onProgress = (keys: number) => progress.showText(`Counted ${count(keys, "key")} so far.`);
+  const request = { path: pathWith("/usage", query), isLong: true, onProgress } as const;
+  const reply = await requestKeys(client, request).finally(() => progress.clear());
   if (!reply.ok) throw errorOfReply(reply);
-  return reply.body as unknown as Usage;
+  const { done: _, ...usage } = reply.body;
+  return usage as unknown as Usage;
 }

@@ -13,8 +13,8 @@ export interface NodeRequest {
   readonly body?: string | object;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
-  /** Set for a prefix delete. The time limit then applies to each report of progress. */
-  readonly onProgress?: (deleted: number) => void;
+  /** Set if the node may report progress. The time limit then applies to each report. */
+  readonly onProgress?: (count: number) => void;
 }
 
 /** A node's JSON response. */
@@ -50,7 +50,7 @@ export class ForeignResponse extends Error {
 }
 
 const STREAM = /^(text\/event-stream|application\/x-ndjson)/;
-const PROGRESS = /^\{"deleted":(\d+)\}$/;
+const PROGRESS = /^\{"\w+":(\d+)\}$/;
 
 /** Rejects with ForeignResponse, with a `TimeoutError`, or with the error of `send`. */
 export async function exchange(send: Send, request: NodeRequest, limitMs: number): Promise<Reply> {
@@ -61,14 +61,15 @@ export async function exchange(send: Send, request: NodeRequest, limitMs: number
     return readReply(await start(send, request, signal ? AbortSignal.any([late, signal]) : late));
   }
   const connection = new AbortController();
+  signal?.addEventListener("abort", () => connection.abort(signal.reason));
   const stream = await openStream(send, request, limitMs, connection);
   if ("status" in stream) return stream;
   let last = "";
   for await (const lines of readParts(stream, "\n", limitMs, connection)) {
     for (const line of lines) {
-      const deleted = PROGRESS.exec(line)?.[1];
-      if (deleted === undefined) last = line;
-      else onProgress(Number(deleted));
+      const count = PROGRESS.exec(line)?.[1];
+      if (count === undefined) last = line;
+      else onProgress(Number(count));
     }
   }
   const body = parseObject(last);
@@ -104,7 +105,7 @@ function start(send: Send, request: NodeRequest, signal: AbortSignal): Promise<R
   });
 }
 
-async function readReply(response: Response): Promise<Reply> {
+export async function readReply(response: Response): Promise<Reply> {
   const { status, ok } = response;
   const text = await response.text();
   // A 304 Not Modified response has no body.

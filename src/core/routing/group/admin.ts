@@ -28,7 +28,7 @@ export function groupAdmin(
     status: () => statusOf(node),
     readiness: () => readinessOf(node),
     counters: () => ({ ...countersOf(node), syncedEpoch: generationOf(group.record.syncedEpoch) }),
-    digest: () => digestOf(node),
+    digest: () => digestOf([group]),
     traceWrite: () => topology.leader().traceWrite(settings.nodeId),
     members: new GroupMembers(node, topology),
     config,

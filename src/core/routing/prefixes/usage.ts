@@ -23,7 +23,7 @@ type Scan = Pick<UsageStep, "partitions" | "after">;
 
 /** See KvService.usage. */
 export async function measureUsage(source: UsageSource, options: UsageOptions): Promise<Usage> {
-  const { prefix, delimiters, limit, signal } = options;
+  const { prefix, delimiters, limit, signal, onProgress } = options;
   const slice = source.clock.scheduler.slice();
   const sums = new PrefixSums(limit);
   let scans: Scan[] = [{ partitions: source.partitions, after: null }];
@@ -39,6 +39,7 @@ export async function measureUsage(source: UsageSource, options: UsageOptions): 
     }
     scans = scans.sort((a, b) => compareKeys(a.after ?? "", b.after ?? ""));
     sums.completeBefore(scans[0]?.after ?? undefined);
+    onProgress?.(sums.keys);
     if (scans.length > 0) await slice.next();
   }
   return sums.result();
@@ -56,6 +57,10 @@ class PrefixSums {
 
   constructor(limit: number) {
     this.#limit = limit;
+  }
+
+  get keys(): number {
+    return this.#keys;
   }
 
   get incomplete(): number {

@@ -5,6 +5,7 @@
  */
 
 import { printableKey } from "#base/binary-keys.ts";
+import { KvError } from "#base/errors.ts";
 import { anyObject, flag, optional, text, whole } from "#core/contracts/schema.ts";
 import type { KvService } from "#core/contracts/service.ts";
 import { CHUNKED_ABOVE } from "#core/entries/chunks.ts";
@@ -109,15 +110,8 @@ export function statusData(service: KvService): StatusExtra {
       // Clients of these fields know only two roles.
       const type = role === "leader" ? role : "follower";
       const head = `"node_type":"${type}","data_count":${keys}`;
-      if (!withData) return head;
-      const data: string[] = [];
-      let size = 0;
-      for (const item of readableItems(service)) {
-        const member = `${quote(printableKey(item.key))}:${toJson(item).value}`;
-        size += member.length;
-        if (size > STATUS_TEXT) break;
-        data.push(member);
-      }
+      const data = withData ? dataMembers(service, keys) : undefined;
+      if (data === undefined) return head;
       return `${head},"data":{${data.join(",")}},"data_truncated":${data.length < keys}`;
     },
     fields: {
@@ -125,17 +119,33 @@ export function statusData(service: KvService): StatusExtra {
       data_count: whole(1, "For compatibility: the same as `keys`."),
       data: optional(
         anyObject({ example: { greeting: "hello" } }),
-        "Up to 1,000 keys with values of up to 16 KiB.",
+        "Up to 1,000 keys with values of up to 16 KiB. Absent if the node refuses to read them.",
       ),
       data_truncated: optional(flag(false)),
     },
   };
 }
 
-/** A node that is empty or was removed can't list keys, but must still report its status. */
+/** Undefined if local reads are refused, because the node must still report its status. */
+function dataMembers(service: KvService, keys: number): string[] | undefined {
+  const data: string[] = [];
+  let size = 0;
+  try {
+    // Programs expect `data` from a follower that has not met its leader yet.
+    for (const item of keys === 0 ? [] : readableItems(service)) {
+      const member = `${quote(printableKey(item.key))}:${toJson(item).value}`;
+      size += member.length;
+      if (size > STATUS_TEXT) break;
+      data.push(member);
+    }
+    return data;
+  } catch (error) {
+    if (error instanceof KvError) return undefined;
+    throw error;
+  }
+}
+
 function* readableItems(service: KvService) {
-  const { keys, removed } = service.status();
-  if (keys === 0 || removed) return;
   const here = service.here ?? service;
   const page = here.list({ prefix: "", after: null, limit: STATUS_KEYS, values: false });
   // Only a worker reads keys asynchronously, and workers have their own status route.

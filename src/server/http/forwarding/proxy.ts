@@ -4,7 +4,7 @@ import { KvError, refusal } from "#base/errors.ts";
 import { DialBackoff, tlsFor } from "#base/net/dial.ts";
 import { relay } from "#base/net/http-relay.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { FORMAT_HEADER } from "#core/contracts/backup.ts";
+import { FORMAT_HEADER, PARTIAL_HEADER } from "#core/contracts/backup.ts";
 import { holding, NO_STORE } from "../response/answers.ts";
 
 const CONNECT_MS_MAX = 1_000;
@@ -21,7 +21,14 @@ const REQUEST_HEADERS = [
   // The target checks the client's token. A proxied request gets none of this node's privileges.
   "authorization",
 ];
-const ANSWER_HEADERS = ["content-type", "etag", "allow", "cache-control", FORMAT_HEADER];
+const ANSWER_HEADERS = [
+  "content-type",
+  "etag",
+  "allow",
+  "cache-control",
+  FORMAT_HEADER,
+  PARTIAL_HEADER,
+];
 
 /** Wait longer than the target's quorum timeout, so that it can report its own error. */
 const MARGIN_MS = 1_000;

@@ -3,8 +3,14 @@
  * reads replicas directly, because a watch waits for a leader to report what is committed.
  */
 
+import { maxOf } from "#base/arrays.ts";
 import { KvError, refusal } from "#base/errors.ts";
-import { FORMAT_HEADER, isEntryLine, isMemberLine } from "#core/contracts/backup.ts";
+import {
+  FORMAT_HEADER,
+  isEntryLine,
+  isMemberLine,
+  PARTIAL_HEADER,
+} from "#core/contracts/backup.ts";
 import type { KvService, PartitionedService } from "#core/contracts/service.ts";
 import type { WatchEvent } from "#core/contracts/watch.ts";
 import type { ReadEntry } from "#core/entries/reading.ts";
@@ -24,9 +30,15 @@ export type SourceEvent =
 export interface Source {
   readonly watch: { next(): Promise<readonly SourceEvent[]>; close(): void };
   readonly format: number;
+  readonly isPartial?: boolean;
 }
 
 type Pages = Iterable<SourceEvent> | AsyncIterable<SourceEvent>;
+
+/** One replica's share of a backup. */
+interface Copy extends Required<Omit<Source, "watch">> {
+  readonly pages: Pages;
+}
 
 export interface LocalBackupOptions {
   readonly service: KvService;
@@ -37,30 +49,42 @@ export interface LocalBackupOptions {
   readonly partition: number | undefined;
 }
 
-/** Yields every entry, then `caught-up`. Rejects if some keys have no readable replica. */
+/** Yields every entry, then `caught-up`. Rejects if some keys have no replica with data. */
 export async function localBackup(options: LocalBackupOptions): Promise<Source> {
   const { service, partition } = options;
   const { partitioned } = service;
-  const sourceOf = (pages: Pages) => ({ watch: watchOf([pages]), format: service.backupFormat() });
-  if (partitioned === undefined) return sourceOf(pagesOf(service.entries("backup")));
-  if (partition === undefined) return findReplicas(partitioned, options);
-  const pages = pagesHere(partitioned, partition);
-  if (pages === undefined) throw noReplica(partition);
-  return sourceOf(pages);
+  if (partitioned && partition === undefined) {
+    return sourceOf(await findReplicas(partitioned, options));
+  }
+  const copy = copyHere(service, partition);
+  if (copy !== undefined) return sourceOf([copy]);
+  if (partition !== undefined) throw noReplica(partition);
+  throw refusal("recovering", "This node has no data yet; make the backup at another node.");
 }
 
-function pagesHere(partitioned: PartitionedService, partition: number): Pages | undefined {
-  if (!partitioned.hasReadableCopy(partition)) return undefined;
-  return pagesOf(partitioned.entries(partition, "backup"), partition);
+function sourceOf(copies: readonly Copy[]): Source {
+  return {
+    watch: watchOf(copies.map(({ pages }) => pages)),
+    format: maxOf(copies.map(({ format }) => format)),
+    isPartial: copies.some(({ isPartial }) => isPartial),
+  };
+}
+
+function copyHere(service: KvService, partition: number | undefined): Copy | undefined {
+  const rescue = service.rescue(partition);
+  if (rescue === undefined) return undefined;
+  const { entries, isPartial } = rescue;
+  return { pages: pagesOf(entries, partition), format: service.backupFormat(), isPartial };
 }
 
 /**
- * Finds a replica of every partition before the response starts, so that errors can be reported.
+ * Finds a replica of every partition before the response starts, so that errors can be reported. A
+ * partial one is the last resort.
  */
 async function findReplicas(
   partitioned: PartitionedService,
   { service, request, proxy }: LocalBackupOptions,
-): Promise<Source> {
+): Promise<Copy[]> {
   // Throws while the worker has not joined a cluster, which must not look like an empty one.
   partitioned.partitionOf("");
   const { url, headers, signal } = request;
@@ -70,26 +94,25 @@ async function findReplicas(
       { address, name: "The worker", details: {}, unreachable: "worker_unreachable" },
       `backup?level=local&partition=${partition}`,
     );
-  let format = service.backupFormat();
   const unreachable = new Set<string>();
-  async function findRemote(partition: number): Promise<Pages> {
+  async function find(partition: number): Promise<Copy> {
+    let best = copyHere(service, partition);
     for (const address of partitioned.workersWith(partition)) {
-      if (unreachable.has(address)) continue;
+      if (best?.isPartial === false || unreachable.has(address)) continue;
       const answer = await ask("HEAD", address, partition).catch(() => undefined);
-      if (answer?.ok) {
-        format = Math.max(format, Number(answer.headers.get(FORMAT_HEADER)));
-        return remotePages(() => ask("GET", address, partition));
-      }
       if (answer === undefined) unreachable.add(address);
+      const isPartial = answer?.headers.has(PARTIAL_HEADER) === true;
+      if (!answer?.ok || (isPartial && best !== undefined)) continue;
+      const format = Math.max(service.backupFormat(), Number(answer.headers.get(FORMAT_HEADER)));
+      best = { pages: remotePages(() => ask("GET", address, partition)), format, isPartial };
     }
-    throw noReplica(partition);
+    if (best === undefined) throw noReplica(partition);
+    return best;
   }
-  const copies: Pages[] = [];
+  const copies: Copy[] = [];
   const { partitions = 0 } = partitioned.status().cluster ?? {};
-  for (let partition = 0; partition < partitions; partition++) {
-    copies.push(pagesHere(partitioned, partition) ?? (await findRemote(partition)));
-  }
-  return { watch: watchOf(copies), format };
+  for (let partition = 0; partition < partitions; partition++) copies.push(await find(partition));
+  return copies;
 }
 
 function noReplica(partition: number): KvError {

@@ -15,6 +15,7 @@ import {
   isGroupLine,
   isMemberLine,
   isReplacingLine,
+  PARTIAL_HEADER,
 } from "#core/contracts/backup.ts";
 import { HELD, HOLD_CALL, HOLD_MS_MAX } from "#core/contracts/hold.ts";
 import { choice } from "#core/contracts/schema.ts";
@@ -58,8 +59,10 @@ export function backup(parts: HttpParts) {
   const orAtLeader = createLeaderFallback(service, proxy);
   const backups = new ResponseMemory(parts.budgets.backups, parts);
 
-  function respond(request: Request, { watch: moment, format }: Source, stale: boolean): Response {
-    const headers = { ...LINES_HEADERS, [FORMAT_HEADER]: String(format) };
+  function respond(request: Request, source: Source, stale: boolean): Response {
+    const { watch: moment, format, isPartial: partial } = source;
+    const headers = new Headers({ ...LINES_HEADERS, [FORMAT_HEADER]: String(format) });
+    if (partial) headers.set(PARTIAL_HEADER, "true");
     if (request.method === "HEAD") {
       moment.close();
       return new Response(null, { headers });
@@ -68,7 +71,10 @@ export function backup(parts: HttpParts) {
     const pause = service.partitioned === undefined ? PAUSE : CLUSTER_PAUSE;
     const currentPause = () => (connections?.isBusy(watches.size) ? pause : undefined);
     const text = new BackupText(moment, service.backupLines(), currentPause, parts);
-    return new Response(text.stream(format, stale), { headers });
+    return new Response(
+      text.stream(format, { ...(stale && { stale }), ...(partial && { partial }) }),
+      { headers },
+    );
   }
 
   async function save(request: Request, query: Query): Promise<Response> {
@@ -151,9 +157,12 @@ class BackupText {
   }
 
   /** The stream aborts without its last line if the node can't continue. */
-  stream(format: number, stale: boolean): ReadableStream<Uint8Array> {
+  stream(
+    format: number,
+    caveats: Pick<BackupHead, "stale" | "partial">,
+  ): ReadableStream<Uint8Array> {
     const made = new Date().toISOString();
-    const head: BackupHead = { kvnode: "backup", format, made, ...(stale && { stale }) };
+    const head: BackupHead = { kvnode: "backup", format, made, ...caveats };
     return new ReadableStream<Uint8Array>({
       start: (controller) => controller.enqueue(this.#bytes(`${JSON.stringify(head)}\n`)),
       pull: async (controller) => {

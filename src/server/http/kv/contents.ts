@@ -2,22 +2,24 @@
 
 import { keyFields } from "#base/binary-keys.ts";
 import type { ErrorCode } from "#base/errors.ts";
-import { runInSlices } from "#base/scheduling/time-slice.ts";
 import { exampleOf, object, whole } from "#core/contracts/schema.ts";
 import { clientKey } from "#core/entries/databases.ts";
 import { generationOf } from "#core/entries/epoch.ts";
 import type { ReadEntry } from "#core/entries/reading.ts";
+import { clientGone } from "../connections.ts";
 import { answerLike, DATABASE_IN_QUERY, inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { countOf, databaseIn, queryOf } from "../request/query.ts";
-import { jsonOf, quote } from "../response/answers.ts";
+import { quote } from "../response/answers.ts";
+import { answerWithProgress, describeProgress } from "../response/progress.ts";
 import { streamMembers } from "../response/stream.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { rawRoute, route } from "../route.ts";
 import { KEY_FIELDS, STORED_OR_COLLECTION } from "./kv-docs.ts";
+import { SharedDigest } from "./shared-digest.ts";
 
 /** A worker covers all of its replicas, or one if `partition` is given. */
-export function contents({ service, scheduler }: HttpParts) {
+export function contents({ service, scheduler, connections, logger }: HttpParts) {
   const { partitioned } = service;
   const parameters = partitioned ? [PARTITION_IN_QUERY] : [];
   const errors: ErrorCode[] = partitioned ? ["invalid_request", "not_member"] : ["invalid_request"];
@@ -26,11 +28,25 @@ export function contents({ service, scheduler }: HttpParts) {
     parameters: [DATABASE_IN_QUERY, ...parameters],
     errors: [...errors, "recovering"],
   };
+  const digests = new Map<number | undefined, SharedDigest>();
+  function digestOf(partition: number | undefined): SharedDigest {
+    const known = digests.get(partition);
+    // A worker hashes one replica after another, so a part of its total may be too old.
+    if (known !== undefined && (partition !== undefined || !partitioned)) return known;
+    const own = partition === undefined ? undefined : partitioned?.digest(partition);
+    const started = new SharedDigest(own ?? service.digest(), scheduler, () =>
+      digests.delete(partition),
+    );
+    digests.set(partition, started);
+    return started;
+  }
   return [
-    route("GET /digest", { ...DIGEST_DOC, parameters, errors }, async (_, query) => {
+    route("GET /digest", { ...DIGEST_DOC, parameters, errors }, (request, query) => {
       const partition = countOf(query, "partition");
-      const own = partition === undefined ? undefined : partitioned?.digest(partition);
-      return jsonOf(await runInSlices<object>(own ?? service.digest(), scheduler.slice()));
+      connections?.disableTimeout(request);
+      return answerWithProgress(request, { field: "percent", logger }, (onProgress) =>
+        digestOf(partition).join(clientGone(request), onProgress),
+      );
     }),
     // This is also a compatibility endpoint, so unknown parameters are ignored.
     rawRoute("GET /dump", dumpDoc, ({ url }) => {
@@ -59,7 +75,9 @@ export const PARTITION_IN_QUERY = inQuery(
 const DIGEST_DOC: RouteDoc = {
   tag: "cluster",
   summary: "Get a digest to compare nodes",
-  description: "Nodes with the same keys, values, members and versions return the same digest.",
+  description:
+    "Nodes with the same keys, values, members and versions return the same digest. It reads " +
+    `all data, which takes several seconds per gigabyte. ${describeProgress('{"percent":40}')}`,
   answer: answerLike(
     "The number of live keys in all databases, and their digest. `otherDatabases` lists those " +
       "besides 0 that have keys, if there are any.",

@@ -2,7 +2,7 @@
 
 import { DELETE_STEP, USAGE_STEP } from "#core/contracts/prefixes.ts";
 import type { Schema } from "#core/contracts/schema.ts";
-import { noteAudited, noteOutcome } from "../access/audit.ts";
+import { noteAudited } from "../access/audit.ts";
 import { clientGone } from "../connections.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
 import { invalidField, invalidRequest, readBody } from "../request/body.ts";
@@ -11,12 +11,10 @@ import { boundOf } from "../request/key-encoding.ts";
 import { RequestOrigin } from "../request/origin.ts";
 import { failWithoutKey } from "../request/path.ts";
 import { databaseIn, flagOf, queryOf, strictQuery } from "../request/query.ts";
-import { errorFields, jsonOf, LINES_HEADERS, toKvError } from "../response/answers.ts";
+import { jsonOf } from "../response/answers.ts";
+import { answerWithProgress } from "../response/progress.ts";
 import { rawRoute, route } from "../route.ts";
 import { DELETE_BATCH_DOC, DELETE_PREFIX_DOC, USAGE_PAGE_DOC } from "./prefix-docs.ts";
-
-/** The shortest time between two lines of progress. */
-const PROGRESS_EVERY_MS = 200;
 
 export function deletePrefix(parts: HttpParts) {
   return rawRoute("DELETE /kv", DELETE_PREFIX_DOC, async (request) => {
@@ -26,20 +24,10 @@ export function deletePrefix(parts: HttpParts) {
     parts.connections?.disableTimeout(request);
     const { service } = rangesFor(request, parts);
     const options = { prefix, signal: clientGone(request), origin: new RequestOrigin(request) };
-    if (!progress) return jsonOf({ deleted: await service.deletePrefix(options) });
-    const lines = progressLines(options.signal);
-    const deleting = service.deletePrefix({ ...options, onProgress: lines.progress });
-    // A refusal still gets its own status.
-    await Promise.race([lines.started, deleting]);
-    const ended = deleting.then(
-      (deleted) => lines.end({ deleted, done: true }, "done"),
-      (thrown) => {
-        const error = toKvError(thrown, parts.logger, request);
-        return lines.end(errorFields(error), error.code);
-      },
-    );
-    noteOutcome(request, ended);
-    return new Response(lines.body, { headers: LINES_HEADERS });
+    const reports = { field: "deleted", isWanted: progress === true, logger: parts.logger };
+    return answerWithProgress(request, reports, async (onProgress) => ({
+      deleted: await service.deletePrefix({ ...options, onProgress }),
+    }));
   });
 }
 
@@ -57,34 +45,6 @@ function readOptions({ url, headers }: Request) {
     throw invalidRequest("A prefix delete is not atomic; send it without Idempotency-Key.");
   }
   return { prefix, progress: flagOf(query, "progress") };
-}
-
-/** A response with one JSON object per line, which keeps clients and proxies from timing out. */
-function progressLines(gone: AbortSignal) {
-  const first = Promise.withResolvers<void>();
-  let controller: ReadableStreamDefaultController<string> | undefined;
-  let dueAtMs = performance.now() + PROGRESS_EVERY_MS;
-  const attach = (to?: typeof controller) => {
-    controller = to;
-  };
-  gone.addEventListener("abort", () => attach(undefined));
-  return {
-    body: new ReadableStream<string>({ start: attach, cancel: () => attach(undefined) }),
-    /** Resolves when there is a first line. */
-    started: first.promise,
-    progress(deleted: number): void {
-      if (performance.now() < dueAtMs) return;
-      dueAtMs = performance.now() + PROGRESS_EVERY_MS;
-      controller?.enqueue(`{"deleted":${deleted}}\n`);
-      first.resolve();
-    },
-    /** Sends the last line, and returns `outcome`. */
-    end(last: object, outcome: string): string {
-      controller?.enqueue(`${JSON.stringify(last)}\n`);
-      controller?.close();
-      return outcome;
-    },
-  };
 }
 
 /** Enough for 65,536 partitions. */

@@ -39,6 +39,7 @@ import {
   searchOf,
 } from "../request/query.ts";
 import { jsonOf, jsonText, keyField, quote } from "../response/answers.ts";
+import { answerWithProgress } from "../response/progress.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { route } from "../route.ts";
 import { LIST_DOC, USAGE_DOC } from "./prefix-docs.ts";
@@ -81,12 +82,16 @@ export function usage(parts: HttpParts) {
       signal: clientGone(request),
     };
     parts.connections?.disableTimeout(request);
-    const counted = await rangesFor(request, parts).service.usage(options);
-    const prefixes = counted.prefixes.map((sum) => {
-      const { key: prefix, keyBase64: prefixBase64 } = keyFields(sum.prefix);
-      return { ...sum, prefix, prefixBase64 };
+    const { service } = rangesFor(request, parts);
+    const reports = { field: "keys", logger: parts.logger };
+    return answerWithProgress(request, reports, async (onProgress) => {
+      const counted = await service.usage({ ...options, onProgress });
+      const prefixes = counted.prefixes.map((sum) => {
+        const { key: prefix, keyBase64: prefixBase64 } = keyFields(sum.prefix);
+        return { ...sum, prefix, prefixBase64 };
+      });
+      return { ...counted, prefixes };
     });
-    return jsonOf({ ...counted, prefixes });
   });
 }
 

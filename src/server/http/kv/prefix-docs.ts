@@ -23,6 +23,7 @@ import {
   type ParameterDoc,
   type RouteDoc,
 } from "../openapi/openapi.ts";
+import { describeProgress } from "../response/progress.ts";
 import { KEY_FIELDS, STORED_OR_COLLECTION, VERSION, WRITE_ERRORS } from "./kv-docs.ts";
 
 const PREFIX_IN_QUERY = inQuery("prefix", text("user:", "Only keys with this prefix."));
@@ -98,7 +99,8 @@ export const USAGE_DOC: RouteDoc = {
   summary: "Count keys and bytes by prefix",
   description:
     "Scans the keys while other requests continue, so the result is not a snapshot. A member " +
-    "of a group counts its own replica. A worker counts each partition at its primary.",
+    "of a group counts its own replica. A worker counts each partition at its primary. " +
+    describeProgress('{"keys":50000}'),
   parameters: [
     PREFIX_IN_QUERY,
     DATABASE_IN_QUERY,

@@ -1,21 +1,22 @@
 /** `kvnode check` for a partitioned cluster: compares the replicas of each partition. */
 
-import { CommandError, EXIT } from "#base/exit-code.ts";
+import { CommandError } from "#base/exit-code.ts";
 import type { ControllerStatus, PartitionView, WorkerView } from "#core/contracts/status.ts";
 import { type PartitionedCluster, reachWorkers, readCluster } from "../nodes/discovery.ts";
-import type { NodeClient } from "../nodes/node-client.ts";
 import { pollUntil } from "../nodes/retry.ts";
-import { colors, count, printJson, printLine, printNote, printTable } from "../output.ts";
+import { colors, count, Progress, printJson, printLine, printNote, printTable } from "../output.ts";
 import {
   areEqual,
   countDifferences,
-  type Differences,
-  fetchDigest,
+  Digests,
   findDifferences,
+  incomplete,
   printDifferences,
   type Replica,
+  showAbsence,
   showCounts,
 } from "./compare.ts";
+import type { Differences } from "./dumps.ts";
 
 interface PartitionReplica extends Replica {
   /** The worker's ID. */
@@ -55,7 +56,8 @@ export async function checkCluster(
   }
   const compared = await comparePartitions(cluster, waitMs);
   const differing = compared.partitions.filter(({ copies }) => !areEqual(copies));
-  const found = await atMost(DUMPS_MAX, differing, compareDumpsOf);
+  const progress = new Progress();
+  const found = await atMost(DUMPS_MAX, differing, (each) => compareDumpsOf(each, progress));
   const differences = new Map(found.flatMap((each) => [...each]));
   if (json) printJson(toJson(compared, differences));
   else printCluster(compared, differences);
@@ -78,13 +80,9 @@ function refuseUnequal({ advice }: ControllerStatus, partitions: readonly Compar
       `The replicas of ${count(differing.length, "partition")} differ (${listOf(differing)}).`,
     );
   }
-  const silent = partitions.flatMap(({ copies }) => copies.filter(({ problem }) => problem));
-  if (silent.length > 0) {
-    const names = [...new Set(silent.map(({ worker }) => worker))].sort().join(", ");
-    throw new CommandError(
-      `The reachable replicas are equal, but ${names} can't be reached.`,
-      EXIT.unreachable,
-    );
+  const all = partitions.flatMap(({ copies }) => copies);
+  if (all.some(({ problem }) => problem)) {
+    throw incomplete(all, { noun: "replicas", nameOf: ({ worker }) => worker });
   }
 }
 
@@ -111,12 +109,13 @@ function listOf(partitions: readonly ComparedPartition[]): string {
 }
 
 /** The reference is the primary or, if that did not respond, the first replica that did. */
-async function compareDumpsOf({ copies }: ComparedPartition): Promise<AllDifferences> {
+async function compareDumpsOf(
+  { copies }: ComparedPartition,
+  progress: Progress,
+): Promise<AllDifferences> {
   const answered = copies.filter(({ digest }) => digest !== undefined);
   const reference = answered.find(({ primary }) => primary) ?? answered[0];
-  if (reference === undefined) return new Map();
-  const others = answered.filter(({ digest }) => digest !== reference.digest);
-  return findDifferences(reference, others);
+  return reference === undefined ? new Map() : findDifferences(reference, answered, progress);
 }
 
 function printCluster({ workers, partitions }: ComparedCluster, differences: AllDifferences): void {
@@ -141,8 +140,8 @@ function rowOf(
   const copies = partitions.flatMap((each) => each.copies.filter(({ worker }) => worker === id));
   const counts = showCounts(copies.flatMap((copy) => differences.get(copy) ?? []));
   const keys = copies.reduce((sum, copy) => sum + (copy.keys ?? 0), 0);
-  const silent = copies.some(({ problem }) => problem !== undefined);
-  const state = silent ? colors.red("unreachable") : status;
+  const silent = copies.find(({ problem }) => problem !== undefined);
+  const state = silent ? showAbsence(silent) : status;
   return [id, address, String(copies.length), String(keys), ...counts, state];
 }
 
@@ -165,6 +164,7 @@ function toJson({ workers, partitions }: ComparedCluster, differences: AllDiffer
 /** Requests the digest of every replica, and repeats that for partitions that differ. */
 function comparePartitions(cluster: PartitionedCluster, waitMs: number): Promise<ComparedCluster> {
   const found = new Map<number, ComparedPartition>();
+  const digests = new Digests();
   let first: PartitionedCluster | undefined = cluster;
   const poll = async (): Promise<ComparedCluster> => {
     const now = first ?? (await readCluster(cluster.controller));
@@ -172,7 +172,14 @@ function comparePartitions(cluster: PartitionedCluster, waitMs: number): Promise
     const { workers, partitions } = now.status;
     const clients = new Map((await reachWorkers(now)).map(({ id, client }) => [id, client]));
     const open = partitions.filter(({ partition }) => !isComplete(found.get(partition)));
-    const compared = await atMost(REQUESTS_MAX, open, (each) => digestsOf(each, clients));
+    const silent = new Map<string, Replica>();
+    const fetch = async (id: string, partition: number) => {
+      // A frozen worker must not cost a timeout for each of its partitions.
+      const replica = silent.get(id) ?? (await digests.fetch(id, clients.get(id), partition));
+      if (replica.isSilent) silent.set(id, replica);
+      return { ...replica, partition };
+    };
+    const compared = await atMost(REQUESTS_MAX, open, (each) => digestsOf(each, fetch));
     for (const each of compared) found.set(each.partition, each);
     return { workers, partitions: [...found.values()] };
   };
@@ -187,13 +194,13 @@ function isComplete(compared: ComparedPartition | undefined): boolean {
 
 async function digestsOf(
   { partition, primary, members, state, missing }: PartitionView,
-  clients: ReadonlyMap<string, NodeClient>,
+  fetch: (worker: string, partition: number) => Promise<Replica>,
 ): Promise<ComparedPartition> {
   // Learners are still catching up, and absent members do not count.
   const counted = members.filter(({ role }) => role === "primary" || role === "replica");
   const copies = await Promise.all(
     counted.map(async ({ id }) => {
-      const replica = await fetchDigest(id, clients.get(id), partition);
+      const replica = await fetch(id, partition);
       return { worker: id, primary: id === primary, ...replica };
     }),
   );

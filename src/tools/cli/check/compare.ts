@@ -4,53 +4,14 @@
  */
 
 import { inDatabase } from "#base/databases.ts";
-import { CommandError } from "#base/exit-code.ts";
+import { CommandError, EXIT } from "#base/exit-code.ts";
 import type { KeysDigest } from "#core/contracts/service.ts";
 import { pathWith } from "../../client/keys.ts";
 import { asFailure } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
-import { colors, printable, printLine, showKey } from "../output.ts";
-
-export interface DumpedValue {
-  readonly value: unknown;
-  readonly version: number;
-}
-
-/** A node's /dump response, which has every live key. */
-export type Dump = Readonly<Record<string, DumpedValue>>;
-
-export interface StaleKey {
-  readonly key: string;
-  readonly expected: DumpedValue;
-  readonly found: DumpedValue;
-}
-
-export interface Differences {
-  /** Keys that only the reference has. */
-  readonly missing: readonly string[];
-  /** Keys that only the other node has. */
-  readonly extra: readonly string[];
-  /** Keys that both have, with a different value or version. */
-  readonly stale: readonly StaleKey[];
-}
-
-/** Returns how `other` differs from `reference`. Each list is sorted by key. */
-export function compareDumps(reference: Dump, other: Dump): Differences {
-  const missing: string[] = [];
-  const stale: StaleKey[] = [];
-  const textOf = ({ version, value }: DumpedValue) => JSON.stringify([version, value]);
-  for (const [key, expected] of Object.entries(reference)) {
-    const found = Object.hasOwn(other, key) ? other[key] : undefined;
-    if (found === undefined) missing.push(key);
-    else if (textOf(expected) !== textOf(found)) stale.push({ key, expected, found });
-  }
-  const extra = Object.keys(other).filter((key) => !Object.hasOwn(reference, key));
-  return {
-    missing: missing.sort(),
-    extra: extra.sort(),
-    stale: stale.sort((a, b) => (a.key < b.key ? -1 : 1)),
-  };
-}
+import { refusal } from "../nodes/replies.ts";
+import { colors, count, Progress, printable, printLine, showKey } from "../output.ts";
+import { compareDumps, type Differences, type DumpPart, partsOf } from "./dumps.ts";
 
 export function countDifferences({ missing, extra, stale }: Differences): number {
   return missing.length + extra.length + stale.length;
@@ -66,26 +27,67 @@ export interface Replica {
   readonly digest?: string;
   /** The databases besides 0 in which it has keys. */
   readonly otherDatabases?: readonly number[];
-  readonly problem?: string;
+  readonly problem?: string | undefined;
+  /** No response came. */
+  readonly isSilent?: true;
+  /** The node responds, but is loading its data or has too many requests. */
+  readonly isBusy?: boolean | undefined;
 }
 
-/** A dump gets this multiple of the normal timeout. */
-const DUMP_FACTOR = 15;
 const KEYS_SHOWN = 10;
 
-/** Requests the digest of a node's keys, or of one partition. */
-export async function fetchDigest(
-  node: string,
-  client: NodeClient | undefined,
-  partition?: number,
-): Promise<Replica> {
-  const answer = await client?.get<KeysDigest>(pathWith("/digest", { partition })).catch(asFailure);
-  if (answer instanceof CommandError) return { client, partition, problem: answer.message };
-  if (typeof answer?.digest !== "string") {
+/** Requests the digests of nodes or partitions, and shows the progress of the slowest. */
+export class Digests {
+  readonly #progress = new Progress();
+  readonly #running = new Map<string, number>();
+
+  async fetch(node: string, client: NodeClient | undefined, partition?: number): Promise<Replica> {
+    const name = partition === undefined ? node : `partition ${partition} at ${node}`;
+    const onProgress = (percent: number) => {
+      const [slowest] = [...this.#running.set(name, percent)].sort(([, a], [, b]) => a - b);
+      this.#progress.showText(`Computing the digest of ${slowest?.join(": ")} %`);
+    };
+    const path = pathWith("/digest", { partition });
+    const reply = await client?.request({ path, isLong: true, onProgress }).catch(asFailure);
+    this.#running.delete(name);
+    this.#progress.clear();
+    if (reply instanceof CommandError)
+      return { client, partition, problem: reply.message, isSilent: true };
+    if (reply?.ok === false) {
+      const isBusy = reply.body.loading === true || reply.body.error === "overloaded";
+      return { client, partition, problem: refusal(reply).message, isBusy };
+    }
+    const { keys, digest, otherDatabases = [] } = (reply?.body ?? {}) as unknown as KeysDigest;
+    if (typeof digest === "string") return { client, partition, keys, digest, otherDatabases };
     return { client, partition, problem: `${node} did not return a digest.` };
   }
-  const { keys, digest, otherDatabases = [] } = answer;
-  return { client, partition, keys, digest, otherDatabases };
+}
+
+/** What a table shows for a replica without a digest. */
+export function showAbsence({ isBusy }: Replica): string {
+  return isBusy ? colors.yellow("busy") : colors.red("unreachable");
+}
+
+/**
+ * The failure of a check in which some digests are missing, and the others equal. `noun` is `nodes`
+ * or `replicas`, and `advice` continues the clause about the unreachable ones.
+ */
+export function incomplete<R extends Replica>(
+  all: readonly R[],
+  { noun, nameOf, advice = "" }: { noun: string; nameOf: (one: R) => string; advice?: string },
+): CommandError {
+  const absent = all.filter(({ digest }) => digest === undefined);
+  const clause = (isBusy: boolean, text: string) => {
+    const names = new Set(absent.filter((one) => !one.isBusy !== isBusy).map(nameOf));
+    return names.size === 0 ? [] : [`${[...names].sort().join(", ")} ${text}`];
+  };
+  const start =
+    absent.length < all.length ? `The reachable ${noun} are equal, but` : "Nothing was compared:";
+  const clauses = [
+    ...clause(false, `can't be reached${advice}`),
+    ...clause(true, "can't return a digest yet (loading or overloaded): use a longer --wait"),
+  ];
+  return new CommandError(`${start} ${clauses.join(", and ")}.`, EXIT.unreachable);
 }
 
 /** Whether all replicas that responded have the same digest. */
@@ -94,29 +96,52 @@ export function areEqual(replicas: readonly Replica[]): boolean {
   return answered.every(({ digest }) => digest === answered[0]?.digest);
 }
 
+/** Compares the keys of those among `others` whose digest differs from the reference's. */
 export async function findDifferences<R extends Replica>(
   reference: R,
   others: readonly R[],
+  progress = new Progress(),
 ): Promise<ReadonlyMap<R, Differences>> {
-  const expected = await dumpOf(reference);
-  const found = others.map(async (replica) => {
-    return [replica, compareDumps(expected, await dumpOf(replica))] as const;
-  });
-  return new Map(await Promise.all(found));
+  const found = new Map<R, Differences>();
+  for (const replica of others.filter(({ digest }) => digest !== reference.digest)) {
+    let read = 0;
+    const onRead = (keys: number) => {
+      read += keys;
+      const of = reference.partition === undefined ? "" : ` of partition ${reference.partition}`;
+      progress.showText(
+        `The digests${of} differ. Compared ${read} of ${count(reference.keys ?? 0, "key")}.`,
+      );
+    };
+    const compared = compareDumps(dumpOf(reference, onRead), dumpOf(replica));
+    found.set(replica, await compared.finally(() => progress.clear()));
+  }
+  return found;
 }
 
 /** A key outside database 0 is named like `user/7 (db 3)`. */
-async function dumpOf({ client, partition, otherDatabases = [] }: Replica): Promise<Dump> {
-  const patient = client?.within(client.timeoutMs * DUMP_FACTOR);
-  const read = async (database: number) =>
-    (await patient?.get(inDatabase(pathWith("/dump", { partition }), database))) ?? {};
-  const dump: Record<string, unknown> = await read(0);
-  for (const database of otherDatabases) {
-    for (const [key, value] of Object.entries(await read(database))) {
-      dump[`${key} (db ${database})`] = value;
+async function* dumpOf(
+  { client, partition, otherDatabases = [] }: Replica,
+  onRead?: (keys: number) => void,
+): AsyncGenerator<DumpPart> {
+  if (client === undefined) return;
+  try {
+    for (const database of [0, ...otherDatabases]) {
+      const path = inDatabase(pathWith("/dump", { partition }), database);
+      for await (const part of partsOf(client.download(path))) {
+        onRead?.(part.length);
+        yield database === 0 ? part : part.map(([key, one]) => [`${key} (db ${database})`, one]);
+      }
     }
+  } catch (error) {
+    const { message, exitCode } =
+      error instanceof SyntaxError
+        ? new CommandError("Its response is incomplete.", EXIT.unreachable)
+        : asFailure(error);
+    throw new CommandError(
+      `The digests differ, but the keys of ${client.url} can't be compared. ${message}`,
+      exitCode,
+    );
   }
-  return dump as Dump;
 }
 
 /** Formats the totals of missing, extra and stale keys as table cells. */

@@ -12,21 +12,25 @@ import {
   type NodeRequest,
   openStream,
   type Reply,
+  readReply,
   type Send,
 } from "../../client/exchange.ts";
 import { pathOfKey, pathWith, type Query } from "../../client/keys.ts";
 import { selectedDatabase } from "../database.ts";
 import { type ChoiceOptions, chooseNode } from "./choose-node.ts";
 import { ForbiddenError } from "./errors.ts";
+import { Liveness } from "./liveness.ts";
 import { errorOfReply, noReply, refusal } from "./replies.ts";
 import { transport } from "./transport.ts";
 
 export interface CommandRequest extends NodeRequest {
   /** The database of a request on keys. By default, that of --db. */
   readonly db?: number;
+  /** Its work grows with the data, so the timeout limits only silence; see liveness.ts. */
+  readonly isLong?: true;
 }
 
-/** Every request ends within `timeoutMs`, and throws CommandError if no kvnode replies. */
+/** Every request throws CommandError if no kvnode replies within `timeoutMs`. */
 export class NodeClient {
   readonly urls: readonly string[];
   readonly timeoutMs: number;
@@ -68,7 +72,35 @@ export class NodeClient {
   }
 
   request(request: CommandRequest): Promise<Reply> {
-    return this.#send(request, exchange);
+    return this.#send(request, request.isLong ? this.#exchangeLong : exchange);
+  }
+
+  readonly #exchangeLong: typeof exchange = async (send, request, limitMs) => {
+    using liveness = new Liveness(this.url, limitMs);
+    const onProgress = (count: number) => {
+      liveness.heard();
+      request.onProgress?.(count);
+    };
+    const headers = { ...request.headers, accept: "application/x-ndjson" };
+    const long = { ...request, headers, onProgress, signal: liveness.signal };
+    return await exchange(send, long, Number.POSITIVE_INFINITY);
+  };
+
+  /** Yields a response of any size. The timeout limits only silence. */
+  async *download(path: string): AsyncGenerator<Uint8Array> {
+    const { timeoutMs } = this;
+    const url = await this.connect();
+    using liveness = new Liveness(url, timeoutMs);
+    try {
+      const response = await transport().send(url + path, { signal: liveness.signal });
+      if (!response.ok) throw refusal(await readReply(response));
+      for await (const bytes of response.body ?? []) {
+        liveness.heard();
+        yield bytes;
+      }
+    } catch (thrown) {
+      throw noReply(thrown, { url, timeoutMs, isWrite: false });
+    }
   }
 
   /** Opens a streaming response, unless the node refuses. The timeout applies only to its start. */

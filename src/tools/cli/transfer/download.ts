@@ -19,7 +19,7 @@ export async function* downloadBackup(
   check: BackupCheck,
   { stale }: StaleOptions,
 ): AsyncGenerator<Uint8Array> {
-  const stream = await openAtLeader(client).catch((error: unknown) => {
+  const stream = await openAtLeader(client, stale).catch((error: unknown) => {
     if (!stale || !mayLackLeader(error)) throw error;
     return openStale(client);
   });
@@ -41,7 +41,12 @@ export async function* downloadBackup(
   } catch {
     throw interrupted(client);
   }
+  if (check.head?.partial) printNote(PARTIAL_WARNING);
 }
+
+export const PARTIAL_WARNING =
+  "Warning: the data was read from a node in the middle of a catch-up, so some batches, scripts " +
+  "and commands may be there only in part. Each key is well formed.";
 
 function interrupted({ url }: NodeClient): CommandError {
   return new CommandError(
@@ -53,11 +58,13 @@ function interrupted({ url }: NodeClient): CommandError {
 /**
  * A follower redirects to its leader if it can't reach it, or is too old to forward the request.
  */
-async function openAtLeader(first: NodeClient): Promise<ReadableStream<Uint8Array>> {
+async function openAtLeader(first: NodeClient, stale = false): Promise<ReadableStream<Uint8Array>> {
   let answer = await first.open("/backup");
   for (let hops = 0; !(answer instanceof ReadableStream); hops++) {
     await refuseController(first, answer);
-    if (!isLeaderless(answer)) throw errorOfReply(answer);
+    // A leader whose disk has failed still has its data in memory.
+    const isRescued = stale && answer.body.error === "storage_failed";
+    if (!isLeaderless(answer) && !isRescued) throw errorOfReply(answer);
     const { error, leader } = answer.body;
     if (error !== "not_leader" || typeof leader !== "string" || hops === HOPS_MAX) {
       throw new NoLeaderError(first, answer);

@@ -1,7 +1,7 @@
 /** What fresh reads, watches, backups and statistics see when the group clock jumps ahead. */
 import { expect, test } from "bun:test";
 import type { Freshness } from "#core/contracts/service.ts";
-import type { ReadScope } from "#core/entries/reading.ts";
+import type { ReadEntry } from "#core/entries/reading.ts";
 import { followWatch } from "../../../../support/follow-watch.ts";
 import { heldAfter } from "../../../../support/held-after.ts";
 import type { Member } from "../../../../support/memory-cluster.ts";
@@ -48,10 +48,10 @@ test("a backup without a leader keeps the keys that a listing omits", async () =
   await group.switchOff(DOWN_MS);
   follower.wallAheadMs = YEAR_MS;
   follower.start();
-  const keysFor = (scope: ReadScope) =>
-    [...follower.service.entries(scope)].flatMap((entry) => entry?.key ?? []).sort();
-  expect(keysFor(0)).toEqual([]);
-  expect(keysFor("backup")).toEqual(["long", "short"]);
+  const keysOf = (entries: Iterable<ReadEntry | undefined> = []) =>
+    [...entries].flatMap((entry) => entry?.key ?? []).sort();
+  expect(keysOf(follower.service.entries())).toEqual([]);
+  expect(keysOf(follower.service.rescue()?.entries)).toEqual(["long", "short"]);
 });
 
 test("the statistics on TTLs follow the jump at every node", async () => {
