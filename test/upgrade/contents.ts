@@ -10,8 +10,10 @@ import { SAMPLES } from "./samples.ts";
 
 /** Shown TTLs are rounded, and a node stores the time that has passed only now and then. */
 const TTL_ERROR_MS = 5_000;
-/** A node stores its commit watermark every 100 ms, and does not show when. */
-const WATERMARK_STORED_MS = 500;
+/** Release 0.1 stores its commit watermark with the first entry after this interval. */
+const WATERMARK_EVERY_MS = 100;
+/** The prefix of the writes that make it do so. Their own versions may change. */
+const FILLER = "filler-";
 /** Enough keys to reach each partition. */
 const KEYS = Array.from({ length: 40 }, (_, index) => `key${index}`);
 
@@ -48,7 +50,7 @@ export class Contents {
     await Promise.all(KEYS.map((key) => put(`${name}-${key}`)));
     await SAMPLES[version].store(endpointOf(entry, version), name);
     await SAMPLES[version].check(endpointOf(entry, version), name, entry);
-    if (version === "0.1") await untilVersionsLast(fleet);
+    if (version === "0.1") await makeVersionsLast(fleet, entry);
     await this.#list(entry);
   }
 
@@ -98,19 +100,26 @@ export class Contents {
  * Release 0.1 has no conditional writes. So after a crash, the writes above the commit watermark
  * that its replicas have stored get new versions.
  */
-async function untilVersionsLast(fleet: Fleet): Promise<void> {
+async function makeVersionsLast(fleet: Fleet, entry: Place): Promise<void> {
+  await untilCommitted(fleet);
+  await Bun.sleep(WATERMARK_EVERY_MS);
+  const put = (key: string) => untilStatus(200, "PUT", `${entry.url}/kv/${key}`, { value: 0 });
+  await Promise.all(KEYS.map((key) => put(FILLER + key)));
+  await untilCommitted(fleet);
+}
+
+async function untilCommitted(fleet: Fleet): Promise<void> {
   const isCommitted = (replica: Record<string, number>) =>
     replica.commitWatermark === replica.watermark;
   for (const { url } of fleet.replicas) {
     await untilBody(`${url}/status`, (body) => (body.partitions ?? [body]).every(isCommitted));
   }
-  await Bun.sleep(WATERMARK_STORED_MS);
 }
 
 async function itemsAt({ url }: Place): Promise<Item[]> {
   const { body } = await untilStatus(200, "GET", `${url}/kv?limit=1000`);
   expect(body.next).toBeNull();
-  return body.items;
+  return body.items.filter(({ key }: Item) => !key.startsWith(FILLER));
 }
 
 /** Release 0.1 has no Redis port. */
