@@ -1,4 +1,5 @@
 /** Makes a stream's history and its group records agree with its entries and with each other. */
+import { countWhile } from "#base/arrays.ts";
 import {
   formatPosition,
   GROUP_MARK,
@@ -28,7 +29,9 @@ export function repairStream(draft: Draft, metadata: Metadata): Metadata {
   const known = parseHistory(metadata.extra, metadata.size);
   const knownName = nameOfId(known.lastId);
   let [lastName, { entriesAdded }] = [knownName, known];
+  const unread = new UnreadEntries(draft);
   function visit({ name }: CollectionMember): void {
+    unread.add(name);
     if (name > knownName) entriesAdded += 1;
     if (name > lastName) lastName = name;
   }
@@ -36,6 +39,13 @@ export function repairStream(draft: Draft, metadata: Metadata): Metadata {
   entriesAdded = Math.max(entriesAdded, counted.size);
   const history = { ...known, lastId: idOfName(lastName), entriesAdded };
   const records = soundRecords(draft, history);
+  // A group counts the entries that it reads. One that is lost would be part of its lag forever.
+  if (counted.size !== metadata.size || entriesAdded !== known.entriesAdded) {
+    for (const [name, count] of unread.byGroup()) {
+      const { lastId } = parsePosition(records.get(name) as string);
+      records.set(name, formatPosition({ lastId, entriesRead: entriesAdded - count }));
+    }
+  }
   let { bytes } = counted;
   for (const { name, value } of membersFrom(draft, GROUP_MARK)) {
     if (!records.has(name)) put(draft, draft.prefix + name, undefined);
@@ -51,6 +61,33 @@ export function repairStream(draft: Draft, metadata: Metadata): Metadata {
   // A stream of release 0.3 keeps its form.
   const extra = metadata.extra.includes(",") ? formatHistory(history) : formatId(history.lastId);
   return { ...counted, bytes, extra };
+}
+
+/** Counts the entries after each group's position, without a pass over the groups for each. */
+class UnreadEntries {
+  /** The names of the groups' records and of their last IDs, in the order of the latter. */
+  readonly #groups: { readonly name: string; readonly last: string; next: number }[];
+
+  constructor(draft: Draft) {
+    this.#groups = Array.from(membersFrom(draft, RECORDS.groups), ({ name, value }) => {
+      return { name, last: nameOfId(parsePosition(value).lastId), next: 0 };
+    }).sort((one, other) => Number(one.last > other.last) - Number(one.last < other.last));
+  }
+
+  /** Counts the entry for the last group before it. `byGroup` adds it to the earlier ones. */
+  add(entry: string): void {
+    const groups = this.#groups;
+    const before = groups[countWhile(groups.length, (at) => entry > (groups[at]?.last ?? "")) - 1];
+    if (before !== undefined) before.next += 1;
+  }
+
+  *byGroup(): Generator<[name: string, count: number]> {
+    let count = 0;
+    for (const { name, next } of this.#groups.toReversed()) {
+      count += next;
+      yield [name, count];
+    }
+  }
 }
 
 /**

@@ -224,6 +224,27 @@ test("a group that has read lost entries gets the next one", async () => {
   expect(await ask("XREADGROUP GROUP g a STREAMS x0 >")).toContain("next");
 });
 
+test("a group's lag counts only the entries that it can still read", async () => {
+  const added = (from: number, to: number) => numbers(from, to).map((id) => `XADD x0 ${id} f v`);
+  const read = (group: string, count = 9_999) =>
+    `XREADGROUP GROUP ${group} a COUNT ${count} NOACK STREAMS x0 >`;
+  const created = ["all", "some"].map((group) => `XGROUP CREATE x0 ${group} 0 MKSTREAM`);
+  const before = [...created, ...added(1, 200), read("all"), read("some", 50)];
+  const { old, follower, elect } = await pair(before);
+  await old.play(added(201, 700));
+  follower.ledBy(old.leader.epoch);
+  follower.takeEntries(old.leader.epoch, (await old.play(added(701, 701))).flat());
+  const { ask } = elect().winner;
+  const lags = async () =>
+    Array.from((await ask("XINFO GROUPS x0")).matchAll(/lag\r\n:(-?\d+)/g), ([, n]) => Number(n));
+  const count = async (from: number) =>
+    (await ask(`XRANGE x0 ${from} +`)).split("*2\r\n$1\r\nf").length - 1;
+  expect(await count(1)).toBeLessThan(701);
+  expect(await lags()).toEqual([await count(201), await count(51)]);
+  for (const line of [read("all"), ...added(702, 702), read("all"), read("some")]) await ask(line);
+  expect(await lags()).toEqual([0, 0]);
+});
+
 test("a string of which only the metadata has arrived is deleted", async () => {
   const { old, follower, elect } = await pair([`SET s0 ${"x".repeat(20_000)}`]);
   await old.play(["EXPIRE s0 100"]);
