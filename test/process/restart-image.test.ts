@@ -80,6 +80,32 @@ test("the image equals the rows, also with other settings and after more writes"
   await waitUntil(() => logged(node, "storage.verified").length > 0, { what: "the verification" });
 });
 
+test.each([
+  ["large", 1_600],
+  ["small", 200],
+])("a %s cache remembers which keys are in use", async (_, count) => {
+  const env = { DATA_DIR: directory(), MAX_MEMORY: "128MiB", EVICTION: "lru" };
+  const set = async (node: GroupNode, prefix: string, keys: number) => {
+    for (let first = 0; first < keys; first += 100) {
+      await run(node, [
+        `MSET ${times(100, (at) => `${prefix}${first + at} ${"v".repeat(5_600)}`).join(" ")}`,
+      ]);
+    }
+  };
+  const hot = times(count / 10, (at) => `page${10 * at}`).join(" ");
+  const before = await nodes.alone(env);
+  await set(before, "page", count);
+  await run(before, [`MGET ${hot}`, `MGET ${hot}`]);
+  await before.stop();
+  const node = await nodes.alone(env);
+  // Add keys until half of the unread pages are evicted.
+  const pages = `EXISTS ${times(count, (at) => `page${at}`).join(" ")}`;
+  const existing = async (line: string) => Number((await run(node, [line]))[0]?.slice(1));
+  for (let round = 0; (await existing(pages)) > count / 2; round++)
+    await set(node, `${round}-`, 100);
+  expect(await existing(`EXISTS ${hot}`)).toBeGreaterThanOrEqual(0.09 * count);
+});
+
 test("a leader that is stopped as soon as it starts leaves an image", async () => {
   const env = { DATA_DIR: copy(), WRITE_QUORUM: "0" };
   for (let starts = 0; starts < 4; starts++) {

@@ -8,6 +8,7 @@
  */
 import { ChunkedArray } from "./chunked-array.ts";
 import type { EvictionScope } from "./databases.ts";
+import type { ImageReader, ImageWriter } from "./image.ts";
 import type { LiveKeys } from "./live-keys.ts";
 import type { EntryStore } from "./store/entry-store.ts";
 import { NO_RECORD } from "./store/places.ts";
@@ -36,8 +37,8 @@ const TAKEN_MAX = { keys: 1_024, units: 64 * 1024, numbers: 65_536 };
 
 export class KeyUsage {
   readonly #data: Data;
-  readonly #scope: EvictionScope;
-  readonly #onUnsent: () => void;
+  #scope: EvictionScope = { databases: [], needsTtl: false };
+  #onUnsent = () => {};
   readonly #marks = new ChunkedArray(Uint16Array);
   /** The records whose marks the other nodes should learn. */
   readonly #unsent = new Set<number>();
@@ -51,11 +52,25 @@ export class KeyUsage {
   /** A command may look up its key several times, which counts as one read. */
   #lastRead = NO_RECORD;
 
-  /** After `onUnsent`, `take` must be called until `hasUnsent` is false. */
-  constructor(data: Data, scope: EvictionScope, onUnsent: () => void) {
+  constructor(data: Data) {
     this.#data = data;
+  }
+
+  /** Starts to mark these keys. After `onUnsent`, call `take` until `hasUnsent` is false. */
+  track(scope: EvictionScope, onUnsent: () => void): void {
     this.#scope = scope;
     this.#onUnsent = onUnsent;
+  }
+
+  save(to: ImageWriter): void {
+    to.numbers(this.#created, this.#reused, this.#usesLeft, this.#period);
+    this.#marks.save(to);
+  }
+
+  *restore(from: ImageReader): Generator<undefined> {
+    [this.#created, this.#reused, this.#usesLeft] = [from.number(), from.number(), from.number()];
+    this.#period = from.integer();
+    yield* this.#marks.restore(from);
   }
 
   get hasUnsent(): boolean {

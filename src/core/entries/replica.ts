@@ -145,10 +145,11 @@ export class Replica {
     return new EvictableKeys(this.#data, scope);
   }
 
-  /** Starts to record the use of these keys, unless it has already; see KeyUsage. */
-  trackUsage(scope: EvictionScope, onUnsent: () => void): void {
-    this.usage ??= new KeyUsage(this.#data, scope, onUnsent);
+  /** Records the use of these keys from now on; see KeyUsage. Without a scope, drops all marks. */
+  trackUsage(scope: EvictionScope | undefined, onUnsent: () => void): void {
+    this.usage = scope && (this.usage ?? new KeyUsage(this.#data));
     this.#data.usage = this.usage;
+    if (scope !== undefined) this.usage?.track(scope, onUnsent);
   }
 
   get hasExpiringFields(): boolean {
@@ -278,13 +279,17 @@ export class Replica {
   }
 
   save(to: ImageWriter): void {
-    to.numbers(this.#newestEpoch);
+    to.numbers(this.#newestEpoch, Number(this.usage !== undefined));
     this.#data.save(to);
+    this.usage?.save(to);
   }
 
   *restore(from: ImageReader): Generator<undefined> {
     this.#newestEpoch = from.number();
+    this.usage = from.integer() === 1 ? new KeyUsage(this.#data) : undefined;
+    this.#data.usage = this.usage;
     yield* this.#data.restore(from);
+    if (this.usage !== undefined) yield* this.usage.restore(from);
     this.#newest = this.#data.byVersion.newest;
   }
 

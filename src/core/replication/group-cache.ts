@@ -41,7 +41,7 @@ export class GroupCache implements Evictor {
   review(): void {
     const { replica, leader, options, assigned } = this.#state;
     const { memory } = options;
-    if (memory.evictsByUse) replica.trackUsage(memory.scope, this.#sendSoon);
+    replica.trackUsage(memory.evictsByUse ? memory.scope : undefined, this.#sendSoon);
     if (leader !== undefined) this.#filled = replica.usage;
     const leadership = this.#state.follower.leadership;
     if (leadership && assigned && memory.isCache) memory.evictors.add(this);

@@ -59,11 +59,16 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
     verifying: () => image.verifying(storage),
     close: (replicas) =>
       storage.close((isIntact) => {
-        if (replicas === undefined || storedBytes(directory) < LARGE_BYTES) return;
+        if (replicas === undefined) return;
+        // Only the image keeps the marks of the keys that are in use.
+        const hasMarks = replicas.values().some(({ usage, size }) => usage && size > 0);
+        if (storedBytes(directory) < LARGE_BYTES && !hasMarks) return;
         image.save(isIntact ? replicas : new Map());
       }),
   });
-  if (bytes < LARGE_BYTES) return serving(openSqliteStorage({ directory, nodeId, maxMemoryBytes }));
+  if (bytes < LARGE_BYTES && !image.exists) {
+    return serving(openSqliteStorage({ directory, nodeId, maxMemoryBytes }));
+  }
 
   const slice = systemClock.scheduler.slice(LOAD_SLICE_MS);
   async function run(steps: Iterable<unknown>): Promise<void> {

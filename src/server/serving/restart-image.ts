@@ -1,11 +1,12 @@
 /**
  * Decides whether a node loads and saves an image, and logs why; see src/core/storage/DESIGN.md.
  */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Logger } from "#base/logging/log.ts";
 import { StorageError } from "#core/contracts/storage.ts";
 import type { Replica } from "#core/entries/replica.ts";
-import { DATABASE_FILE } from "#core/storage/data-directory.ts";
+import { DATABASE_FILE, imagePathOf } from "#core/storage/data-directory.ts";
 import { toStorageError } from "#core/storage/disk-error.ts";
 import { type ImageContext, readImage, writeImage } from "#core/storage/image-file.ts";
 import { NoImage } from "#core/storage/image-stream.ts";
@@ -41,6 +42,10 @@ export class RestartImage {
     this.#context = { databasePath, maxMemoryBytes, build: buildId() };
     this.#logger = logger;
     signal.addEventListener("abort", () => (this.#stopByMs = performance.now() + STOP_MS_MAX));
+  }
+
+  get exists(): boolean {
+    return existsSync(imagePathOf(this.#context.databasePath));
   }
 
   *loading(): Generator<undefined> {
