@@ -26,13 +26,29 @@ export interface Clock {
   endOfTurn(run: () => void): void;
 }
 
+/** Never resolves if the owner of the clock ends first. */
 export function delay(clock: Pick<Clock, "after">, delayMs: number): Promise<void> {
   return new Promise((resolve) => clock.after(delayMs, resolve));
+}
+
+/** Like `AbortSignal.timeout`, on this clock. */
+export function timeoutSignal(clock: Pick<Clock, "after">, timeoutMs: number): AbortSignal {
+  const timeout = new AbortController();
+  const reason = () => new DOMException("The operation timed out.", "TimeoutError");
+  clock.after(timeoutMs, () => timeout.abort(reason()));
+  return timeout.signal;
 }
 
 /** Resolves when the event loop has read its sockets again, which it does between two turns. */
 export function afterInput(clock: Pick<Clock, "endOfTurn">): Promise<void> {
   return new Promise((resolve) => clock.endOfTurn(() => clock.endOfTurn(resolve)));
+}
+
+/** Resolves when the work is done or the time is up. The work is not canceled. */
+export function atMost(clock: Clock, timeoutMs: number, work: Promise<unknown>): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    void work.then(resolve, reject).finally(clock.after(timeoutMs, () => resolve(undefined)));
+  });
 }
 
 /** Resolves when the condition holds or the time is up. It is checked at once, too. */

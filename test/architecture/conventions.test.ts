@@ -10,6 +10,35 @@ const COLUMNS = 100;
 /** Impure constructs that the linter misses, because they are not plain globals. */
 const IMPURE = /\bMath\s*\.\s*random\b|\bimport\.meta\b|\bimport\s*\(|\brequire\s*\(/;
 
+/** The runtime's timers, which have no owner. */
+const UNOWNED_TIMER =
+  /\b(set(Timeout|Interval|Immediate)|Bun\.sleep|AbortSignal\.timeout|waitAsync|node:timers)\b/;
+
+/** Where a node's code may use them. */
+const UNOWNED_TIMERS_IN = [
+  // The clock below all owners.
+  "src/base/scheduling/system-clock.ts",
+  // It runs in a browser.
+  "src/server/console/",
+  // It runs in a thread that is terminated with its node.
+  "src/server/serving/progress/thread.ts",
+  // The interpreter has no clock, and only waits once for the end of the turn.
+  "src/server/redis/lua/lua.ts",
+];
+
+/** Where the clock of the process may be used. Other code gets that of its node or group. */
+const PROCESS_CLOCK_IN = [
+  "src/base/net/",
+  "src/core/storage/etcd/",
+  ...["http", "security", "serving", "transport"].map((folder) => `src/server/${folder}/`),
+];
+
+function nodeFilesOutside(places: readonly string[]): string[] {
+  return ["base", "core", "server"]
+    .flatMap((folder) => filesIn(`src/${folder}`))
+    .filter((file) => !places.some((place) => file.startsWith(place)));
+}
+
 function filesIn(folder: string, pattern = "**/*.{ts,tsx,mjs,cjs}"): string[] {
   return [...new Bun.Glob(pattern).scanSync(join(ROOT, folder))].map((name) => join(folder, name));
 }
@@ -40,6 +69,14 @@ describe("project conventions", () => {
     );
     expect(files.length).toBeGreaterThan(50);
     expect(linesWhere(files, (line) => IMPURE.test(line), false)).toEqual([]);
+  });
+
+  test("every timer of a node has an owner", () => {
+    const files = nodeFilesOutside(UNOWNED_TIMERS_IN);
+    expect(files.length).toBeGreaterThan(500);
+    expect(linesWhere(files, (line) => UNOWNED_TIMER.test(line), false)).toEqual([]);
+    const importsIt = (line: string) => line.includes('/system-clock.ts"');
+    expect(linesWhere(nodeFilesOutside(PROCESS_CLOCK_IN), importsIt)).toEqual([]);
   });
 
   test("imports between the five folders use an alias, and those within one are relative", () => {

@@ -92,7 +92,7 @@ test("without room for an event, a live watch waits and one that catches up ends
       { next: async () => events.splice(0, 1), close() {} },
       {
         request: new Request("http://a/watch"),
-        scheduler: systemClock.scheduler,
+        clock: systemClock,
         memory,
         bytesOf: () => new Uint8Array(1),
         keepAlive: { first: ":", later: ":", everyMs: 60_000 },

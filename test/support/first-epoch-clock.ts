@@ -4,5 +4,6 @@
 
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { FIRST_EPOCH_MS } from "#core/entries/epoch.ts";
+import { functionsOf } from "./wall-clock.ts";
 
-export const firstEpochClock = { ...systemClock, timeOfDayMs: () => FIRST_EPOCH_MS };
+export const firstEpochClock = { ...functionsOf(systemClock), timeOfDayMs: () => FIRST_EPOCH_MS };

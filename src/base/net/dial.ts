@@ -9,6 +9,7 @@
 
 import { connect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
+import { timeoutSignal } from "../clock.ts";
 import { hostnameOf } from "../loopback.ts";
 import { systemRandom } from "../random.ts";
 import type { TimeoutClock } from "../scheduling/long-work.ts";
@@ -81,6 +82,11 @@ export function connectTo(
   const { promise, resolve, reject } = Promise.withResolvers<Socket>();
   const place = { host: hostnameOf(address), port: Number(new URL(address).port || 80) };
   const socket = tls === undefined ? connect(place) : connectTls({ ...tls, ...place });
+  // Whatever the other end does, its socket must not keep a stopped process alive.
+  socket.once(
+    "close",
+    systemClock.onEnd(() => socket.destroy()),
+  );
   const abort = () => {
     socket.destroy();
     reject(signal.reason);
@@ -114,7 +120,7 @@ export function overTls(socket: Socket): boolean {
 /** Whether the port of this URL answers a TLS handshake. Nothing else is sent to it. */
 export async function speaksTls(url: string): Promise<boolean> {
   try {
-    (await connectTo(url, AbortSignal.timeout(PROBE_MS), {})).destroy();
+    (await connectTo(url, timeoutSignal(systemClock, PROBE_MS), {})).destroy();
     return true;
   } catch (error) {
     return (tlsFailureOf(error) ?? "plain") !== "plain";
@@ -123,7 +129,7 @@ export async function speaksTls(url: string): Promise<boolean> {
 
 /** Whether the port of this URL answers a PING as Redis does, if only to ask for a password. */
 export async function speaksRedis(url: string, tls?: ConnectionOptions): Promise<boolean> {
-  const signal = AbortSignal.timeout(PROBE_MS);
+  const signal = timeoutSignal(systemClock, PROBE_MS);
   const socket = await connectTo(url, signal, tls).catch(() => undefined);
   if (socket === undefined) return false;
   return new Promise<boolean>((resolve) => {

@@ -1,5 +1,6 @@
 /** A pool of keep-alive connections to other nodes' HTTP ports. */
 
+import type { Cancel } from "../clock.ts";
 import type { TimeoutClock } from "../scheduling/long-work.ts";
 import { systemClock } from "../scheduling/system-clock.ts";
 import { DialBackoff, type DialError } from "./dial.ts";
@@ -33,16 +34,16 @@ class Peer {
 
 export class HttpPool {
   readonly #peers = new Map<string, Peer>();
-  readonly #timer = setInterval(() => this.#closeIdle(), IDLE_CHECK_INTERVAL_MS);
   readonly #clock: TimeoutClock;
+  #stopChecks: Cancel | undefined;
 
   constructor(clock: TimeoutClock = systemClock.longWork.sharedClock) {
     this.#clock = clock;
-    this.#timer.unref();
   }
 
   /** Sends a request at most once. The result is also `unsent` if no connection is free in time. */
   async exchange(address: string, request: Uint8Array, timeoutMs: number): Promise<Exchange> {
+    this.#stopChecks ??= systemClock.every(IDLE_CHECK_INTERVAL_MS, () => this.#closeIdle());
     const peer = this.#peerOf(address);
     const connection = this.#takeIdle(peer) ?? (await this.#nextFree(peer, timeoutMs));
     if (connection === undefined) {
@@ -59,7 +60,7 @@ export class HttpPool {
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    this.#stopChecks?.();
     for (const peer of this.#peers.values()) {
       for (const connection of peer.idle.splice(0)) {
         connection.close();

@@ -3,7 +3,10 @@
  * a listener resets the connections that are being established. So a new listener shares the port
  * and gets all new connections, and the old one stops once its connections have drained.
  */
+
 import { hostAndPort } from "../loopback.ts";
+import { Owner } from "../scheduling/owner.ts";
+import { systemClock } from "../scheduling/system-clock.ts";
 import { sharePort, steerPort } from "./shared-port.ts";
 
 interface Listener {
@@ -17,8 +20,8 @@ export class Listeners<L extends Listener> {
   readonly all = new Set<L>();
   /** The listeners that still accept, in the kernel's order; see `steerPort`. */
   readonly #listening: L[] = [];
+  readonly #clock = new Owner(systemClock);
   #newest: L;
-  #stopped = false;
 
   constructor(first: L) {
     this.port = first.port ?? 0;
@@ -31,18 +34,18 @@ export class Listeners<L extends Listener> {
 
   /** Replaces the listener with one from `open`. If `shared`, the old one stays for `drainMs`. */
   replace(open: (shared: boolean) => L, drainMs: number): void {
-    if (this.#stopped) return;
+    if (this.#clock.hasEnded) return;
     const old = this.#newest;
     const shared = sharePort(this.port);
     if (!shared) this.#retire(old);
     this.#newest = this.#add(open(shared));
     if (!shared) return;
-    setTimeout(() => this.#retire(old), this.#steer() ? drainMs : 0).unref();
+    this.#clock.after(this.#steer() ? drainMs : 0, () => this.#retire(old));
   }
 
   /** Resolves when all listeners have stopped. */
   async stop(closeConnections = false): Promise<void> {
-    this.#stopped = true;
+    this.#clock.end();
     await Promise.all([...this.all].map((listener) => listener.stop(closeConnections)));
   }
 
@@ -58,7 +61,7 @@ export class Listeners<L extends Listener> {
 
   #retire(old: L): void {
     const index = this.#listening.indexOf(old);
-    if (this.#stopped || index < 0) return;
+    if (index < 0) return;
     this.#listening.copyWithin(index, -1).pop();
     void Promise.resolve(old.stop()).then(() => this.all.delete(old));
     if (this.#listening.length > 0) this.#steer();

@@ -58,15 +58,16 @@ class SlowedClock implements TimeoutClock {
     return this.#skippedMs + (1 - this.#rate) * (Math.min(realMs, this.#untilMs) - this.#sinceMs);
   }
 
-  after(delayMs: number, run: () => void): Cancel {
+  /** The timer belongs to `owner`, which is the process by default. */
+  after(delayMs: number, run: () => void, owner = this.#clock): Cancel {
     const dueMs = this.nowMs() + delayMs;
     const skippedMs = this.skippedMs();
     const check = () => {
       const leftMs = this.skippedMs() === skippedMs ? 0 : dueMs - this.nowMs();
       if (leftMs <= 0) run();
-      else cancel = this.#clock.after(Math.max(RECHECK_MS_MIN, leftMs), check);
+      else cancel = owner.after(Math.max(RECHECK_MS_MIN, leftMs), check);
     };
-    let cancel = this.#clock.after(delayMs, check);
+    let cancel = owner.after(delayMs, check);
     return () => cancel();
   }
 

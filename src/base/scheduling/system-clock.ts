@@ -1,6 +1,6 @@
 /** The clock of a real process. The other files of this folder also run in a browser. */
-import type { Cancel, Clock } from "../clock.ts";
-import { withScheduling } from "./process-clock.ts";
+import type { Cancel } from "../clock.ts";
+import { Owner } from "./owner.ts";
 
 /** Closer to the deadline than this, `setTimeout` could be late, as its resolution is 1 ms. */
 const FINE_WITHIN_MS = 2;
@@ -68,7 +68,8 @@ function sleep(durationMs: number, run: () => void): void {
   }
 }
 
-export const systemClock = withScheduling<Clock>({
+/** The owner of all that runs in this process. `main.ts` ends it when the command is over. */
+export const systemClock = new Owner({
   nowMs: () => performance.now(),
   timeOfDayMs: () => Date.now(),
   after(delayMs, run) {

@@ -221,7 +221,7 @@ export interface KvService {
    */
   replicateManually(item: { key: string; value: string; version?: number }): Promise<void>;
   /** Starts to notice outages, after which a service that forwards drops abandoned writes. */
-  watchOutages?(): () => void;
+  watchOutages?(): void;
   /** The local-only service, which never forwards. Set if this node forwards to the leader. */
   readonly here?: KvService;
   /** Gives a group member the `keys` and `pull` operations that a worker has. */

@@ -8,7 +8,6 @@
  * - A worker is also filled by the partitions that it follows, and asks their primaries for room.
  */
 
-import type { Cancel } from "#base/clock.ts";
 import type { Evictor } from "../contracts/memory.ts";
 import type { ReportUsageMessage, UsageMessage } from "../contracts/messages.ts";
 import type { KeyUsage, KeyUse } from "../entries/key-usage.ts";
@@ -30,7 +29,7 @@ export class GroupCache implements Evictor {
   /** The marks for which this node has asked a leader, or which it has had as one. */
   #filled: KeyUsage | undefined;
   #neededBytes = 0;
-  #cancelSend: Cancel | undefined;
+  #isSendDue = false;
 
   constructor(state: GroupState, links: () => PeerLinks | undefined) {
     this.#state = state;
@@ -55,7 +54,6 @@ export class GroupCache implements Evictor {
   }
 
   stop(): void {
-    this.#cancelSend?.();
     this.#state.options.memory.evictors.delete(this);
   }
 
@@ -101,8 +99,10 @@ export class GroupCache implements Evictor {
   }
 
   readonly #sendSoon = (): void => {
-    this.#cancelSend ??= this.#state.options.clock.after(SEND_AFTER_MS, () => {
-      this.#cancelSend = undefined;
+    if (this.#isSendDue) return;
+    this.#isSendDue = true;
+    this.#state.options.clock.after(SEND_AFTER_MS, () => {
+      this.#isSendDue = false;
       const { replica, leader } = this.#state;
       const uses = replica.usage?.take() ?? [];
       if (leader === undefined && uses.length + this.#neededBytes > 0) this.#report(uses);

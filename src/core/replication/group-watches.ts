@@ -21,7 +21,7 @@ export class GroupWatches {
   constructor(state: GroupState, clockMs: () => number) {
     this.#state = state;
     this.#clockMs = clockMs;
-    this.#waiters = new Waiters(state.options.clock);
+    this.#waiters = new Waiters(state.options.requestClock);
   }
 
   get watched(): boolean {

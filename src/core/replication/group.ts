@@ -5,6 +5,7 @@
  */
 
 import type { KvError } from "#base/errors.ts";
+import { Owner } from "#base/scheduling/owner.ts";
 import type { Assignment, ClusterIdentity } from "../contracts/assignment.ts";
 import type { GroupRecord } from "../contracts/group-record.ts";
 import type { ReplicaReport } from "../contracts/heartbeat.ts";
@@ -37,6 +38,8 @@ import type { GroupOptions } from "./options.ts";
 import { isPlausible } from "./plausible.ts";
 
 export class Group implements Participant {
+  /** Owns the timers of this replica, until `stop`. */
+  readonly clock: Owner;
   readonly reads: GroupReads;
   readonly watches: GroupWatches;
   readonly barriers: ReadBarriers;
@@ -50,12 +53,12 @@ export class Group implements Participant {
   readonly #loader: SnapshotLoader;
   /** Undefined without eviction. */
   readonly #cache: GroupCache | undefined;
-  #stopped = false;
   /** This group's share of `Memory.dataBytes`. */
   #countedBytes = 0;
 
   constructor(options: GroupOptions) {
-    this.#state = new GroupState(options, this);
+    this.clock = new Owner(options.clock);
+    this.#state = new GroupState({ ...options, clock: this.clock }, this);
     this.roster = this.#state.roster;
     this.sightings = this.#state.sightings;
     this.#state.committed = () => this.watches.notify();
@@ -208,7 +211,7 @@ export class Group implements Participant {
   }
 
   stop(): void {
-    this.#stopped = true;
+    this.clock.end();
     this.#roles.stop();
     this.#loader.stop();
     this.#cache?.stop();
@@ -328,7 +331,7 @@ export class Group implements Participant {
   }
 
   takeChanges(): readonly GroupChange[] {
-    if (this.#stopped) {
+    if (this.clock.hasEnded) {
       return [];
     }
     // Apply both only now, so that no client reads an entry that a crash could still lose.
@@ -338,7 +341,7 @@ export class Group implements Participant {
   }
 
   persisted(): void {
-    if (this.#stopped) {
+    if (this.clock.hasEnded) {
       return;
     }
     this.#state.persisted();
@@ -352,14 +355,14 @@ export class Group implements Participant {
     this.#state.replica.flush();
     this.#countMemory();
     this.#memoryReports.send(this.#countedBytes, false);
-    if (!this.#stopped) this.#cache?.review();
+    if (!this.clock.hasEnded) this.#cache?.review();
     this.leader?.turnEnded();
     this.barriers.turnEnded();
   }
 
   #countMemory(): void {
     const { replica, follower, options } = this.#state;
-    const bytes = this.#stopped ? 0 : replica.bytes + follower.core.stagedBytes;
+    const bytes = this.clock.hasEnded ? 0 : replica.bytes + follower.core.stagedBytes;
     options.memory.add(bytes - this.#countedBytes);
     this.#countedBytes = bytes;
   }

@@ -8,7 +8,7 @@ import { type Cancel, poll } from "#base/clock.ts";
 import { invariant } from "#base/invariant.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { randomId } from "#base/random.ts";
-import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import { Owner } from "#base/scheduling/owner.ts";
 import { isMuchFaster } from "../contracts/disk.ts";
 import { emptyRecord } from "../contracts/group-record.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
@@ -59,7 +59,8 @@ export interface NodeParts extends Environment {
 
 export class Node {
   readonly settings: NodeSettings;
-  readonly clock: ProcessClock;
+  /** Owns all that runs for this node, including its groups and its clients, until `close`. */
+  readonly clock: Owner;
   readonly lab: LabSettings;
   readonly configRevert: ConfigRevert;
   readonly journal: Journal;
@@ -106,12 +107,13 @@ export class Node {
   #stopping = false;
   #heardAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: NodeParts) {
+  constructor(given: NodeParts) {
+    this.clock = new Owner(given.clock);
+    const parts = { ...given, clock: this.clock };
     const { settings, storage } = parts;
     const { nodeId, address, cluster, role, writeQuorum } = settings;
     this.#parts = parts;
     this.settings = settings;
-    this.clock = parts.clock;
     this.lab = { minDelayMs: settings.minDelayMs, maxDelayMs: settings.maxDelayMs };
     this.configRevert = new ConfigRevert({
       lab: this.lab,
@@ -308,6 +310,7 @@ export class Node {
       ...this.settings,
       ...options,
       group,
+      requestClock: this.clock,
       logger: this.settings.role === "worker" ? partitionLogger(logger, group) : logger,
       durable: this.durable,
       leaderWaitMs: silenceFor(this.settings.failoverMs) + TICK_EVERY_MS,
@@ -384,6 +387,12 @@ export class Node {
     this.#prober.stop();
     this.journal.stop();
     this.#inbound.stop();
+  }
+
+  /** The last step of a shutdown. Requests that are still waiting get no answer. */
+  close(): void {
+    this.stop();
+    this.clock.end();
   }
 
   /** The addresses of the nodes that have a link open to this one. */

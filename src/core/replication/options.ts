@@ -1,5 +1,6 @@
 /** The settings of a node, and what it passes to each of its groups. */
 
+import type { Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import type { Random } from "#base/random.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
@@ -99,6 +100,8 @@ export type CreateDelayLine = <Write extends DelayedWrite>(
 
 export interface GroupOptions extends GroupSettings, Environment {
   readonly group: number;
+  /** For the timeouts of requests, which need an answer even if the group ends. */
+  readonly requestClock: Clock;
   /** This replica's number (see AssignedReplica); 0 without a controller. */
   readonly copy: number;
   /** Set if this node bootstraps the group. `members` lists all URLs, this node's first. */

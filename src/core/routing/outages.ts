@@ -3,7 +3,7 @@
  * decides whether a write from that time still has a client. See "Abandoned writes" in DESIGN.md.
  */
 
-import { afterInput, type Cancel, type Clock } from "#base/clock.ts";
+import { afterInput, type Clock } from "#base/clock.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Origin } from "../contracts/origin.ts";
 import type { Node } from "../replication/node.ts";
@@ -64,10 +64,10 @@ export class Outages {
   }
 
   /** Starts to notice when the node is frozen, cut off or leaderless. */
-  watch(): Cancel {
+  watch(): void {
     this.#tickedAtMs = this.#clock.nowMs();
     this.#lost = { atMs: this.#tickedAtMs };
-    return this.#clock.every(TICK_EVERY_MS, () => this.#tick());
+    this.#clock.every(TICK_EVERY_MS, () => this.#tick());
   }
 
   /** Called when a leader may have changed. */

@@ -232,7 +232,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender 
     const timeouts = clock.longWork.sharedClock;
     const leftMs = this.#deadlineMs + FORWARD_MARGIN_MS - timeouts.at(this.#sentAtMs);
     const endsEarly = this.#retries > 0 && node.settings.requestTimeoutMs !== undefined;
-    const cancelTimer = endsEarly ? timeouts.after(leftMs, end) : undefined;
+    const cancelTimer = endsEarly ? timeouts.after(leftMs, end, clock) : undefined;
     inFlight.add(flight);
     void sending.then(end);
   }

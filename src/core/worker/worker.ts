@@ -74,15 +74,17 @@ export class Worker {
   #settingsCompared = false;
 
   /** Throws OtherClusterError if the stored cluster does not match the settings. */
-  constructor(parts: WorkerParts) {
-    const { settings, clock, random, controller, logger } = parts;
-    this.#parts = parts;
+  constructor(given: WorkerParts) {
+    const { settings, random, controller, logger } = given;
     this.#instance = randomId(random);
     this.node = new Node({
-      ...parts,
-      createEngine: parts.createEngine ?? createEngine,
+      ...given,
+      createEngine: given.createEngine ?? createEngine,
       settings: { ...settings, role: "worker", followers: [] },
     });
+    const { clock } = this.node;
+    const parts = { ...given, clock };
+    this.#parts = parts;
     this.#forward = parts.forward(this.node);
     this.map = new WorkerMap(this.node.takeStored(MAP_GROUP), this.node.journal);
     this.directory = new WorkerDirectory(this.map, settings.nodeId);

@@ -31,6 +31,7 @@ export interface WorkerProgram
     WorkerParts,
     "settings" | "logger" | "createEngine" | "createDelayLine" | "forward"
   > {
+  readonly clock?: WorkerParts["clock"];
   readonly heartbeatCallTimeoutMs: number;
   createCallee(): Callee;
 }
@@ -54,7 +55,7 @@ export abstract class ClusterMachine<P extends ClusterProcess> extends NodeMachi
     const network = world.network.endpoint(process);
     const disk = { storage: this.openStorage(process), createFile: this.disk?.createFile };
     const controller = controllerOf(world, process, heartbeatCallTimeoutMs);
-    const worker = new Worker({ ...program, ...disk, clock, random, network, controller });
+    const worker = new Worker({ clock, ...program, ...disk, random, network, controller });
     Object.assign(process, { worker });
     Object.assign(process, { callee: createCallee() });
     this.started(process);
@@ -76,7 +77,7 @@ export abstract class ClusterMachine<P extends ClusterProcess> extends NodeMachi
       await worker.drain(LEAVE_MS);
       worker.stop();
       await callee.stop(LAST_REPLIES_MS);
-      this.exit(process);
+      this.exit(process, worker.node);
     };
     gate.run(() => void end());
   }

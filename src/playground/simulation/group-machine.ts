@@ -20,7 +20,8 @@ export interface GroupWorld extends MachineWorld {
 }
 
 /** The parts of a node that do not come from its machine. */
-export type Program = Pick<NodeParts, "settings" | "logger" | "createEngine" | "createDelayLine">;
+export type Program = Pick<NodeParts, "settings" | "logger" | "createEngine" | "createDelayLine"> &
+  Partial<Pick<NodeParts, "clock">>;
 
 export abstract class GroupMachine extends NodeMachine<SimulatedProcess> {
   readonly #world: GroupWorld;
@@ -44,7 +45,7 @@ export abstract class GroupMachine extends NodeMachine<SimulatedProcess> {
     const { name, gate, clock, random } = process;
     const network = world.network.endpoint(process);
     const disk = { storage: this.openStorage(process), createFile: this.disk?.createFile };
-    const parts = { ...this.programOf(process), ...disk, clock, random, network };
+    const parts = { clock, ...this.programOf(process), ...disk, random, network };
     const node = new Node(parts);
     const forwarding = startForwarding(node, network, (stack) =>
       world.unexpectedError(name, stack),
@@ -59,7 +60,7 @@ export abstract class GroupMachine extends NodeMachine<SimulatedProcess> {
     const { process } = this;
     process?.gate.run(() => {
       process.node.stop();
-      this.exit(process);
+      this.exit(process, process.node);
     });
   }
 

@@ -6,6 +6,7 @@
 import type { Random } from "#base/random.ts";
 import { type ProcessClock, withScheduling } from "#base/scheduling/process-clock.ts";
 import type { Storage } from "#core/contracts/storage.ts";
+import type { Node } from "#core/replication/node.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { FrameEncoder } from "#server/transport/frames.ts";
 import { Disk, diskUserOf } from "./disk.ts";
@@ -127,9 +128,17 @@ export abstract class Machine<P extends Process = Process> {
   }
 
   /** Ends this process after the current turn, unless it has died by then. */
-  protected exit(process: P): void {
-    this.#world.clock.endOfTurn(() => this.#process === process && this.kill("process"));
+  protected exit(process: P, node: Node): void {
+    this.#world.clock.endOfTurn(() => {
+      if (this.#process !== process) return;
+      node.close();
+      this.exited?.(process);
+      this.kill("process");
+    });
   }
+
+  /** Called after a graceful stop, when a real process would have to end by itself. */
+  protected exited?(process: P): void;
 }
 
 /** A machine that holds data: a member of a group, or a worker. */

@@ -1,6 +1,7 @@
 /** The HTTP API of a group member or a worker. */
 
 import { type Budgets, createBudgets } from "#base/memory/budgets.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { KvService } from "#core/contracts/service.ts";
 import { DEFAULT_SLOW_MS, SlowLog } from "#core/contracts/slow-log.ts";
@@ -42,20 +43,23 @@ export interface NodeAppOptions extends AppOptions<KvService, Metrics>, Activity
   /** Shared with the other listeners, like `budgets`. By default the app has its own. */
   readonly slowLog?: SlowLog;
   readonly budgets?: Budgets;
+  /** The node's clock. By default, that of the process. */
+  readonly clock?: ProcessClock;
   /** The address at which other nodes reach this node. */
   readonly address?: string;
 }
 
 /** Builds the app without opening a port. Serve it through its `fetch`. */
 export function createApp(options: NodeAppOptions) {
-  const { service, logger, pendingBytes, connections } = options;
-  const slowLog = options.slowLog ?? new SlowLog(DEFAULT_SLOW_MS, systemClock);
-  const budgets = options.budgets ?? createBudgets(options, systemClock);
+  const { service, logger, pendingBytes, connections, clock = systemClock } = options;
+  const slowLog = options.slowLog ?? new SlowLog(DEFAULT_SLOW_MS, clock);
+  const budgets = options.budgets ?? createBudgets(options, clock);
   const metrics = options.metrics ?? new Metrics({ pendingBytes });
   const parts = withForwarded({
     ...options,
     metrics,
-    scheduler: systemClock.scheduler,
+    clock,
+    scheduler: clock.scheduler,
     writes: countWrites(service, metrics),
     slow: new SlowRequests(slowLog, connections),
     watches: new OpenWatches(connections),

@@ -14,6 +14,7 @@
  */
 
 import type { Server } from "bun";
+import { delay } from "#base/clock.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { hostAndPort, withoutMapping } from "#base/loopback.ts";
@@ -25,6 +26,8 @@ import {
   FIRST_RESERVED,
   holdSpareFiles,
 } from "#base/net/open-files.ts";
+import { Owner } from "#base/scheduling/owner.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
 import { ReservedFiles } from "./reserved-files.ts";
 import { errorAnswer } from "./response/answers.ts";
 
@@ -68,6 +71,7 @@ export class Connections {
   readonly #connectionsMax: number;
   readonly #logger: Logger;
   readonly #reserved = new ReservedFiles();
+  readonly #clock = new Owner(systemClock);
   #isSweeping = false;
   #files = 0;
   #servers: Watched | undefined;
@@ -78,7 +82,6 @@ export class Connections {
   #closed = 0;
   #refused = 0;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
-  #timer: NodeJS.Timeout | undefined;
 
   constructor(options: { connectionsMax: number; logger: Logger }) {
     this.#connectionsMax = options.connectionsMax;
@@ -96,13 +99,11 @@ export class Connections {
     void countOpenFiles().then((files) => {
       this.#filesAtStart = files ?? 0;
     });
-    this.#timer = setInterval(() => void this.#poll(), POLL_INTERVAL_MS);
-    this.#timer.unref();
+    this.#clock.every(POLL_INTERVAL_MS, () => void this.#poll());
   }
 
   stop(): void {
-    clearInterval(this.#timer);
-    this.#timer = undefined;
+    this.#clock.end();
   }
 
   /** Whether any request is in progress besides the caller's and this many that only wait. */
@@ -229,9 +230,9 @@ export class Connections {
 
   async #freeReserve(): Promise<void> {
     this.#isSweeping = true;
-    while (this.#timer !== undefined && ((await countOpenFiles()) ?? 0) > SHORT_ABOVE) {
+    while (((await countOpenFiles()) ?? 0) > SHORT_ABOVE) {
       this.#closed += this.#reserved.sweep(this.#servers?.port ?? 0);
-      await Bun.sleep(SWEEP_INTERVAL_MS);
+      await delay(this.#clock, SWEEP_INTERVAL_MS);
     }
     this.#isSweeping = false;
   }

@@ -4,6 +4,7 @@ import { KvError, withOutcome } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import type { RecentEvents } from "#base/logging/recent-events.ts";
 import type { Budgets } from "#base/memory/budgets.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { Scheduler } from "#base/scheduling/scheduler.ts";
 import type { Excerpt, RedisClient } from "#core/contracts/activity.ts";
 import type { ControllerService } from "#core/contracts/controller-service.ts";
@@ -76,6 +77,7 @@ export interface ActivitySources {
 
 /** The dependencies of a group member's or a worker's features. */
 export interface HttpParts extends Parts<KvService, Metrics>, ActivitySources {
+  readonly clock: ProcessClock;
   readonly scheduler: Scheduler;
   readonly writes: Writes;
   readonly budgets: Budgets;
@@ -97,7 +99,7 @@ export function partsFor(request: Request, parts: HttpParts): HttpParts {
   return forwarded !== undefined && request.headers.has(FORWARDED_HEADER) ? forwarded : parts;
 }
 
-export interface KeyParts extends Pick<HttpParts, "writes" | "connections" | "watches"> {
+export interface KeyParts extends Pick<HttpParts, "writes" | "connections" | "watches" | "clock"> {
   readonly service: KeyService;
 }
 

@@ -1,8 +1,12 @@
 /** Validates the TLS files at startup, and reloads them whenever they change and are valid. */
+
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
+import type { Cancel } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { TRUST_INTERMEDIATES } from "#base/net/tls-failure.ts";
+import { Owner } from "#base/scheduling/owner.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
 import { type FileText, pollFiles } from "./poll-files.ts";
 
 const HOUR_MS = 3_600_000;
@@ -37,17 +41,17 @@ export class CertificateDateError extends CertificateError {}
 
 export class Certificates implements Disposable {
   readonly #logger: Logger;
-  readonly #stack = new DisposableStack();
+  readonly #clock = new Owner(systemClock);
   readonly #listeners: ((tls: ServerTls) => void)[] = [];
   #material: TlsMaterial | undefined;
-  #retry: NodeJS.Timeout | undefined;
+  #cancelRetry: Cancel | undefined;
 
   /** Throws CertificateError if the files are unusable. */
   constructor(paths: TlsPaths, logger: Logger) {
     this.#logger = logger;
     if (Object.keys(paths).length === 0) return;
-    this.#stack.use(pollFiles(Object.values(paths), (texts) => this.#load(paths, texts)));
-    this.#stack.use(setInterval(() => this.#warnIfExpiring(), HOUR_MS).unref());
+    pollFiles(this.#clock, Object.values(paths), (texts) => this.#load(paths, texts));
+    this.#clock.every(HOUR_MS, () => this.#warnIfExpiring());
   }
 
   get material(): TlsMaterial {
@@ -67,12 +71,11 @@ export class Certificates implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    clearTimeout(this.#retry);
-    this.#stack.dispose();
+    this.#clock.end();
   }
 
   #load(paths: TlsPaths, texts: readonly FileText[], level: keyof Logger = "error"): void {
-    clearTimeout(this.#retry);
+    this.#cancelRetry?.();
     const before = this.#material;
     try {
       this.#material = materialOf(paths, texts);
@@ -83,7 +86,7 @@ export class Certificates implements Disposable {
       this.#material = before;
       this.#logger[level]("certificate.unusable", { reason: (error as Error).message });
       // The same files may work later, once the certificate is valid or the listener can be opened.
-      this.#retry = setTimeout(() => this.#load(paths, texts, "debug"), RETRY_MS).unref();
+      this.#cancelRetry = this.#clock.after(RETRY_MS, () => this.#load(paths, texts, "debug"));
       return;
     }
     const validUntil = this.#own()?.validToDate.toISOString();

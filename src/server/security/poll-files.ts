@@ -2,8 +2,10 @@
  * Reloads files that may change while a node runs. Polling, unlike watching, also detects a swapped
  * symbolic link (Kubernetes, certbot) and works on every file system.
  */
+
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
+import type { Owner } from "#base/scheduling/owner.ts";
 
 const POLL_INTERVAL_MS = 250;
 
@@ -15,16 +17,16 @@ export type FileText = string | { readonly unreadable: string };
  * two polls. This usually avoids loading a half-written file, or only one file of a pair.
  */
 export function pollFiles(
+  clock: Owner,
   paths: readonly string[],
   load: (texts: readonly FileText[]) => void,
-): Disposable {
+): void {
   let loaded = paths.map(readNow);
   let seen = loaded;
   load(loaded);
-  let stopped = false;
-  const timer = setTimeout(async () => {
+  const check = async () => {
     const texts = await Promise.all(paths.map((path) => readFile(path, "utf8").catch(unreadable)));
-    if (stopped) return;
+    if (clock.hasEnded) return;
     // Running out of file descriptors says nothing about the files.
     const isKnown = texts.every((text) => typeof text === "string" || text.unreadable !== "EMFILE");
     if (isKnown && Bun.deepEquals(texts, seen) && !Bun.deepEquals(texts, loaded)) {
@@ -32,14 +34,10 @@ export function pollFiles(
       load(texts);
     }
     seen = texts;
-    timer.refresh();
-  }, POLL_INTERVAL_MS).unref();
-  return {
-    [Symbol.dispose]() {
-      stopped = true;
-      clearTimeout(timer);
-    },
+    checkLater();
   };
+  const checkLater = () => clock.after(POLL_INTERVAL_MS, () => void check());
+  checkLater();
 }
 
 function readNow(path: string): FileText {

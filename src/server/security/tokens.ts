@@ -1,5 +1,8 @@
 /** The tokens that a node accepts, from the last valid version of TOKENS_FILE. */
+import type { Cancel } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
+import { Owner } from "#base/scheduling/owner.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
 import { type FileText, pollFiles } from "./poll-files.ts";
 import {
   formatTokenLine,
@@ -26,15 +29,15 @@ interface Admitted {
 export class Tokens implements Disposable {
   readonly #path: string;
   readonly #logger: Logger;
-  readonly #polling: Disposable;
-  #reminder: NodeJS.Timeout | undefined;
+  readonly #clock = new Owner(systemClock);
+  #cancelReminder: Cancel | undefined;
   /** Keyed by hash. Undefined until a valid file has been loaded. */
   #admitted: ReadonlyMap<string, Admitted> | undefined;
 
   constructor(path: string, logger: Logger) {
     this.#path = path;
     this.#logger = logger;
-    this.#polling = pollFiles([path], ([text = ""]) => this.#load(text));
+    pollFiles(this.#clock, [path], ([text = ""]) => this.#load(text));
   }
 
   /** The lookup compares hashes, so its timing reveals nothing about any token. */
@@ -43,12 +46,11 @@ export class Tokens implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    clearTimeout(this.#reminder);
-    this.#polling[Symbol.dispose]();
+    this.#clock.end();
   }
 
   #load(text: FileText): void {
-    clearTimeout(this.#reminder);
+    this.#cancelReminder?.();
     try {
       this.#admit(linesOf(text));
     } catch (error) {
@@ -59,7 +61,7 @@ export class Tokens implements Disposable {
           : "the last valid version stays in effect";
       const reason = `${this.#path}: ${error.message}; until then ${holds}.`;
       this.#logger.error("tokens.unusable", { reason });
-      this.#reminder = setTimeout(() => this.#load(text), REMIND_MS).unref();
+      this.#cancelReminder = this.#clock.after(REMIND_MS, () => this.#load(text));
     }
   }
 

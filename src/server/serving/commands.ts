@@ -85,7 +85,7 @@ function createTracking({ node, service, peers }: CommandParts, budgets: Budgets
 /** Tells the clients of a Redis port when the leader changes or the node is isolated. */
 export function watchGroup(node: Node, server: ReturnType<typeof createCommands>["server"]) {
   const { peers, channels, discovery } = server;
-  const close = node.clock.every(CHECK_EVERY_MS, () => {
+  node.clock.every(CHECK_EVERY_MS, () => {
     peers.probe();
     server.budgets.backlogs.usedBytes = peers.backlogBytes;
     server.counts.sample(node.clock.nowMs());
@@ -93,7 +93,6 @@ export function watchGroup(node: Node, server: ReturnType<typeof createCommands>
     server.notifier.check();
     discovery.check();
   });
-  return { close };
 }
 
 export function redisSetup(settings: CommandParts["settings"]) {

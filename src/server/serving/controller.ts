@@ -1,5 +1,6 @@
 /** Runs a controller process until it is asked to stop. */
 
+import { atMost } from "#base/clock.ts";
 import { refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { systemRandom } from "#base/random.ts";
@@ -19,10 +20,12 @@ import { createControllerApp } from "../http/controller/app.ts";
 import { ControllerMetrics } from "../http/metrics/controller.ts";
 import { errorAnswer } from "../http/response/answers.ts";
 import { injectFaults } from "./faults.ts";
-import { type Application, type ServeInput, serveProcess } from "./process.ts";
+import { type Application, type ServeInput, serveProcess, unlessStopped } from "./process.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
 
 const SYSTEM = { clock: systemClock, random: systemRandom };
+/** How long a stopping controller waits for etcd. If that is too short, its lease expires. */
+const STEP_DOWN_MS = 1_500;
 const STARTING = "The controller is connecting to etcd; try again in a few seconds.";
 
 /** Throws CommandError if the port, the directory or a setting is unusable. */
@@ -33,13 +36,13 @@ export function serveController(options: ServeInput<ControllerSettings>): Promis
     ...options,
     requestMsMax: configured.replicationTimeoutMs,
     whileStarting: () => errorAnswer(refusal("controller_unavailable", STARTING)),
-    async start({ port, connections, security, stalls, closeLast, fail }) {
+    async start({ port, connections, security, stalls, stopping, closeLast, fail }) {
       const settings = withListeningPort(configured, port);
       const parts = { settings, logger, closeLast, onOldRelease: fail };
       const { service, end } =
         configured.etcd === undefined
           ? startupStep(() => startEmbedded(parts))
-          : await startOnEtcd(parts, configured.etcd).catch(failStartup);
+          : await unlessStopped(stopping, startOnEtcd(parts, configured.etcd)).catch(failStartup);
       const { fetch } = createControllerApp({
         service,
         logger,
@@ -84,7 +87,7 @@ async function startOnEtcd(parts: StartParts, etcd: EtcdSettings): Promise<Start
   closeLast(store);
   const service = new ElectedController({ ...SYSTEM, ...parts, address, store, former });
   await service.start();
-  return { service, end: () => service.stop() };
+  return { service, end: () => atMost(systemClock, STEP_DOWN_MS, service.stop()) };
 }
 
 function openDirectory({ settings, closeLast }: StartParts): ControllerStore {

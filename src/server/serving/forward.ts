@@ -1,6 +1,5 @@
 /** Assembles the port through which a node forwards requests. */
 
-import { systemClock as clock } from "#base/scheduling/system-clock.ts";
 import { FORWARD_MARGIN_MS, type LeaderForward } from "#core/contracts/forward-port.ts";
 import type { Network } from "#core/links/network.ts";
 import type { Node } from "#core/replication/node.ts";
@@ -13,7 +12,7 @@ export function createForward(node: Node, network: Network): LeaderForward {
   const { nodeId, replicationTimeoutMs } = node.settings;
   const timeoutMs = replicationTimeoutMs + FORWARD_MARGIN_MS;
   const http = new HttpSender({ nodeId, timeoutMs });
-  const links = linkedForward({ node, network, clock, timeoutMs });
+  const links = linkedForward({ node, network, clock: node.clock, timeoutMs });
   return {
     ...createHttpForward(http),
     ...links,

@@ -23,20 +23,19 @@ export function serveGroupNode(options: ServeInput<GroupNodeSettings>): Promise<
     ...options,
     create: (parts) => {
       const node = new Node(parts);
+      const { clock } = node;
       const forward = createForward(node, parts.network);
-      const anyKey = createForwardingService(node, { forward, clock: parts.clock });
+      const anyKey = createForwardingService(node, { forward, clock });
       const overTls = configured.security.tls.TLS_CERT !== undefined;
-      const membership = new MembershipCheck({ ...parts, node, overTls });
+      const membership = new MembershipCheck({ ...parts, node, clock, overTls });
       return {
         node,
         directory: groupDirectory(node),
         here: anyKey.here,
         service: autoFailover ? anyKey : createRedirectingService(node, anyKey),
         anyKey,
-        async prepare(releases, closeLast) {
-          // If the start fails, the check's timer must not keep the process alive.
-          closeLast({ close: () => membership.stop() });
-          closeLast({ close: anyKey.watchOutages() });
+        async prepare(releases) {
+          anyKey.watchOutages();
           const members = namedNodes(node);
           if (members.length > 0) await releases.run(members);
           membership.start();
@@ -52,7 +51,7 @@ export function serveGroupNode(options: ServeInput<GroupNodeSettings>): Promise<
           await node.handOver(HAND_OVER_MS);
           await node.drain(DRAIN_MS);
           const isSettled = () => node.group.leader === undefined || !node.group.replica.isDirty;
-          await poll(parts.clock, isSettled, { timeoutMs: OWN_WRITES_MS });
+          await poll(clock, isSettled, { timeoutMs: OWN_WRITES_MS });
           node.stop();
           forward.close();
         },

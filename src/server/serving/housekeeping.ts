@@ -5,7 +5,7 @@
  * rows.
  */
 
-import type { Cancel, Clock } from "#base/clock.ts";
+import type { Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { UnusedMemory } from "#base/memory/unused-memory.ts";
 import type { YoungGarbage } from "#base/memory/young-garbage.ts";
@@ -39,8 +39,7 @@ type Task = "memory" | "disk" | "verification";
 export class Housekeeping {
   readonly #parts: HousekeepingParts;
   readonly #unused = new UnusedMemory();
-  readonly #stopChecking: Cancel;
-  readonly #running = new Map<Task, Cancel>();
+  readonly #running = new Map<Task, Generator<undefined>>();
   #dataBytes = 0;
   #garbageBytes = 0;
   #diskChecksToSkip = 0;
@@ -49,14 +48,12 @@ export class Housekeeping {
 
   constructor(parts: HousekeepingParts) {
     this.#parts = parts;
-    this.#stopChecking = parts.clock.every(CHECK_EVERY_MS, () => this.#check());
+    parts.clock.every(CHECK_EVERY_MS, () => this.#check());
   }
 
-  /** Call this before the storage is closed. */
+  /** Call this in the turn in which the clock's owner ends, before the storage is closed. */
   close(): void {
-    this.#stopChecking();
-    for (const cancel of this.#running.values()) cancel();
-    this.#running.clear();
+    for (const steps of this.#running.values()) steps.return(undefined);
   }
 
   #check(): void {
@@ -137,11 +134,8 @@ export class Housekeeping {
       while (steps.next().done !== true) {
         const elapsedMs = clock.nowMs() - startedAtMs;
         if (elapsedMs >= SLICE_MS) {
-          const cancel = clock.after(elapsedMs, runSlice);
-          this.#running.set(task, () => {
-            cancel();
-            steps.return(undefined);
-          });
+          clock.after(elapsedMs, runSlice);
+          this.#running.set(task, steps);
           return;
         }
       }

@@ -1,5 +1,6 @@
 /** Serves a node that holds replicas and has links to other nodes: a group member or a worker. */
 
+import { atMost } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { ResidentLimit } from "#base/memory/resident-limit.ts";
 import {
@@ -45,14 +46,20 @@ import { createCommands, redisSetup, watchGroup } from "./commands.ts";
 import { injectFaults } from "./faults.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { loadStorage } from "./load-storage.ts";
-import { type Application, type ProcessParts, type ServeInput, serveProcess } from "./process.ts";
+import {
+  type Application,
+  type ProcessParts,
+  type ServeInput,
+  serveProcess,
+  unlessStopped,
+} from "./process.ts";
 import type { Recipient } from "./progress/thread.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
 import { sharpenSleeps } from "./timer-slack.ts";
 
 /** How long a stopping node waits for requests in progress. */
 export const DRAIN_MS = 1_500;
-/** How long it then waits for other nodes to receive the replies to their calls. */
+/** How long it then waits for the last replies to Redis clients and to other nodes. */
 const LAST_REPLIES_MS = 500;
 
 const SYSTEM = { clock: systemClock, random: systemRandom, residentBytes };
@@ -71,7 +78,7 @@ export interface Served {
    * Resolves when the node may start. Links are accepted in the meantime, and requests wait. It
    * must run `releases`, unless the node does nothing until it is dialed.
    */
-  prepare(releases: ReleaseCheck, closeLast: (part: { close(): void }) => void): Promise<void>;
+  prepare(releases: ReleaseCheck): Promise<void>;
   start(): void;
   /** Shuts down gracefully, finishing the requests in progress. */
   end(): Promise<void>;
@@ -124,7 +131,7 @@ interface Host {
 }
 
 async function startNode<S extends GroupNodeSettings | WorkerSettings>(
-  { configured, logger, owner, create }: ServeOptions<S>,
+  { configured, logger, embedder, create }: ServeOptions<S>,
   host: Host,
   { port, connections, security, stalls, stopping: signal, closeLast, fail }: ProcessParts,
 ): Promise<Application> {
@@ -144,23 +151,26 @@ async function startNode<S extends GroupNodeSettings | WorkerSettings>(
   const parts = { ...SYSTEM, ...files, settings, network, logger, createEngine: engine };
   const served = startupStep(() => create(parts));
   const { node, here, anyKey, end } = served;
-  const releases = new ReleaseCheck({ ...parts, node });
+  const { clock } = node;
+  closeLast(node);
+  const releases = new ReleaseCheck({ ...parts, node, clock });
   releases.outcome.catch(fail);
   closeLast(releases);
   host.acceptLinks((link) => releases.accept(link));
-  const peers = new Mesh({ ...served, network, clock: systemClock, logger });
+  const peers = new Mesh({ ...served, network, clock, logger });
   closeLast(peers);
   const shared = { ...settings, logger, stalls, slowLog, version, redis: redisSetup(settings) };
   const about = { settings, logger, stalls, version, durable: directory !== undefined };
   const { server, interpreter } = createCommands({ ...about, node, service: anyKey, peers });
   const { budgets, counts } = server;
-  const paced = new PacedCalls(systemClock, settings.replicationTimeoutMs, budgets.calls);
-  const callee = new Callee({ ...shared, service: here, node, clock: systemClock, paced });
+  const paced = new PacedCalls(clock, settings.replicationTimeoutMs, budgets.calls);
+  const callee = new Callee({ ...shared, service: here, node, clock, paced });
   connections.redisClients = () => server.clients.size;
   connections.callLinks = () => callee.links + peers.links;
   const app = createApp({
     ...shared,
     service: served.service,
+    clock,
     budgets,
     metrics: metrics.sharing(counts),
     connections,
@@ -173,24 +183,26 @@ async function startNode<S extends GroupNodeSettings | WorkerSettings>(
   });
   const madeGarbage = (bytes: number) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes);
   const redisParts = { ...shared, ...security, ...server, meter: metrics, madeGarbage };
-  await served.prepare(releases, closeLast).catch(failStartup);
+  await unlessStopped(signal, served.prepare(releases)).catch(failStartup);
   const redis = openRedis(redisPort, redisParts);
   if (redis !== undefined) {
     closeLast(redis);
-    closeLast(watchGroup(node, server));
+    watchGroup(node, server);
     metrics.addRedis(() => redis.counts());
   }
   served.start();
   started = node;
   warnOfRedisFiles(settings, served, logger);
-  closeLast(new Housekeeping({ node, storage, garbage, clock: systemClock, logger }));
-  owner?.started({ service: anyKey, port, redisPort: redis?.port });
+  closeLast(new Housekeeping({ node, storage, garbage, clock, logger }));
+  embedder?.started({ service: anyKey, port, redisPort: redis?.port });
   return {
     recipients: () => recipientsOf(served, faults),
     fetch: (request) => fetchInTurn(app, request, garbage),
-    end() {
+    async end() {
       server.discovery.stop();
-      return Promise.all([redis?.drain(), end().then(() => callee.stop(LAST_REPLIES_MS))]);
+      const drained = redis?.drain() ?? Promise.resolve();
+      await end();
+      await Promise.all([callee.stop(LAST_REPLIES_MS), atMost(clock, LAST_REPLIES_MS, drained)]);
     },
   };
 }

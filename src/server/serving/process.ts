@@ -1,6 +1,7 @@
 /** What all server processes share: the port, the signal handling and the shutdown sequence. */
 
 import type { Server } from "bun";
+import { atMost } from "#base/clock.ts";
 import type { CountingLogger } from "#base/logging/log.ts";
 import type { Listeners } from "#base/net/listeners.ts";
 import { checkMemory } from "#base/progress.ts";
@@ -28,7 +29,7 @@ export interface ServeInput<S> {
   readonly described: ReadSettings["described"];
   readonly logger: CountingLogger;
   /** Set if the node is one of several in this process. It then ignores signals. */
-  readonly owner?: Owner | undefined;
+  readonly embedder?: Embedder | undefined;
   /** Supplies link faults, if fault injection is enabled. */
   readonly onLinkRules?: OnLinkRules | undefined;
 }
@@ -41,7 +42,7 @@ export interface Endpoints {
 }
 
 /** The code that runs a node inside its own process. */
-export interface Owner {
+export interface Embedder {
   started(endpoints: Endpoints): void;
   /** Resolves when the node should stop. */
   readonly stops: Promise<void>;
@@ -83,8 +84,10 @@ export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
 
 /** Serves until the process is asked to stop. Throws CommandError if the port is unusable. */
 export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<void> {
-  const { configured, described, logger, owner, start, whileStarting, ...others } = options;
+  const { configured, described, logger, embedder, start, whileStarting, ...others } = options;
   const { host, port, idleTimeoutMs, maxConnections } = configured;
+  // Before the port opens, so that whoever has seen the node can stop it gracefully.
+  const stopSignal = embedder?.stops ?? nextStopSignal();
   const connections = new Connections({ connectionsMax: maxConnections, logger });
   const started = Promise.withResolvers<void>();
   let answer: Application["fetch"] = (request) =>
@@ -98,7 +101,6 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   using stalls = new StallMonitor({ clock: systemClock, logger });
   const stores: { close(): void }[] = [];
   const stopping = new AbortController();
-  const stopSignal = owner?.stops ?? nextStopSignal();
   const failure = Promise.withResolvers<Error>();
   void stopSignal.then(() => stopping.abort());
   try {
@@ -113,7 +115,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     });
     answer = (request) => application.fetch(request);
     started.resolve();
-    const recipients = owner ? undefined : application.recipients;
+    const recipients = embedder ? undefined : application.recipients;
     const reports = recipients && new ProgressReports({ ...security, recipients, logger });
     if (reports !== undefined) stores.push(reports);
     stalls.start(() => {
@@ -137,6 +139,15 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   logger.info("node.stopped");
 }
 
+/** Settles like a step of the start, but rejects with the reason of `stopping` if that is first. */
+export function unlessStopped<T>(stopping: AbortSignal, step: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    step.then(resolve, reject);
+    stopping.throwIfAborted();
+    stopping.addEventListener("abort", () => reject(stopping.reason));
+  });
+}
+
 function nextStopSignal(): Promise<NodeJS.Signals> {
   return new Promise((resolve) => {
     for (const signal of stopSignals()) process.once(signal, resolve);
@@ -149,6 +160,7 @@ export async function endServer<D>(
   connections: Connections,
 ): Promise<void> {
   connections.stop();
-  await Promise.race([server.stop(), Bun.sleep(LAST_ANSWERS_MS)]);
-  await server.stop(true);
+  await atMost(systemClock, LAST_ANSWERS_MS, server.stop());
+  // The connections close at once, but the runtime also waits until their handlers have returned.
+  await atMost(systemClock, LAST_ANSWERS_MS, server.stop(true));
 }

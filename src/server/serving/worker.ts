@@ -52,8 +52,8 @@ export function serveWorker(
         here: worker.service.partitioned.here,
         service: worker.service,
         anyKey: worker.service,
-        prepare(releases, closeLast) {
-          closeLast({ close: worker.service.watchOutages() });
+        prepare(releases) {
+          worker.service.watchOutages();
           for (const address of controllers) releases.include(address, () => askRelease(address));
           return releases.run(worker.directory.addresses());
         },

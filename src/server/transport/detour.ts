@@ -3,8 +3,11 @@
  * forwards each direction separately. A request that is in flight when a link is cut therefore
  * waits as it would on a real network.
  */
+
 import { createServer, type Socket as TcpSocket } from "node:net";
+import { timeoutSignal } from "#base/clock.ts";
 import { connectTo, type Detour } from "#base/net/dial.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { LinkFaults } from "./link-faults.ts";
 import type { Socket } from "./socket.ts";
 
@@ -49,7 +52,7 @@ class Relay {
   }
 
   async #join(caller: TcpSocket): Promise<void> {
-    caller.on("error", () => {});
+    caller.on("error", () => {}).unref();
     const node = await this.#connection();
     if (node === undefined) {
       caller.destroy();
@@ -62,7 +65,7 @@ class Relay {
   #connection(): Promise<TcpSocket | undefined> {
     const open = this.#open.find(({ writable }) => writable);
     this.#open.splice(0, open === undefined ? this.#open.length : this.#open.indexOf(open) + 1);
-    const dialing = open ?? connectTo(this.#address, AbortSignal.timeout(DIAL_MS));
+    const dialing = open ?? connectTo(this.#address, timeoutSignal(systemClock, DIAL_MS));
     return Promise.resolve(dialing).catch(() => undefined);
   }
 }

@@ -5,6 +5,8 @@
  * the queue is limited, and the connection closes if it overflows. No new connection can be opened
  * while either direction is cut.
  */
+import type { Cancel } from "#base/clock.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { LinkFaultRule, LinkRule } from "#core/contracts/link-rules.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
 
@@ -94,7 +96,7 @@ class FaultySocket implements Socket {
   readonly #direction: Direction;
   #packets: Packet[] = [];
   #bytes = 0;
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  #cancelTimer: Cancel | undefined;
 
   constructor(socket: Socket, direction: Direction) {
     this.#socket = socket;
@@ -125,7 +127,7 @@ class FaultySocket implements Socket {
 
   /** Sends the queued items that are due. */
   flush(): void {
-    clearTimeout(this.#timer);
+    this.#cancelTimer?.();
     const { cut, delayMs } = this.#direction.rule;
     const nowMs = performance.now();
     let next = this.#packets[0];
@@ -138,7 +140,7 @@ class FaultySocket implements Socket {
     if (next === undefined) {
       this.#direction.waiting.delete(this);
     } else if (!cut) {
-      this.#timer = setTimeout(() => this.flush(), next.sentMs + delayMs - nowMs);
+      this.#cancelTimer = systemClock.after(next.sentMs + delayMs - nowMs, () => this.flush());
     }
   }
 
@@ -155,7 +157,7 @@ class FaultySocket implements Socket {
   }
 
   #forget(): void {
-    clearTimeout(this.#timer);
+    this.#cancelTimer?.();
     this.#packets = [];
     this.#bytes = 0;
     this.#direction.waiting.delete(this);

@@ -5,10 +5,12 @@
  * Frames use the mask 0, which changes no bytes. Masking only protects caches from scripts in
  * browsers.
  */
+
 import { hash, randomBytes } from "node:crypto";
 import type { Socket as TcpSocket } from "node:net";
 import { readDirectly } from "#base/net/direct-socket.ts";
 import { headerIn, requestTo, writeRequest } from "#base/net/http-connection.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
 import { PEER_PATH } from "#core/contracts/forward-port.ts";
 import { LOADING } from "#core/contracts/protocol.ts";
 import { LARGE_FRAME_BYTES, PieceWriter } from "./piece-writer.ts";
@@ -82,7 +84,7 @@ export class WebSocketClient implements Socket {
     payload.writeUInt16BE(code);
     this.#write(OPCODE.close, payload);
     this.readyState = WebSocket.CLOSING;
-    setTimeout(() => this.terminate(), CLOSE_MS).unref();
+    systemClock.after(CLOSE_MS, () => this.terminate());
   }
 
   terminate(resets = false): void {

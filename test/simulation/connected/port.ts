@@ -32,7 +32,8 @@ export interface Port extends Served {
 }
 
 export function openPort(world: SimulatedWorld, process: Process, served: Served): Port {
-  const { clock, name } = process;
+  const { name } = process;
+  const { clock } = served.node;
   const error = (event: string, fields?: object) =>
     world.unexpectedError(name, `${event} ${JSON.stringify(fields)}`);
   const role = served.service.partitioned ? { role: "worker" } : {};

@@ -11,6 +11,7 @@ export const RULES = {
   held: "an acknowledged write is held by the leader and the required number of followers",
   leaders: "at most one leader is elected, and acknowledges writes, in an epoch",
   bounds: "memory use stays within its limits",
+  timers: "a node that has stopped has no timer, and neither has a replica that was dropped",
   grows: "monotonic counters never decrease",
   level: "the feature level never falls, and rises when all members support it, but no earlier",
   loss: "a node warns of possible loss only after faults beyond the guarantees that can cause it",

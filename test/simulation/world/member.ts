@@ -17,6 +17,7 @@ import type { CollectionChecks } from "../collections/checks.ts";
 import type { ForwardedClients } from "../forwarded/clients.ts";
 import type { Candidates } from "../invariants/candidates.ts";
 import type { ForgottenLeaders } from "../invariants/forgotten-leaders.ts";
+import { LeftTimers } from "../invariants/left-timers.ts";
 import type { Proposals } from "../invariants/proposals.ts";
 import type { Parameters } from "../parameters.ts";
 import type { Upgrades } from "../upgrades.ts";
@@ -34,11 +35,12 @@ export interface Surroundings extends GroupWorld {
   readonly hasLostFounder: boolean;
   died(member: Member): void;
   logged(event: string, member: Member): void;
-  broken(rule: "settled", message: string): void;
+  broken(rule: "settled" | "timers", message: string): void;
 }
 
 export class Member extends GroupMachine {
   readonly #world: Surroundings;
+  readonly #timers: LeftTimers;
   /** Whether some node may rely on its data or its votes. */
   counts: boolean;
   /** Whether it was ever erased after a removal. */
@@ -55,6 +57,7 @@ export class Member extends GroupMachine {
   constructor(world: Surroundings, slot: number) {
     super(world, slot, `node${slot}`);
     this.#world = world;
+    this.#timers = new LeftTimers(world);
     this.counts = slot < world.parameters.nodes;
   }
 
@@ -82,6 +85,7 @@ export class Member extends GroupMachine {
       world.logged(event, this);
     });
     return {
+      clock: this.#timers.countFor(process),
       createEngine: (leader) => {
         world.forgotten.elected(leader.epoch, this);
         world.proposals.observe(leader);
@@ -94,7 +98,12 @@ export class Member extends GroupMachine {
 
   protected override run(node: Node, parts: NodeParts): void {
     super.run(node, parts);
-    if (this.#world.parameters.membership) new MembershipCheck({ ...parts, node }).start();
+    if (this.#world.parameters.membership)
+      new MembershipCheck({ ...parts, node, clock: node.clock }).start();
+  }
+
+  protected override exited(process: SimulatedProcess): void {
+    this.#timers.stopped(process);
   }
 
   protected override died(process: SimulatedProcess): void {

@@ -68,7 +68,7 @@ export class ReadBarriers {
 
   #enqueue(reader: BarrierReader): void {
     if (this.#readers.push(reader) === 1) {
-      this.#state.options.clock.endOfTurn(this.#send);
+      this.#state.options.requestClock.endOfTurn(this.#send);
     }
   }
 
@@ -122,7 +122,7 @@ export class ReadBarriers {
     const { leadership } = follower;
     const known = this.#knownFreshness();
     if (known === undefined && leadership === undefined) {
-      options.clock.after(SWEEP_EVERY_MS, this.#send);
+      options.requestClock.after(SWEEP_EVERY_MS, this.#send);
       return;
     }
     const readers = this.#readers;
@@ -184,7 +184,7 @@ export class ReadBarriers {
       return;
     }
     this.#sweeping = true;
-    const { clock } = this.#state.options;
+    const { requestClock: clock } = this.#state.options;
     const { link } = oldest.leadership;
     const { receivedBytes } = link;
     clock.after(SWEEP_EVERY_MS, () => {

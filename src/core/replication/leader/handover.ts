@@ -49,9 +49,10 @@ export class Handover {
     this.#resumesAtMs = this.#clock.longWork.ownClock.nowMs() + RESUME_AFTER_MS + allowanceMs;
     this.#waiting.push(drained);
     if (this.#writes.busy()) {
-      this.#clock.longWork.sharedClock.after(HANDOVER_MS + allowanceMs, () => {
+      const giveUp = () => {
         if (!this.#writes.isAlone()) this.#notify();
-      });
+      };
+      this.#clock.longWork.sharedClock.after(HANDOVER_MS + allowanceMs, giveUp, this.#clock);
     } else {
       this.#notify();
     }

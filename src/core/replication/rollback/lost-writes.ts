@@ -49,14 +49,15 @@ type Steps<Result = void> = Generator<number, Result>;
 export class LostWrites {
   readonly #state: LostWritesHost;
   #rescue: Rescue | undefined;
-  #stopped = false;
+  /** The steps that wait for their timer. They may have a file open. */
+  readonly #paused = new Set<Steps>();
 
   constructor(state: LostWritesHost) {
     this.#state = state;
   }
 
   stop(): void {
-    this.#stopped = true;
+    for (const steps of this.#paused) steps.return();
   }
 
   /**
@@ -86,8 +87,10 @@ export class LostWrites {
       rescue.done = true;
       return;
     }
+    this.#paused.add(steps);
     this.#state.options.clock.after(step.value, () => {
-      if (this.#stopped || this.#rescue !== rescue || this.#state.kept.epoch !== rescue.old.epoch) {
+      this.#paused.delete(steps);
+      if (this.#rescue !== rescue || this.#state.kept.epoch !== rescue.old.epoch) {
         steps.return();
         return;
       }

@@ -136,6 +136,7 @@ export class Mesh implements Peers {
     const cancel = (options.timeoutMs === undefined ? sharedClock : ownClock).after(
       options.timeoutMs ?? this.#parts.timeoutMs,
       resolve,
+      this.#options.clock,
     );
     await promise;
     cancel();

@@ -3,14 +3,17 @@
  * the next. Messages name endpoints without a scheme, because a node with TLS shows every
  * `http://` address as `https://`.
  */
+
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import type { ConnectionOptions } from "node:tls";
+import { timeoutSignal } from "#base/clock.ts";
 import { tryParse } from "#base/json-text.ts";
 import { hostnameOf } from "#base/loopback.ts";
 import { connectTo } from "#base/net/dial.ts";
 import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
 import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "#base/net/tls-failure.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
 import { StorageError } from "../../contracts/storage.ts";
 
 /** Longer than an election in etcd, and short enough to try two endpoints within one lease. */
@@ -93,7 +96,7 @@ export class EtcdClient {
       // A controller gets its user before authentication is enabled, so that it never fails.
       if (isRefusal(error, /authentication is not enabled/)) return "";
       const forget = () => this.#tokens.delete(endpoint);
-      if (isRefusal(error, WRONG_PASSWORD)) setTimeout(forget, LOGIN_PAUSE_MS).unref();
+      if (isRefusal(error, WRONG_PASSWORD)) systemClock.after(LOGIN_PAUSE_MS, forget);
       else forget();
       throw error;
     });
@@ -133,7 +136,8 @@ export class EtcdClient {
     try {
       // Without its scheme, the URL keeps the port 443.
       const address = endpoint.replace(/^https:/, "http:");
-      const socket = await connectTo(address, AbortSignal.timeout(TIMEOUT_MS), this.#tls(endpoint));
+      const signal = timeoutSignal(systemClock, TIMEOUT_MS);
+      const socket = await connectTo(address, signal, this.#tls(endpoint));
       return new HttpConnection(socket.unref());
     } catch (error) {
       throw failure(endpoint, whyNotConnected(endpoint, error));

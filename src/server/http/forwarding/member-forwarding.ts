@@ -3,6 +3,7 @@
  * leader's audit log names the client. All of them are safe to repeat.
  */
 
+import { delay } from "#base/clock.ts";
 import { errorIn, KvError } from "#base/errors.ts";
 import { onBehalfOf } from "#base/net/http-relay.ts";
 import type { MemberChange, MemberList } from "#core/contracts/members.ts";
@@ -17,7 +18,7 @@ const CHANGE_MS = 10_000;
 /** These errors change nothing, and end when a leader has been elected. */
 const NO_LEADER = new Set(["not_leader", "leader_unreachable"]);
 
-export function createMemberForwarding({ service, forwardTimeoutMs }: HttpParts) {
+export function createMemberForwarding({ service, forwardTimeoutMs, clock }: HttpParts) {
   const listProxy = createProxy(0);
   const changeProxy = createProxy(3 * forwardTimeoutMs + CHANGE_MS);
   // Only automatic failover makes it worth waiting for a leader.
@@ -51,7 +52,7 @@ export function createMemberForwarding({ service, forwardTimeoutMs }: HttpParts)
       } catch (error) {
         if (!isNoLeader(error) || performance.now() >= deadlineMs) throw error;
       }
-      await Bun.sleep(RETRY_MS);
+      await delay(clock, RETRY_MS);
     }
   }
 

@@ -76,15 +76,21 @@ export function createProxy(
     const connection = new AbortController();
     const abort = () => connection.abort();
     if (bodyMsMax === null) request.signal.addEventListener("abort", abort);
+    const release = systemClock.onEnd(abort);
     const cancelTimer = systemClock.longWork.sharedClock.after(forwardTimeoutMs + MARGIN_MS, abort);
     const { signal } = connection;
     const sent = { method, headers, body: method === "GET" ? null : request.body, signal };
     const answer = await relay(`${location}/${path}`, sent, tlsFor(target.address));
     cancelTimer();
+    if (typeof answer === "string" || answer.body === null) release();
     if (answer === "lost" && method !== "GET") throw lost(target);
     if (typeof answer === "string") throw notReached(target, method);
-    const limit = bodyMsMax === null ? undefined : setTimeout(abort, bodyMsMax).unref();
-    const body = answer.body && relayed(answer.body, () => clearTimeout(limit));
+    const cancelLimit = bodyMsMax === null ? undefined : systemClock.after(bodyMsMax, abort);
+    const ended = () => {
+      cancelLimit?.();
+      release();
+    };
+    const body = answer.body && relayed(answer.body, ended);
     const response = new Response(body, {
       status: answer.status,
       headers: chosen(answer.headers, ANSWER_HEADERS, { "cache-control": NO_STORE }),

@@ -4,6 +4,7 @@
 
 import { createHash } from "node:crypto";
 import { isBinaryKey } from "#base/binary-keys.ts";
+import { delay } from "#base/clock.ts";
 import { refusal } from "#base/errors.ts";
 import { SLICE_MS, type TimeSlice } from "#base/scheduling/time-slice.ts";
 import {
@@ -193,7 +194,7 @@ class BackupText {
     const pause = this.#currentPause();
     if (pause === undefined) return this.#parts.scheduler.slice().next();
     const pauseMs = Math.min(pause.msMax, pause.times * this.#pageMs);
-    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    await delay(this.#parts.clock, pauseMs);
   }
 
   /** Takes twice as much time as the clients, because it ends only if it gains on them. */

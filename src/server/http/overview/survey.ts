@@ -1,6 +1,8 @@
 /** Asks the nodes of a group or cluster for their status, with the token of the client. */
 
+import { timeoutSignal } from "#base/clock.ts";
 import { onBehalfOf } from "#base/net/http-relay.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { Overview } from "#core/contracts/overview.ts";
 import type {
   ControllerName,
@@ -69,7 +71,7 @@ export class Survey {
   }
 
   async #ask<Status>(client: Request, address: string): Promise<Report<Status>> {
-    const request = onBehalfOf(client, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const request = onBehalfOf(client, { signal: timeoutSignal(systemClock, TIMEOUT_MS) });
     try {
       const response = await this.#proxy(request, nodeAt(address, "The node"), "status?data=false");
       // Among themselves, nodes write addresses with http:// even if they use TLS.

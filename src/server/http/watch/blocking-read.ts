@@ -57,7 +57,7 @@ function readWait(text: string): number {
  */
 async function readChanged(
   request: Request,
-  { service, connections, watches }: KeyParts,
+  { service, connections, watches, clock }: KeyParts,
   wanted: { key: string; waitMs: number; isKnown(version: string): boolean },
 ): Promise<FoundEntry | undefined> {
   const { key, waitMs, isKnown } = wanted;
@@ -73,7 +73,7 @@ async function readChanged(
     timedOut = true;
     watching.close();
   };
-  const timer = setTimeout(end, waitMs);
+  const cancelTimer = clock.after(waitMs, end);
   request.signal.addEventListener("abort", end);
   if (request.signal.aborted) end();
   try {
@@ -93,7 +93,7 @@ async function readChanged(
       committed = { entry: found };
     }
   } finally {
-    clearTimeout(timer);
+    cancelTimer();
     unlist();
     watching.close();
   }

@@ -28,7 +28,7 @@ const encoder = new TextEncoder();
 export function watchReplicas(parts: HttpParts, { watchReplicas: watch }: PartitionedService) {
   const { bodies, connections } = parts;
   const memory = new ResponseMemory(parts.budgets.watchSources, parts);
-  const shared = { memory, scheduler: parts.scheduler, keepAlive: KEEP_ALIVE };
+  const shared = { memory, clock: parts.clock, keepAlive: KEEP_ALIVE };
   return rawRoute("POST /watch", DOC, async (request) => {
     const body = await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies });
     const flags = new URL(request.url).searchParams;

@@ -1,6 +1,7 @@
 /** Turns a watch into an endless response body that is produced at the client's pace. */
 
-import type { Scheduler } from "#base/scheduling/scheduler.ts";
+import type { Cancel } from "#base/clock.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { ReplicaEvent, Watch, WatchEvent } from "#core/contracts/watch.ts";
 import { SMALL_RESPONSE_BYTES } from "../response/answers.ts";
 import type { ResponseMemory } from "../response/response-memory.ts";
@@ -12,8 +13,8 @@ const CHANGE_BYTES = 80;
 
 export interface WatchStreamOptions<Event> {
   readonly request: Request;
-  /** One write may wake thousands of watchers, and a fast reader never has to wait. */
-  readonly scheduler: Scheduler;
+  /** Its scheduler paces the stream: a write may wake thousands, and a fast reader never waits. */
+  readonly clock: ProcessClock;
   /** If it has no room for a large chunk, the stream ends, and the client resumes it. */
   readonly memory: ResponseMemory;
   readonly bytesOf: (events: readonly Event[]) => Uint8Array;
@@ -27,14 +28,14 @@ const encoder = new TextEncoder();
 
 export function streamOf<Event extends WatchEvent | ReplicaEvent>(
   watching: Watch<Event>,
-  { request, scheduler, memory, bytesOf, keepAlive, ended }: WatchStreamOptions<Event>,
+  { request, clock, memory, bytesOf, keepAlive, ended }: WatchStreamOptions<Event>,
 ): ReadableStream<Uint8Array> {
   const { signal } = request;
-  let timer: NodeJS.Timeout | undefined;
+  let stopKeepAlive: Cancel | undefined;
   let isLive = false;
   let isPulling = false;
   const end = () => {
-    clearInterval(timer);
+    stopKeepAlive?.();
     watching.close();
     ended?.();
   };
@@ -52,7 +53,7 @@ export function streamOf<Event extends WatchEvent | ReplicaEvent>(
     // The scheduler has just admitted the scan that found a chunk that may not wait.
     while (mayWait) {
       const later = Promise.withResolvers<void>();
-      if (scheduler.admits(later.resolve)) break;
+      if (clock.scheduler.admits(later.resolve)) break;
       await later.promise;
     }
     return bytesOf(events);
@@ -63,10 +64,10 @@ export function streamOf<Event extends WatchEvent | ReplicaEvent>(
     {
       start(controller) {
         controller.enqueue(encoder.encode(keepAlive.first));
-        timer = setInterval(() => {
+        stopKeepAlive = clock.every(keepAlive.everyMs, () => {
           const isIdle = isPulling && controller.desiredSize === 0;
           if (isIdle) controller.enqueue(encoder.encode(keepAlive.later));
-        }, keepAlive.everyMs);
+        });
         // The client may have disconnected while its request was being read.
         if (signal.aborted) end();
       },

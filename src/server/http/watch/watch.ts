@@ -34,7 +34,7 @@ const encoder = new TextEncoder();
 export function watch(parts: HttpParts) {
   const encoded = new Encoded();
   const memory = new ResponseMemory(parts.budgets.watches, parts);
-  const shared = { memory, scheduler: parts.scheduler, keepAlive: KEEP_ALIVE };
+  const shared = { memory, clock: parts.clock, keepAlive: KEEP_ALIVE };
   return route("GET /watch", WATCH_DOC, (request, query) => {
     // An EventSource reconnects with its original URL, and sends its position in this header.
     const after = request.headers.get("last-event-id") ?? query.get("after");

@@ -1,4 +1,5 @@
 /** WAIT. A write's reply already implies its quorum, so WAIT blocks only for more replicas. */
+import { atMost, delay } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { integer, type Reply } from "../resp/reply.ts";
@@ -30,8 +31,9 @@ function wait(args: Args, client: Client, blocks: boolean): Reply | Promise<Repl
 }
 
 async function waitFor(wanted: number, timeoutMs: number, client: Client): Promise<Reply> {
-  const deadlineMs = performance.now() + timeoutMs;
-  const leftMs = () => deadlineMs - performance.now();
+  const { clock } = client.server;
+  const deadlineMs = clock.nowMs() + timeoutMs;
+  const leftMs = () => deadlineMs - clock.nowMs();
   let holders = client.keyspace.acks ?? 0;
   let polling: Promise<void> | undefined;
   const poll = async () => {
@@ -45,8 +47,8 @@ async function waitFor(wanted: number, timeoutMs: number, client: Client): Promi
   };
   for (let pauseMs = 0.5; ; pauseMs = Math.min(PAUSE_MS_MAX, 2 * pauseMs)) {
     polling ??= poll();
-    await Promise.race([polling, Bun.sleep(PAUSE_MS_MAX)]);
+    await atMost(clock, PAUSE_MS_MAX, polling);
     if (holders >= wanted || leftMs() <= 0 || client.ended) return integer(holders);
-    await Bun.sleep(Math.min(pauseMs, leftMs()));
+    await delay(clock, Math.min(pauseMs, leftMs()));
   }
 }

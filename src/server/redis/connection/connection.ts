@@ -4,7 +4,7 @@
  */
 
 import type { Socket } from "bun";
-import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import { Owner } from "#base/scheduling/owner.ts";
 import type { Scheduler } from "#base/scheduling/scheduler.ts";
 import type { TextBytes } from "#base/utf8.ts";
 import { hasGivenUp, LEFTOVER_MS } from "#core/contracts/origin.ts";
@@ -62,7 +62,7 @@ export class Connection {
   readonly client: Client;
   readonly origin: ConnectionOrigin;
   readonly #socket: Socket<unknown>;
-  readonly #clock: ProcessClock;
+  readonly #clock: Owner;
   readonly #scheduler: Scheduler;
   readonly #turn: Turn;
   readonly #parser: Parser;
@@ -73,7 +73,6 @@ export class Connection {
   /** The latest chunk of input, until it is passed to the parser. */
   #chunk: TextBytes | undefined;
   #busy = false;
-  #finished = false;
   #killed = false;
   #hasDroppedInput = false;
   #abandonAtMs = Number.POSITIVE_INFINITY;
@@ -81,7 +80,7 @@ export class Connection {
   /** `done` is called when nothing is left to do. */
   constructor(socket: Socket<unknown>, server: Server, turn: Turn, done: () => void) {
     this.#socket = socket;
-    this.#clock = server.clock;
+    this.#clock = new Owner(server.clock);
     this.#scheduler = server.clock.scheduler;
     this.#turn = turn;
     this.#outbox = new Outbox(this);
@@ -95,7 +94,7 @@ export class Connection {
       isPaused: () => this.#throttle.isPaused,
       resume: () => this.resume(),
       // The client has some time to read the refusals, and then needs a new connection.
-      abandoned: () => server.clock.after(LEFTOVER_MS, () => this.quit()),
+      abandoned: () => this.#clock.after(LEFTOVER_MS, () => this.quit()),
     });
     this.client = new Client(server, socket, this.#parser, this);
     this.#runner = new CommandRunner(this.client, this.#parser, this.#answered);
@@ -109,7 +108,8 @@ export class Connection {
   received(bytes: Buffer): void {
     if (this.client.quits || this.#hasDroppedInput) return;
     if (this.#chunk !== undefined) this.#feedParser();
-    else if (this.#turn.readers.push(this) === 1) this.#clock.endOfTurn(this.#readAll);
+    // This turn serves other connections too, so it belongs to the node.
+    else if (this.#turn.readers.push(this) === 1) this.client.server.clock.endOfTurn(this.#readAll);
     this.#chunk = bytes as TextBytes;
     this.origin.receivedBytes += bytes.length;
     if (this.#throttle.received(this.#parser.heldBytes + bytes.length)) return;
@@ -196,7 +196,7 @@ export class Connection {
 
   /** Takes and returns the current time, so that one reading ends a command and starts the next. */
   #execute(startedAtMs: number, gatheredUnits = 0): number {
-    if (this.#finished || this.#busy) return startedAtMs;
+    if (this.#clock.hasEnded || this.#busy) return startedAtMs;
     this.origin.waitsSinceMs = Math.min(this.origin.waitsSinceMs, startedAtMs);
     const { overflow } = this.#throttle;
     const nowMs = overflow
@@ -268,7 +268,7 @@ export class Connection {
   }
 
   #afterReplies(): void {
-    if (this.#finished) return;
+    if (this.#clock.hasEnded) return;
     const { client } = this;
     if (!this.#outbox.blocked) client.room.sent();
     // A command that must first wait for the client does not keep its reservation meanwhile.
@@ -314,8 +314,8 @@ export class Connection {
   }
 
   #finish(): void {
-    if (this.#finished) return;
-    this.#finished = true;
+    if (this.#clock.hasEnded) return;
+    this.#clock.end();
     this.client.room.answered(0);
     this.client.room.sent();
     this.client.stopTracking();

@@ -1,6 +1,7 @@
 /** The listener on the node's Redis port. */
 
 import type { Socket, SocketHandler, TCPSocketListener } from "bun";
+import { poll } from "#base/clock.ts";
 import { Listeners, PortError } from "#base/net/listeners.ts";
 import { FIRST_RESERVED } from "#base/net/open-files.ts";
 import { freezeReceiveBuffer } from "#base/net/shared-port.ts";
@@ -17,7 +18,6 @@ import { Connection, type Turn } from "./connection.ts";
 const DRAIN_MS = 10_000;
 /** Idle connections stay open, as in Redis. TCP keep-alive probes start after this time. */
 const KEEP_ALIVE_MS = 60_000;
-const POLL_INTERVAL_MS = 5;
 /**
  * The runtime reads up to half of this at once, before a connection can be paused. Connections for
  * which the budget has no such room keep a small buffer in the OS, which limits each read.
@@ -74,7 +74,7 @@ export class RedisListener {
   async drain(): Promise<void> {
     await this.#listeners.stop();
     for (const connection of this.#connections) connection.quit();
-    while (this.#connections.values().some(({ busy }) => busy)) await Bun.sleep(POLL_INTERVAL_MS);
+    await poll(this.#server.clock, () => !this.#connections.values().some(({ busy }) => busy), {});
   }
 
   close(): void {

@@ -1,5 +1,6 @@
 /** Has a thread report this node's long work. The thread exists only while it is needed. */
 
+import type { Cancel } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { observeProgress } from "#base/progress.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
@@ -29,7 +30,7 @@ export class ProgressReports implements Reporter {
   #ticks = 0;
   #url: string | undefined;
   #thread: Worker | undefined;
-  #linger: Timer | undefined;
+  #cancelLinger: Cancel | undefined;
 
   constructor(parts: ProgressReportsParts) {
     this.#parts = parts;
@@ -50,7 +51,7 @@ export class ProgressReports implements Reporter {
   start(): void {
     const recipients = this.#recipients;
     if (recipients.length === 0 && this.#thread === undefined) return;
-    clearTimeout(this.#linger);
+    this.#cancelLinger?.();
     const credentials = this.#parts.credentials();
     const order: ReportOrder = { steps: this.#steps, recipients, credentials };
     try {
@@ -65,7 +66,7 @@ export class ProgressReports implements Reporter {
   stop(): void {
     if (this.#thread === undefined) return;
     this.#thread.postMessage(null);
-    this.#linger = setTimeout(() => this.#endThread(), LINGER_MS).unref();
+    this.#cancelLinger = systemClock.after(LINGER_MS, () => this.#endThread());
   }
 
   close(): void {

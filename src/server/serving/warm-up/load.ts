@@ -1,8 +1,10 @@
 /** The warm-up's clients. Each sends its next request as soon as it receives any data. */
 
 import type { Socket } from "bun";
+import { delay } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
 import { requestTo } from "#base/net/http-connection.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { Writes } from "#core/contracts/service.ts";
 import { transactionOf } from "#core/contracts/transaction.ts";
 
@@ -68,7 +70,7 @@ export async function writeDirectly(
       } catch (error) {
         // The group is not ready yet, or the machine is too busy.
         if (!(error instanceof KvError)) throw error;
-        await Bun.sleep(1);
+        await delay(systemClock, 1);
       }
     }
   };

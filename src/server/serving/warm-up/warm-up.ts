@@ -7,7 +7,9 @@
  * the same functions as the real one, and the load is varied.
  */
 
+import { timeoutSignal } from "#base/clock.ts";
 import { countingLogger, type Logger, silentLogger } from "#base/logging/log.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
 import { stopSignals } from "#base/stop-signals.ts";
 import { readSettings } from "../../config/read-settings.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../../config/settings.ts";
@@ -51,7 +53,8 @@ export async function warmUp(
     const { port, redisPort = 0, service } = await startGroup(stack, follows ? 5 : 2);
     for (const count of clients) {
       endsMs += (share * forMs) / clients.length;
-      const over = AbortSignal.timeout(
+      const over = timeoutSignal(
+        systemClock,
         Math.ceil(Math.max(LOAD_MS_MIN, endsMs - performance.now())),
       );
       const signal = AbortSignal.any([stopRequest.signal, over]);
@@ -85,11 +88,11 @@ function start(
   const configured = { ...(settings as GroupNodeSettings), redisPort: 0 };
   const listening = Promise.withResolvers<Endpoints>();
   const stopping = Promise.withResolvers<void>();
-  const owner = { started: listening.resolve, stops: stopping.promise };
+  const embedder = { started: listening.resolve, stops: stopping.promise };
   const served = serveGroupNode({
     configured,
     described,
-    owner,
+    embedder,
     logger: countingLogger(silentLogger),
   });
   const ended = served.catch(listening.reject);

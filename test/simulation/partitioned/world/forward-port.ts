@@ -49,7 +49,7 @@ export function createForwardPort(
     ...linkedForward({
       node,
       network: world.network.endpoint(from),
-      clock: from.clock,
+      clock: node.clock,
       timeoutMs: world.parameters.calls.forwardTimeoutMs,
     }),
     list: (to, options) =>
@@ -76,7 +76,8 @@ export function createForwardPort(
 
 /** Serves the calls to this process, and records what they write. */
 export function createCallee(world: Surroundings, process: WorkerProcess): Callee {
-  const { worker, clock, name } = process;
+  const { worker, name } = process;
+  const { clock } = worker.node;
   const { here } = worker.service.partitioned;
   return new Callee({
     node: worker.node,

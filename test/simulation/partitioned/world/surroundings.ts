@@ -31,6 +31,7 @@ export interface Surroundings extends WorkerWorld<WorkerProcess> {
   readonly machines: readonly WorkerSite[];
   observe(leader: Proposer): void;
   died(machine: WorkerSite): void;
+  broken(rule: "timers", message: string): void;
   /** Runs a put or delete at a worker that may be its primary, and records what it writes. */
   execute(process: WorkerProcess, service: Writes, asked: Transaction): Promise<TransactionAnswer>;
 }

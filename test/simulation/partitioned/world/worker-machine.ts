@@ -3,6 +3,7 @@
 import type { WorkerSettings } from "#core/worker/worker.ts";
 import { ClusterMachine, type WorkerProgram } from "#playground/simulation/cluster-machine.ts";
 import { createTraceLogger } from "#playground/simulation/trace-logger.ts";
+import { LeftTimers } from "../../invariants/left-timers.ts";
 import { DroppedReplicas } from "../invariants/dropped-replicas.ts";
 import type { ClusterParameters } from "../parameters.ts";
 import { createCallee, createForwardPort } from "./forward-port.ts";
@@ -13,10 +14,12 @@ export class WorkerMachine extends ClusterMachine<WorkerProcess> {
   /** Whether it has been started at least once, and so belongs to the cluster. */
   added = false;
   readonly #world: Surroundings;
+  readonly #timers: LeftTimers;
 
   constructor(world: Surroundings, slot: number) {
     super(world, slot, `w${slot}`);
     this.#world = world;
+    this.#timers = new LeftTimers(world);
     this.dropped = new DroppedReplicas(this.id, world.parameters.partitions);
   }
 
@@ -29,12 +32,18 @@ export class WorkerMachine extends ClusterMachine<WorkerProcess> {
     return group === undefined || group.empty ? undefined : group.record.copy;
   }
 
+  override start(): void {
+    super.start();
+    if (this.process) this.#timers.watchGroups(this.process, this.process.worker.node);
+  }
+
   protected programOf(process: WorkerProcess): WorkerProgram {
     const world = this.#world;
     Object.assign(process, { machine: this });
     this.added = true;
     const featureLevelMax = world.upgrades.levelMaxAt(this.slot);
     return {
+      clock: this.#timers.countFor(process),
       settings: { ...settingsOf(this, world.parameters), featureLevelMax },
       heartbeatCallTimeoutMs: world.parameters.calls.heartbeatCallTimeoutMs,
       logger: createTraceLogger(world.trace, process.name),
@@ -46,6 +55,10 @@ export class WorkerMachine extends ClusterMachine<WorkerProcess> {
       forward: (node) => createForwardPort(world, process, node),
       createCallee: () => createCallee(world, process),
     };
+  }
+
+  protected override exited(process: WorkerProcess): void {
+    this.#timers.stopped(process);
   }
 
   protected override died(process: WorkerProcess): void {

@@ -16,6 +16,7 @@ import { usagePage } from "#core/routing/prefixes/usage-page.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { SEED } from "../../../support/seed.ts";
 import { TurnClock } from "../../../support/turn-clock.ts";
+import { functionsOf } from "../../../support/wall-clock.ts";
 
 const NOW_MS = 1_000;
 const PARTS = ["a", "b", "/", "/", ":", "é", "\uffff", "\u{10ffff}"];
@@ -111,7 +112,7 @@ async function read(step: UsageStep) {
       run: (range: KeyRange, count: number) => replicas[at]!.run(range, count, NOW_MS),
     }));
     let readings = 0;
-    const clock = withScheduling({ ...systemClock, nowMs: () => 1_000 * ++readings });
+    const clock = withScheduling({ ...functionsOf(systemClock), nowMs: () => 1_000 * ++readings });
     return usagePage({ clock, replicas: runs, countsManual: true }, { ...step, partitions });
   });
 }

@@ -133,11 +133,11 @@ async function start(env: Record<string, string>) {
   const { settings, described } = readSettings({ env: { HOST: "127.0.0.1", PORT: "0", ...env } });
   const configured = { ...(settings as GroupNodeSettings), redisPort: 0 };
   const [started, stops] = [Promise.withResolvers<Endpoints>(), Promise.withResolvers<void>()];
-  const owner = { started: started.resolve, stops: stops.promise };
+  const embedder = { started: started.resolve, stops: stops.promise };
   const ended = serveGroupNode({
     configured,
     described,
-    owner,
+    embedder,
     logger: countingLogger(silentLogger),
   });
   const stop = () => Promise.resolve(stops.resolve()).then(() => ended);

@@ -1,4 +1,5 @@
 /** The parts of src/server/security that can be tested without a process. */
+
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,6 +13,7 @@ import { derive, mac } from "#server/security/peer-proof.ts";
 import { isOwnAddress, PeerSessions } from "#server/security/peer-sessions.ts";
 import { formatTokenLine, hashOfToken, parseTokens } from "#server/security/tokens-file.ts";
 import { temporaryDirectories } from "../../../support/temporary-directory.ts";
+import { functionsOf } from "../../../support/wall-clock.ts";
 
 const makeDirectory = temporaryDirectories();
 const hash = hashOfToken("a");
@@ -40,7 +42,7 @@ test("delays after failures grow per address, and only a limited number wait at 
     waits.push(ms);
     return () => {};
   };
-  const clock = { ...systemClock, after };
+  const clock = { ...functionsOf(systemClock), after };
   const tries = new AuthFailures({ clock, logger: silentLogger, waitingMax: 8 });
   for (const from of "aaaaaaabbb") void tries.refuse(from, "wrong");
   expect(waits).toEqual([25, 50, 100, 200, 400, 750, 750, 25]);
@@ -49,7 +51,7 @@ test("delays after failures grow per address, and only a limited number wait at 
 describe("a handshake", () => {
   function begin(overTls = false) {
     const time = { ms: 1 };
-    const clock = { ...systemClock, nowMs: () => time.ms };
+    const clock = { ...functionsOf(systemClock), nowMs: () => time.ms };
     const isOwnAddress = async () => true;
     const peers = new PeerSessions({ secrets: ["s"], overTls, clock, isOwnAddress });
     const said = { challenge: peers.challenge("here"), nonce: "n", target: "t", overTls: false };
