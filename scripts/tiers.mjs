@@ -119,6 +119,7 @@ export const EXTENDED = [
   "test/process/members/under-load.test.ts",
   "test/process/runaway-scripts.test.ts",
   "test/process/shrinking.test.ts",
+  "test/process/stop/stop.test.ts",
   "test/process/torture/overload/torture.test.ts",
   "test/process/torture/torture.test.ts",
   "test/redis/bits.test.ts",
