@@ -58,7 +58,13 @@ async function expectRejected(place: Place, others: Fleet, version: Version, env
     return true;
   };
   await waitUntil(isNamed, { what: `kvnode status to name ${place.id}` });
-  expect((await call("PUT", `${place.url}/kv/stray`, { value: 1 })).status).not.toBe(200);
+  // A worker of 0.1 or 0.2 forwards over HTTP, by its stored map. The primary stores the write.
+  const forwards = place.env.ROLE === "worker" && LEVELS[version] === 0;
+  const { status } = await call("PUT", `${place.url}/kv/stray`, { value: 1 });
+  if (forwards && status === 200) {
+    const { body } = await call("DELETE", `${(await others.entry()).url}/kv/stray`);
+    expect(body.existed).toBe(true);
+  } else expect(status).not.toBe(200);
   expect(await epochOf()).toBe(epoch);
 }
 
