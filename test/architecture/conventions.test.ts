@@ -104,6 +104,12 @@ describe("project conventions", () => {
     expect(found).toEqual([]);
   });
 
+  test("only reach admits a key to a Redis command, which can't declare one for itself", () => {
+    const files = filesIn("src/server/redis/commands").filter((it) => !it.endsWith("/reach.ts"));
+    const admits = /\.checked\b|\.discover\((?!EVENT_FLAGS_KEY)|\bview\.writes\b|\brunRequest\b/;
+    expect(linesWhere(files, (line) => admits.test(line), false)).toEqual([]);
+  });
+
   test(`no line is longer than ${COLUMNS} columns`, () => {
     const files = ["src", "test", "bench", "scripts"].flatMap((folder) => filesIn(folder));
     expect(files.length).toBeGreaterThan(10);

@@ -2,7 +2,13 @@
 import { type Answer, answerOf } from "./call.ts";
 import type { Credentials, Holder } from "./credentials.ts";
 import { freePorts } from "./free-port.ts";
-import { type GroupNode, type KvnodeProcess, startNode, stopAll } from "./kvnode-process.ts";
+import {
+  type GroupNode,
+  KVNODE_COMMAND,
+  type KvnodeProcess,
+  startNode,
+  stopAll,
+} from "./kvnode-process.ts";
 import { waitUntil } from "./wait-until.ts";
 
 type Texts = Readonly<Record<string, string>>;
@@ -22,6 +28,8 @@ export interface Asking {
 /** Kills its nodes when it is disposed of. */
 export class GuardedNodes implements AsyncDisposable {
   readonly credentials: Credentials;
+  /** The program that its nodes run. */
+  command = KVNODE_COMMAND;
   protected readonly started: KvnodeProcess[] = [];
 
   constructor(credentials: Credentials) {
@@ -30,7 +38,10 @@ export class GuardedNodes implements AsyncDisposable {
 
   /** One node with these settings and no other credentials. */
   start(env: Texts): GroupNode {
-    const node = startNode({ HOST: "127.0.0.1", PORT: String(freePorts(1)[0]), ...env });
+    const node = startNode(
+      { HOST: "127.0.0.1", PORT: String(freePorts(1)[0]), ...env },
+      this.command,
+    );
     this.started.push(node);
     return "TLS_CERT" in env ? { ...node, url: node.url.replace("http", "https") } : node;
   }

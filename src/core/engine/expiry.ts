@@ -92,6 +92,7 @@ export class Expiry {
       isPlain: () => false,
       evaluate: (view) => {
         this.#waiting.delete(key);
+        view.checked.reset(key);
         if (view.live(view.outline(key))?.type !== "hash") return;
         view.work.unheld(() => new Hash(view, key).deleteExpired(entries), Infinity);
         if (!view.has(key)) view.events?.add("g del", key);

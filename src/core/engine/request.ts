@@ -23,7 +23,7 @@ export interface Request {
   keys(): readonly string[];
   /** Its operations, if they may use many entries, so that it must wait for time to run them. */
   readonly expensive?: readonly Operation[] | undefined;
-  /** Adds keys that its scripts used without declaring them to those that it reads. */
+  /** Adds keys that it used without declaring them to those that it reads. */
   readsAlso?(keys: readonly string[]): void;
   /** Whether every key that it reads passes the test. */
   readsOnly(test: KeyFilter): boolean;

@@ -22,7 +22,7 @@ import {
 } from "./once/request-record.ts";
 import { forgotten } from "./once/retention.ts";
 import { OUTDATED, putSlot, recordedReply, slotKeyOf, storedSerial } from "./once/slot-record.ts";
-import { readsKey, runOperations } from "./operations/table.ts";
+import { readsKey, runRequest } from "./operations/table.ts";
 import type { KeyFilter, Outcome, Request } from "./request.ts";
 import { assignVersion, type DraftResult } from "./results.ts";
 import { type View, wrongType } from "./view.ts";
@@ -44,7 +44,7 @@ export class TransactionRequest implements Request {
   readonly #from: number;
   /** Empty unless it was forwarded. */
   readonly #slotKey: string;
-  /** The undeclared keys that an earlier run of its scripts had to wait for. */
+  /** The undeclared keys that an earlier run had to wait for. */
   #discovered = NO_KEYS;
   #results = NO_RESULTS;
   /** Whether it wrote a key that clients can see. */
@@ -153,7 +153,7 @@ export class TransactionRequest implements Request {
     if (bytesMax !== undefined) view.work.limitTouched(bytesMax);
     view.client = this.#transaction.client;
     view.inspectsAsUse = !this.#transaction.unversioned;
-    const results = runOperations(operations, view);
+    const results = runRequest(operations, view);
     const collection = valuesOnly && results.find(({ type }) => isCollection(type));
     if (collection) throw wrongType(collection.key);
     completeRenewals(results, this.#transaction, view);

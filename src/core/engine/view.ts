@@ -1,7 +1,7 @@
 /**
  * The keys as one request sees them: its own writes, over those of the earlier requests in its
  * batch, over the replica. Commands are synchronous functions over this view. Nothing that they
- * write takes effect until the whole request has succeeded.
+ * write takes effect until the whole request has succeeded, and they can use only checked keys.
  */
 
 import { type KvError, refusal } from "#base/errors.ts";
@@ -25,6 +25,7 @@ import { isInternal } from "../entries/internal-keys.ts";
 import type { Piece } from "../entries/json-string.ts";
 import type { PresentValue } from "../entries/value.ts";
 import { ByKey } from "./by-key.ts";
+import { CheckedKeys } from "./checked-keys.ts";
 import type { MemberOrder } from "./collections/member-order.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
 import type { Draft } from "./draft.ts";
@@ -92,6 +93,8 @@ const ORIGIN_SLACK_MS = 10;
 export class View {
   readonly interpreter: Interpreter;
   readonly work: Work;
+  /** Any other client key is refused, unless it comes from `listing`. */
+  readonly checked = new CheckedKeys();
   /** Undefined while keyspace notifications are off. */
   readonly events: RequestEvents | undefined;
   /** See Transaction. */
@@ -167,17 +170,15 @@ export class View {
     return this.live(this.outline(key)) !== undefined;
   }
 
-  /** The keys that its scripts used without declaring them. They may be uncommitted. */
+  /** The keys that it used without declaring them. They may be uncommitted. */
   get discovered(): ReadonlySet<string> | undefined {
     return this.#discovered;
   }
 
-  /** Must be called before a key is used that the request did not declare. */
+  /** Admits an undeclared key to the running command. The caller checks its scope and partition. */
   discover(key: string): void {
-    this.#discovered ??= new Set();
-    if (this.#discovered.size < DISCOVERED_KEPT || !this.#batch.isFree?.(key)) {
-      this.#discovered.add(key);
-    }
+    this.checked.add(key);
+    this.#dependOn(key);
   }
 
   /** Called for each key that a script's read command uses. */
@@ -197,14 +198,18 @@ export class View {
   get listing(): KeyListing {
     if (this.#listing !== undefined) return this.#listing;
     const writes = this.#writes.items.concat(this.#earlier?.items ?? []);
-    this.#listing = new KeyListing(this, this.#source, writes);
+    const lister = {
+      written: (key: string) => this.#written(key),
+      discover: (key: string) => this.#dependOn(key),
+    };
+    this.#listing = new KeyListing(lister, this.#source, writes);
     return this.#listing;
   }
 
-  /** Like `has`, for a key from `listing`. */
-  hasListed(key: string): boolean {
+  /** The type of a key from `listing`, without its value. Undefined if it does not exist. */
+  listed(key: string): Pick<Item, "type"> | undefined {
     this.listing.reveal(key);
-    return this.has(key);
+    return this.live(this.#outline(key, true));
   }
 
   /**
@@ -213,8 +218,8 @@ export class View {
    * Eviction spares the keys that were used.
    */
   outline(key: string, isUse = true): Outline | undefined {
-    if (this.hides(key)) return undefined;
-    return this.written(key) ?? this.#asRead(this.#source.replica.outline(key), isUse);
+    this.checked.check(key);
+    return this.#outline(key, isUse);
   }
 
   /** Returns undefined for a tombstone or a key that has expired. */
@@ -247,7 +252,8 @@ export class View {
   }
 
   delete(key: string): void {
-    this.work.wrote("keys", this.#write({ key, value: undefined }), key.length);
+    this.checked.check(key);
+    this.#delete(key);
   }
 
   /**
@@ -258,8 +264,8 @@ export class View {
   deleteAll(prefix: string, found?: (key: string) => void): void {
     this.#source.observer?.flushes(prefix);
     for (const key of this.listing.from(prefix)) {
-      if (found !== undefined && this.has(key)) found(key);
-      this.delete(key);
+      if (found !== undefined && this.live(this.#outline(key, true))) found(key);
+      this.#delete(key);
     }
   }
 
@@ -283,16 +289,19 @@ export class View {
 
   /** The value that the replica has for this key, which must exist. */
   storedBytes(key: string): TextBytes {
+    this.checked.check(key);
     return valueBytesIn(this.#source.replica.peek(key) as BodyBytes);
   }
 
   /** The pieces of a large JSON string. The replica remembers what `divide` returns. */
   piecesOf(key: string, divide: () => readonly Piece[]): readonly Piece[] {
+    this.checked.check(key);
     return this.#source.replica.piecesOf(key, divide);
   }
 
   /** The draft of a string, unless the key has been written in another way since. */
   draftOf(key: string): Draft | undefined {
+    this.checked.check(key);
     return this.#drafts?.get(key);
   }
 
@@ -358,10 +367,36 @@ export class View {
 
   /** What this request or an earlier one of its batch has written. */
   written(key: string): Write | undefined {
+    this.checked.check(key);
+    return this.#written(key);
+  }
+
+  #written(key: string): Write | undefined {
     return this.#writes.get(key) ?? this.#earlier?.get(key);
   }
 
+  #outline(key: string, isUse: boolean): Outline | undefined {
+    if (this.hides(key)) return undefined;
+    return this.#written(key) ?? this.#asRead(this.#source.replica.outline(key), isUse);
+  }
+
+  #dependOn(key: string): void {
+    this.#discovered ??= new Set();
+    if (this.#discovered.size < DISCOVERED_KEPT || !this.#batch.isFree?.(key)) {
+      this.#discovered.add(key);
+    }
+  }
+
+  #delete(key: string): void {
+    this.work.wrote("keys", this.#store({ key, value: undefined }), key.length);
+  }
+
   #write(write: Write): boolean {
+    this.checked.check(write.key);
+    return this.#store(write);
+  }
+
+  #store(write: Write): boolean {
     checkWritable(write.key);
     this.#drafts?.delete(write.key);
     if (this.events !== undefined) this.#noteChange(write.key, this.events);
@@ -371,7 +406,7 @@ export class View {
 
   #noteChange(key: string, events: RequestEvents): void {
     if (isInternal(key) || events.changed.has(key)) return;
-    const stored = this.written(key) ?? this.#source.replica.outline(key);
+    const stored = this.#written(key) ?? this.#source.replica.outline(key);
     const before = this.live(stored);
     events.changed.set(key, before);
     // No sweep will find an expired key that is overwritten first.

@@ -65,8 +65,7 @@ export function createCommands(options: CommandParts) {
     tracking: createTracking(options, budgets),
     discovery: createDiscovery(node, { ...parts, channels, own: endpointOf(settings) }),
   };
-  const partitionOf = (key: string) => service.partitioned?.partitionOf(key) ?? 0;
-  const interpreter = { ...createInterpreter({ server, partitionOf }), eventSink: notifier };
+  const interpreter = { ...createInterpreter({ server }), eventSink: notifier };
   return { server, interpreter };
 }
 

@@ -12,6 +12,7 @@ import {
   type WaitAnswer,
   type Waiting,
 } from "../../contracts/wait.ts";
+import { UncheckedKey } from "../checked-keys.ts";
 import { putSlot, recordedReply, slotKeyOf, storedSerial } from "../once/slot-record.ts";
 import type { KeyFilter, Outcome, Request } from "../request.ts";
 import { absent } from "../results.ts";
@@ -179,12 +180,15 @@ export class WaitRequest implements Request, Waiting {
   /** Runs the command. Returns undefined if it found nothing. */
   #try(view: View): string | undefined {
     const { call, awaited, type, attempt } = this.wait;
+    view.checked.reset(call.keys);
     if (this.readyKey !== undefined) {
       if (awaited.length > 1) view.hide(awaited.filter((key) => key !== this.readyKey));
     } else if (attempt?.resumes && !readsGroup(this.wait)) {
       view.hide(awaited.filter((key) => view.live(view.outline(key))?.type !== type));
     }
     const { reply, isNil, group } = view.interpreter.run(call, view);
+    // A wait can't be repeated after the commit of a key that it has not declared.
+    if (view.discovered !== undefined) throw new UncheckedKey();
     this.group = group;
     view.work.touched(reply.length);
     return isNil ? undefined : reply;

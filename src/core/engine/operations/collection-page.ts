@@ -76,6 +76,7 @@ export function parseCursor(text: string): Cursor | undefined {
 /** The operation's result at a replica without gaps. Undefined if the key has another version. */
 export function pageAt(version: Version, operation: PageRead, source: ReadSource) {
   const view = new View(source);
+  view.checked.reset(operation.key);
   const own = view.outline(operation.key)?.clientVersion;
   const isSame = own !== undefined && formatVersion(own) === formatVersion(version);
   return isSame ? pageText(operation, view) : undefined;

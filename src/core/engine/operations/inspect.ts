@@ -42,7 +42,10 @@ export const INSPECT_HANDLERS: Handlers<Inspect> = {
 export function inspectAt(operations: readonly Inspect[], source: ReadSource): Result[] {
   const view = new View(source);
   view.inspectsAsUse = true;
-  return operations.map((inspect) => INSPECT_HANDLERS.inspect.run(inspect, view));
+  return operations.map((inspect) => {
+    view.checked.reset(inspect.key);
+    return INSPECT_HANDLERS.inspect.run(inspect, view);
+  });
 }
 
 /** The result of an operation, given that of a `get` in its place if it is an `inspect`. */

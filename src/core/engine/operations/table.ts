@@ -56,8 +56,17 @@ export function readsKey(operation: Operation): boolean {
   return handlerOf(operation.do).isBlind?.(operation) !== true;
 }
 
-/** Applies the operations in order, and returns a result for each. */
+/** Applies the operations of a request in order, each with the keys that it declares. */
+export function runRequest(operations: readonly Operation[], view: View): DraftResult[] {
+  return run(operations, view, true);
+}
+
+/** Like `runRequest`, within a command. These operations can use only that command's keys. */
 export function runOperations(operations: readonly Operation[], view: View): DraftResult[] {
+  return run(operations, view, false);
+}
+
+function run(operations: readonly Operation[], view: View, declare: boolean): DraftResult[] {
   const results: DraftResult[] = [];
   let skipped = 0;
   for (const operation of operations) {
@@ -67,6 +76,7 @@ export function runOperations(operations: readonly Operation[], view: View): Dra
       results.push(failed(operation.key, "skipped"));
       continue;
     }
+    if (declare) view.checked.reset(operation.do === "call" ? operation.keys : operation.key);
     const handler = handlerOf(operation.do);
     const result = handler.run(operation, view);
     results.push(result);

@@ -39,7 +39,8 @@ export function callOf(command: ViewCommand, args: Args, session: Session): Redi
     protocol: session.protocol,
     database: session.database,
     script: undefined,
-    grant: undefined,
+    // The leader needs the prefix for `reach`.
+    grant: session.token?.prefix ? session.token : undefined,
   };
 }
 

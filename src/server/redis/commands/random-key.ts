@@ -30,7 +30,7 @@ export const RANDOM_KEY: Commands = {
 
 export function pickByRank(session: Session, view: View, prefix: string, tries = Infinity): Reply {
   const keys = view.listing.around(prefix, Math.random()).take(tries);
-  const key = keys.find((one) => view.hasListed(one));
+  const key = keys.find((one) => view.listed(one));
   return key === undefined ? nil(session.protocol) : keyBulk(clientKey(key));
 }
 

@@ -103,7 +103,7 @@ function scan(args: Args, script: InScript): Reply {
   const { pattern, limit, type } = scanOptionsOf(args.slice(2), "keys");
   const { keys, next } = walk(script, pattern, cursors.keyOf(cursor, prefix), limit);
   const typeOf = (key: string) =>
-    typeNameOf(script.view.outline(storedKey(script.database, key)) ?? {});
+    typeNameOf({ value: "", type: script.view.listed(storedKey(script.database, key))?.type });
   const found = type === undefined ? keys : keys.filter((key) => typeOf(key) === type);
   const onward = next === null ? 0 : cursors.after(next, prefix);
   return array([bulk(String(onward)), array(found.map(keyBulk))]);
@@ -132,7 +132,7 @@ function walk(script: InScript, pattern: string, after: string | null = null, li
     if (key === after) continue;
     script.checkTime();
     view.work.foundKey(key);
-    if (matches(clientKey(key)) && view.hasListed(key)) keys.push(clientKey(key));
+    if (matches(clientKey(key)) && view.listed(key)) keys.push(clientKey(key));
     if (--left === 0) return { keys, next: key };
   }
   return { keys, next: null };

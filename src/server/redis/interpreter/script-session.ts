@@ -1,14 +1,13 @@
 /** What a running script can do: its `redis.call`s, with its caller's permissions. */
 
-import { type KvError, refusal } from "#base/errors.ts";
 import type { Grant, RedisCall } from "#core/contracts/operations.ts";
 import { runOperations } from "#core/engine/operations/table.ts";
 import type { View } from "#core/engine/view.ts";
-import { clientKey } from "#core/entries/databases.ts";
-import { beyondPrefix, checkRole } from "../../security/scope.ts";
+import { checkRole } from "../../security/scope.ts";
 import { includesRole } from "../../security/tokens-file.ts";
 import { keyArguments } from "../commands/command.ts";
 import { keysUsedBy } from "../commands/plans.ts";
+import { reach } from "../commands/reach.ts";
 import { REMOVALS } from "../commands/removals.ts";
 import { type InScript, runsInScripts, SCRIPT_COMMANDS } from "../commands/script-commands.ts";
 import { findCommand } from "../commands/table.ts";
@@ -24,14 +23,11 @@ import { takeAllowanceMs } from "./allowance.ts";
 
 /** What delivering a message will cost. It counts toward the time budget. */
 const MS_PER_MESSAGE = 0.01;
-/** Searching the declared keys saves a lookup in the store only if they are few. */
-const SEARCHED_MAX = 16;
 /** A script may log this many lines, of this many bytes each. */
 const LOGGED = { lines: 16, bytes: 1_024 };
 
 export interface InterpreterParts {
   readonly server: Session["server"] & Pick<Server, "clock">;
-  partitionOf(key: string): number;
 }
 
 interface ScriptRun {
@@ -44,6 +40,7 @@ interface ScriptRun {
 export class ScriptSession implements InScript, ScriptHost {
   readonly server: Session["server"];
   readonly token: Grant | undefined;
+  readonly scriptKeys: readonly string[];
   readonly view: View;
   protocol: Protocol = 2;
   database: number;
@@ -52,17 +49,16 @@ export class ScriptSession implements InScript, ScriptHost {
   /** The time that it has earned beyond its deadline. */
   allowanceMs = 0;
   readonly #run: ScriptRun;
-  readonly #parts: InterpreterParts;
   #loggedLines = 0;
   /** The latest error of a command. It is not counted yet, because it may end the script. */
   #error = "";
 
   constructor(run: ScriptRun, parts: InterpreterParts) {
     this.#run = run;
-    this.#parts = parts;
     this.server = parts.server;
     this.view = run.view;
     this.token = run.call.grant;
+    this.scriptKeys = run.call.keys;
     this.database = run.call.database;
   }
 
@@ -165,6 +161,7 @@ export class ScriptSession implements InScript, ScriptHost {
 
   #execute(command: NamedCommand, args: Args): Reply {
     if (REMOVALS.has(command.typed)) this.view.work.startRemoval();
+    this.view.checked.reset("");
     switch (command.kind) {
       case "view": {
         for (const key of keysUsedBy(command, args, this)) this.#use(key, command);
@@ -181,28 +178,12 @@ export class ScriptSession implements InScript, ScriptHost {
     }
   }
 
-  /** Throws unless the script may use this key. */
   #use(key: string, { needs }: NamedCommand): void {
-    const { token, view } = this;
-    const { keys } = this.#run.call;
-    if (token && !clientKey(key).startsWith(token.prefix)) throw beyondPrefix(token);
-    if (needs === "read") view.track(key);
-    if (keys.length <= SEARCHED_MAX && keys.includes(key)) return;
-    if (view.partition !== undefined && this.#parts.partitionOf(key) !== view.partition) {
-      if (keys.length === 0 && view.discovered === undefined) throw elsewhere(key);
-      throw new ReplyError(
-        "CROSSSLOT The script used keys in different partitions; give them the same hash tag.",
-      );
-    }
-    view.discover(key);
+    reach(key, this, this.view);
+    if (needs === "read") this.view.track(key);
   }
 }
 
 /** Below this size, writes need no check. */
 const SMALL_BYTES = 4 * 1024;
 const MESSAGE_BYTES = 64;
-
-/** A script that declares no key belongs to the partition of the first key that it uses. */
-function elsewhere(key: string): KvError {
-  return refusal("many_partitions", "The script's keys are in another partition.", { anchor: key });
-}

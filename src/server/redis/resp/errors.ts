@@ -1,5 +1,6 @@
 /** Maps the store's errors to Redis error codes. */
 import { type ErrorCode, KvError } from "#base/errors.ts";
+import { UncheckedKey } from "#core/engine/checked-keys.ts";
 import { type Reply, ReplyError } from "./reply.ts";
 
 /** Libraries retry after NOREPLICAS and TRYAGAIN, so only refused commands may use them. */
@@ -16,6 +17,7 @@ export const WRONG_TYPE = "WRONGTYPE Operation against a key holding the wrong k
 /** Whether the error fails only its command. Others refuse the whole transaction or script. */
 export function failsOneCommand(error: unknown): boolean {
   if (!(error instanceof KvError)) return error instanceof ReplyError;
+  if (error instanceof UncheckedKey) return false;
   return ["invalid_request", "forbidden", "wrong_type"].includes(error.code);
 }
 

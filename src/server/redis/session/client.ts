@@ -37,6 +37,8 @@ export interface Session {
   readonly protocol: Protocol;
   readonly database: number;
   readonly token: Grant | undefined;
+  /** In a script, the keys that it has declared. */
+  readonly scriptKeys?: readonly string[];
   readonly server: Pick<Server, "scripts" | "channels" | "maxValueBytes" | "counts" | ForInfo>;
 }
 
@@ -98,7 +100,7 @@ export interface ViewCommand extends Signature {
   readonly evaluate: (args: Args, session: Session, view: View) => Reply;
   /** The local replica may serve it. */
   readonly local?: boolean;
-  /** The keys that it uses, if `keys` can't describe them. */
+  /** The keys that it declares, if `keys` can't describe them. Any other needs `reach`. */
   readonly keysUsed?: (args: Args, session: Session) => readonly string[];
   readonly blocking?: Blocking;
   readonly check?: NodeCommand["check"];

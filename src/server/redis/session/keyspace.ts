@@ -21,7 +21,7 @@ import {
   touchesTooMuch,
 } from "#core/contracts/transaction.ts";
 import { narrowed } from "#core/engine/operations/inspect.ts";
-import { mayWrite, runOperations } from "#core/engine/operations/table.ts";
+import { mayWrite, runRequest } from "#core/engine/operations/table.ts";
 import { View } from "#core/engine/view.ts";
 import type { BodyBytes } from "#core/entries/body.ts";
 import type { ListOptions } from "#core/entries/replica.ts";
@@ -101,7 +101,7 @@ export class Keyspace {
     if (!this.#reads.servesLocally()) return undefined;
     const inspects = operations[0]?.do === "inspect";
     const view = inspects ? this.viewHere(operations.map(({ key }) => key)) : undefined;
-    if (view !== undefined) return runOperations(operations, view);
+    if (view !== undefined) return runRequest(operations, view);
     const results: Found[] = [];
     const { bytesMax } = this.#room;
     let units = 0;
@@ -126,6 +126,7 @@ export class Keyspace {
     const source = this.service.readSource?.(keys);
     if (source === undefined) return undefined;
     const view = new View(source);
+    view.checked.reset(keys);
     view.work.limitTouched(this.#room.bytesMax);
     return view;
   }

@@ -15,7 +15,7 @@ import { bulk, encode, times } from "../../../redis/wire.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 const server = { counts: { hits: 0, misses: 0 }, maxValueBytes: 2 ** 20 } as Server;
-const REDIS = createInterpreter({ server, partitionOf: () => 0 });
+const REDIS = createInterpreter({ server });
 
 function callFor(line: string): RedisCall {
   const args = line.split(" ");

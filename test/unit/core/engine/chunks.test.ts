@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { toByteString } from "#base/utf8.ts";
 import { putAgain, StringValue } from "#core/engine/types/strings.ts";
-import { type Item, View } from "#core/engine/view.ts";
+import type { Item, View } from "#core/engine/view.ts";
 import { CHUNK_BYTES, chunkKey, chunksMetadata, isChunkKey } from "#core/entries/chunks.ts";
 import { parseMetadata } from "#core/entries/collections/metadata.ts";
 import { EVERY_DATABASE } from "#core/entries/internal-keys.ts";
@@ -13,7 +13,7 @@ import { bytesOf, sliceOf } from "#core/entries/value.ts";
 import { lineOf } from "#core/replication/rollback/missing-writes.ts";
 import { Feed } from "#core/watching/feed.ts";
 import { TurnClock } from "../../../support/turn-clock.ts";
-import { ViewLeader } from "./view-leader.ts";
+import { ViewLeader, viewOf } from "./view-leader.ts";
 
 const SIZE = 2 ** 21;
 const TEXT = `"${"x".repeat(SIZE)}"`;
@@ -50,11 +50,11 @@ test("the first new TTL or name writes one chunk, and no later one any", async (
   });
   expect(written()).toBe(1);
   await leader.finish(leader.redis(RENEW));
-  expect([written(), read(new View(leader))]).toEqual([0, "xxxx"]);
-  expect(new View(leader).get("a")?.value).toBe(TEXT);
+  expect([written(), read(viewOf(leader, "a"))]).toEqual([0, "xxxx"]);
+  expect(viewOf(leader, "a").get("a")?.value).toBe(TEXT);
   expect(planRepair(leader.replica, 0).writes).toEqual([]);
   await change("a", "ab");
-  expect([written(), read(new View(leader))]).toEqual([SIZE / CHUNK_BYTES, "xabx"]);
+  expect([written(), read(viewOf(leader, "a"))]).toEqual([SIZE / CHUNK_BYTES, "xabx"]);
 });
 
 test.each([

@@ -113,7 +113,7 @@ test("a new leader cleans up what the last one left, but no renamed collection",
   await fill(old, "deleted", 100);
   await fill(old, "from", 7);
   await old.finish(old.redis({ do: "delete", key: "deleted" }));
-  await old.run("from", (view) => {
+  await old.run(["from", "to"], (view) => {
     view.put("to", view.get("from") as { value: string });
     view.delete("from");
   });

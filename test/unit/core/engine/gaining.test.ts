@@ -73,6 +73,7 @@ test.each([
 function addSets(leader: ViewLeader, keys: string[], members = 1): Promise<void> {
   return leader.run("any", (view) => {
     for (const key of keys) {
+      view.discover(key);
       const set = unpackedSet(view, key);
       for (const name of keysOf(0, members)) set.add(name);
     }

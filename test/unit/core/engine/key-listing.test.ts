@@ -14,7 +14,7 @@ test("a listing shows the stored keys with the request's own writes", async () =
   const property = fc.asyncProperty(fc.array(fc.array(step)), async (requests) => {
     const [leader, model] = [new ViewLeader(), new Set<string>()];
     for (const steps of requests) {
-      await leader.run("a", (view) => {
+      await leader.run(KEYS, (view) => {
         for (const [key, exists, prefix] of steps) {
           if (exists && model.add(key)) view.put(key, { value: "1" });
           else if (model.delete(key)) view.delete(key);

@@ -1,13 +1,15 @@
 /** A ManualLeader whose requests are functions over the view. */
 import type { CollectionType } from "#base/collection-types.ts";
+import type { RedisCall } from "#core/contracts/operations.ts";
 import { SeparateMembers } from "#core/engine/types/separate-members.ts";
 import { MemberSet } from "#core/engine/types/sets.ts";
-import type { Interpreter, View } from "#core/engine/view.ts";
+import { type Interpreter, View } from "#core/engine/view.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 type Work = (view: View) => void;
+type Keys = string | readonly string[];
 
 export class ViewLeader extends ManualLeader {
   readonly #works: Work[];
@@ -22,29 +24,23 @@ export class ViewLeader extends ManualLeader {
     this.#works = works;
   }
 
-  start(key: string, work: Work): Promise<void> {
-    return this.repeat(key, this.#works.push(work) - 1);
+  /** The operation that runs this function, with these declared keys. */
+  callOf(keys: Keys, work: Work): RedisCall {
+    return callAt(keys, this.#works.push(work) - 1);
+  }
+
+  async start(keys: Keys, work: Work): Promise<void> {
+    await this.redis(this.callOf(keys, work));
   }
 
   /** Sends the command with this index, counted from the first `start`. */
-  async repeat(key: string, index: number): Promise<void> {
-    const args = [String(index)];
-    await this.redis({
-      do: "call",
-      key,
-      keys: [key],
-      args,
-      writes: true,
-      protocol: 2,
-      database: 0,
-      script: undefined,
-      grant: undefined,
-    });
+  async repeat(keys: Keys, index: number): Promise<void> {
+    await this.redis(callAt(keys, index));
   }
 
   /** Like `start`, and commits it. */
-  run(key: string, work: Work): Promise<void> {
-    return this.finish(this.start(key, work));
+  run(keys: Keys, work: Work): Promise<void> {
+    return this.finish(this.start(keys, work));
   }
 
   /** Lets the background cleanup take enough steps for a few thousand members. */
@@ -54,6 +50,28 @@ export class ViewLeader extends ManualLeader {
       this.engine.tick();
     }
   }
+}
+
+function callAt(declared: Keys, index: number): RedisCall {
+  const keys = [declared].flat();
+  return {
+    do: "call",
+    key: keys[0] ?? "",
+    keys,
+    args: [String(index)],
+    writes: true,
+    protocol: 2,
+    database: 0,
+    script: undefined,
+    grant: undefined,
+  };
+}
+
+/** A view of the leader's replica, for a command that has declared these keys. */
+export function viewOf(leader: ViewLeader, keys: Keys): View {
+  const view = new View(leader);
+  view.checked.reset(keys);
+  return view;
 }
 
 /**

@@ -2,12 +2,12 @@
 import { expect, test } from "bun:test";
 import { List } from "#core/engine/types/lists.ts";
 import { intersection, MemberSet } from "#core/engine/types/sets.ts";
-import { NO_INTERPRETER, View } from "#core/engine/view.ts";
+import { NO_INTERPRETER, type View } from "#core/engine/view.ts";
 import { Work } from "#core/engine/work.ts";
 import { takeAllowanceMs } from "#server/redis/interpreter/allowance.ts";
 import { times } from "../../../redis/wire.ts";
 import { ManualLeader } from "./manual-leader.ts";
-import { ViewLeader } from "./view-leader.ts";
+import { ViewLeader, viewOf } from "./view-leader.ts";
 
 const ELEMENTS = times(4_000, String);
 
@@ -45,7 +45,7 @@ test.each([
   const leader = new ViewLeader();
   const elements = times(length, (at) => `${at}${pad}`);
   await leader.run("list", (view) => new List(view, "list").push("last", elements));
-  const view = new View(leader);
+  const view = viewOf(leader, "list");
   const search = () => [...new List(view, "list").ranksOf(`7${pad}`, "last")];
   expect([search(), view.work.membersRead]).toEqual([[7], 0]);
   expect(view.work.membersExamined).toBeWithin(length, 5 * length);
@@ -55,11 +55,11 @@ test.each([
 
 test("an intersection reads only what it returns", async () => {
   const leader = new ViewLeader();
-  await leader.run("a", (view) => {
+  await leader.run(["a", "b"], (view) => {
     for (const name of ELEMENTS) new MemberSet(view, "a").add(name);
     for (const name of ELEMENTS) new MemberSet(view, "b").add(name.replace(/^\d\d+/, "b$&"));
   });
-  const view = new View(leader);
+  const view = viewOf(leader, ["a", "b"]);
   const find = () => intersection(["a", "b"].map((key) => new MemberSet(view, key)));
   expect(view.work.passing([], find, ({ length }) => length)).toHaveLength(10);
   expect(view.work).toMatchObject({ membersRead: 10, touchedBytes: 10 });
@@ -68,7 +68,7 @@ test("an intersection reads only what it returns", async () => {
 test("a script earns time for each different search of one list", async () => {
   const leader = new ViewLeader();
   await leader.run("list", (view) => new List(view, "list").push("last", ELEMENTS));
-  const view = new View(leader);
+  const view = viewOf(leader, "list");
   view.work.scriptTally();
   const earned = ["3999", "3998", "3997", "3998"].map((value) => {
     const [_found] = new List(view, "list").ranksOf(value, "first");
@@ -84,7 +84,7 @@ test("a trim removes members if the fewer others are too large to copy", async (
   await leader.run("list", (view) => new List(view, "list").push("last", elements));
   Object.assign(leader, { workBytesMax: 1_000_000 });
   await leader.run("list", (view) => new List(view, "list").keepSlice(200, 300));
-  expect(new List(new View(leader), "list").length).toBe(100);
+  expect(new List(viewOf(leader, "list"), "list").length).toBe(100);
 });
 
 test("a request that does not fit in a frame is not proposed", async () => {
@@ -102,11 +102,11 @@ test.each<[string, (view: View) => unknown]>([
   ["writes keys", (view) => ELEMENTS.map((key) => view.put(key, { value: "2" }))],
 ])("a script that %s earns time, but not by repeating that", async (_, work) => {
   const leader = new ViewLeader();
-  await leader.run("list", (view) => {
+  await leader.run(["list", ...ELEMENTS], (view) => {
     new List(view, "list").push("last", ELEMENTS);
     for (const key of ELEMENTS) view.put(key, { value: "1" });
   });
-  const view = new View(leader);
+  const view = viewOf(leader, ["list", ...ELEMENTS]);
   view.work.scriptTally();
   const earned = times(3, () => {
     work(view);

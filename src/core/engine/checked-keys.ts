@@ -1,0 +1,55 @@
+/**
+ * The client keys that the running command may use. They were checked against its token's prefix
+ * and its partition, and its request waits for their uncommitted writes. A transaction may hold the
+ * commands of several clients, so no command inherits the keys of an earlier one.
+ */
+
+import { KvError } from "#base/errors.ts";
+import { isInternal } from "../entries/internal-keys.ts";
+
+/** Up to this many keys are searched in order, which is faster than creating a `Set`. */
+const SEARCHED_MAX = 8;
+const NO_KEYS: readonly string[] = [];
+
+/** A bug in a command. That may have written already, so its whole request must be refused. */
+export class UncheckedKey extends KvError {
+  constructor() {
+    const message =
+      "The command used a key that it had not declared, so nothing was applied; report this as a " +
+      "bug in kvnode.";
+    super({ code: "invalid_request", message, outcome: "refused" });
+  }
+}
+
+export class CheckedKeys {
+  /** Most commands have only this key. It is empty if they have none. */
+  #first = "";
+  #declared = NO_KEYS;
+  /** The declared keys and the added ones. It is created only if it is needed. */
+  #all: Set<string> | undefined;
+
+  /** Starts a command with this key, or with these. */
+  reset(keys: string | readonly string[]): void {
+    const isOne = typeof keys === "string";
+    this.#first = isOne ? keys : (keys[0] ?? "");
+    this.#declared = isOne ? NO_KEYS : keys;
+    this.#all = undefined;
+  }
+
+  add(key: string): void {
+    if (this.#first === "") this.#first = key;
+    else this.#set().add(key);
+  }
+
+  /** Throws unless the command may use this key. */
+  check(key: string): void {
+    if (key === this.#first || isInternal(key)) return;
+    if (this.#declared.length <= SEARCHED_MAX && this.#declared.includes(key)) return;
+    if (!this.#set().has(key)) throw new UncheckedKey();
+  }
+
+  #set(): Set<string> {
+    this.#all ??= new Set(this.#declared);
+    return this.#all;
+  }
+}

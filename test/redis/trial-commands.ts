@@ -1,0 +1,28 @@
+/** Preloaded into a node, this adds commands that use keys which they do not declare. */
+import type { View } from "#core/engine/view.ts";
+import { toKey } from "#server/redis/commands/arguments.ts";
+import { CATALOG } from "#server/redis/commands/catalog.ts";
+import { reach } from "#server/redis/commands/reach.ts";
+import { reads, valueOrNil, writes } from "#server/redis/commands/shapes.ts";
+import type { Args } from "#server/redis/resp/parser.ts";
+import type { Session } from "#server/redis/session/client.ts";
+
+const unchecked = (key: string) => key;
+
+/** `NAME key other` replies with the value of `other`. A write first sets `key` to "written". */
+function trial(isWrite: boolean, admit: typeof reach) {
+  function evaluate([, key, other]: Args, session: Session, view: View) {
+    const otherKey = admit(toKey(other, session), session, view);
+    if (isWrite) view.put(toKey(key, session), { value: "written", type: "string" });
+    const { value, type } = view.get(otherKey) ?? {};
+    return valueOrNil({ value, type }, session);
+  }
+  return isWrite ? writes(3, () => {}, evaluate) : reads(3, evaluate);
+}
+
+Object.assign(CATALOG, {
+  peek: trial(false, unchecked),
+  poke: trial(true, unchecked),
+  reach_ro: trial(false, reach),
+  reach: trial(true, reach),
+});
