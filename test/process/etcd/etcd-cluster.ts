@@ -34,8 +34,9 @@ export function etcdCluster({ start, newDirectory }: ReturnType<typeof processFl
 /** Waits until every partition has three members and nothing moves, and returns the status. */
 export function untilSettled(controller: Addressed) {
   return untilBody(`${controller.url}/status`, ({ partitions = [] }) => {
-    const isSettled = (each: { state: string; members: unknown[] }) =>
-      each.state === "ok" && each.members.length === 3;
+    const isSettled = ({ state, members }: { state: string; members: { role: string }[] }) =>
+      // A replaced member is listed as away for an hour.
+      state === "ok" && members.filter(({ role }) => role !== "away").length === 3;
     return partitions.length > 0 && partitions.every(isSettled);
   });
 }
