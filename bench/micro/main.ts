@@ -16,6 +16,7 @@ import { Leader } from "#core/replication/leader/leader.ts";
 import { Node } from "#core/replication/node.ts";
 import { createGroupService } from "#core/routing/group/service.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
+import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { createApp } from "#server/http/app.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
 import { createMemoryNetwork } from "../../test/support/memory-network.ts";
@@ -143,6 +144,7 @@ function startLoneNode(): {
   const node = new Node({
     createEngine,
     settings: {
+      ...PLAIN_SETTINGS,
       nodeId: "leader",
       address: "http://127.0.0.1:1",
       cluster: "bench",

@@ -16,6 +16,7 @@ import type { Group } from "#core/replication/group.ts";
 import type { GroupLeader } from "#core/replication/leader/group-leader.ts";
 import { Node } from "#core/replication/node.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
+import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 
 /** The one partition. */
@@ -49,6 +50,7 @@ export class AppointedWorkers extends VirtualWorld {
       const node = new Node({
         createEngine,
         settings: {
+          ...PLAIN_SETTINGS,
           nodeId,
           address,
           cluster: "test",

@@ -9,6 +9,7 @@ import { createEngine } from "#core/engine/engine.ts";
 import { Node } from "#core/replication/node.ts";
 import { createGroupService } from "#core/routing/group/service.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
+import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { createApp } from "#server/http/app.ts";
 import { createWebSocketNetwork } from "#server/transport/web-socket-network.ts";
 import { firstEpochClock } from "./first-epoch-clock.ts";
@@ -74,6 +75,7 @@ export function startHttpNode(options: HttpNodeOptions): HttpNode {
   node = new Node({
     createEngine,
     settings: {
+      ...PLAIN_SETTINGS,
       nodeId: id,
       address: url,
       cluster: "kvnode",

@@ -10,6 +10,7 @@ import { Callee } from "#core/routing/calls/callee.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { Worker, type WorkerSettings } from "#core/worker/worker.ts";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
+import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { createApp } from "#server/http/app.ts";
 import { createForward } from "#server/serving/forward.ts";
 import { createHttpController } from "#server/transport/http-controller.ts";
@@ -86,6 +87,7 @@ export function startHttpWorker({
   const server = new HttpServer(PATIENT_MS, (link) => worker.node.accept(link));
   const { url, port, logger, errors } = server;
   const settings: WorkerSettings = {
+    ...PLAIN_SETTINGS,
     address: url,
     cluster: "kvnode",
     partitions: 8,

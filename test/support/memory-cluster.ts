@@ -11,6 +11,7 @@ import { Node } from "#core/replication/node.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { type GroupService, groupServiceOf } from "#playground/simulation/group-service.ts";
+import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 import { withWallClock } from "./wall-clock.ts";
 import { putAt, type WriteAnswer } from "./writes.ts";
@@ -119,13 +120,14 @@ export class MemoryCluster extends VirtualWorld {
     this.createFile = options.createFile;
     this.logger = options.logger ?? silentLogger;
     const common = {
+      ...PLAIN_SETTINGS,
       cluster: "test",
       writeQuorum: options.writeQuorum,
       minDelayMs: options.minDelayMs ?? 0,
       maxDelayMs: options.maxDelayMs ?? 0,
       replicationTimeoutMs: options.replicationTimeoutMs ?? 2_000,
       failoverMs: options.failoverMs,
-      tombstoneMaxAgeMs: options.tombstoneMaxAgeMs,
+      tombstoneMaxAgeMs: options.tombstoneMaxAgeMs ?? PLAIN_SETTINGS.tombstoneMaxAgeMs,
       linkQueueBytes: options.linkQueueBytes ?? 16 * 1024 * 1024,
       pendingBytes: 64 * 1024 * 1024,
     };

@@ -18,6 +18,7 @@ import type { CalledService } from "#core/routing/calls/methods.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { Worker, type WorkerSettings } from "#core/worker/worker.ts";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
+import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { liveOf } from "./live-entries.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 
@@ -151,6 +152,7 @@ export class MemoryPartitioned extends VirtualWorld {
     };
     this.workers = Array.from({ length: options.workers }, (_, index) => {
       return new WorkerPlace(this, {
+        ...PLAIN_SETTINGS,
         ...cluster,
         nodeId: `w${index + 1}`,
         address: `http://w${index + 1}`,
@@ -159,7 +161,7 @@ export class MemoryPartitioned extends VirtualWorld {
         minDelayMs: 0,
         maxDelayMs: 0,
         replicationTimeoutMs: TIMEOUT_MS,
-        tombstoneMaxAgeMs: options.tombstoneMaxAgeMs,
+        tombstoneMaxAgeMs: options.tombstoneMaxAgeMs ?? PLAIN_SETTINGS.tombstoneMaxAgeMs,
         linkQueueBytes: options.linkQueueBytes ?? 16 * 1024 * 1024,
         pendingBytes: options.pendingBytes ?? 64 * 1024 * 1024,
       });

@@ -32,11 +32,11 @@ const SIZE_SAMPLES = 256;
 const SIMILAR_SHARE = 1 / 20;
 
 export interface MemorySettings {
-  /** MAX_MEMORY; unlimited by default. */
-  readonly maxMemoryBytes?: number | undefined;
-  readonly eviction?: Eviction | undefined;
-  /** All by default. */
-  readonly evictionDatabases?: readonly number[] | undefined;
+  /** MAX_MEMORY; undefined for no limit. */
+  readonly maxMemoryBytes: number | undefined;
+  readonly eviction: Eviction;
+  /** Undefined for all. */
+  readonly evictionDatabases: readonly number[] | undefined;
 }
 
 /** How many `Replica.bytes` fit within this MAX_MEMORY. */
@@ -105,7 +105,7 @@ export class Memory {
     this.limited = settings.maxMemoryBytes !== undefined;
     this.limitBytes = settings.maxMemoryBytes ?? Number.MAX_SAFE_INTEGER;
     this.dataLimitBytes = dataLimitOf(this.limitBytes);
-    this.eviction = settings.eviction ?? "none";
+    this.eviction = settings.eviction;
     this.#databases = settings.evictionDatabases;
     this.scope = { databases: this.#databases ?? ALL_DATABASES, needsTtl: this.eviction !== "lru" };
     this.evictsByUse = this.eviction === "lru" || this.eviction === "expiring-lru";

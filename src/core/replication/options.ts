@@ -25,12 +25,12 @@ export interface GroupSettings extends TombstoneSettings {
   /** How long a write or a linearizable read may wait. */
   readonly replicationTimeoutMs: number;
   /** How long a request waits for a leader and is retried, if that is longer. */
-  readonly requestTimeoutMs?: number | undefined;
+  readonly requestTimeoutMs: number | undefined;
   /**
    * How long a follower waits without a leader before it campaigns; undefined if automatic failover
    * is off.
    */
-  readonly failoverMs?: number | undefined;
+  readonly failoverMs: number | undefined;
   /** How many bytes may be in flight to one follower before replication to it pauses. */
   readonly linkQueueBytes: number;
   /** How many bytes of writes may be pending before new ones are rejected. */
@@ -53,18 +53,18 @@ export interface NodeSettings extends GroupSettings, MemorySettings, LabSettings
   /** The followers' URLs. Ignored on a follower. */
   readonly followers: readonly string[];
   /** The URLs of all members in slot order, if they have moved. */
-  readonly members?: readonly string[] | undefined;
+  readonly members: readonly string[] | undefined;
   /** The initial write quorum of a new group. */
   readonly writeQuorum: number;
   /** Whether `writeQuorum` is the default, which follows the number of voters. */
-  readonly defaultQuorum?: boolean | undefined;
+  readonly defaultQuorum: boolean | undefined;
   /** The level of reads that do not specify one; local by default. */
-  readonly readLevel?: ReadLevel | undefined;
+  readonly readLevel: ReadLevel | undefined;
   /** How long writes must have been quick before they are shared. The simulator shortens it. */
   readonly shareAfterMs?: number;
   /** Replaces FEATURE_LEVEL_MAX in tests. */
   readonly featureLevelMax?: number | undefined;
-  /** A worker's total rate limit for catching up learners; unlimited by default. */
+  /** A worker's total rate limit for catching up learners. A group has none. */
   readonly rebalanceBytesPerSecond?: number;
 }
 

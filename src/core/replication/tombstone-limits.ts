@@ -7,10 +7,9 @@
 import type { Replica } from "../entries/replica.ts";
 
 export interface TombstoneSettings {
-  /** Unlimited by default. */
-  readonly tombstoneMaxAgeMs?: number | undefined;
-  /** For the whole process. By default it follows the size of the data. */
-  readonly tombstoneMaxBytes?: number | undefined;
+  readonly tombstoneMaxAgeMs: number;
+  /** For the whole process. If undefined, it follows the size of the data. */
+  readonly tombstoneMaxBytes: number | undefined;
 }
 
 export interface TombstoneLimitsOptions extends TombstoneSettings {
@@ -44,7 +43,7 @@ export class TombstoneLimits {
 
   constructor(options: TombstoneLimitsOptions) {
     this.#options = options;
-    this.#maxAgeMs = options.tombstoneMaxAgeMs ?? Number.POSITIVE_INFINITY;
+    this.#maxAgeMs = options.tombstoneMaxAgeMs;
   }
 
   tick(nowMs: number, commitWatermark: number): void {

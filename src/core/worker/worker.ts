@@ -38,9 +38,17 @@ const POLL_INTERVAL_MS = 10;
 const LINGER_MS = 300;
 const PROBE_TIMEOUT_MS = 1_000;
 
-type OfGroupOnly = "role" | "followers" | "members" | "defaultQuorum" | "failoverMs" | "readLevel";
+/** A worker's values for the settings of a group. */
+const NO_GROUP = {
+  role: "worker",
+  followers: [],
+  members: undefined,
+  defaultQuorum: undefined,
+  failoverMs: undefined,
+  readLevel: undefined,
+} as const;
 
-export interface WorkerSettings extends Omit<NodeSettings, OfGroupOnly> {
+export interface WorkerSettings extends Omit<NodeSettings, keyof typeof NO_GROUP> {
   /** The controller's URL, for messages. */
   readonly controller: string;
   readonly partitions: number;
@@ -48,6 +56,7 @@ export interface WorkerSettings extends Omit<NodeSettings, OfGroupOnly> {
   readonly partitionsGiven?: boolean;
   readonly replicas: number;
   readonly heartbeatIntervalMs: number;
+  readonly rebalanceBytesPerSecond: number;
 }
 
 export interface WorkerParts extends Omit<NodeParts, "settings" | "createEngine"> {
@@ -80,7 +89,7 @@ export class Worker {
     this.node = new Node({
       ...given,
       createEngine: given.createEngine ?? createEngine,
-      settings: { ...settings, role: "worker", followers: [] },
+      settings: { ...settings, ...NO_GROUP },
     });
     const { clock } = this.node;
     const parts = { ...given, clock };

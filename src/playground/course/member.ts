@@ -1,4 +1,5 @@
 /** A node of the playground, named by a letter. Node A creates the group. */
+
 import { silentLogger } from "#base/logging/log.ts";
 import type { CreateDelayLine, NodeSettings } from "#core/replication/options.ts";
 import {
@@ -8,6 +9,7 @@ import {
   type SimulatedProcess,
 } from "../simulation/group-machine.ts";
 import type { Process } from "../simulation/machine.ts";
+import { PLAIN_SETTINGS } from "../simulation/plain-settings.ts";
 
 export const LETTERS = [..."ABCDEF"];
 
@@ -21,6 +23,7 @@ export interface MemberWorld extends GroupWorld, Pick<Program, "createEngine"> {
 }
 
 export const NODE_DEFAULTS = {
+  ...PLAIN_SETTINGS,
   cluster: "playground",
   minDelayMs: 0,
   maxDelayMs: 0,

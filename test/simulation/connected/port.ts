@@ -37,7 +37,8 @@ export function openPort(world: SimulatedWorld, process: Process, served: Served
   const error = (event: string, fields?: object) =>
     world.unexpectedError(name, `${event} ${JSON.stringify(fields)}`);
   const role = served.service.partitioned ? { role: "worker" } : {};
-  const settings = { ...DEFAULTS, ...served.node.settings, ...role } as GroupNodeSettings;
+  const { maxMemoryBytes = DEFAULTS.maxMemoryBytes, ...own } = served.node.settings;
+  const settings = { ...DEFAULTS, ...own, maxMemoryBytes, ...role } as GroupNodeSettings;
   const parts = {
     ...served,
     settings,

@@ -15,7 +15,7 @@ const ENTRIES = {
   "lasting in 7": { key: storedKey(7, "k") },
 };
 
-function removable(memory: MemorySettings, isCommitted: boolean): string[] {
+function removable(memory: Partial<MemorySettings>, isCommitted: boolean): string[] {
   return Object.entries(ENTRIES).flatMap(([name, entry]) => {
     const replica = new Replica();
     replica.apply({ ...entry, value: "1", epoch: 1, sequence: 1 });
@@ -29,7 +29,7 @@ function removable(memory: MemorySettings, isCommitted: boolean): string[] {
   });
 }
 
-test.each<[MemorySettings, string[]]>([
+test.each<[Partial<MemorySettings>, string[]]>([
   [{}, ["expired"]],
   [{ eviction: "none", evictionDatabases: [7] }, ["expired"]],
   [{ eviction: "expiring" }, ["expired", "expiring", "expiring in 7"]],

@@ -23,14 +23,17 @@ interface StoredTime {
 }
 
 export class Proposals {
-  readonly #memory: MemorySettings;
+  readonly #memory: Partial<MemorySettings>;
   readonly #broken: (rule: Rule, message: string, key?: string) => void;
   /** By key and version, what was written. */
   readonly #writes = new Map<string, Write[]>();
   readonly #epochs = new Set<number>();
 
   /** All nodes have the policy and the EVICTION_DATABASES of `memory`. */
-  constructor(memory: MemorySettings, broken: (rule: Rule, message: string, key?: string) => void) {
+  constructor(
+    memory: Partial<MemorySettings>,
+    broken: (rule: Rule, message: string, key?: string) => void,
+  ) {
     this.#memory = memory;
     this.#broken = broken;
   }

@@ -12,6 +12,7 @@ import {
   type Program,
   type SimulatedProcess,
 } from "#playground/simulation/group-machine.ts";
+import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { createTraceLogger } from "#playground/simulation/trace-logger.ts";
 import type { CollectionChecks } from "../collections/checks.ts";
 import type { ForwardedClients } from "../forwarded/clients.ts";
@@ -124,6 +125,7 @@ function settingsOf(world: Surroundings, { slot, address }: Member): NodeSetting
   const { writeQuorum, minDelayMs, maxDelayMs, replicationTimeoutMs } = parameters;
   const { linkQueueBytes, pendingBytes, failoverMs } = parameters;
   return {
+    ...PLAIN_SETTINGS,
     nodeId: `node${slot}`,
     address,
     cluster: "simulation",
@@ -137,6 +139,7 @@ function settingsOf(world: Surroundings, { slot, address }: Member): NodeSetting
     linkQueueBytes,
     pendingBytes,
     ...parameters.limits,
+    tombstoneMaxAgeMs: parameters.limits.tombstoneMaxAgeMs ?? PLAIN_SETTINGS.tombstoneMaxAgeMs,
     thriftAfterTurns: 0,
     shareAfterMs: parameters.forwarded.shareAfterMs,
     ...memorySettingsOf(parameters, slot),

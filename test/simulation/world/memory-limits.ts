@@ -11,7 +11,7 @@ const POLICIES = ["expiring", "expiring", "expiring-lru", "lru"] as const;
 export const CACHE_DATABASE = 7;
 
 /** The limits differ, because a leader pauses only followers with a lower one. */
-export function memorySettingsOf(parameters: Parameters, slot: number): MemorySettings {
+export function memorySettingsOf(parameters: Parameters, slot: number): Partial<MemorySettings> {
   const { seed, transactions, hotKeys, freshReads, schedule } = parameters;
   const random = createStream(seed, "memory limits");
   // The other clients expect a key with a TTL to stay until it expires.

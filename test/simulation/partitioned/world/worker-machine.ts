@@ -2,6 +2,7 @@
 
 import type { WorkerSettings } from "#core/worker/worker.ts";
 import { ClusterMachine, type WorkerProgram } from "#playground/simulation/cluster-machine.ts";
+import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { createTraceLogger } from "#playground/simulation/trace-logger.ts";
 import { LeftTimers } from "../../invariants/left-timers.ts";
 import { DroppedReplicas } from "../invariants/dropped-replicas.ts";
@@ -71,6 +72,7 @@ function settingsOf(machine: WorkerMachine, parameters: ClusterParameters): Work
   const { partitions, replicas, writeQuorum, replicationTimeoutMs } = parameters;
   const { linkQueueBytes, pendingBytes, calls } = parameters;
   return {
+    ...PLAIN_SETTINGS,
     nodeId: machine.id,
     address: machine.address,
     cluster: "simulation",
@@ -84,6 +86,7 @@ function settingsOf(machine: WorkerMachine, parameters: ClusterParameters): Work
     linkQueueBytes,
     pendingBytes,
     ...parameters.limits,
+    tombstoneMaxAgeMs: parameters.limits.tombstoneMaxAgeMs ?? PLAIN_SETTINGS.tombstoneMaxAgeMs,
     shareAfterMs: parameters.forwarded.shareAfterMs,
     heartbeatIntervalMs: calls.heartbeatIntervalMs,
     rebalanceBytesPerSecond: parameters.rebalanceBytesPerSecond,

@@ -18,8 +18,8 @@ const HOUR_MS = 3_600_000;
 const newStorages = keptStorages();
 
 /** The settings of a node with room for about this many keys. */
-function roomFor(keys: number, eviction?: "expiring"): MemorySettings {
-  return { maxMemoryBytes: limitFor(keys * 10_000), eviction };
+function roomFor(keys: number, eviction: "none" | "expiring" = "none"): MemorySettings {
+  return { maxMemoryBytes: limitFor(keys * 10_000), eviction, evictionDatabases: undefined };
 }
 
 /** Writes `k{from}` to `k{to - 1}`, and returns the refusals. */

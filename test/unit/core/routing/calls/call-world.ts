@@ -10,6 +10,7 @@ import { Callee } from "#core/routing/calls/callee.ts";
 import { Caller } from "#core/routing/calls/caller.ts";
 import type { CalledService } from "#core/routing/calls/methods.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
+import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { VirtualWorld } from "../../../../support/virtual-world.ts";
 
 export const TO = "http://callee";
@@ -75,6 +76,7 @@ export class CallWorld extends VirtualWorld {
   #createNode(nodeId: string): Node {
     return new Node({
       settings: {
+        ...PLAIN_SETTINGS,
         nodeId,
         address: `http://${nodeId}`,
         cluster: "test",

@@ -1,0 +1,19 @@
+import type { NodeSettings } from "#core/replication/options.ts";
+
+/**
+ * What simulated nodes and tests start from: no limits, and nothing optional turned on. A node has
+ * no defaults of its own, so that a setting which does not reach it is a type error.
+ */
+export const PLAIN_SETTINGS = {
+  members: undefined,
+  defaultQuorum: undefined,
+  failoverMs: undefined,
+  requestTimeoutMs: undefined,
+  readLevel: undefined,
+  maxMemoryBytes: undefined,
+  eviction: "none",
+  evictionDatabases: undefined,
+  tombstoneMaxAgeMs: Number.POSITIVE_INFINITY,
+  tombstoneMaxBytes: undefined,
+  rebalanceBytesPerSecond: Number.POSITIVE_INFINITY,
+} as const satisfies Partial<NodeSettings>;
