@@ -64,7 +64,7 @@ export class Fleet {
   async entry(): Promise<Place> {
     const leader = await this.leader();
     if (leader.id !== "controller") return leader;
-    await untilSettled(leader);
+    await untilSettled(leader, (worker) => this.places.every(({ id }) => id !== worker));
     return this.replicas[0] as Place;
   }
 

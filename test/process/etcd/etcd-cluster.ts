@@ -32,11 +32,12 @@ export function etcdCluster({ start, newDirectory }: ReturnType<typeof processFl
 }
 
 /** Waits until every partition has three members and nothing moves, and returns the status. */
-export function untilSettled(controller: Addressed) {
+export function untilSettled(controller: Addressed, isLost = (_worker: string) => false) {
+  // A lost worker is listed as away for an hour after it was replaced.
+  const counts = ({ id, role }: { id: string; role: string }) => role !== "away" || !isLost(id);
   return untilBody(`${controller.url}/status`, ({ partitions = [] }) => {
-    const isSettled = ({ state, members }: { state: string; members: { role: string }[] }) =>
-      // A replaced member is listed as away for an hour.
-      state === "ok" && members.filter(({ role }) => role !== "away").length === 3;
+    const isSettled = (each: { state: string; members: { id: string; role: string }[] }) =>
+      each.state === "ok" && each.members.filter(counts).length === 3;
     return partitions.length > 0 && partitions.every(isSettled);
   });
 }
