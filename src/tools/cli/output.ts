@@ -114,9 +114,10 @@ export class Progress {
     this.#total = total;
   }
 
-  show(done: number): void {
+  show(done: number, detail = ""): void {
     const total = Math.max(done, this.#total);
-    this.showText(`${Math.floor((100 * done) / Math.max(1, total))} %  ${done} of ${total}`);
+    const percent = Math.floor((100 * done) / Math.max(1, total));
+    this.showText(`${percent} %  ${done} of ${total}${detail}`);
   }
 
   showText(text: string): void {

@@ -21,7 +21,7 @@ import {
 import { BackupSource } from "./transfer/backup-source.ts";
 import { type BulkOperation, BulkWriter } from "./transfer/bulk-writer.ts";
 import { PARTIAL_WARNING } from "./transfer/download.ts";
-import { putText } from "./transfer/operations.ts";
+import { deleteOperation, putOperation } from "./transfer/operations.ts";
 
 interface RestoreOptions extends ClientOptions {
   readonly verify?: boolean;
@@ -89,7 +89,7 @@ const FIELD_TTL_PROBE: BulkOperation = {
 
 /** Resolves with the number of entries written. */
 async function writeAll(client: NodeClient, source: BackupSource, end: BackupEnd): Promise<number> {
-  const writer = await BulkWriter.at(client, { distinct: false });
+  const writer = await BulkWriter.at(client, { distinct: false, isSnapshot: true });
   if (end.expiring) await writer.writeAlone(FIELD_TTL_PROBE);
   try {
     for await (const operation of operationsIn(source, end)) await writer.add(operation);
@@ -155,9 +155,6 @@ async function* unchanged(source: BackupSource, end: BackupEnd): AsyncGenerator<
 function operationOf(entry: BackupEntry, momentMs: number): BulkOperation {
   const { db, key, value } = entry;
   const expiry = ttlAt(momentMs, entry);
-  const isGone = value === undefined || expiry === null;
-  const text = isGone
-    ? `{"delete":${JSON.stringify(key)}}`
-    : putText({ key, value, ...(entry.raw && { raw: true }), ...expiry });
-  return { db, key, text };
+  if (value === undefined || expiry === null) return deleteOperation({ db, key });
+  return putOperation({ db, key, value, ...(entry.raw && { raw: true }), ...expiry });
 }

@@ -7,7 +7,7 @@ import { hasReference } from "../../support/references.ts";
 import { byTier } from "../../support/tier.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { contentsOf } from "./contents.ts";
-import { followServers, HOST, keepWriting } from "./servers.ts";
+import { followServers, HOST, keepWriting, repeat } from "./servers.ts";
 
 const { redis, redisCluster, kvnode, start, follow, repeating, fleet } = followServers();
 const KEYS = 100;
@@ -17,9 +17,6 @@ async function expectFailure(finished: Promise<Finished>, ...texts: string[]) {
   for (const text of texts) expect(stderr).toContain(text);
   expect(code).toBe(1);
 }
-
-const repeat = (client: Redis, times: number, args: string) =>
-  client.eval(`for i = 1, ${times} do redis.call(${args}) end`, 0);
 
 async function following(flags = "", ...target: Parameters<typeof kvnode>) {
   const [from, to] = await Promise.all([redis(flags), kvnode(...target)]);
@@ -149,10 +146,12 @@ describe.if(hasReference())("a long list that keeps changing", () => {
     }
   });
 
-  test("is an error during the last pass", async () => {
+  test("is reported as inconsistent if it changes during the last pass", async () => {
     const { stopWriting, running } = await rotating(10_000);
-    await expectFailure(running.stop(), 'The large key "jobs" changed');
+    const { code, stderr } = await running.stop();
     await stopWriting();
+    expect([code, stderr]).toEqual([0, expect.stringContaining('may be inconsistent: "jobs"')]);
+    expect(stderr).not.toContain("the copy is current");
   });
 
   test("stays whole if the source dies while it is read again", async () => {

@@ -1,10 +1,13 @@
 /** Real servers at both ends of `kvnode import --follow`, which end with each test. */
 import { afterEach } from "bun:test";
+import { connect as connectTo, createServer } from "node:net";
 import { Cluster, Redis } from "ioredis";
 import { freePort, freePorts } from "../../support/free-port.ts";
 import { type GroupNode, startKvnode, waitUntilReady } from "../../support/kvnode-process.ts";
+import { listenLocally } from "../../support/local-server.ts";
 import { type Env, processFleet } from "../../support/process-fleet.ts";
 import { REFERENCES, type Reference } from "../../support/references.ts";
+import { temporaryDirectories } from "../../support/temporary-directory.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
 export const HOST = "127.0.0.1";
@@ -17,6 +20,7 @@ export function followServers() {
     open = new DisposableStack();
   });
   const fleet = processFleet();
+  const newDirectory = temporaryDirectories();
 
   function connect(port: number, db = 0): Redis {
     const options = { db, protocol: 2, retryStrategy: () => 20 } as const;
@@ -53,14 +57,19 @@ export function followServers() {
   }
 
   /** `client` is connected to the last node, and the import to the first, which leads a group. */
-  async function kvnode(kind: "node" | "group" | "cluster" = "node", env: Env = {}) {
+  async function kvnode(
+    kind: "node" | "group" | "cluster" = "node",
+    env: Env = {},
+    onDisk = false,
+  ) {
     const ports = freePorts(kind === "node" ? 1 : 3);
     const group = { MEMBERS: ports.map((it) => `${HOST}:${it}`).join(), FAILOVER_TIMEOUT: "2s" };
-    const shared = kind === "cluster" ? fleet.startController() : kind === "group" ? group : {};
+    const shared = kind === "cluster" ? fleet.startController(env) : kind === "group" ? group : {};
     const nodes = ports.map((port, at) =>
       fleet.start({
         ...shared,
         ...env,
+        ...(onDisk && { DATA_DIR: newDirectory() }),
         NODE_ID: `n${at}`,
         PORT: `${port}`,
         REDIS_PORT: `${freePort()}`,
@@ -72,6 +81,30 @@ export function followServers() {
       /"upgraded":true/.test(await (await fetch(`${first.url}/status`)).text()),
     );
     return { nodes, first, port, client: connect(port), url: first.url };
+  }
+
+  /** Changes no byte, but waits for `before` to time the application's writes or to slow reads. */
+  async function relay(to: { port: number }, before: (request: string) => unknown) {
+    const passed = { replyBytes: 0 };
+    const server = createServer((client) => {
+      const redis = connectTo(to.port, HOST);
+      for (const socket of [client, redis]) {
+        socket.setNoDelay(true).on("error", () => {});
+        socket.on("close", () => [client.destroy(), redis.destroy()]);
+      }
+      redis.on("data", (bytes: Buffer) =>
+        client.write(bytes, () => (passed.replyBytes += bytes.length)),
+      );
+      client.on("data", async (bytes: Buffer) => {
+        client.pause();
+        await before(bytes.toString("latin1"));
+        redis.write(bytes);
+        client.resume();
+      });
+    });
+    open.defer(() => server.close());
+    const port = await listenLocally(server);
+    return { port, passed, url: `redis://${HOST}:${port}` };
   }
 
   function start(from: { url: string }, to: { url: string }, ...flags: string[]) {
@@ -100,8 +133,11 @@ export function followServers() {
     };
   }
 
-  return { repeating, connect, redis, redisCluster, kvnode, start, follow, fleet };
+  return { repeating, connect, redis, redisCluster, kvnode, relay, start, follow, fleet };
 }
+
+export const repeat = (client: Redis, times: number, args: string) =>
+  client.eval(`for i = 1, ${times} do redis.call(${args}) end`, 0);
 
 /** Calls `write` again and again, until the returned function is called. */
 export function keepWriting(write: (turn: number) => Promise<unknown>): () => Promise<void> {

@@ -7,10 +7,11 @@ import { Progress, printNote } from "../output.ts";
 import { type BulkOperation, type BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
 import { type FileFormat, formatOfName } from "../transfer/formats.ts";
 import {
+  deleteOperation,
   largestMemberOf,
   loadOperation,
   loadOperations,
-  putText,
+  putOperation,
   valueBytesOf,
 } from "../transfer/operations.ts";
 import { checkEntries } from "./check-entries.ts";
@@ -40,7 +41,7 @@ export async function importFile(path: string, options: FileImportOptions): Prom
     printNote(`The keys go to ${used.length === 1 ? "database" : "databases"} ${names}.`);
   }
   const outcome = { entries: entries.length, skipped, json: options.json };
-  const writer = await writerFor(options);
+  const writer = await writerFor(options, { isSnapshot: true });
   if (writer === undefined) return printPreview(entries, outcome);
   const progress = new Progress(entries.length);
   // Only the node knows its size limit. The largest value goes first, so that it is rejected
@@ -93,9 +94,9 @@ async function write(writer: BulkWriter, entry: FileEntry): Promise<void> {
 }
 
 function operationsOf(entry: FileEntry): BulkOperation[] {
-  const { db, key, deleted, collection } = entry;
+  const { deleted, collection } = entry;
   if (collection !== undefined) return [...loadOperations(entry, collection)];
-  return [{ db, key, text: deleted ? `{"delete":${JSON.stringify(key)}}` : putText(entry) }];
+  return [deleted ? deleteOperation(entry) : putOperation(entry)];
 }
 
 function largestOf(entries: readonly FileEntry[]): Largest | undefined {

@@ -1,6 +1,9 @@
 /**
  * Writes many entries in batches. After a transient failure a batch is retried with the same
  * idempotency key, so it is applied only once.
+ *
+ * A node counts a TTL from the moment that it applies the batch, and a retry must be identical to
+ * the first attempt. So a batch that was confirmed late is followed by one that corrects its TTLs.
  */
 
 import { randomUUID } from "node:crypto";
@@ -29,6 +32,14 @@ export interface BulkOperation {
   readonly members?: number;
   /** It writes more of a key that is already counted in `written`. */
   readonly continues?: boolean;
+  /** Set if it has TTLs. The texts have what is left of them after `ageMs`. */
+  readonly expiring?: {
+    /** By `performance.now()`. */
+    readonly createdMs: number;
+    text(ageMs: number): string;
+    /** Sets the TTLs again after the operation was applied, and changes nothing else. */
+    correction(ageMs: number): string;
+  };
 }
 
 /** A node accepts up to 1,000 operations per batch, and always 4 MiB. */
@@ -37,6 +48,8 @@ const BATCH_MAX = { operations: 1_000, bytes: 1024 * 1024, members: 2_000 };
 const LANE_IN_FLIGHT_MAX = 4;
 /** The most batches in flight overall. With more, workers get so busy that their links time out. */
 export const IN_FLIGHT_MAX = 8;
+/** A batch is late if it takes this much longer than usual. */
+const LATE_MS = 500;
 export const RETRY = { everyMs: 200, forMs: 30_000 };
 
 /** The buffered operations of one database, for one partition or for the whole group. */
@@ -67,7 +80,11 @@ interface WriterOptions {
   readonly distinct: boolean;
   /** Each batch has preconditions that can't hold, so the node checks it but writes nothing. */
   readonly dryRun?: boolean | undefined;
-  readonly headers?: Readonly<Record<string, string>>;
+  /**
+   * All TTLs count from the first write, as those of a file do, not each from its operation's
+   * creation.
+   */
+  readonly isSnapshot?: boolean | undefined;
 }
 
 export class BulkWriter {
@@ -77,7 +94,10 @@ export class BulkWriter {
   readonly #inFlight = new Set<Promise<void>>();
   readonly #laneLimit: number;
   readonly #dryRun: boolean;
-  readonly #headers: WriterOptions["headers"];
+  /** How long a batch usually takes. A correction would take as long, and so gain nothing. */
+  #usualMs = 0;
+  readonly #isSnapshot: boolean;
+  #snapshotMs: number | undefined;
   #failure: unknown;
   /** The number of keys whose first operation is confirmed. */
   written = 0;
@@ -87,7 +107,7 @@ export class BulkWriter {
     this.#cluster = cluster;
     this.#laneLimit = options.distinct ? LANE_IN_FLIGHT_MAX : 1;
     this.#dryRun = options.dryRun ?? false;
-    this.#headers = options.headers;
+    this.#isSnapshot = options.isSnapshot ?? false;
   }
 
   /** Fetches the node's partitioning, because a batch must stay within one partition. */
@@ -169,7 +189,35 @@ export class BulkWriter {
   }
 
   async #send(db: number, operations: readonly BulkOperation[]): Promise<void> {
-    const headers = this.#dryRun ? {} : { ...this.#headers, "idempotency-key": randomUUID() };
+    const keys = operations.filter(({ continues }) => !continues).length;
+    if (this.#isSnapshot && keys > 0) this.#snapshotMs ??= performance.now();
+    let batch = this.#aged(operations, "text");
+    // The limit doubles, so that the corrections end at a store that has become slow.
+    for (let limitMs = this.#usualMs + LATE_MS; batch.length > 0; limitMs *= 2) {
+      const startMs = performance.now();
+      const reply = await this.#post(db, batch);
+      if (reply.body.error === "many_partitions") return this.#sendSingly(db, operations);
+      const tookMs = performance.now() - startMs;
+      this.#usualMs += Math.min(tookMs - this.#usualMs, LATE_MS) / 10;
+      batch =
+        tookMs > limitMs && !this.#dryRun ? this.#aged(toCorrect(operations), "correction") : [];
+    }
+    this.written += keys;
+  }
+
+  #aged(operations: readonly BulkOperation[], form: "text" | "correction"): BulkOperation[] {
+    const nowMs = performance.now();
+    return operations.map((operation) => {
+      const { key, expiring } = operation;
+      if (expiring === undefined) return operation;
+      return { key, text: expiring[form](nowMs - (this.#snapshotMs ?? expiring.createdMs)) };
+    });
+  }
+
+  #post(db: number, operations: readonly BulkOperation[]): Promise<Reply> {
+    // Without `prefer`, the nodes would keep ten minutes of results, which can outgrow the data.
+    const once = { prefer: "return=minimal", "idempotency-key": randomUUID() };
+    const headers = this.#dryRun ? {} : once;
     const isBinary = operations.some(({ key }) => isBinaryKey(key));
     const sent = isBinary ? operations.map(inBase64) : operations;
     const never = [true, false].map((exists) => ({ key: sent[0]?.key, exists }));
@@ -177,13 +225,11 @@ export class BulkWriter {
     const body = `{${conditions}"do":[${sent.map(({ text }) => text).join(",")}]}`;
     const path = isBinary ? "/batch?keyEncoding=base64" : "/batch";
     const request = { method: "POST", path, db, body, headers } as const;
-    const reply = await retry(new NodeOrder([this.#client.url]), () => this.#attempt(request), {
+    return retry(new NodeOrder([this.#client.url]), () => this.#attempt(request), {
       pauseMs: RETRY.everyMs,
       endMs: performance.now() + RETRY.forMs,
       isTransient: (error) => isUnreachable(error) || isIndeterminate(error),
     });
-    if (reply.body.error === "many_partitions") return this.#sendSingly(db, operations);
-    this.written += operations.filter(({ continues }) => !continues).length;
   }
 
   /** The fallback for a token with a prefix, which may not read how keys are partitioned. */
@@ -210,6 +256,15 @@ export class BulkWriter {
     const mayRetry = reply.status === 503 || (reply.status === 504 && refusal.exitCode === EXIT.no);
     throw mayRetry ? new CommandError(refusal.message, EXIT.unreachable) : refusal;
   }
+}
+
+/** Later writes of a corrected key are repeated too, because the correction would undo them. */
+function toCorrect(operations: readonly BulkOperation[]): BulkOperation[] {
+  const corrected = new Set<string>();
+  return operations.filter(({ key, expiring }) => {
+    if (expiring) corrected.add(key);
+    return corrected.has(key);
+  });
 }
 
 function inBase64({ key, text }: BulkOperation): BulkOperation {

@@ -1,6 +1,7 @@
 /** Turns entries into the operations of batches: a `put`, or the `load`s of a collection. */
 
 import type { CollectionType } from "#base/collection-types.ts";
+import { readMs } from "#base/duration.ts";
 import { memberFromJson, partsOf } from "#core/entries/collections/member-json.ts";
 import { type HistoryJson, historyIn } from "#core/entries/collections/stream-history.ts";
 import { sizeOf } from "#core/entries/value.ts";
@@ -18,13 +19,29 @@ export interface StoredEntry {
   readonly value: string;
   readonly raw?: true;
   /** In the API's format, such as `30s`. */
-  readonly ttl?: string;
+  readonly ttl?: string | undefined;
   /** Set for a collection, whose `value` is `null`. */
   readonly collection?: Contents;
 }
 
-export function putText(entry: StoredEntry): string {
-  return `{"put":${JSON.stringify(entry.key)},${fieldsOf(entry)}}`;
+export function putOperation(entry: StoredEntry & Pick<Target, "db">): BulkOperation {
+  const { db, key, ttl } = entry;
+  const lasting = `{"put":${JSON.stringify(key)},${fieldsOf({ ...entry, ttl: undefined })}}`;
+  if (ttl === undefined) return { db, key, text: lasting };
+  const text = (ageMs: number) => withTtl(lasting, ttlLeft(ttl, ageMs));
+  const expiring = { createdMs: performance.now(), text, correction: text };
+  return { db, key, text: withTtl(lasting, ttl), expiring };
+}
+
+export function deleteOperation({ db, key }: Omit<Target, "type">): BulkOperation {
+  return { db, key, text: `{"delete":${JSON.stringify(key)}}` };
+}
+
+/** A TTL that has run out becomes the shortest one, so that it still replaces an older value. */
+function ttlLeft(ttl: string, ageMs: number): string {
+  const ttlMs = readMs(ttl);
+  if (ttlMs === undefined) return ttl;
+  return `${Math.max(1, Math.ceil(ttlMs - ageMs))}ms`;
 }
 
 /** Everything but the key, as members of a JSON object. */
@@ -51,15 +68,30 @@ export interface Chunk extends HistoryJson {
   readonly ttl?: string | undefined;
 }
 
+/** In a `load`, the user's data is in strings, whose quotes are escaped and so cannot match. */
+const TTL_IN_LOAD = /(?<=[,{]"ttl":")[^"]+/g;
+
 export function loadOperation({ db, key, type }: Target, chunk: Chunk): BulkOperation {
   const { members, isFirst, ttl } = chunk;
-  const replace = isFirst || undefined;
-  const head = JSON.stringify({ load: key, type, replace, ...historyIn(chunk), ttl });
-  const text = `${head.slice(0, -1)},"members":[${members.join(",")}]}`;
-  return { db, key, text, members: members.length, continues: !isFirst };
+  const textOf = (members: readonly string[], replace?: true) => {
+    const head = JSON.stringify({ load: key, type, replace, ...historyIn(chunk), ttl });
+    return `${head.slice(0, -1)},"members":[${members.join(",")}]}`;
+  };
+  const text = textOf(members, isFirst || undefined);
+  const operation = { db, key, text, members: members.length, continues: !isFirst };
+  if (text.search(TTL_IN_LOAD) < 0) return operation;
+  const aged = (text: string, ageMs: number) =>
+    text.replace(TTL_IN_LOAD, (it) => ttlLeft(it, ageMs));
+  const expiring = {
+    createdMs: performance.now(),
+    text: (ageMs: number) => aged(text, ageMs),
+    // Only fields have TTLs of their own, and a list would get its elements twice.
+    correction: (ageMs: number) => aged(textOf(type === "hash" ? members : []), ageMs),
+  };
+  return { ...operation, expiring };
 }
 
-/** Adds a TTL to a field's JSON text. */
+/** Adds a TTL to the JSON text of a field or an operation. */
 export function withTtl(member: string, ttl: string | undefined): string {
   return ttl === undefined ? member : `${member.slice(0, -1)},"ttl":"${ttl}"}`;
 }

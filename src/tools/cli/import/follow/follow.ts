@@ -10,16 +10,21 @@ import { BulkWriter } from "../../transfer/bulk-writer.ts";
 import { SkippedKeys, showKeyBytes } from "../input-file.ts";
 import { showAddress } from "../redis/connection.ts";
 import { EntrySink } from "../redis/entry-sink.ts";
-import { type RedisImportOptions, refuseSkipped, targetOf } from "../redis/import-redis.ts";
+import {
+  type RedisImportOptions,
+  refuseSkipped,
+  TICK_MS,
+  targetOf,
+} from "../redis/import-redis.ts";
 import { openServers } from "../redis/servers.ts";
 import { printImported } from "../report.ts";
 import { CopiedNames } from "./copied-names.ts";
 import { bytesOf } from "./mirror.ts";
+import { Pace } from "./pace.ts";
 import { Passes, showNames } from "./passes.ts";
 import { Source } from "./source.ts";
 import { Target } from "./target.ts";
 
-const TICK_MS = 250;
 const INCOMPLETE =
   "The copy is incomplete, and was kept. If Redis still has its data, rerun with --replace.";
 
@@ -31,13 +36,12 @@ export async function followRedis(url: string, options: FollowOptions): Promise<
   using cleanup = new DisposableStack();
   const from = await targetOf(url, options);
   const servers = cleanup.adopt(await openServers(from), (it) => it.close());
-  const sources = servers.connections.map((redis) => new Source(redis, servers));
+  const pace = new Pace();
+  const sources = servers.connections.map((redis) => new Source(redis, servers, pace));
   for (const source of sources) await cleanup.adopt(source, (it) => it.close()).track();
   const target = await Target.open(clientOf(options));
   if (!(await target.names().next()).done) refuseUsedTarget(servers.keyCount, options);
-  // The nodes would otherwise keep ten minutes of results, which can outgrow the data.
-  const headers = { prefer: "return=minimal" };
-  const writer = await BulkWriter.at(target.client, { distinct: true, headers });
+  const writer = await BulkWriter.at(target.client, { distinct: true });
 
   const progress = new Progress(servers.keyCount);
   const note = (text: string) => {
@@ -49,6 +53,7 @@ export async function followRedis(url: string, options: FollowOptions): Promise<
   const reasons = new Set<string>();
   const passes = new Passes(sources, {
     target,
+    pace,
     sink: new EntrySink(writer),
     copied: options.replace ? undefined : new CopiedNames(),
     stop,
@@ -59,8 +64,7 @@ export async function followRedis(url: string, options: FollowOptions): Promise<
     },
   });
   const tick = () => {
-    if (passes.scanned === undefined) progress.showText(passes.describe());
-    else progress.show(passes.scanned);
+    passes.report(progress);
     // Redis may close a connection that idles while a large key is written. A pass sees any error.
     for (const { redis } of sources) redis.call("ping").catch(() => {});
   };

@@ -9,6 +9,7 @@ import { type Copied, copyKey, type EntrySink } from "../redis/entry-sink.ts";
 import { LongNameError } from "../redis/group-pages.ts";
 import { readKeys, type ScannedCollection, type ScannedKey } from "../redis/scan.ts";
 import type { CopiedNames } from "./copied-names.ts";
+import type { Pace } from "./pace.ts";
 import type { Source } from "./source.ts";
 import { hasChanged, readGroups, type StreamState } from "./stream-state.ts";
 
@@ -20,6 +21,7 @@ const REST_FACTOR = 10;
 
 export interface MirrorParts {
   readonly sink: EntrySink;
+  readonly pace: Pace;
   /** Undefined if any key may be removed. */
   readonly copied: CopiedNames | undefined;
   /** Whether the last pass is waiting to begin. */
@@ -42,10 +44,12 @@ export class Mirror {
   /** The keys that are read in pages. */
   readonly large = new Map<string, ReturnType<typeof timedSince>>();
   /** The changed keys that are being copied. */
-  copying = new Set<string>();
+  readonly copying = new Set<string>();
   comparison = { tookMs: 0, dueMs: 0 };
   /** The total time spent on large keys and on comparing streams. */
   slowMs = 0;
+  /** The large key that is being copied. */
+  current: string | undefined;
   readonly #streams = new Map<string, StreamState>();
   readonly #parts: MirrorParts;
 
@@ -60,14 +64,33 @@ export class Mirror {
     const isDue = (work?: { dueMs: number }) =>
       isLast || work === undefined || (work.dueMs <= performance.now() && !this.#parts.isHurried());
     await this.findChanges(isDue(this.comparison));
-    const names = Object.groupBy(source.takeChanged(), (it) =>
-      isDue(this.large.get(it)) ? "due" : "later",
-    );
-    for (const name of names.later ?? []) source.mark(name);
-    this.copying = new Set(names.due);
-    for (const part of inParts(names.due ?? [], KEYS_TOGETHER)) {
-      for await (const group of readKeys(source.redis, part.map(bytesOf))) await this.write(group);
+    const due = [...source.changed].filter((name) => isDue(this.large.get(name)));
+    // The last pass takes all names at once, so that any further change shows as a late write.
+    if (isLast) this.#take(due);
+    for (const part of inParts(due, KEYS_TOGETHER))
+      await this.#copy(isLast ? part : this.#take(part));
+  }
+
+  /** Copies changed keys that are not large, until about `endMs`. */
+  async copySome(endMs: number): Promise<void> {
+    const names = [...this.source.changed].filter((name) => !this.large.has(name));
+    for (const part of inParts(names, KEYS_TOGETHER)) {
+      await this.#copy(this.#take(part));
+      if (performance.now() >= endMs) return;
     }
+  }
+
+  #take(names: readonly string[]): readonly string[] {
+    for (const name of names) {
+      this.source.unmark(name);
+      this.copying.add(name);
+    }
+    return names;
+  }
+
+  async #copy(names: readonly string[]): Promise<void> {
+    for await (const group of readKeys(this.source.redis, names.map(bytesOf)))
+      await this.write(group);
   }
 
   async findChanges(comparesStreams: boolean): Promise<void> {
@@ -85,22 +108,31 @@ export class Mirror {
     this.slowMs += this.comparison.tookMs;
   }
 
-  /** The keys of another primary are in neither list. */
-  async lookUp(names: readonly string[]): Promise<{ present: string[]; gone: ScannedKey[] }> {
+  /** Leaves out the keys of another primary. An absent key has the type `none`. */
+  async lookUp(names: readonly string[]): Promise<{ name: string; type: string }[]> {
     const { redis } = this.source;
-    const replies = await redis.pipeline(names.map((name) => ["exists", bytesOf(name)]));
+    const replies = await redis.pipeline(names.map((name) => ["type", bytesOf(name)]));
     const isForeign = (reply: unknown) => reply instanceof Error && /^MOVED/.test(reply.message);
-    const counts = replies.map((reply) => (isForeign(reply) ? undefined : redis.expect(reply)));
-    const absent = names.filter((_, at) => counts[at] === 0);
-    const present = names.filter((_, at) => counts[at] === 1);
-    return { present, gone: absent.map((name) => ({ kind: "gone", key: bytesOf(name) })) };
+    return names.flatMap((name, at) =>
+      isForeign(replies[at]) ? [] : { name, type: String(redis.expect(replies[at])) },
+    );
+  }
+
+  removeAbsent(found: readonly { name: string; type: string }[]): Promise<void> {
+    const absent = found.filter(({ type }) => type === "none");
+    return this.write(absent.map(({ name }) => ({ kind: "gone", key: bytesOf(name) })));
   }
 
   async write(group: readonly ScannedKey[]): Promise<void> {
-    const { sink, copied, onSkipped } = this.#parts;
+    const { sink, copied, pace, onSkipped } = this.#parts;
     await this.source.check();
     for (const scanned of group) {
       const name = scanned.key.toString("latin1");
+      if (scanned.kind === "changed") {
+        this.copying.delete(name);
+        this.source.mark(name);
+        continue;
+      }
       const exists = copied?.has(name) ?? true;
       if (scanned.kind !== "collection") this.large.delete(name);
       for (const map of [this.skipped, this.#streams]) map.delete(name);
@@ -110,6 +142,7 @@ export class Mirror {
         ? this.#copyCollection(name, scanned, exists)
         : copyKey(scanned, sink));
       this.copying.delete(name);
+      pace.countCopies(1);
       if (result === "changed") this.source.mark(name);
       else if (result === "gone" || "skipped" in result) {
         if (exists && !keyBytesProblem(scanned.key)) await sink.remove(keyOfBytes(name));
@@ -128,6 +161,7 @@ export class Mirror {
   ): Promise<Copied | "changed"> {
     const startMs = performance.now();
     const isLarge = scanned.first.next !== undefined;
+    if (isLarge) this.current = name;
     try {
       const result = await copyKey(await this.#prepare(name, scanned, exists), this.#parts.sink);
       if (isLarge) this.large.set(name, timedSince(startMs));
@@ -138,6 +172,7 @@ export class Mirror {
       if (error instanceof KeyChangedError) return "changed";
       throw error;
     } finally {
+      this.current = undefined;
       if (isLarge) this.slowMs += performance.now() - startMs;
     }
   }

@@ -1,20 +1,26 @@
 /** The order of a follow's work: full passes, passes over changed keys, and the last pass. */
 import { CommandError } from "#base/exit-code.ts";
 import { count, duration, list } from "#base/words.ts";
+import type { Progress } from "../../output.ts";
 import { showKeyBytes } from "../input-file.ts";
 import { DisconnectedError } from "../redis/connection.ts";
 import { scanKeys } from "../redis/scan.ts";
 import { bytesOf, Mirror, type MirrorParts } from "./mirror.ts";
 import type { Source } from "./source.ts";
 import type { Target } from "./target.ts";
+import { readActivity, writesSince } from "./writers.ts";
 
 /** The time between two passes over changed keys. A longer one saves batches. */
-const PAUSE_MS = { following: 100, scanning: 5_000 };
+const PAUSE_MS = 100;
+/** How long changed keys may interrupt a scan. The scan then gets at least as long as they took. */
+const TURN_MS = 1_000;
+/** While passes take less than this, the import keeps up. */
+const QUICK_PASS_MS = 5_000;
 /** The last pass takes at least this long, so that it notices a writer that still runs. */
 const WATCH_MS = 250;
 /** If this many connections in a row end within a full pass, the next one would too. */
 const LOSSES_MAX = 3;
-const CHECK_TARGET_EVERY_MS = 1_000;
+const CHECK_TARGET_EVERY_MS = { following: 1_000, scanning: 5_000 };
 
 export interface PassParts extends Omit<MirrorParts, "isHurried"> {
   readonly target: Target;
@@ -24,11 +30,14 @@ export interface PassParts extends Omit<MirrorParts, "isHurried"> {
 
 export class Passes {
   readonly mirrors: readonly Mirror[];
-  /** How many keys the full pass has read. Undefined unless one is running. */
-  scanned: number | undefined = 0;
   readonly #parts: PassParts;
-  /** The previous pass over changed keys. Its time leaves out the slow work. */
-  #previous = { tookMs: 0, endMs: 0 };
+  /** All but the last are steps of a full pass. */
+  #phase: "comparing" | "scanning" | "catching up" | "following" = "scanning";
+  /** How many keys have been compared or scanned in this phase. */
+  #done = 0;
+  /** How long the previous pass over changed keys took, without the slow work. */
+  #previousMs = 0;
+  #nextTurnMs = 0;
   #checkedMs = 0;
   #isLast = false;
 
@@ -44,25 +53,40 @@ export class Passes {
       try {
         const isStopping = this.#parts.stop.aborted;
         for (const { source } of this.mirrors) await source.sync();
-        if (this.scanned !== undefined || this.#gap) await this.#copyAll();
+        if (this.#phase !== "following" || this.#gap) await this.#copyAll();
         if (isStopping) return await this.#finish();
         await this.#copyChanged();
         losses = 0;
-        if (!this.#parts.stop.aborted) await Bun.sleep(PAUSE_MS.following);
+        if (!this.#parts.stop.aborted) await Bun.sleep(PAUSE_MS);
       } catch (error) {
         if (!(error instanceof DisconnectedError) || ++losses > LOSSES_MAX) throw error;
-        [this.#isLast, this.scanned] = [false, 0];
+        [this.#isLast, this.#phase, this.#done] = [false, "scanning", 0];
         await this.#parts.sink.flush();
         for (const { source } of this.mirrors) await source.reconnect();
       }
     }
   }
 
-  describe(): string {
-    let [behind, lastMs] = [0, WATCH_MS + this.#previous.tookMs];
+  /** Shows the progress, and warns if the import cannot catch up. */
+  report(progress: Progress): void {
+    const { pace, stop, note } = this.#parts;
+    const warning = pace.check(performance.now());
+    if (warning && !stop.aborted) note(warning);
+    let keys = 0;
+    for (const { source, copying } of this.mirrors) keys += source.changed.size + copying.size;
+    const current = this.mirrors.flatMap((mirror) => mirror.current ?? []);
+    const large = current.length > 0 ? `; copying the large key ${showNames(current)}` : "";
+    const behind = `${count(keys, "key")} behind`;
+    if (this.#phase === "scanning") progress.show(this.#done, `; ${behind}${large}`);
+    else if (this.#phase === "catching up") progress.showText(`catching up; ${behind}${large}`);
+    else if (this.#phase === "following") progress.showText(`${behind}; ${this.#estimate()}`);
+    else progress.showText(`${count(this.#done, "key")} of kvnode compared with Redis; ${behind}`);
+  }
+
+  #estimate(): string {
+    let lastMs = WATCH_MS + this.#previousMs;
     const hot: { name: string; tookMs: number }[] = [];
     for (const { source, copying, large, comparison } of this.mirrors) {
-      behind += source.changed.size + copying.size;
       lastMs += 2 * comparison.tookMs;
       for (const [name, { tookMs }] of large) {
         const copies = Number(source.changed.has(name)) + Number(copying.has(name));
@@ -73,7 +97,7 @@ export class Passes {
     const total = duration(hot.reduce((sum, { tookMs }) => sum + tookMs, lastMs));
     const large =
       hot.length > 0 ? `; large and changing: ${showNames(hot.map((it) => it.name))}` : "";
-    return `${count(behind, "key")} behind; last pass about ${total}${large}`;
+    return `last pass about ${total}${large}`;
   }
 
   get #gap(): string | undefined {
@@ -81,67 +105,97 @@ export class Passes {
   }
 
   async #copyAll(): Promise<void> {
-    const { target, sink, stop, note } = this.#parts;
+    const { target, sink, pace, stop, note } = this.#parts;
     if (this.#gap) note(`${this.#gap}, so all keys are copied again.`);
-    this.scanned = 0;
-    for (const { source, skipped } of this.mirrors) {
+    for (const { source, skipped, copying } of this.mirrors) {
       source.gap = undefined;
       skipped.clear();
+      copying.clear();
     }
-    // Without this, the names of changed keys could outgrow their memory in every full pass.
-    const keepUp = async () => {
-      if (performance.now() > this.#previous.endMs + PAUSE_MS.scanning) await this.#copyChanged();
-    };
+    [this.#phase, this.#done] = ["comparing", 0];
     for await (const names of target.names()) {
-      for (const mirror of this.mirrors) await mirror.write((await mirror.lookUp(names)).gone);
-      await keepUp();
+      for (const mirror of this.mirrors) await mirror.removeAbsent(await mirror.lookUp(names));
+      pace.countCopies(names.length);
+      this.#done += names.length;
+      await this.#interruptScan();
     }
     await sink.flush();
+    [this.#phase, this.#done] = ["scanning", 0];
     for (const mirror of this.mirrors) {
       for await (const group of scanKeys(mirror.source.redis)) {
         await mirror.write(group);
-        this.scanned += group.length;
-        await keepUp();
+        this.#done += group.length;
+        await this.#interruptScan();
       }
     }
+    this.#phase = "catching up";
     await this.#copyChanged();
-    this.scanned = undefined;
+    this.#phase = "following";
     if (stop.aborted || this.#gap) return;
     note("All keys are copied, and changes follow. To switch, stop the writers and press Ctrl-C.");
   }
 
-  async #copyChanged(): Promise<void> {
-    const { target, sink, stop } = this.#parts;
-    const timeMs = () => this.mirrors.reduce((ms, { slowMs }) => ms - slowMs, performance.now());
+  /** Changed keys wait for the end of the scan if they can, because many will change again. */
+  async #interruptScan(): Promise<void> {
+    const { sink } = this.#parts;
+    await this.#checkTarget(CHECK_TARGET_EVERY_MS.scanning);
+    const crowded = this.mirrors.filter(({ source }) => source.isCrowded);
+    if (crowded.length === 0 || performance.now() < this.#nextTurnMs) return;
     await sink.flush();
-    const startMs = timeMs();
+    const startMs = performance.now();
+    for (const mirror of crowded) await mirror.copySome(performance.now() + TURN_MS);
+    await sink.flush();
+    const endMs = performance.now();
+    this.#nextTurnMs = endMs + (endMs - startMs);
+  }
+
+  async #copyChanged(): Promise<void> {
+    const { sink, pace, stop, note } = this.#parts;
+    const slowMs = () => this.mirrors.reduce((ms, mirror) => ms + mirror.slowMs, 0);
+    await sink.flush();
+    const [startMs, slowBeforeMs] = [performance.now(), slowMs()];
     for (const mirror of this.mirrors) await mirror.copyChanged(this.#isLast);
     await sink.flush();
-    this.#previous = { tookMs: timeMs() - startMs, endMs: performance.now() };
-    if (stop.aborted || performance.now() < this.#checkedMs + CHECK_TARGET_EVERY_MS) return;
+    const tookMs = performance.now() - startMs;
+    this.#previousMs = tookMs - (slowMs() - slowBeforeMs);
+    const isQuick = tookMs < QUICK_PASS_MS && !this.#gap && !stop.aborted;
+    if (isQuick && pace.reset()) note("The import has caught up.");
+    await this.#checkTarget(CHECK_TARGET_EVERY_MS.following);
+  }
+
+  async #checkTarget(everyMs: number): Promise<void> {
+    const { target, stop } = this.#parts;
+    if (stop.aborted || performance.now() < this.#checkedMs + everyMs) return;
     await target.check();
     this.#checkedMs = performance.now();
   }
 
   async #finish(): Promise<string[]> {
-    const { target, sink } = this.#parts;
+    const { target, sink, note } = this.#parts;
     this.#isLast = true;
-    await Promise.all([this.#copyChanged(), Bun.sleep(WATCH_MS)]);
-    const look = async (mirror: Mirror) => {
-      await mirror.findChanges(true);
-      return { mirror, ...(await mirror.lookUp(mirror.source.takeChanged())) };
+    const watch = async (mirror: Mirror) => {
+      const before = await readActivity(mirror.source.redis);
+      return async () => {
+        await mirror.findChanges(true);
+        const keys = await mirror.lookUp(mirror.source.takeChanged());
+        const isWritten = await writesSince(mirror.source.redis, before);
+        return { mirror, keys, late: keys.filter(({ type }) => isWritten(type)) };
+      };
     };
-    const found = await Promise.all(this.mirrors.map(look));
-    // Absent keys prove no writer: keys go on expiring, and other databases may be in use.
-    const late = found.flatMap(({ present }) => present);
+    const looks = await Promise.all(this.mirrors.map(watch));
+    await Promise.all([this.#copyChanged(), Bun.sleep(WATCH_MS)]);
+    const found = await Promise.all(looks.map((look) => look()));
+    const late = found.flatMap((it) => it.late.map(({ name }) => name));
     // Beside late writes, a removal may be one half of a move.
-    for (const { mirror, gone } of late.length === 0 ? found : []) await mirror.write(gone);
+    for (const { mirror, keys } of late.length === 0 ? found : []) await mirror.removeAbsent(keys);
     await sink.flush();
     await target.check();
+    const gap = this.#gap;
+    if (gap) throw new CommandError(`${gap} during the last pass; stop all writers first.`);
     const torn = late.filter((name) => this.mirrors.some(({ large }) => large.has(name)));
-    const problem =
-      torn.length > 0 ? `The large key ${showNames(torn.slice(0, 1))} changed` : this.#gap;
-    if (problem) throw new CommandError(`${problem} during the last pass; stop all writers first.`);
+    if (torn.length > 0) {
+      note(`Large keys changed while they were read, and may be inconsistent: ${showNames(torn)}.`);
+    }
     return late;
   }
 }

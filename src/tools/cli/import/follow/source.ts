@@ -2,6 +2,7 @@
 import { CommandError } from "#base/exit-code.ts";
 import { DisconnectedError, type RedisCommand, RedisConnection } from "../redis/connection.ts";
 import type { RedisServers } from "../redis/servers.ts";
+import type { Pace } from "./pace.ts";
 
 const CHANNEL = "__redis__:invalidate";
 /** Beyond this, the names are dropped in favor of a full pass. */
@@ -20,17 +21,19 @@ const IDENTITY = [
 export class Source {
   redis: RedisConnection;
   /** Names as byte strings. They are only hints, because all databases report them. */
-  changed = new Set<string>();
+  readonly changed = new Set<string>();
   /** Why `changed` is incomplete, so that every key must be compared. */
   gap: string | undefined;
   readonly #servers: RedisServers;
+  readonly #pace: Pace;
   #tracker: RedisConnection | undefined;
   #changedBytes = 0;
   #firstInfo: string | undefined;
 
-  constructor(redis: RedisConnection, servers: RedisServers) {
+  constructor(redis: RedisConnection, servers: RedisServers, pace: Pace) {
     this.redis = redis;
     this.#servers = servers;
+    this.#pace = pace;
   }
 
   async track(): Promise<void> {
@@ -48,6 +51,7 @@ export class Source {
   }
 
   mark(name: string): void {
+    this.#pace.countChange(name);
     if (this.changed.has(name)) return;
     this.changed.add(name);
     this.#changedBytes += name.length + NAME_OVERHEAD_BYTES;
@@ -56,10 +60,20 @@ export class Source {
     this.takeChanged();
   }
 
+  unmark(name: string): void {
+    if (this.changed.delete(name)) this.#changedBytes -= name.length + NAME_OVERHEAD_BYTES;
+  }
+
   takeChanged(): string[] {
     const names = [...this.changed];
-    [this.changed, this.#changedBytes] = [new Set(), 0];
+    this.changed.clear();
+    this.#changedBytes = 0;
     return names;
+  }
+
+  /** Whether the names will soon outgrow their memory unless some keys are copied. */
+  get isCrowded(): boolean {
+    return this.#changedBytes > NAMES_BYTES_MAX / 4;
   }
 
   /** Waits for the names of all earlier writes. A PONG can overtake those of its own turn. */

@@ -6,9 +6,10 @@ import { type BulkOperation, type BulkWriter, TooLargeError } from "../../transf
 import {
   type Chunk,
   chunksOf,
+  deleteOperation,
   largestMemberOf,
   loadOperation,
-  putText,
+  putOperation,
   type StoredEntry,
   type Target,
   valueBytesOf,
@@ -18,10 +19,7 @@ import { liveMembers } from "./field-ttls.ts";
 import { LongNameError } from "./group-pages.ts";
 import { type ScannedCollection, type ScannedKey, VALUE_TOO_LARGE } from "./scan.ts";
 
-/**
- * The writer fills a batch for each partition. Flushing them bounds the memory they take, and the
- * time by which waiting in one extends a TTL.
- */
+/** The writer fills a batch for each partition. Flushing them bounds their memory and delay. */
 const FLUSH = { everyMs: 1_000, bytes: 32 * 1024 * 1024 };
 
 export class EntrySink {
@@ -38,7 +36,7 @@ export class EntrySink {
 
   /** False if the value is too large for the node. */
   add(entry: StoredEntry): Promise<boolean> {
-    return this.#write({ key: entry.key, text: putText(entry) }, valueBytesOf(entry));
+    return this.#write(putOperation(entry), valueBytesOf(entry));
   }
 
   /** Like `add`. Unless the chunk is the whole collection, it is written before this resolves. */
@@ -48,7 +46,7 @@ export class EntrySink {
   }
 
   async remove(key: string): Promise<void> {
-    await this.#writer.add({ key, text: JSON.stringify({ delete: key }), continues: true });
+    await this.#writer.add({ ...deleteOperation({ key }), continues: true });
   }
 
   async #write(operation: BulkOperation, bytes: number, mayWait = true): Promise<boolean> {
@@ -147,7 +145,11 @@ async function copyCollection(
 
 async function* chunksIn({ first, fetch, groups }: ScannedCollection) {
   for (let page = first; ; page = await fetch(page.next)) {
-    for (const { members, isLast } of chunksOf(liveMembers(page))) {
+    let start = 0;
+    for (const { members: all, isLast } of chunksOf(page.members)) {
+      // The previous chunk may have taken long, so each gets its TTLs just before it is written.
+      const members = liveMembers(all, page.expiresAtMs?.slice(start));
+      start += all.length;
       yield { members, isLast: isLast && page.next === undefined && groups === undefined };
     }
     if (page.next === undefined) break;

@@ -35,7 +35,7 @@ export async function readFieldTtls(
 }
 
 /** The members that have not expired, with the TTLs that they have left now. */
-export function liveMembers({ members, expiresAtMs }: Page): readonly string[] {
+export function liveMembers(members: Page["members"], expiresAtMs: Page["expiresAtMs"]) {
   if (expiresAtMs === undefined) return members;
   const nowMs = performance.now();
   return members.flatMap((member, at) => {

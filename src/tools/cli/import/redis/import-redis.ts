@@ -24,6 +24,8 @@ export interface RedisImportOptions extends WriterOptions {
   readonly fromKey?: string;
 }
 
+export const TICK_MS = 250;
+
 interface Tally {
   entries: number;
   /** Keys that expired or were deleted between SCAN and the write. */
@@ -42,10 +44,13 @@ export async function importRedis(url: string, options: RedisImportOptions): Pro
   const progress = new Progress(servers.keyCount);
   const tally: Tally = { entries: 0, gone: 0, first: [], skipped: new SkippedKeys() };
   let writer: BulkWriter | undefined;
+  // A timer goes on while one large key or a failover holds up the scan.
+  const show = () => progress.show(tally.entries + tally.gone + tally.skipped.total);
+  const ticker = setInterval(show, TICK_MS);
   try {
     for (const note of servers.notes) printNote(note);
     writer = await writerFor(options);
-    await copy(servers, { sink: writer && new EntrySink(writer), tally, progress });
+    await copy(servers, writer && new EntrySink(writer), tally);
     await writer?.end();
   } catch (error) {
     await writer?.drain();
@@ -53,6 +58,7 @@ export async function importRedis(url: string, options: RedisImportOptions): Pro
     if (!options.dryRun) printIncomplete(writer?.written ?? 0, servers.keyCount);
     throw error;
   } finally {
+    clearInterval(ticker);
     servers.close();
   }
   const { entries, gone, first, skipped } = tally;
@@ -71,10 +77,7 @@ export function refuseSkipped({ total }: SkippedKeys, options: RedisImportOption
   );
 }
 
-async function copy(
-  servers: RedisServers,
-  { sink, tally, progress }: { sink: EntrySink | undefined; tally: Tally; progress: Progress },
-): Promise<void> {
+async function copy(servers: RedisServers, sink: EntrySink | undefined, tally: Tally) {
   // The servers take turns, so that none closes its connection for being idle.
   const scans = new Set(servers.connections.map(scanKeys));
   while (scans.size > 0) {
@@ -83,7 +86,6 @@ async function copy(
       if (done) scans.delete(scan);
       else for (const each of group) addToTally(each.key, await copyKey(each, sink), tally);
       await sink?.flushIfDue();
-      progress.show(tally.entries + tally.gone + tally.skipped.total);
     }
   }
   await servers.checkUnchanged();

@@ -47,6 +47,8 @@ export type ScannedKey = { readonly key: Buffer } & (
       readonly expiresAtMs: number | undefined;
     }
   | { readonly kind: "unsupported"; readonly reason: string }
+  /** It got another type between two reads. */
+  | { readonly kind: "changed"; readonly reason: string }
   /** Expired or deleted before its value was read. */
   | { readonly kind: "gone" }
 );
@@ -81,7 +83,10 @@ export function duplicateFilter(): (key: Buffer) => boolean {
   };
 }
 
-/** Yields each of these keys once, a group at a time. */
+/**
+ * Yields each of these keys once, a group at a time. The caller may copy any key between two
+ * groups, so no finding waits for a later group: it would undo that newer copy.
+ */
 export async function* readKeys(
   redis: RedisConnection,
   keys: Buffer[],
@@ -99,10 +104,11 @@ export async function* readKeys(
     if (bytes <= VALUE_BYTES_MAX) strings.push({ key, bytes });
     else unsupported.push({ kind: "unsupported", key, reason: VALUE_TOO_LARGE });
   }
+  if (unsupported.length > 0) yield unsupported;
   for (const group of inGroups(strings)) yield await readStrings(redis, group);
   const { sources, others } = await findCollections(redis, otherTypes);
+  if (others.length > 0) yield others;
   for (const group of inGroups(sources)) yield await readCollections(redis, group);
-  if (unsupported.length + others.length > 0) yield [...unsupported, ...others];
 }
 
 function* inGroups<Key extends Sized>(keys: Key[]): Generator<Key[]> {
@@ -128,7 +134,7 @@ async function readStrings(redis: RedisConnection, keys: Sized[]): Promise<Scann
   const nowMs = performance.now();
   return keys.map(({ key }, index): ScannedKey => {
     const reply = replies[2 * index];
-    if (isKeyChanged(reply)) return { kind: "unsupported", key, reason: "no longer a string" };
+    if (isKeyChanged(reply)) return { kind: "changed", key, reason: "no longer a string" };
     const value = redis.expect(reply) as Buffer | null;
     const ttlMs = Number(redis.expect(replies[2 * index + 1]));
     if (value === null) return { kind: "gone", key };
@@ -150,6 +156,7 @@ async function findCollections(redis: RedisConnection, keys: Buffer[]) {
     const [name, usage] = [String(redis.expect(replies[2 * index])), replies[2 * index + 1]];
     const type = COLLECTION_TYPES.find((each) => each === name);
     if (name === "none") others.push({ kind: "gone", key });
+    else if (name === "string") others.push({ kind: "changed", key, reason: "now a string" });
     else if (type === undefined) others.push({ kind: "unsupported", key, reason: `type ${name}` });
     else sources.push({ key, type, bytes: typeof usage === "number" ? usage : undefined });
   }
@@ -177,8 +184,7 @@ function collectionOf(redis: RedisConnection, source: Source, replies: unknown[]
   const ttlMs = Number(redis.expect(pttl));
   const problem = problemOf(key, ttlMs);
   if (problem !== undefined) return problem;
-  if (replies.some(isKeyChanged))
-    return { kind: "unsupported", key, reason: `no longer a ${type}` };
+  if (replies.some(isKeyChanged)) return { kind: "changed", key, reason: `no longer a ${type}` };
   return {
     kind: "collection",
     key,

@@ -1,0 +1,120 @@
+/** The end of a follow: the guide's rehearsal and switch, and what counts as a late write. */
+import { describe, expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { startKvnode } from "../../support/kvnode-process.ts";
+import { hasReference, type Reference } from "../../support/references.ts";
+import { runShell } from "../../support/shell.ts";
+import { byTier } from "../../support/tier.ts";
+import { contentsOf } from "./contents.ts";
+import { FOLLOWING, followServers, HOST, keepWriting, repeat } from "./servers.ts";
+
+const { connect, redis, kvnode, follow, repeating } = followServers();
+const GUIDE = readFileSync(`${import.meta.dir}/../../../docs/redis/migrating.md`, "utf8");
+const [CURRENT, WRITTEN] = ["the copy is current", "Keys were still being written"];
+
+test.if(hasReference())("the guide's commands move in and out beside live queues", async () => {
+  const [from, back, to] = await Promise.all([redis(), redis(), kvnode()]);
+  const [stats = "", first = "", second = "", moveBack = "", ...others] = Array.from(
+    GUIDE.matchAll(/```shell\n(.*?)\n```/gs),
+    ([, command = ""]) =>
+      command
+        .replace("old-redis:6379", `${HOST}:${from.port}`)
+        .replace("-h old-redis", `-p ${from.port}`)
+        .replace("-h new-redis", `-p ${back.port}`)
+        .replace("db1:5000", to.url),
+  );
+  expect(others).toEqual([]);
+  const following = async (command: string) => {
+    const running = startKvnode(command.split(" ").slice(1));
+    await running.untilPrinted(FOLLOWING);
+    return running;
+  };
+  await repeat(from.client, 5_000, "'RPUSH', 'jobs', i");
+  await repeat(from.client, 5_000, "'XADD', 'events', '*', 'job', i");
+  await from.client.xgroup("CREATE", "events", "workers", 0);
+  expect((await runShell(stats)).stdout).toContain("cmdstat_rpush");
+  const stopRotating = await repeating(from.port, "rpoplpush", "jobs", "jobs");
+  const stopWorking = keepWriting(async (turn) => {
+    await from.client.xadd("events", "MAXLEN", 5_000, "*", "job", turn);
+    await from.client.xreadgroup("GROUP", "workers", "one", "COUNT", 1, "STREAMS", "events", ">");
+    const reused = from.client.multi().del("reused");
+    await (turn % 2 ? reused.set("reused", turn) : reused.rpush("reused", turn)).exec();
+  });
+
+  const rehearsal = await (await following(first)).stop("SIGINT");
+  expect([rehearsal.code, rehearsal.stderr]).toEqual([0, expect.stringContaining(WRITTEN)]);
+  expect(rehearsal.stderr).toMatch(/may be inconsistent: .*"jobs"/);
+  expect(rehearsal.stderr).not.toMatch(/Skipp|the copy is current/);
+  await to.client.pipeline().set("trial", 1).del("jobs").exec();
+
+  const running = await following(second);
+  await Promise.all([stopRotating(), stopWorking()]);
+  const { code, stderr } = await running.stop("SIGINT");
+  expect([code, stderr]).toEqual([0, expect.stringContaining(CURRENT)]);
+  const contents = await contentsOf(from.client);
+  expect(await contentsOf(to.client)).toEqual(contents);
+
+  const moved = await runShell(moveBack);
+  expect(moved.stderr + moved.stdout).toMatch(/Exported.*errors: 0/s);
+  expect(await contentsOf(back.client)).toEqual(contents);
+  for (const text of [FOLLOWING, CURRENT, WRITTEN]) expect(GUIDE).toContain(`\`${text}\``);
+});
+
+/** For a minute, something of each kind expires every 20 ms. */
+const EXPIRING = `for i = 1, 3000 do
+  redis.call('SET', 'session:' .. i, 1, 'PX', 20 * i)
+  redis.call('HSET', 'online', 'lasting:' .. i, 1)
+  redis.call('HSET', 'cart:' .. i, 'owner', 1)
+  for _, key in ipairs({ 'online', 'cart:' .. i, 'code:' .. i }) do
+    redis.call('HSETEX', key, 'PX', 20 * i, 'FIELDS', 1, 'field:' .. i, 1)
+  end
+end`;
+
+describe.if(hasReference("Redis 8"))("expiring keys and fields", () => {
+  async function expiring(source: Reference = "Redis 8") {
+    const [from, to] = await Promise.all([redis("--hz 100", source), kvnode()]);
+    await from.client.eval(EXPIRING, 0);
+    return { from, to, running: await follow(from, to) };
+  }
+
+  test.each(byTier<Reference[]>({ all: ["Redis 8"], long: ["Redis 8", "Valkey"] }))(
+    "do not keep the copy from being current",
+    async (source) => {
+      const { from, to, running } = await expiring(source);
+      // Neither do readers, or the writers of another database.
+      const other = connect(from.port, 1);
+      const stop = keepWriting(() => Promise.all([from.client.hlen("online"), other.incr("n")]));
+      const { code, stderr } = await running.stop();
+      await stop();
+      expect([code, stderr]).toEqual([0, expect.stringContaining(CURRENT)]);
+      expect(Number(await to.client.call("httl", "online", "FIELDS", 1, "field:3000"))).toBeWithin(
+        1,
+        62,
+      );
+      expect(await to.client.hget("online", "field:1")).toBeNull();
+    },
+  );
+
+  const WRITERS = [
+    "hexpire online 3600 FIELDS 1 lasting:1",
+    "hincrby online lasting:1 1",
+    "incr online:count",
+  ];
+  test.each(WRITERS.slice(0, byTier({ all: 1, long: 3 })))("do not hide %s", async (command) => {
+    const { from, running } = await expiring();
+    const stopWriting = await repeating(from.port, ...command.split(" "));
+    const { code, stderr } = await running.stop();
+    await stopWriting();
+    expect([code, stderr]).toEqual([0, expect.stringContaining(WRITTEN)]);
+  });
+});
+
+test.if(hasReference())("a queue that is empty whenever it is read has a late writer", async () => {
+  const [from, to] = await Promise.all([redis(), kvnode()]);
+  const running = await follow(from, to);
+  const script = "redis.call('RPUSH', 'jobs', 1) redis.call('LPOP', 'jobs')";
+  const stopWriting = await repeating(from.port, "eval", script, "0");
+  const { code, stderr } = await running.stop();
+  await stopWriting();
+  expect([code, stderr]).toEqual([0, expect.stringMatching(/still being written.*"jobs"/)]);
+});
