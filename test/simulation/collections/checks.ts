@@ -51,6 +51,7 @@ export class CollectionChecks {
     leader.propose = (writes, waiter) => {
       for (const write of writes) this.#checkBuildsOnCommitted(leader, write);
       const sequence = propose(writes, waiter);
+      if (!leader.partition) this.loss.proposed(leader, writes);
       for (const { key, value = "" } of writes) {
         if (value.length > CHUNKED_ABOVE) this.#written.add(textOfString(key, value));
         if (this.keys.includes(key)) this.#record(leader, key);

@@ -291,3 +291,21 @@ describe("the replay of hot keys", () => {
     expect(replay([add(1, "1"), gone])).toBeString();
   });
 });
+
+test.each([
+  [["a", "b"], []],
+  [["a", "c"], ["version"]],
+])("after a batch of %j, a and b with one version break %j", (batch, expected) => {
+  const { log } = setUp();
+  const broken: string[] = [];
+  const keys = ["a", "b", "c"];
+  const watch = new StateWatch({ nodes: 1, keys, log, broken: (rule) => broken.push(rule) });
+  const entries = keys.map((key) => {
+    const { value } = log.invoked({ client: 0, key, kind: "write", length: 0 });
+    return { key, value, epoch: 1, sequence: 1 };
+  });
+  watch.batched(entries.filter(({ key }) => batch.includes(key)));
+  const read = (key: string) => entries.slice(0, 2).find((entry) => entry.key === key);
+  watch.stepped({ slot: 0, epoch: 1, read });
+  expect(broken).toEqual(expected);
+});

@@ -57,8 +57,10 @@ export class StateWatch {
   readonly #options: StateWatchOptions;
   readonly #states: KeyState[][];
   readonly #replicas = new Map<number, object | undefined>();
-  /** The key and value of each version. */
-  readonly #byVersion = new Map<string, string | undefined>();
+  /** The keys and values that were seen with each version. */
+  readonly #byVersion = new Map<string, Set<string>>();
+  /** The pairs of them that a leader has proposed in one batch. Only those may share a version. */
+  readonly #batched = new Set<string>();
   /** Writes that were visible on some node. */
   readonly #seen = new Set<LoggedOperation>();
   /** Forwarded writes that several leaders have applied. */
@@ -140,6 +142,12 @@ export class StateWatch {
     writer.version = version;
   }
 
+  /** Called with the writes of a batch, which has each key once. */
+  batched(writes: readonly Pick<Entry, "key" | "value">[]): void {
+    const contents = writes.map(({ key, value }) => `${key} ${value}`);
+    for (const one of contents) for (const other of contents) this.#batched.add(`${one}\n${other}`);
+  }
+
   /** Called when a write is refused. It must not have been visible anywhere. */
   refused(operation: LoggedOperation): void {
     if (this.#seen.has(operation)) {
@@ -216,16 +224,16 @@ export class StateWatch {
     const { log, broken } = this.#options;
     const version = versionText(entry);
     const content = `${key} ${entry.value}`;
-    const known = this.#byVersion.get(version);
-    if (known === undefined) {
-      this.#byVersion.set(version, content);
-    } else if (known !== content) {
+    const contents = this.#byVersion.getOrInsertComputed(version, () => new Set());
+    for (const known of contents) {
+      if (known === content || this.#batched.has(`${known}\n${content}`)) continue;
       broken(
         "version",
         `version ${version} is both ${shorten(known)} and ${shorten(content)}`,
         key,
       );
     }
+    contents.add(content);
     if (entry.value === undefined) {
       return this.#removals.get(textOf(key, entry));
     }

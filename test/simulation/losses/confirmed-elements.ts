@@ -2,7 +2,14 @@
  * Checks what an election that loses writes may do to the contents of a collection. It knows only
  * the states that leaders had, and how far the survivors had confirmed them.
  */
-import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
+import { GROUP_MARK } from "#core/entries/collections/group-records.ts";
+import { membersIn } from "#core/entries/collections/member-chunks.ts";
+import {
+  type CollectionMember,
+  memberOf,
+  prefixOf,
+} from "#core/entries/collections/member-entry.ts";
+import type { Entry } from "#core/entries/entry.ts";
 import { compareVersions, type Version } from "#core/entries/version.ts";
 import { primaryOf, type Stored } from "../collections/stored.ts";
 
@@ -16,6 +23,7 @@ interface State {
 
 export class ConfirmedElements {
   readonly #states = new Map<string, State[]>();
+  readonly #memberEntries: Entry[] = [];
   readonly #keepsRemovals: boolean;
 
   /** Confirmed elements are guaranteed only if followers have the memory to keep back removals. */
@@ -28,6 +36,28 @@ export class ConfirmedElements {
     this.#states.getOrInsert(key, []).push({ version, stored });
   }
 
+  /**
+   * Records an entry of members. If a later command of its batch replaces the key, the collection
+   * has had these members, but no state shows them.
+   */
+  recordMembers(entry: Entry): void {
+    this.#memberEntries.push(entry);
+  }
+
+  /** The members that this collection was given after the confirmed state. */
+  #givenTo(shown: Stored, confirmed: Version): Stored {
+    const prefix = prefixOf(shown.metadata.id);
+    const given = this.#memberEntries
+      .filter((entry) => entry.key.startsWith(prefix) && compareVersions(entry, confirmed) > 0)
+      .map(({ key, value = "" }) => memberOf(key, value));
+    const isRecord = ({ name }: CollectionMember) =>
+      shown.type === "stream" && name.startsWith(GROUP_MARK);
+    const members = given.filter((member) => !isRecord(member));
+    const isChunked = shown.type === "list" || shown.type === "stream";
+    const records = given.filter(isRecord);
+    return { ...shown, members: isChunked ? members.flatMap(membersIn) : members, records };
+  }
+
   /** `shown` has all collections of a node after the loss. The survivors had all of `confirmed`. */
   findFault(shown: readonly Stored[], confirmed: Version): string | undefined {
     const courses = new Map<string, (Stored | undefined)[]>();
@@ -38,7 +68,7 @@ export class ConfirmedElements {
     }
     const possible = [...courses.values()].flat().filter((stored) => stored !== undefined);
     for (const stored of shown) {
-      const fault = findInvented(stored, possible);
+      const fault = findInvented(stored, [...possible, this.#givenTo(stored, confirmed)]);
       if (fault !== undefined) return `${stored.key} ${fault}`;
     }
     for (const [key, course] of this.#keepsRemovals ? courses : []) {

@@ -1,5 +1,7 @@
 /** What the checkers know about a loss, and what they check only then. */
 import type { Proposer } from "#core/contracts/proposer.ts";
+import { isMemberKey } from "#core/entries/collections/member-entry.ts";
+import type { Write } from "#core/entries/entry.ts";
 import type { Version } from "#core/entries/version.ts";
 import type { Group } from "#core/replication/group.ts";
 import type { Process } from "#playground/simulation/machine.ts";
@@ -64,6 +66,15 @@ export class LossChecks {
   led({ epoch, sequence }: Proposer, key: string, stored: Stored | undefined): void {
     if (epoch > (this.#struck?.epoch ?? epoch)) return;
     this.#elements?.record(key, { epoch, sequence }, stored);
+  }
+
+  /** Called for each batch, once the leader has proposed it. */
+  proposed({ epoch, sequence }: Proposer, writes: readonly Write[]): void {
+    if (epoch > (this.#struck?.epoch ?? epoch)) return;
+    for (const { key, value } of writes) {
+      if (value === undefined || !isMemberKey(key)) continue;
+      this.#elements?.recordMembers({ key, value, epoch, sequence });
+    }
   }
 
   /** Called after each step of a node. */

@@ -236,7 +236,11 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     const propose = leader.propose.bind(leader);
     leader.propose = (writes, waiter) => {
       const version = { epoch: leader.epoch, sequence: propose(writes, waiter) };
-      for (const { key, value } of writes.filter(({ key }) => this.keys.all.includes(key))) {
+      const watched = writes.filter(({ key }) => this.keys.all.includes(key));
+      // The Redis writes of clients with caches may share a batch.
+      const cached = watched.find(({ key }) => this.keys.cached.includes(key));
+      if (cached !== undefined) this.watchOf(cached.key).batched(watched);
+      for (const { key, value } of watched) {
         const operation = value === undefined ? this.#onlyRemoval(key) : this.log.writerOf(value);
         if (operation === undefined) continue;
         const watch = this.watchOf(key);
