@@ -1,10 +1,13 @@
 /** The checkers are connected to what they must see. Each test breaks a group or a cluster. */
+
 import { describe, expect, test } from "bun:test";
+import type { Owner } from "#base/scheduling/owner.ts";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol.ts";
 import { levelChange } from "#core/contracts/storage.ts";
 import { transactionOf } from "#core/contracts/transaction.ts";
 import { CHUNKED_ABOVE } from "#core/entries/chunks.ts";
 import type { Replica } from "#core/entries/replica.ts";
+import type { Node } from "#core/replication/node.ts";
 import { call } from "./collections/workload.ts";
 import { formatVerdict } from "./command/report.ts";
 import { drawCachedNames } from "./connected/clients.ts";
@@ -53,6 +56,35 @@ describe("a stored value that changes while all counters stay the same is notice
     trial.until("the string is written", trial.command(0, write));
     const chunkOf = (replica: Replica) => replica.all().find((it) => it.value?.endsWith("xxxx"));
     expect(damage(trial, (replica) => chunkOf(replica)?.key)).toBe("collection");
+  });
+});
+
+describe.each([
+  ["is canceled", true, undefined],
+  ["is noticed if its owner does not end", false, "timers"],
+] as const)("a timer %s", (_, ends, rule) => {
+  function start(clock: Owner): void {
+    clock.every(60_000, () => {});
+    if (!ends) clock.end = () => {};
+  }
+
+  test("when its node stops", () => {
+    const trial = new Trial(1, 3);
+    start(trial.at(1).process?.node.clock as Owner);
+    trial.at(1).leave();
+    expect(ruleAfter(trial, 10)).toBe(rule);
+    expect(trial.at(1).process).toBeUndefined();
+  });
+
+  test.each(["discarded", "replaced"])("when its replica is %s", (how) => {
+    const parameters = drawClusterParameters(1, "crash-is-noticed");
+    const world = new ClusterWorld({ parameters, keepsTrace: false });
+    world.machine(0).start();
+    const node = world.machine(0).process?.worker.node as Node;
+    start(node.open(0, 1).clock);
+    if (how === "discarded") node.discard(0);
+    else node.open(0, 2);
+    expect(world.violation?.rule).toBe(rule);
   });
 });
 

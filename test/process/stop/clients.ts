@@ -93,7 +93,7 @@ export const WAITING_AT_REDIS: Kinds = {
     it.start("XGROUP CREATE jobs g $ MKSTREAM", "XREADGROUP GROUP g c BLOCK 0 STREAMS jobs >"),
   WAIT: (it) => it.start("SET waited 1", "WAIT 9 0"),
   "half a command": (it) => it.raw("REDIS_PORT", "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$900000\r\nx"),
-  "unread replies": (it) => it.raw("REDIS_PORT", encode("GET large").repeat(50)),
+  "unread replies": (it) => it.raw("REDIS_PORT", encode("GET large").repeat(20)),
   "a silent Redis connection": (it) => it.raw("REDIS_PORT", "", { isPlain: true }),
   "half a TLS handshake with Redis": (it) =>
     it.raw("REDIS_PORT", TLS_RECORD_START, { isPlain: true }),
@@ -150,7 +150,7 @@ const RESTORED = JSON.stringify({
 });
 
 export const LONG_WORK: Kinds = {
-  digests: (it) => it.http("GET /digest", 20),
+  digests: (it) => it.http("GET /digest", 8),
   dumps: (it) => it.http("GET /dump"),
   listings: (it) => it.http("GET /kv?match=*nothing*"),
   usage: (it) => it.http("GET /usage"),

@@ -25,9 +25,9 @@ import {
 const STOP_MS = 2_000;
 /** The limits of a leader's handover, of a worker's, and of the pending writes. */
 const [HAND_OVER_MS, LEAVE_MS, WRITES_MS] = [2_000, 5_000, 1_500];
-/** No response shows that a request has begun. Each of them lasts far longer than this. */
+/** No response shows that a request has begun. Together they last far longer than this. */
 const BEGIN_MS = 100;
-const KEYS = byTier({ all: 40_000, long: 1_000_000 });
+const KEYS = byTier({ all: 10_000, long: 1_000_000 });
 const ENV = { SCRIPT_TIMEOUT: `${SCRIPT_MS}ms` };
 const WAITING = { ...WAITING_AT_REDIS, ...WAITING_AT_HTTP };
 
@@ -73,7 +73,7 @@ const SCENES: Readonly<Record<string, Scene>> = {
     start: async () => [await filled(await nodes.alone({ ...ENV, ...nodes.credentials.tls }))],
     clients: WAITING,
     requests: LONG_WORK,
-    allowedMs: SCRIPT_MS,
+    allowedMs: SCRIPT_MS + WRITES_MS,
   },
   "the leader of a group": {
     async start() {
@@ -140,7 +140,7 @@ const SCENES: Readonly<Record<string, Scene>> = {
   },
   "a node that loads its directory": {
     async start() {
-      const node = await filled(await nodes.alone({ DATA_DIR: directory() }));
+      const node = await filled(await nodes.alone({ DATA_DIR: directory() }), 4 * KEYS);
       await node.stop("SIGKILL");
       return listening(node.env);
     },

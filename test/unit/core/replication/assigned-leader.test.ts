@@ -47,6 +47,22 @@ describe("a partition's group", () => {
     });
   });
 
+  test.each([
+    ["discarded", copies("bcd")],
+    ["replaced", copies("abc", 2)],
+  ])("runs no timer of a replica that was %s", async (_, members) => {
+    const workers = await bootstrapped();
+    const fired: number[] = [];
+    const { proposer } = workers.leader("a");
+    proposer.after(10, () => fired.push(10));
+    proposer.after(100, () => fired.push(100));
+    await workers.clock.advance(50);
+    workers.assign({ generation: 2, primary: "b", members }, ["a"]);
+    proposer.after(1, () => fired.push(1));
+    await workers.clock.advance(100);
+    expect(fired).toEqual([10]);
+  });
+
   test("counts the primary's replica, which is enough at a write quorum of 1", async () => {
     const workers = await bootstrapped({ writeQuorum: 1 });
     workers.stop("b", "c");
