@@ -19,8 +19,8 @@ export const MAP_GROUP = 2 ** 31 - 1;
 /** The key of the cluster-wide entry. Each partition's key is its number. */
 const HEAD_KEY = "cluster";
 /**
- * Replaces HEAD_KEY in a cluster with hash tags. An older kvnode without them rejects a file that
- * contains such a key (see src/core/storage/legacy/batch-format.ts).
+ * Replaces HEAD_KEY in a cluster with hash tags. The releases without hash tags reject a file that
+ * contains such a key, which kept them from misplacing the cluster's keys.
  */
 const TAGGED_HEAD_KEY = `${INTERNAL_PREFIX}${HEAD_KEY}`;
 
