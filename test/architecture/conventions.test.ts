@@ -79,6 +79,11 @@ describe("project conventions", () => {
     expect(linesWhere(nodeFilesOutside(PROCESS_CLOCK_IN), importsIt)).toEqual([]);
   });
 
+  test("the sliced work of an HTTP request stops with that request", () => {
+    const files = [...filesIn("src/server/http"), ...filesIn("src/core/routing", "pull.ts")];
+    expect(linesWhere(files, (line) => line.includes("UNSTOPPABLE"))).toEqual([]);
+  });
+
   test("imports between the five folders use an alias, and those within one are relative", () => {
     const folderOf = (path: string) => /^src\/([^/]+)\//.exec(path)?.[1];
     const files = ["src", "test", "bench", "scripts"].flatMap((folder) => filesIn(folder));

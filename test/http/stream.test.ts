@@ -2,6 +2,7 @@
 
 import { afterAll, beforeEach, expect, test } from "bun:test";
 import { systemClock } from "#base/scheduling/system-clock.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { streamMembers } from "#server/http/response/stream.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -27,7 +28,11 @@ function* members(count: number, failsAt?: number): Iterable<string> {
 }
 
 const streamed = (items: Iterable<string>) =>
-  streamMembers(items, { head: "{", member: String, tail: "}" }, systemClock.scheduler.slice());
+  streamMembers(
+    items,
+    { head: "{", member: String, tail: "}" },
+    systemClock.scheduler.slice(UNSTOPPABLE),
+  );
 
 const answers: Readonly<Record<string, () => Response>> = {
   "/none": () => streamed(members(0)),

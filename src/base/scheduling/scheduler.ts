@@ -7,7 +7,7 @@
  * node *holds* them back for a failover.
  */
 import type { Clock } from "../clock.ts";
-import { SLICE_MS, TimeSlice } from "./time-slice.ts";
+import { SLICE_MS, type StopSignal, TimeSlice } from "./time-slice.ts";
 
 type SchedulerClock = Pick<Clock, "nowMs" | "endOfTurn" | "after">;
 
@@ -111,9 +111,9 @@ export class Scheduler {
     return this.#clock.nowMs();
   }
 
-  /** Starts the first slice of work that can yield. */
-  slice(lengthMs?: number): TimeSlice {
-    return new TimeSlice(this, lengthMs);
+  /** Starts the first slice of work that can yield, and that ends with the request of `signal`. */
+  slice(signal: StopSignal, lengthMs?: number): TimeSlice {
+    return new TimeSlice(this, signal, lengthMs);
   }
 
   /** Calls `run` in a later turn. Only one caller runs in each turn, however many are waiting. */

@@ -9,17 +9,30 @@ export interface SliceSource {
   inOwnTurn(run: () => void): void;
 }
 
+/** Tells work that its request has ended. An AbortSignal is one. */
+export interface StopSignal {
+  throwIfAborted(): void;
+}
+
+/**
+ * For work that no client can stop: it belongs to the node, completes a write or its reply, or ends
+ * with its first slice. A test keeps it out of the routes.
+ */
+export const UNSTOPPABLE: StopSignal = { throwIfAborted() {} };
+
 /** A write needs several turns of the event loop, and may wait for one slice in each. */
 export const SLICE_MS = 4;
 
 /** The time that one piece of work may take before it yields. The first slice starts at once. */
 export class TimeSlice {
   readonly #source: SliceSource;
+  readonly #signal: StopSignal;
   readonly #lengthMs: number;
   #endsAtMs: number;
 
-  constructor(source: SliceSource, lengthMs = SLICE_MS) {
+  constructor(source: SliceSource, signal: StopSignal, lengthMs = SLICE_MS) {
     this.#source = source;
+    this.#signal = signal;
     this.#lengthMs = lengthMs;
     this.#endsAtMs = source.nowMs() + lengthMs;
   }
@@ -29,12 +42,17 @@ export class TimeSlice {
     return this.#source.nowMs() >= this.#endsAtMs;
   }
 
-  /** Resolves when the next slice starts; see `Scheduler.inOwnTurn`. */
+  /** Resolves when the next slice starts (see `Scheduler.inOwnTurn`), or rejects once stopped. */
   next(): Promise<void> {
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       this.#source.inOwnTurn(() => {
         this.#endsAtMs = this.#source.nowMs() + this.#lengthMs;
-        resolve();
+        try {
+          this.#signal.throwIfAborted();
+          resolve();
+        } catch (reason) {
+          reject(reason);
+        }
       });
     });
   }

@@ -1,5 +1,6 @@
 /** The calls on all keys with a prefix: grouping by delimiter, usage, and deleting. */
 
+import type { StopSignal } from "#base/scheduling/time-slice.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { Usage } from "./answers.ts";
 import type { Origin } from "./origin.ts";
@@ -50,7 +51,7 @@ export interface UsageOptions extends Grouping {
   /** How many of the largest common prefixes to return. */
   readonly limit: number;
   /** Stops the scan, which then rejects with the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
+  readonly signal: StopSignal;
   /** Called after each step, with the number of keys so far. */
   readonly onProgress?: (keys: number) => void;
 }
@@ -87,7 +88,7 @@ export interface DeletePrefixOptions {
   readonly prefix: string;
   readonly origin?: Origin | undefined;
   /** Stops after the batches in progress. The call then fails, with the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
+  readonly signal: StopSignal;
   /** Called after each batch with the number of keys deleted so far. It may throw to stop. */
   readonly onProgress?: ((deleted: number) => void) | undefined;
 }

@@ -5,6 +5,7 @@
  */
 
 import type { ErrorCode } from "#base/errors.ts";
+import type { StopSignal } from "#base/scheduling/time-slice.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
 import type { ReadEntry } from "../entries/reading.ts";
@@ -281,11 +282,16 @@ export interface PartitionedService {
   watchReplicas(options: ReplicasWatchOptions): ReplicasWatch;
   /** Pauses writes to its primaries and waits for those in progress, or releases the pause. */
   hold(call: HoldCall): Promise<Held>;
-  /**
-   * Copies the entries that belong here and are newer on `source`, a worker's URL or ID. Covers all
-   * keys if `keys` is undefined. Resolves with the number of keys.
-   */
-  pull(options: { source: string; keys: readonly string[] | undefined }): Promise<number>;
+  /** Copies the entries that belong here and are newer at the source, and counts them. */
+  pull(request: PullRequest): Promise<number>;
+}
+
+export interface PullRequest {
+  /** A worker's URL or ID. */
+  readonly source: string;
+  /** Undefined for all keys. */
+  readonly keys: readonly string[] | undefined;
+  readonly signal: StopSignal;
 }
 
 export interface Rescue {

@@ -2,7 +2,7 @@
 
 import { PAST_ALL_KEYS } from "#base/binary-keys.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { TimeSlice } from "#base/scheduling/time-slice.ts";
+import { type TimeSlice, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { commonPrefixOf, type ListedEntry, prefixEntry } from "../contracts/prefixes.ts";
 import type { ListPage } from "../contracts/service.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
@@ -41,7 +41,7 @@ export function listPage(
     const isListed = common !== undefined && common === listedPrefix;
     if (value === undefined || isListed) {
       passed += 1;
-      if (passed === PASSED.keys) slice = clock.scheduler.slice(PASSED.ms);
+      if (passed === PASSED.keys) slice = clock.scheduler.slice(UNSTOPPABLE, PASSED.ms);
       if (!slice?.over) continue;
       if (isListed) return { items, next: common };
       // As `next`, a deleted key that equals its common prefix would hide the keys below it.

@@ -13,6 +13,7 @@ import { withoutHttps } from "#base/loopback.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { ForwardPort, Sent } from "../contracts/forward-port.ts";
 import { partitionIn } from "../contracts/placement.ts";
+import type { PullRequest } from "../contracts/service.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { toJson } from "../entries/value.ts";
@@ -39,13 +40,10 @@ export interface PullOptions {
 }
 
 /** Resolves to the number of keys that were updated here. */
-export async function pull(
-  options: PullOptions,
-  asked: { readonly source: string; readonly keys: readonly string[] | undefined },
-): Promise<number> {
+export async function pull(options: PullOptions, asked: PullRequest): Promise<number> {
   const { node, clock, timeoutMs } = options;
   const to = addressOf(options, asked.source);
-  const slice = clock.scheduler.slice();
+  const slice = clock.scheduler.slice(asked.signal);
   const isAwaited = (one: Wanted) => isNewer(one, copyFor(options, one.key)?.replica.get(one.key));
   let awaited: Wanted[] = [];
   for await (const entries of fetchEntries(options, to, asked.keys)) {
@@ -75,6 +73,7 @@ export async function pull(
       return newer - left.length;
     }
     await delay(clock, POLL_INTERVAL_MS);
+    asked.signal.throwIfAborted();
   }
 }
 

@@ -70,7 +70,7 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
     return serving(openSqliteStorage({ directory, nodeId, maxMemoryBytes }));
   }
 
-  const slice = systemClock.scheduler.slice(LOAD_SLICE_MS);
+  const slice = systemClock.scheduler.slice(signal, LOAD_SLICE_MS);
   async function run(steps: Iterable<unknown>): Promise<void> {
     for (const _ of steps) {
       if (slice.over) await slice.next();

@@ -5,7 +5,7 @@
 
 import { REPORT_EVERY_MS } from "#base/scheduling/long-work.ts";
 import { Account } from "#base/scheduling/scheduler.ts";
-import { runInSlices } from "#base/scheduling/time-slice.ts";
+import { runInSlices, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Link } from "#core/links/network.ts";
 import { SILENCE_MAX_MS } from "#core/links/peer-connection.ts";
 import type { Node } from "#core/replication/node.ts";
@@ -76,7 +76,7 @@ export function keepBusy(world: SimulatedWorld, process: Process, load: Load) {
     if (!scheduler.admits(() => send(account), account)) return;
     busy.commands += 1;
     const startedAtMs = clock.nowMs();
-    void runInSlices(steps(), clock.scheduler.slice()).then(() => {
+    void runInSlices(steps(), clock.scheduler.slice(UNSTOPPABLE)).then(() => {
       if (repeats) clock.after(1, () => send(reconnects ? new Account() : account));
       else running -= 1;
     });

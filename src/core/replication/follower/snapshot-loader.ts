@@ -4,6 +4,7 @@
  * The old state has left memory by then, although it stays on disk until the snapshot is loaded.
  * The node can neither vote nor report its state in the meantime, so such requests wait.
  */
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { StorageError } from "../../contracts/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Link } from "../../links/network.ts";
@@ -80,7 +81,7 @@ export class SnapshotLoader {
 
   #readSlice(entries: Iterator<Entry>): void {
     const { options, follower } = this.#state;
-    const slice = options.clock.scheduler.slice();
+    const slice = options.clock.scheduler.slice(UNSTOPPABLE);
     for (let next = entries.next(); !next.done; next = entries.next()) {
       follower.core.takeLoaded(next.value);
       if (slice.over) {

@@ -3,6 +3,7 @@
 import type { Cancel } from "#base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "#base/codec.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { PeerMessage } from "../../contracts/messages.ts";
 import type { Link, LinkEvents } from "../../links/network.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
@@ -107,7 +108,7 @@ export class IncomingLink implements LinkEvents {
 
   readonly #handleSome = (): void => {
     const { clock } = this.#options;
-    const slice = clock.scheduler.slice();
+    const slice = clock.scheduler.slice(UNSTOPPABLE);
     while (!this.#closed && this.#unhandled.length > 0) {
       this.#handle(this.#unhandled.take() as Message);
       if (slice.over) break;

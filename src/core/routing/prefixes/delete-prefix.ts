@@ -20,7 +20,7 @@ export async function deletePrefix(
   { clock, partitions, deleteBatch }: DeleteTarget,
   { prefix, signal, onProgress }: DeletePrefixOptions,
 ): Promise<number> {
-  const slice = clock.scheduler.slice();
+  const slice = clock.scheduler.slice(signal);
   const errors: unknown[] = [];
   let deleted = 0;
   let steps = partitions.map((partition): DeleteStep => ({ partition, prefix, cursor: null }));
@@ -30,7 +30,6 @@ export async function deletePrefix(
       try {
         await slice.next();
         if (errors.length > 0) return;
-        signal?.throwIfAborted();
         const batch = await deleteBatch(step);
         deleted += batch.deleted;
         if (batch.next !== null) steps.push({ ...step, cursor: batch.next });

@@ -6,6 +6,7 @@
  */
 
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { commonPrefixOf, type UsagePage, type UsageStep } from "../../contracts/prefixes.ts";
 import { compareKeys } from "../../entries/key-order.ts";
 import type { Sum } from "../../entries/store/key-run.ts";
@@ -26,7 +27,7 @@ export interface UsageReplicas {
 
 export function usagePage(source: UsageReplicas, step: UsageStep): UsagePage {
   const { clock, replicas, countsManual } = source;
-  const slice = clock.scheduler.slice();
+  const slice = clock.scheduler.slice(UNSTOPPABLE);
   const count = Math.max(RUN_KEYS.min, Math.floor(RUN_KEYS.total / (replicas.length || 1)));
   const sums = new Map<string, Sum & { readonly prefix: string }>();
   /** Starts with the keys that have no common prefix. */

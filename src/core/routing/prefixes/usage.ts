@@ -24,11 +24,10 @@ type Scan = Pick<UsageStep, "partitions" | "after">;
 /** See KvService.usage. */
 export async function measureUsage(source: UsageSource, options: UsageOptions): Promise<Usage> {
   const { prefix, delimiters, limit, signal, onProgress } = options;
-  const slice = source.clock.scheduler.slice();
+  const slice = source.clock.scheduler.slice(signal);
   const sums = new PrefixSums(limit);
   let scans: Scan[] = [{ partitions: source.partitions, after: null }];
   while (scans.length > 0) {
-    signal?.throwIfAborted();
     const due = scans.splice(0, sums.incomplete < PAGE_PREFIXES_MAX ? scans.length : 1);
     const pages = await Promise.all(
       due.map((scan) => source.read({ prefix, delimiters, ...scan })),

@@ -140,6 +140,8 @@ export function promote(parts: HttpParts) {
   const { service } = parts;
   return route("POST /admin/promote", PROMOTE_DOC, async (request) => {
     const { force = false } = parseBody((await readBody(request, parts)).trim() || "{}", PROMOTION);
+    // The election may have to copy any amount of data.
+    parts.connections?.disableTimeout(request);
     await service.promote(noteAudited(request, { force }));
     const { node, role, epoch, leader } = service.status();
     return jsonOf({ node, role, epoch: generationOf(epoch), leader });

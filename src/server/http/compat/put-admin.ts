@@ -9,6 +9,7 @@ import type { ReadEntry } from "#core/entries/reading.ts";
 import { toJson } from "#core/entries/value.ts";
 import { formatVersion } from "#core/entries/version.ts";
 import { noteAudited } from "../access/audit.ts";
+import { clientGone } from "../connections.ts";
 import { writeItem } from "../kv/transactions.ts";
 import { ANY_VALUE, answerLike, KEY_IN_PATH } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
@@ -50,8 +51,8 @@ export function putAdmin(parts: HttpParts) {
       const set = await service.configure(noteAudited(request, { writeQuorum: quorum }));
       return jsonOf({ status: "ok", quorum: set.writeQuorum });
     }),
-    adminRoute("GET /admin/store", STORE_DOC, () =>
-      streamMembers(service.entries(), STORE, parts.scheduler.slice()),
+    adminRoute("GET /admin/store", STORE_DOC, (request) =>
+      streamMembers(service.entries(), STORE, parts.scheduler.slice(clientGone(request))),
     ),
   ];
 }

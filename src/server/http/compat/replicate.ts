@@ -9,6 +9,7 @@ import { wholeNumberOf } from "#base/json-text.ts";
 import { checkKey } from "#core/contracts/keys.ts";
 import { optional, rare, text, texts, whole } from "#core/contracts/schema.ts";
 import type { PartitionedService } from "#core/contracts/service.ts";
+import { clientGone } from "../connections.ts";
 import { ANY_VALUE, answerLike, KEY_IN_PATH } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidField, parseObject, readBody } from "../request/body.ts";
@@ -77,8 +78,8 @@ const REPLICATE_DOC: CompatDoc = {
 export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" | "pull">) {
   const route = dialect(parts, "keysPull", toError);
   return [
-    route("GET /keys", KEYS_DOC, () =>
-      streamMembers(own.keys(), KEY_LIST, parts.scheduler.slice()),
+    route("GET /keys", KEYS_DOC, (request) =>
+      streamMembers(own.keys(), KEY_LIST, parts.scheduler.slice(clientGone(request))),
     ),
     route("POST /replicate/*", REPLICATE_KEY_DOC, async (request) =>
       insert(parts, await readItemAt("/replicate/", request, parts)),
@@ -86,7 +87,9 @@ export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" 
     route("POST /pull", PULL_DOC, async (request) => {
       const body = withFallbacks(parseObject(await readBody(request, parts)), PULL.schema);
       const { source, keys } = checkBody(body as object, PULL.schema);
-      const pulled = await own.pull({ source, keys: keys?.map(checkKey) });
+      parts.connections?.disableTimeout(request);
+      const signal = clientGone(request);
+      const pulled = await own.pull({ source, keys: keys?.map(checkKey), signal });
       return jsonOf({ pulled, success: true, status: "ok" });
     }),
   ];

@@ -5,7 +5,7 @@ import { DialBackoff, tlsFor } from "#base/net/dial.ts";
 import { relay } from "#base/net/http-relay.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { FORMAT_HEADER, PARTIAL_HEADER } from "#core/contracts/backup.ts";
-import { holding, NO_STORE } from "../response/answers.ts";
+import { holding, NO_STORE, READS } from "../response/answers.ts";
 
 const CONNECT_MS_MAX = 1_000;
 
@@ -32,7 +32,7 @@ const ANSWER_HEADERS = [
 
 /** Wait longer than the target's quorum timeout, so that it can report its own error. */
 const MARGIN_MS = 1_000;
-/** A response can be large, such as a full dump. */
+/** How long the response to a write may take once it has begun. */
 const BODY_MS_MAX = 120_000;
 
 /** Marks a proxied request so that it is not proxied again. It grants no privileges. */
@@ -54,7 +54,8 @@ export type ProxyRequest = (request: Request, target: Target, path: string) => P
 /**
  * The proxy has a timeout and follows no redirects. A request that never reached the target is
  * refused. A write that was sent but got no response fails with `forward_lost` (indeterminate).
- * If `bodyMsMax` is null, the response may take as long as the client keeps waiting.
+ * A read takes as long as its client keeps waiting, and ends when that leaves. So does any request
+ * if `bodyMsMax` is null.
  */
 export function createProxy(
   forwardTimeoutMs: number,
@@ -75,7 +76,9 @@ export function createProxy(
     headers.set(PROXIED_HEADER, "1");
     const connection = new AbortController();
     const abort = () => connection.abort();
-    if (bodyMsMax === null) request.signal.addEventListener("abort", abort);
+    const limitMs = READS.has(method) ? null : bodyMsMax;
+    if (limitMs === null && request.signal.aborted) throw notReached(target, method);
+    if (limitMs === null) request.signal.addEventListener("abort", abort);
     const release = systemClock.onEnd(abort);
     const cancelTimer = systemClock.longWork.sharedClock.after(forwardTimeoutMs + MARGIN_MS, abort);
     const { signal } = connection;
@@ -85,7 +88,7 @@ export function createProxy(
     if (typeof answer === "string" || answer.body === null) release();
     if (answer === "lost" && method !== "GET") throw lost(target);
     if (typeof answer === "string") throw notReached(target, method);
-    const cancelLimit = bodyMsMax === null ? undefined : systemClock.after(bodyMsMax, abort);
+    const cancelLimit = limitMs === null ? undefined : systemClock.after(limitMs, abort);
     const ended = () => {
       cancelLimit?.();
       release();

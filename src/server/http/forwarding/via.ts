@@ -40,7 +40,7 @@ const PROXIED_ROUTES = new Set([
 ]);
 
 /** These take as long as the amount of data or a change of members requires. */
-const LONG = /^(watch|usage|digest|dump|members|admin\/promote|kv\?(.*&)?(prefix|all)=)/;
+const LONG = /^(watch|usage|digest|members|admin\/promote|kv\?(.*&)?(prefix|all)=)/;
 const LONG_MS = 3_600_000;
 
 /** Sends a request to `path`, which has no leading slash, at the node with this name. */

@@ -25,6 +25,7 @@ import { RECORDS } from "#core/entries/collections/group-records.ts";
 import { isGroupRecord, isMemberKey, shortNameIn } from "#core/entries/collections/member-entry.ts";
 import { clientKey, databaseOf } from "#core/entries/databases.ts";
 import type { ReadEntry } from "#core/entries/reading.ts";
+import { clientGone } from "../connections.ts";
 import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
 import { createProxy } from "../forwarding/proxy.ts";
 import { answerLike, inQuery, type RouteDoc } from "../openapi/openapi.ts";
@@ -56,7 +57,7 @@ const encoder = new TextEncoder();
 
 export function backup(parts: HttpParts) {
   const { service, connections, watches, responses, forwardTimeoutMs } = parts;
-  const proxy = createProxy(forwardTimeoutMs, { bodyMsMax: null });
+  const proxy = createProxy(forwardTimeoutMs);
   const orAtLeader = createLeaderFallback(service, proxy);
   const backups = new ResponseMemory(parts.budgets.backups, parts);
 
@@ -64,14 +65,17 @@ export function backup(parts: HttpParts) {
     const { watch: moment, format, isPartial: partial } = source;
     const headers = new Headers({ ...LINES_HEADERS, [FORMAT_HEADER]: String(format) });
     if (partial) headers.set(PARTIAL_HEADER, "true");
-    if (request.method === "HEAD") {
+    if (request.method === "HEAD" || request.signal.aborted) {
       moment.close();
       return new Response(null, { headers });
     }
     request.signal.addEventListener("abort", () => moment.close());
     const pause = service.partitioned === undefined ? PAUSE : CLUSTER_PAUSE;
     const currentPause = () => (connections?.isBusy(watches.size) ? pause : undefined);
-    const text = new BackupText(moment, service.backupLines(), currentPause, parts);
+    const text = new BackupText(moment, service.backupLines(), currentPause, {
+      ...parts,
+      signal: clientGone(request),
+    });
     return new Response(
       text.stream(format, { ...(stale && { stale }), ...(partial && { partial }) }),
       { headers },
@@ -93,11 +97,12 @@ export function backup(parts: HttpParts) {
   }
 
   async function checkEmpty(request: Request): Promise<Response> {
+    connections?.disableTimeout(request);
     const check = async () => {
       // Only a confirmed leader knows that there are no keys: a follower may lag.
       const leading = service.here ?? service;
       await leading.readLinearizable("restore");
-      const inUse = await databasesInUse(leading, parts.scheduler.slice());
+      const inUse = await databasesInUse(leading, parts.scheduler.slice(clientGone(request)));
       if (inUse.length === 0) return jsonOf({ empty: true });
       throw refusal(
         "not_empty",
@@ -127,6 +132,8 @@ function readQuery(query: Query) {
   return { isLocal: level === "local", partition };
 }
 
+type BackupParts = Pick<HttpParts, "scheduler" | "madeGarbage"> & { readonly signal: AbortSignal };
+
 /** Writes the lines that src/core/contracts/backup.ts describes. */
 class BackupText {
   readonly #moment: Source["watch"];
@@ -137,7 +144,7 @@ class BackupText {
   readonly #currentPause: () => typeof PAUSE | undefined;
   /** Any lines beyond these are what clients have written since the start. */
   #firstLines: number;
-  readonly #parts: HttpParts;
+  readonly #parts: BackupParts;
   #slice: TimeSlice;
   readonly #counts = { ...NO_LINES, expiring: 0 };
   #resets = 0;
@@ -148,10 +155,10 @@ class BackupText {
     moment: Source["watch"],
     firstLines: number,
     currentPause: () => typeof PAUSE | undefined,
-    parts: HttpParts,
+    parts: BackupParts,
   ) {
     this.#parts = parts;
-    this.#slice = parts.scheduler.slice();
+    this.#slice = parts.scheduler.slice(parts.signal);
     this.#firstLines = firstLines;
     this.#moment = moment;
     this.#currentPause = currentPause;
@@ -169,7 +176,7 @@ class BackupText {
       pull: async (controller) => {
         const lines = Object.values(this.#counts).reduce((sum, count) => sum + count);
         const isChasing = lines > this.#firstLines;
-        await (isChasing ? this.#keepUp() : this.#pause());
+        await (isChasing ? this.#keepUp() : this.#pause()).catch(() => this.#moment.close());
         const beganAtMs = performance.now();
         const events = await this.#moment.next();
         if (events.length === 0) {
@@ -192,7 +199,7 @@ class BackupText {
   /** Leaves most of the node's time for reads and writes. */
   async #pause(): Promise<void> {
     const pause = this.#currentPause();
-    if (pause === undefined) return this.#parts.scheduler.slice().next();
+    if (pause === undefined) return this.#parts.scheduler.slice(this.#parts.signal).next();
     const pauseMs = Math.min(pause.msMax, pause.times * this.#pageMs);
     await delay(this.#parts.clock, pauseMs);
   }
@@ -203,7 +210,7 @@ class BackupText {
     const fromMs = performance.now();
     await this.#slice.next();
     const lengthMs = SLICE_MS + 2 * (performance.now() - fromMs);
-    this.#slice = this.#parts.scheduler.slice(Math.min(CHASE_MS_MAX, lengthMs));
+    this.#slice = this.#parts.scheduler.slice(this.#parts.signal, Math.min(CHASE_MS_MAX, lengthMs));
   }
 
   #bytes(text: string): Uint8Array {

@@ -49,12 +49,14 @@ export function contents({ service, scheduler, connections, logger }: HttpParts)
       );
     }),
     // This is also a compatibility endpoint, so unknown parameters are ignored.
-    rawRoute("GET /dump", dumpDoc, ({ url }) => {
+    rawRoute("GET /dump", dumpDoc, (request) => {
+      const { url } = request;
       const partition = partitioned && countOf(queryOf(url, ["partition"]), "partition");
       const database = databaseIn(url);
       const own = partition === undefined ? undefined : partitioned?.entries(partition, database);
       const entries = own ?? service.entries(database);
-      return streamMembers(entries, { head: "{", member: dumped, tail: "}" }, scheduler.slice());
+      const slice = scheduler.slice(clientGone(request));
+      return streamMembers(entries, { head: "{", member: dumped, tail: "}" }, slice);
     }),
   ];
 }

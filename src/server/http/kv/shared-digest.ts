@@ -18,10 +18,11 @@ export class SharedDigest {
   constructor(steps: Iterator<number, KeysDigest>, scheduler: Scheduler, onEnd: () => void) {
     this.#ended.signal.addEventListener("abort", onEnd);
     const report = (share: number) => {
-      this.#ended.signal.throwIfAborted();
       for (const onProgress of this.#waiting) onProgress(Math.floor(100 * share));
     };
-    this.#result = runInSlices(steps, scheduler.slice(), report).finally(() => this.#ended.abort());
+    this.#result = runInSlices(steps, scheduler.slice(this.#ended.signal), report).finally(() =>
+      this.#ended.abort(),
+    );
   }
 
   /** Rejects as soon as `signal` aborts. The work stops when the last request has gone. */

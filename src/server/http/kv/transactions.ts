@@ -12,6 +12,7 @@ import {
   WITHOUT_RESULTS,
 } from "#core/contracts/transaction.ts";
 import { storedJson } from "#core/entries/value.ts";
+import { clientGone } from "../connections.ts";
 import { countWrites, type HttpParts, keysFor, partsFor } from "../parts.ts";
 import { batchLimits, readBatch, wholeNumber } from "../request/batch-body.ts";
 import {
@@ -114,7 +115,8 @@ export function transactions(parts: HttpParts) {
     const tail = `],${confirmed(answer, request)}}`;
     const units = results.reduce((sum, { value = "" }) => sum + value.length, 0);
     const format = { head, member: resultText, tail };
-    if (units > STREAMED_UNITS) return streamMembers(results, format, parts.scheduler.slice());
+    if (units > STREAMED_UNITS)
+      return streamMembers(results, format, parts.scheduler.slice(clientGone(request)));
     return writtenText(head + results.map(resultText).join(",") + tail);
   }
 

@@ -20,7 +20,7 @@ import { createProxy, nodeAt } from "../forwarding/proxy.ts";
 const TIMEOUT_MS = 800;
 
 export class Survey {
-  readonly #proxy = createProxy(0, { bodyMsMax: null });
+  readonly #proxy = createProxy(0);
   /** The last result. It names the nodes that no longer respond. */
   last: Overview | undefined;
 

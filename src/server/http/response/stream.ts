@@ -42,6 +42,11 @@ export function streamMembers<T>(
     return text;
   }
 
+  function stop(): void {
+    done = true;
+    iterator.return?.();
+  }
+
   const first = nextText(head);
   const headers = { "content-type": "application/json", "cache-control": NO_STORE };
   if (done) return textAnswer(first, { headers });
@@ -51,17 +56,14 @@ export function streamMembers<T>(
       let text = "";
       while (text === "") {
         // Without this, a fast reader would block all other requests until it had everything.
-        await slice.next();
+        await slice.next().catch(stop);
         if (done) return;
         text = nextText("");
       }
       controller.enqueue(encoder.encode(text));
       if (done) controller.close();
     },
-    cancel() {
-      done = true;
-      iterator.return?.();
-    },
+    cancel: stop,
   });
   return holding(STREAMED, new Response(body, { headers }));
 }

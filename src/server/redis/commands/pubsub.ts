@@ -1,7 +1,7 @@
 /** PUBLISH, SUBSCRIBE and their relatives; see ../pubsub/DESIGN.md. */
 
 import { compileGlob } from "#base/glob.ts";
-import type { TimeSlice } from "#base/scheduling/time-slice.ts";
+import { type TimeSlice, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { prefixOf, SENTINEL_CHANNELS } from "../pubsub/channels.ts";
 import type { ChannelKind, Kind } from "../pubsub/envelope.ts";
 import { literalOf } from "../pubsub/patterns.ts";
@@ -10,6 +10,7 @@ import type { Args } from "../resp/parser.ts";
 import { array, echoed, integer, joinedInSlices, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Client, Command, Commands, NamedCommand, NodeCommand } from "../session/client.ts";
 import { atNode } from "./shapes.ts";
+import { whileOpen } from "./while-open.ts";
 
 export const PUBSUB: Commands = {
   publish: publishing("channel"),
@@ -83,7 +84,7 @@ function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
     // Each confirmation is queued at once, because messages may arrive between two slices.
     run(args, client) {
       const { mailbox } = client.toSubscriber();
-      const slice = client.server.clock.scheduler.slice();
+      const slice = client.server.clock.scheduler.slice(UNSTOPPABLE);
       return inSlices(confirmations(args, client), (reply) => mailbox.confirm(reply), slice);
     },
     async runInMulti(args, client) {
@@ -91,7 +92,7 @@ function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
       check(args, client);
       client.toSubscriber().mailbox.holdMessages();
       const replies: Reply[] = [];
-      const slice = client.server.clock.scheduler.slice();
+      const slice = client.server.clock.scheduler.slice(UNSTOPPABLE);
       const last = await inSlices(confirmations(args, client), (one) => replies.push(one), slice);
       return joinedInSlices([...replies, last], slice);
     },
@@ -115,11 +116,9 @@ function inSlices(
   }
 }
 
-async function listChannels(
-  args: Args,
-  { server, token }: Client,
-  kind: ChannelKind,
-): Promise<Reply> {
+async function listChannels(args: Args, client: Client, kind: ChannelKind): Promise<Reply> {
+  const { server, token } = client;
+  const signal = whileOpen(client);
   const [, subcommand, pattern, ...others] = args;
   if (others.length > 0) {
     throw new ReplyError(
@@ -132,8 +131,9 @@ async function listChannels(
   const names = await server.channels.census.names(
     kind,
     literal.startsWith(prefix) ? literal : prefix,
+    signal,
   );
-  const slice = server.clock.scheduler.slice();
+  const slice = server.clock.scheduler.slice(signal);
   const replies: Reply[] = [];
   for (const name of names) {
     // In Redis, not even `*` matches an empty name.
@@ -154,6 +154,7 @@ async function countSubscribers(
   return array(names.flatMap((name, at) => [echoed(name), integer(counts[at] ?? 0)]));
 }
 
-async function countPatterns(_: Args, { server, token }: Client): Promise<Reply> {
-  return integer(await server.channels.census.patternCount(prefixOf(token)));
+async function countPatterns(_: Args, client: Client): Promise<Reply> {
+  const { census } = client.server.channels;
+  return integer(await census.patternCount(prefixOf(client.token), whileOpen(client)));
 }

@@ -7,6 +7,7 @@
  * A branch weighs as much as its keys, up to a page, so a lone key beside a million is rarely
  * picked. The number of seeks depends on the alphabet and the depth, not on the size of a branch.
  */
+
 import { pushAll } from "#base/arrays.ts";
 import { FIRST_ESCAPE, PAST_ALL_KEYS } from "#base/binary-keys.ts";
 import { type Random, randomBelow, systemRandom } from "#base/random.ts";
@@ -18,6 +19,7 @@ import { fromBytes, isNil, keyBulk, nil, type Reply } from "../resp/reply.ts";
 import type { Client, Commands, Session } from "../session/client.ts";
 import type { Rewind } from "../session/rewind.ts";
 import { atNode } from "./shapes.ts";
+import { whileOpen } from "./while-open.ts";
 
 /** How many extra keys a page may have, to make up for those that are left out. */
 const SKIPPED_MAX = 250;
@@ -62,7 +64,7 @@ async function pickAtLeader(args: Args, client: Client): Promise<Reply> {
 
 async function descend(client: Client, rewind?: Rewind): Promise<Reply> {
   const { database, protocol } = client;
-  const slice = client.server.clock.scheduler.slice();
+  const slice = client.server.clock.scheduler.slice(whileOpen(client));
   // However many are pipelined or run on other connections, only one starts in each turn.
   await slice.next();
   const { made, gone } = rewind?.changesIn(database) ?? {};

@@ -1,7 +1,7 @@
 /** Commands that iterate over keys. A token with a prefix sees only its own keys. */
 
 import { compileKeyGlob, prefixOfGlob } from "#base/glob.ts";
-import { LEFTOVER_MS } from "#core/contracts/origin.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { syntaxError } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import {
@@ -17,6 +17,7 @@ import type { Client, Commands } from "../session/client.ts";
 import type { Rewind } from "../session/rewind.ts";
 import { toInteger } from "./arguments.ts";
 import { atNode, typeNameOf } from "./shapes.ts";
+import { whileOpen } from "./while-open.ts";
 
 /** A page takes well under one time slice. */
 const PAGE_MAX = 250;
@@ -111,9 +112,9 @@ class KeyArray {
     this.#parts.push(joined(page.map(keyBulk)));
   }
 
-  reply({ server }: Client, before = ""): Promise<Reply> {
+  reply(client: Client, before = ""): Promise<Reply> {
     const head = `${before}*${this.#length}\r\n`;
-    return joinedInSlices([head, ...this.#parts], server.clock.scheduler.slice());
+    return joinedInSlices([head, ...this.#parts], client.server.clock.scheduler.slice(UNSTOPPABLE));
   }
 }
 
@@ -123,8 +124,7 @@ class KeyArray {
  */
 async function walk(client: Client, range: Range, take: (page: readonly string[]) => void) {
   const { pattern, rewind, type } = range;
-  const slice = client.server.clock.scheduler.slice();
-  const abandonAtMs = performance.now() + LEFTOVER_MS;
+  const slice = client.server.clock.scheduler.slice(whileOpen(client));
   // However many scans are pipelined or run on other connections, only one runs in each turn.
   await slice.next();
   const prefix = prefixOfGlob(pattern);
@@ -133,11 +133,6 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
   const undo = rewind?.pagesAfter(client.database, { prefix, after: range.after });
   let { after } = range;
   for (let left = range.limit; ; ) {
-    if (client.ended && performance.now() > abandonAtMs) {
-      throw new ReplyError(
-        "TRYAGAIN The connection is closing, so this scan was stopped; keep it open, or use SCAN.",
-      );
-    }
     const limit = Math.min(left, PAGE_MAX);
     const page = await client.keyspace.list(client.database, {
       prefix,

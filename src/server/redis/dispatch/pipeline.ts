@@ -4,6 +4,7 @@
  */
 
 import { KvError } from "#base/errors.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Operation } from "#core/contracts/operations.ts";
 import { isTouchesTooMuch } from "#core/contracts/transaction.ts";
 import { bytesOf, type Part, sharesOf } from "../commands/plans.ts";
@@ -145,7 +146,7 @@ export class Pipeline implements Part {
 
   /** A message may have many subscribers, and may have to wait for a slow node. */
   async #replyInOrder(replyOf: (part: Part, at: number) => Reply | Promise<Reply>): Promise<Reply> {
-    const slice = this.#client.server.clock.scheduler.slice();
+    const slice = this.#client.server.clock.scheduler.slice(UNSTOPPABLE);
     const replies: Reply[] = [];
     for (const [at, part] of this.#parts.entries()) {
       try {

@@ -1,6 +1,7 @@
 /** Collects the subscriptions of all nodes for PUBSUB. Nodes that do not answer are left out. */
 
 import type { Scheduler } from "#base/scheduling/scheduler.ts";
+import type { StopSignal, TimeSlice } from "#base/scheduling/time-slice.ts";
 import type { Peers } from "#core/contracts/peers.ts";
 import type { ChannelKind, Kind } from "./envelope.ts";
 
@@ -29,19 +30,19 @@ export class Census {
   }
 
   /** The distinct channels or patterns that have a subscriber and start with `prefix`. */
-  async names(kind: Kind, prefix: string): Promise<Set<string>> {
-    return unionOf(await this.#askAll([kind, prefix]), this.#scheduler);
+  async names(kind: Kind, prefix: string, signal: StopSignal): Promise<Set<string>> {
+    return unionOf(await this.#askAll([kind, prefix]), this.#scheduler.slice(signal));
   }
 
   /** Like the size of `names`, but lists them only if several nodes have some and one changed. */
-  async patternCount(prefix: string): Promise<number> {
-    if (prefix !== "") return (await this.names("pattern", prefix)).size;
+  async patternCount(prefix: string, signal: StopSignal): Promise<number> {
+    if (prefix !== "") return (await this.names("pattern", prefix, signal)).size;
     const counts = (await this.#askAll(["count patterns"])).filter(([count]) => count !== "0");
     if (counts.length <= 1) return Number(counts[0]?.[0] ?? 0);
     const stamps = counts.sort().join();
     if (stamps === this.#counted.stamps) return this.#counted.count;
     const lists = (await this.#askAll(["pattern", ""])).filter(({ length }) => length > 0);
-    const count = (await unionOf(lists, this.#scheduler)).size;
+    const count = (await unionOf(lists, this.#scheduler.slice(signal))).size;
     if (lists.length === counts.length) this.#counted = { stamps, count };
     return count;
   }
@@ -72,8 +73,7 @@ export class Census {
   }
 }
 
-async function unionOf(lists: readonly (readonly string[])[], scheduler: Scheduler) {
-  const slice = scheduler.slice();
+async function unionOf(lists: readonly (readonly string[])[], slice: TimeSlice) {
   const names = new Set<string>();
   for (const list of lists) {
     for (const name of list) {

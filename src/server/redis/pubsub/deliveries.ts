@@ -1,8 +1,10 @@
 /** Writes to each subscriber once per turn, and disconnects those that do not keep up. */
+
 import { formatBytes, roundBytes } from "#base/bytes.ts";
 import type { Logger } from "#base/logging/log.ts";
 import type { Budget } from "#base/memory/budget.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Ledger, Mailbox } from "./mailbox.ts";
 
 /** The limit on one subscriber's unsent messages, as in Redis. */
@@ -51,7 +53,7 @@ export class Deliveries implements Ledger {
 
   readonly #flush = (): void => {
     const due = this.#due;
-    const slice = this.#clock.scheduler.slice(FLUSH_MS);
+    const slice = this.#clock.scheduler.slice(UNSTOPPABLE, FLUSH_MS);
     let done = 0;
     do {
       const mailbox = due[done++] as Mailbox;

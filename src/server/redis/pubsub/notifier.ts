@@ -4,6 +4,7 @@ import { bytesOfKey } from "#base/binary-keys.ts";
 import type { Cancel } from "#base/clock.ts";
 import type { Budgets } from "#base/memory/budgets.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Peers } from "#core/contracts/peers.ts";
 import {
   EVENT_STATES,
@@ -111,7 +112,7 @@ export class Notifier implements EventSink {
 
   async #sendAll(): Promise<void> {
     const { peers, logger, clock } = this.#parts;
-    const slice = clock.scheduler.slice();
+    const slice = clock.scheduler.slice(UNSTOPPABLE);
     while (this.#queue.length > 0) {
       for (const item of this.#queue.splice(0)) {
         const payload = "key" in item ? eventPayload(item) : reportPayload(item);

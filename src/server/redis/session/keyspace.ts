@@ -6,6 +6,7 @@
 import { minOf } from "#base/arrays.ts";
 import { KvError, refusal, withOutcome } from "#base/errors.ts";
 import type { Account } from "#base/scheduling/scheduler.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { databaseService } from "#core/contracts/database-service.ts";
 import type { Operation, Result } from "#core/contracts/operations.ts";
 import type { Origin } from "#core/contracts/origin.ts";
@@ -233,7 +234,11 @@ export class Keyspace {
   /** Deletes the keys of a database that the token may access. Resolves to their number. */
   deleteAll(database: number): Promise<number> {
     const { origin } = this.timing;
-    return databaseService(this.service, database).deletePrefix({ prefix: "", origin });
+    return databaseService(this.service, database).deletePrefix({
+      prefix: "",
+      origin,
+      signal: UNSTOPPABLE,
+    });
   }
 
   /** Makes later reads, and WAIT, cover the writes of `deleteAll`, which reports no version. */

@@ -1,3 +1,4 @@
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { expect, test } from "bun:test";
 import { atMost } from "#base/clock.ts";
 import { Owner } from "#base/scheduling/owner.ts";
@@ -66,7 +67,7 @@ test("work in slices stops with the owner of its scheduler", () => {
   });
   let slices = 0;
   void (async () => {
-    for (; ; slices++) await owner.scheduler.slice().next();
+    for (; ; slices++) await owner.scheduler.slice(UNSTOPPABLE).next();
   })();
   clock.advanceNow(10);
   owner.end();

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { Account } from "#base/scheduling/scheduler.ts";
-import { runInSlices, SLICE_MS } from "#base/scheduling/time-slice.ts";
+import { runInSlices, SLICE_MS, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { TurnClock } from "../../../support/turn-clock.ts";
 
 function* work(clock: TurnClock, stepsMs: readonly number[], done = () => {}) {
@@ -11,14 +11,14 @@ function* work(clock: TurnClock, stepsMs: readonly number[], done = () => {}) {
 
 test("work that fits in one slice never yields", async () => {
   const clock = new TurnClock();
-  expect(await runInSlices(work(clock, [1, 1, 1]), clock.scheduler.slice(10))).toBe(3);
+  expect(await runInSlices(work(clock, [1, 1, 1]), clock.scheduler.slice(UNSTOPPABLE, 10))).toBe(3);
   expect(await clock.runTurns()).toEqual([]);
 });
 
 test("a slice ends by elapsed time, whatever the number of steps", async () => {
   const clock = new TurnClock();
   const stepsMs = [10, ...Array<number>(40).fill(0.25), 6, 6, 30, 1];
-  const result = runInSlices(work(clock, stepsMs), clock.scheduler.slice(10));
+  const result = runInSlices(work(clock, stepsMs), clock.scheduler.slice(UNSTOPPABLE, 10));
   expect(await clock.runTurns()).toEqual([10, 12, 30, 1]);
   expect(await result).toBe(stepsMs.length);
 });
@@ -30,7 +30,7 @@ test("concurrent work takes turns, one slice in each", async () => {
     const stepsMs = Array<number>(steps).fill(10);
     void runInSlices(
       work(clock, stepsMs, () => ended.push(name)),
-      clock.scheduler.slice(10),
+      clock.scheduler.slice(UNSTOPPABLE, 10),
     );
   }
   expect(Math.max(...(await clock.runTurns()))).toBe(10);
@@ -44,8 +44,8 @@ test("work that fails does not hold up other work", async () => {
     throw new Error("failed");
   }
   const results = Promise.allSettled([
-    runInSlices(failing(), clock.scheduler.slice(10)),
-    runInSlices(work(clock, [10, 10]), clock.scheduler.slice(10)),
+    runInSlices(failing(), clock.scheduler.slice(UNSTOPPABLE, 10)),
+    runInSlices(work(clock, [10, 10]), clock.scheduler.slice(UNSTOPPABLE, 10)),
   ]);
   await clock.runTurns();
   expect((await results).map(({ status }) => status)).toEqual(["rejected", "fulfilled"]);

@@ -1,6 +1,8 @@
 /** Prefix deletes with concurrent writers, failures and full memory, in virtual time. */
+
 import { describe, expect, test } from "bun:test";
 import { refusal } from "#base/errors.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Writes } from "#core/contracts/service.ts";
 import { limitFor } from "#core/replication/memory.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
@@ -8,7 +10,7 @@ import { MemoryCluster } from "../../../support/memory-cluster.ts";
 import { startPartitioned } from "../../../support/memory-partitioned.ts";
 import { deleteAt, putAt } from "../../../support/writes.ts";
 
-const OLD = { prefix: "p/z", limit: 1 };
+const OLD = { prefix: "p/z", limit: 1, signal: UNSTOPPABLE };
 
 /** Writes `count` keys in one batch. They sort by their number, which starts at `from`. */
 function putMany(service: Writes, prefix: string, count: number, from = 0) {
@@ -36,7 +38,7 @@ describe("a prefix delete in a group", () => {
       if (writes.length === 20) throw new Error("The delete does not end.");
       writes.push(putMany(service, "p/new", 1_100, 1_100 * writes.length));
     };
-    await cluster.outcome(service.deletePrefix({ prefix: "p/", onProgress }));
+    await cluster.outcome(service.deletePrefix({ prefix: "p/", onProgress, signal: UNSTOPPABLE }));
     await cluster.outcome(Promise.all(writes));
     expect(await left()).toBe(0);
   });
@@ -69,7 +71,7 @@ describe("a prefix delete in a group", () => {
     const { cluster, service } = await groupWith(1);
     for (const index of [0, 1]) cluster.stall(index);
     const error = await kvErrorOf(() =>
-      cluster.outcome(service.deletePrefix({ prefix: "absent/" })),
+      cluster.outcome(service.deletePrefix({ prefix: "absent/", signal: UNSTOPPABLE })),
     );
     expect(error.outcome).toBe("refused");
   });
@@ -124,7 +126,7 @@ test("in a cluster, a prefix delete is refused until every partition has a prima
   await cluster.outcome(Promise.all(keys.map((key) => putAt(service, key, "1"))));
   cluster.stopController();
   cluster.place("w2").stop();
-  const options = { prefix: "p/", limit: 1 };
+  const options = { prefix: "p/", limit: 1, signal: UNSTOPPABLE };
   const error = await kvErrorOf(() => cluster.outcome(service.deletePrefix(options)));
   expect(error).toMatchObject({ code: "recovering", outcome: "refused" });
   cluster.startController();

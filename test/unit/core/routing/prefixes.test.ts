@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { randomBelow } from "#base/random.ts";
 import { withScheduling } from "#base/scheduling/process-clock.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { commonPrefixOf, type Grouping, type UsageStep } from "#core/contracts/prefixes.ts";
 import { INTERNAL_PREFIX } from "#core/entries/internal-keys.ts";
 import { compareKeys } from "#core/entries/key-order.ts";
@@ -130,7 +131,7 @@ describe("usage", () => {
       .flatMap(([prefix, some]) => (prefix === undefined ? [] : { prefix, ...sumOf(some) }))
       .sort((a, b) => b.bytes - a.bytes || compareKeys(a.prefix, b.prefix));
     for (const limit of [1, 10, 1_000]) {
-      expect(await measureUsage(source, { ...grouping, limit })).toEqual({
+      expect(await measureUsage(source, { ...grouping, limit, signal: UNSTOPPABLE })).toEqual({
         ...sumOf(keys),
         prefixes: prefixes.slice(0, limit),
         truncated: prefixes.length > limit,

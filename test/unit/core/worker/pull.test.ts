@@ -1,5 +1,7 @@
 /** `POST /pull` between replicas that hold the cluster's own writes. */
+
 import { describe, expect, test } from "bun:test";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { startPartitioned, type WorkerPlace } from "../../../support/memory-partitioned.ts";
 import { putAt } from "../../../support/writes.ts";
 
@@ -27,7 +29,7 @@ function valueAt({ service }: WorkerPlace): string | undefined {
 describe("a pull", () => {
   test("does not bypass the primary, and waits until the write is replicated", async () => {
     const { group, source, behind } = await oneBehind();
-    const asked = { source: source.id, keys: [KEY] };
+    const asked = { source: source.id, keys: [KEY], signal: UNSTOPPABLE };
     const inVain = await group.outcome(behind.service.partitioned.pull(asked));
     expect([inVain, valueAt(behind)]).toEqual([0, undefined]);
 

@@ -3,6 +3,7 @@ import { compileGlob } from "#base/glob.ts";
 import { silentLogger } from "#base/logging/log.ts";
 import { createBudgets } from "#base/memory/budgets.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Peers } from "#core/contracts/peers.ts";
 import { Channels } from "#server/redis/pubsub/channels.ts";
 import type { Kind } from "#server/redis/pubsub/envelope.ts";
@@ -83,7 +84,7 @@ test("patterns are listed for their count only if several nodes have new ones", 
     listed += Number(what === "pattern");
     return [what === "pattern" ? ["a*", "b*"] : ["2", "stamp"]];
   };
-  const count = async () => [await channels.census.patternCount(""), listed];
+  const count = async () => [await channels.census.patternCount("", UNSTOPPABLE), listed];
   expect(await count()).toEqual([2, 0]);
   connect("pattern", ["b*", "c*"]);
   expect([await count(), await count()]).toEqual(times(2, () => [3, 1]));
