@@ -16,6 +16,13 @@ export function duration(ms: number): string {
   return `${(ms / 3_600_000).toFixed(1)} h`;
 }
 
+/** Such as `40%, about 12 s left`. */
+export function progressInWords(work: { progress: number; leftMs: number | null }): string {
+  const seconds = Math.ceil((work.leftMs ?? 0) / 1_000);
+  const left = seconds < 60 ? `${Math.max(1, seconds)} s` : duration(1_000 * seconds);
+  return `${Math.floor(100 * work.progress)}%${work.leftMs === null ? "" : `, about ${left} left`}`;
+}
+
 /** Formats a size with two or three digits: `512 B`, `96 KiB`, `1.5 GiB`. */
 export function size(bytes: number): string {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];

@@ -14,6 +14,7 @@ import {
   texts,
   whole,
 } from "./schema.ts";
+import { CATCH_UP } from "./status.ts";
 
 /** A statement about the health of the group or cluster. */
 const FINDING = object({
@@ -63,6 +64,7 @@ const NODE = object({
   ),
   epoch: orNull(whole(1)),
   lagEntries: orNull(whole(0, "How many writes it lacks, according to its leader or primaries.")),
+  catchUp: rare(CATCH_UP),
   keys: orNull(whole(100)),
   memory: orNull(object({ usedBytes: real(52_000_000), limitBytes: whole(268_435_456) })),
   evictedKeys: orNull(whole(0, "How many keys it has evicted since it started.")),

@@ -87,6 +87,15 @@ const REPORTED_DISK = optional(
   orNull(DISK, "The speed of its disk; null until it has reported it."),
 );
 
+export const CATCH_UP = object(
+  {
+    progress: real(0.4, "The share of the missing entries that has been sent, below 1."),
+    leftMs: orNull(whole(12_000, "An estimate of the time left. Null at the start and the end.")),
+  },
+  "Present while it is catching up.",
+);
+export type CatchUp = TypeOf<typeof CATCH_UP>;
+
 const FOLLOWER = object({
   node: text("follower1"),
   address: text(FOLLOWER_URL),
@@ -99,6 +108,7 @@ const FOLLOWER = object({
   queueBytes: whole(0, "The unacknowledged bytes in flight to it."),
   disk: REPORTED_DISK,
   full: FULL,
+  catchUp: rare(CATCH_UP),
 });
 export type FollowerStatus = TypeOf<typeof FOLLOWER>;
 
@@ -157,6 +167,7 @@ const REPLICA = object({
       synced: flag(true),
       lagEntries: whole(0),
       full: FULL,
+      catchUp: rare(CATCH_UP),
     }),
     "Only reported by the primary.",
   ),

@@ -374,6 +374,12 @@ export class Replica {
     return page;
   }
 
+  /** How many entries `above` would return without a budget. */
+  countAbove(sequence: number, upTo: number): number {
+    const { byVersion } = this.#data;
+    return Math.max(0, byVersion.countAbove(sequence) - byVersion.countAbove(upTo));
+  }
+
   /** The sequence number at which `above` would start, without reading that whole batch. */
   firstAbove(sequence: number, upTo = Number.POSITIVE_INFINITY): number | undefined {
     const { records, byVersion } = this.#data;

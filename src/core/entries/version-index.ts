@@ -139,6 +139,15 @@ export class VersionIndex {
     }
   }
 
+  /** How many records have a higher sequence number. It visits each of their blocks. */
+  countAbove(sequence: number): number {
+    const start = Math.max(0, this.#blockOf(sequence, NUMBER_MAX));
+    const first = this.#blocks[start];
+    const passed = first?.numbers.subarray(0, this.#placeAbove(first, sequence));
+    const live = this.#blocks.slice(start).reduce((sum, block) => sum + block.live, 0);
+    return live - (passed?.filter((number) => number > 0).length ?? 0);
+  }
+
   /** The last block that starts at or below this pair, or -1. */
   #blockOf(sequence: number, number: number): number {
     let low = 0;

@@ -26,7 +26,7 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
       keys: group.replica.keys,
       ...group.upkeep,
       followers: (leads?.followers ?? []).map(({ worker, connected, synced, lagEntries }) => {
-        return { worker, connected, synced, lagEntries, full: isFull(group, worker) };
+        return { worker, connected, synced, lagEntries, ...viewOf(group, worker) };
       }),
     };
   });
@@ -64,9 +64,10 @@ export function upkeepOf(node: Node): ReplicaUpkeep {
   };
 }
 
-function isFull({ leader, links }: Group, worker: string): boolean {
+function viewOf({ leader, links }: Group, worker: string) {
   const index = links?.peers.findLastIndex(({ peer }) => peer?.node === worker) ?? -1;
-  return index >= 0 && leader?.followerView(index).full === true;
+  if (index < 0 || leader === undefined) return { full: false };
+  return { full: leader.followerView(index).full, ...leader.catchUpOf(index) };
 }
 
 function roleOf(

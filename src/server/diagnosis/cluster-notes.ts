@@ -3,15 +3,17 @@
 import { list } from "#base/words.ts";
 import type { Note } from "#core/contracts/overview.ts";
 import type { ControllerStatus, StatusAnswer, WorkerStatus } from "#core/contracts/status.ts";
+import { clusterWait } from "./catch-up.ts";
 import { waitForLoading } from "./group-advice.ts";
 import { note, notReady, repairs, reportsOf } from "./note.ts";
 import { resourceWarnings } from "./resources.ts";
 import type { WorkerReports } from "./survey.ts";
 
 /** Returns what needs attention at the controller and at the workers that responded. */
-export function warningsOf(status: ControllerStatus, { statuses }: WorkerReports): Note[] {
+export function warningsOf(status: ControllerStatus, reports: WorkerReports): Note[] {
   const { problem } = status;
-  const workers = [...statuses.values()];
+  const workers = [...reports.statuses.values()];
+  const wait = clusterWait(reports);
   return [
     ...(problem ? [note(`The controller is not ready: ${problem}`)] : []),
     ...standbyWarnings(status),
@@ -21,6 +23,7 @@ export function warningsOf(status: ControllerStatus, { statuses }: WorkerReports
     ...resourceWarnings(workers),
     ...reportsOf(workers, ({ possibleLoss }) => lossWarnings(possibleLoss)),
     ...reportsOf(workers, repairs),
+    ...(wait === undefined ? [] : [note(wait)]),
   ];
 }
 

@@ -3,6 +3,7 @@
 import { count, list } from "#base/words.ts";
 import type { Finding, Overview, OverviewNode } from "#core/contracts/overview.ts";
 import type { ControllerName, ControllerStatus, WorkerView } from "#core/contracts/status.ts";
+import { workerCatchUps } from "./catch-up.ts";
 import { adviceOf, standbyWarnings, warningsOf } from "./cluster-notes.ts";
 import { note } from "./note.ts";
 import { figuresOf, plainNote } from "./overview-parts.ts";
@@ -28,9 +29,11 @@ export function clusterOverview(seen: SeenCluster): Overview {
     one.id.localeCompare(other.id, "en", { numeric: true }),
   );
   const lags = lagsOf(status);
+  const catchUps = workerCatchUps(reports);
   const views = new Map(status?.workers.map((view) => [view.id, view]));
   const nodes = workers.map(({ id, address }): OverviewNode => {
     const [view, own] = [views.get(id), reports.statuses.get(id)];
+    const catchUp = catchUps.get(id);
     const counts = own && { primaries: own.primaries, replicas: own.partitions.length };
     return {
       name: id,
@@ -38,6 +41,7 @@ export function clusterOverview(seen: SeenCluster): Overview {
       role: "worker",
       epoch: null,
       lagEntries: lags.get(id) ?? null,
+      ...(catchUp && { catchUp }),
       state: stateOf(view, own),
       partitions: view
         ? { primaries: view.primaries, replicas: view.partitions }

@@ -10,6 +10,7 @@ import {
   votingFollowers,
 } from "#core/contracts/quorum-risk.ts";
 import type { LevelStatus } from "#core/contracts/status.ts";
+import { groupWait } from "./catch-up.ts";
 import { type Group, type Member, refusalsIn, uniqueName } from "./group.ts";
 import {
   memberCommand,
@@ -239,6 +240,7 @@ export function notesOf(group: Group, flags: TlsFlags): Note[] {
     )
     .flatMap(({ status }) => status ?? []);
   const named = (member: Member) => nodeInSentence(uniqueName(member, group.members));
+  const wait = groupWait(group);
   return [
     ...reportsOf([...others, ...(removed ? [removed] : [])], notReady).map((each) =>
       withJoinCommand(each, flags),
@@ -253,5 +255,6 @@ export function notesOf(group: Group, flags: TlsFlags): Note[] {
     quorumWarning(group, flags),
     slowLeaderAdvice(group, flags),
     recoveryAdvice(group, flags),
+    wait === undefined ? undefined : note(wait),
   ].filter((note) => note !== undefined);
 }

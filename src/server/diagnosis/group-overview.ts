@@ -4,6 +4,7 @@ import { count, list, nodeAsSubject, nodeInSentence } from "#base/words.ts";
 import type { Finding, Note, Overview, OverviewNode } from "#core/contracts/overview.ts";
 import { quorumRisk, quorumWeakness, votingFollowers } from "#core/contracts/quorum-risk.ts";
 import type { StatusAnswer } from "#core/contracts/status.ts";
+import { groupWait } from "./catch-up.ts";
 import { addressesOf, type Group, type Member, refusalsIn, uniqueName } from "./group.ts";
 import { notesOf } from "./group-advice.ts";
 import { note } from "./note.ts";
@@ -54,6 +55,7 @@ function nodeOf(member: Member, witness: Member | undefined, name: string): Over
     state: stateOf(member),
     epoch: status?.epoch ?? null,
     lagEntries: follower?.connected ? follower.lagEntries : null,
+    ...(follower?.catchUp && { catchUp: follower.catchUp }),
     partitions: null,
     ...figuresOf(status),
   };
@@ -93,7 +95,12 @@ export function groupHeadline(group: Group): Finding {
   }
   if (leader?.status === undefined) return withoutLeader(group, statuses);
   const { ready, reason } = leader.status;
-  if (ready === false) return { tone: "bad", title: "Writes are refused.", sentence: reason ?? "" };
+  if (ready === false)
+    return {
+      tone: "bad",
+      title: "Writes are refused.",
+      sentence: groupWait(group) ?? reason ?? "",
+    };
   if (statuses.some(({ possibleLoss }) => possibleLoss.length > 0)) {
     const sentence = "The warnings below say which.";
     return { tone: "bad", title: "Writes may have been lost.", sentence };

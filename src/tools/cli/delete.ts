@@ -107,7 +107,7 @@ async function deletePrefix(options: DeleteOptions): Promise<void> {
   const client = clientOf(options);
   const named = prefix === "" ? "" : ` with the prefix ${printable(JSON.stringify(prefix))}`;
   const which = selectedDatabase() === 0 ? named : `${named} in database ${selectedDatabase()}`;
-  let progress: Progress | undefined;
+  let progress = new Progress();
   if (dryRun || !yes) {
     const { keys, bytes } = await readUsage(client, { prefix, delimiter: "" });
     const what = `${count(keys, "key")}${which} (${size(bytes)})`;
@@ -151,11 +151,11 @@ async function confirm(question: string): Promise<boolean> {
   return /^y(es)?$/i.test(value.trim());
 }
 
-async function send(client: NodeClient, path: string, progress?: Progress): Promise<Reply> {
+async function send(client: NodeClient, path: string, progress: Progress): Promise<Reply> {
   let deleted = 0;
   const onProgress = (soFar: number) => {
     deleted = soFar;
-    progress?.show(soFar);
+    progress.show(soFar);
   };
   try {
     return await requestAtLeader(client, { method: "DELETE", path, onProgress });
@@ -165,6 +165,6 @@ async function send(client: NodeClient, path: string, progress?: Progress): Prom
     const gone = deleted === 0 ? "some keys may be" : `at least ${count(deleted, "key")} were`;
     throw new CommandError(`${cause}; ${gone} deleted: repeat the command.`, error.exitCode);
   } finally {
-    progress?.end(deleted);
+    progress.clear();
   }
 }

@@ -2,7 +2,7 @@
 
 import { describeCollection } from "#base/collection-types.ts";
 import type { CollectionInfo } from "#core/contracts/answers.ts";
-import { count, printable, printTable, showKey, showTtl } from "./output.ts";
+import { count, printable, printLine, showKey, showTtl, tableLines } from "./output.ts";
 
 export interface ShownEntry extends CollectionInfo {
   readonly key: string;
@@ -21,15 +21,21 @@ const VALUE_CHARACTERS_SHOWN = 80;
 
 /** The TTL column appears only if at least one key has a TTL. */
 export function printEntries(entries: readonly ShownEntry[]): void {
-  if (entries.length === 0) return;
-  const hasTtls = entries.some(({ ttl }) => ttl !== undefined);
+  if (entries.length > 0) printLine(entryLines(entries).join("\n"));
+}
+
+/** The headings, and a line for each entry. */
+export function entryLines(
+  entries: readonly ShownEntry[],
+  hasTtls = entries.some(({ ttl }) => ttl !== undefined),
+): string[] {
   const rows = entries.map((entry) => [
     showKey(entry.key),
     entry.version ?? "none",
     ...(hasTtls ? [entry.ttl === undefined ? "" : showTtl(entry.ttl)] : []),
     showValue(entry),
   ]);
-  printTable(["KEY", "VERSION", ...(hasTtls ? ["TTL"] : []), "VALUE"], rows);
+  return tableLines(["KEY", "VERSION", ...(hasTtls ? ["TTL"] : []), "VALUE"], rows);
 }
 
 function showValue({ value, base64, version, deleted, type, size = 0 }: ShownEntry): string {

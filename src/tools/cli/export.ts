@@ -1,18 +1,20 @@
 /** `kvnode export`: writes keys and values in formats that other programs can read. */
 
+import { SQLiteError } from "bun:sqlite";
 import type { Command } from "commander";
-import { UsageError } from "#base/exit-code.ts";
+import { CommandError, UsageError } from "#base/exit-code.ts";
 import type { DatabaseList } from "#core/contracts/answers.ts";
 import { addKeyOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { selectedDatabase } from "./database.ts";
 import { asFailure } from "./nodes/errors.ts";
 import type { NodeClient } from "./nodes/node-client.ts";
-import { count, printJson, printNote } from "./output.ts";
+import { count, Progress, printJson, printNote } from "./output.ts";
 import { staleOption } from "./transfer/download.ts";
 import { type FileFormat, formatOfName, formatOption, writeEntries } from "./transfer/formats.ts";
 import { type ReadOptions, readStore } from "./transfer/read-store.ts";
 import { redisCommands } from "./transfer/redis-commands.ts";
 import { encoded, isStandardOutput, saveAs } from "./transfer/save-as.ts";
+import { SortedBackup } from "./transfer/sorted-backup.ts";
 
 interface ExportOptions extends ClientOptions, ReadOptions {
   readonly format?: FileFormat | "resp";
@@ -54,19 +56,33 @@ async function exportAll(file: string, options: ExportOptions): Promise<void> {
   }
   const client = clientOf(options);
   let entries = 0;
+  const progress = new Progress();
+  const onKey = () => {
+    if (++entries % 10_000 === 0) progress.showText(`Exported ${entries} entries so far.`);
+  };
   // Runs once the target is open, so that a bad path fails before the store is read.
   async function* content(format: FileFormat): AsyncGenerator<Uint8Array> {
-    const stored = await readStore(client, options, format);
-    entries = stored.length;
-    yield* encoded(writeEntries(format, stored), "utf8");
+    using backup = new SortedBackup();
+    yield* encoded(writeEntries(format, await readStore(client, options, backup), onKey), "utf8");
   }
-  const bytes = form === "resp" ? redisCommands(client, options, () => entries++) : content(form);
-  await saveAs(file, bytes);
+  const bytes = form === "resp" ? redisCommands(client, options, onKey) : content(form);
+  await saveAs(file, explainingFullDisk(bytes)).finally(() => progress.clear());
   if (options.json && !isStandardOutput(file)) printJson({ file, entries });
   else printNote(`Exported ${count(entries, "entry", "entries")}.`);
   await noteOtherDatabases(client, form === "resp").catch((error: unknown) =>
     printNote(`The other databases were not checked for keys. ${asFailure(error).message}`),
   );
+}
+
+async function* explainingFullDisk(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  try {
+    yield* bytes;
+  } catch (error) {
+    if (!(error instanceof SQLiteError)) throw error;
+    throw new CommandError(
+      `The export can't be sorted on disk (${error.message}): set TMPDIR to a directory with room.`,
+    );
+  }
 }
 
 async function noteOtherDatabases(client: NodeClient, isResp: boolean): Promise<void> {

@@ -1,12 +1,13 @@
 /** `kvnode list`: keys and values in key order. */
 
 import type { Command } from "commander";
+import { pushAll } from "#base/arrays.ts";
 import { elementTexts, memberTexts } from "#base/json-text.ts";
 import { isPlainWord } from "#base/words.ts";
 import type { Reply } from "../client/exchange.ts";
 import { inKeyOrder } from "../client/keys.ts";
 import { addKeyOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
-import { printEntries, type ShownEntry } from "./entry-table.ts";
+import { entryLines, type ShownEntry } from "./entry-table.ts";
 import { listPages } from "./nodes/node-client.ts";
 import { count, onClosedOutput, printLine, printNote, showKey } from "./output.ts";
 import { delimiterOption } from "./usage.ts";
@@ -20,6 +21,8 @@ interface ListOptions extends ClientOptions {
   readonly keysOnly?: boolean;
 }
 
+const LIMIT_MAX = 1_000;
+
 export function addList(program: Command): void {
   const command = program
     .command("list")
@@ -30,7 +33,7 @@ export function addList(program: Command): void {
     )
     .option("--prefix <text>", "only keys with this prefix", "")
     .option("--after <key>", "start after this key (for the next page)")
-    .option("--limit <count>", "the number of keys per page", parseCount(1, 1000), 100)
+    .option("--limit <count>", "the number of keys per page", parseCount(1, LIMIT_MAX), 100)
     .option("--all", "list all pages")
     .addOption(delimiterOption("list the prefixes that end with this text instead of their keys"))
     .option("--keys-only", "print only the keys, one per line")
@@ -43,31 +46,65 @@ export function addList(program: Command): void {
   ]);
 }
 
-async function list(options: ListOptions): Promise<void> {
-  const { limit, prefix, delimiter, keysOnly } = options;
+/** More than this is printed in parts, so that a listing of any size fits in memory. */
+const PART_UNITS = 16 * 1024 * 1024;
+
+async function list(options: ListOptions, command: Command): Promise<void> {
+  const { prefix, delimiter, keysOnly, json, all } = options;
+  const limit =
+    all && command.getOptionValueSource("limit") === "default" ? LIMIT_MAX : options.limit;
   const query = { limit, prefix: prefix || null, delimiter, values: keysOnly ? false : null };
-  const pages: Reply[] = [];
+  if (json) onClosedOutput("fail");
+  const prefixes: string[] = [];
+  const part: Reply[] = [];
+  let [units, keys, printedKeys, isFirst] = [0, 0, 0, true];
+  let after: string | null = null;
   for await (const page of listPages(clientOf(options), { ...query, after: options.after })) {
-    pages.push(page);
-    if (!options.all) break;
+    part.push(page);
+    units += page.text.length;
+    keys += (page.body.items as unknown[]).length;
+    pushAll(prefixes, prefixesIn(page));
+    after = (page.body.next as string | null | undefined) ?? null;
+    const isLast = !all || after === null;
+    if (!isLast && units < PART_UNITS) continue;
+    const start = isFirst ? '{"items":[' : printedKeys > 0 && keys > printedKeys ? "," : "";
+    const text = json ? start + itemsText(part) : rowsText(part, options, { isFirst, isLast });
+    await new Promise((written) => process.stdout.write(text, written));
+    [part.length, units, printedKeys, isFirst] = [0, 0, keys, false];
+    if (isLast) break;
   }
-  const after = pages.at(-1)?.body.next as string | null;
-  const prefixes = pages.flatMap(({ body }) => (body.prefixes ?? []) as string[]);
-  if (options.json) {
-    onClosedOutput("fail");
-    // As text, the values stay as they were written.
-    const texts = pages.flatMap(({ text }) => elementTexts(memberTexts(text).get("items") ?? "[]"));
-    const groups = options.delimiter ? `,"prefixes":${JSON.stringify(prefixes)}` : "";
-    return printLine(`{"items":[${texts.join(",")}]${groups},"next":${JSON.stringify(after)}}`);
+  if (json) {
+    const groups = delimiter ? `,"prefixes":${JSON.stringify(prefixes)}` : "";
+    return printLine(`]${groups},"next":${JSON.stringify(after)}}`);
   }
-  const items = pages.flatMap(({ body }) => body.items as ShownEntry[]);
-  const rows = inKeyOrder(items, prefixes).map((row) =>
-    "prefix" in row ? { key: row.prefix, version: "(prefix)" } : row,
-  );
-  if (!options.keysOnly) printEntries(rows);
-  else if (rows.length > 0) printLine(rows.map(({ key }) => showKey(key)).join("\n"));
-  const groups = options.delimiter ? `, ${count(prefixes.length, "prefix", "prefixes")}` : "";
+  const groups = delimiter ? `, ${count(prefixes.length, "prefix", "prefixes")}` : "";
   const more =
     after === null ? "" : `; more: ${isPlainWord(after) ? `--after ${after} or ` : ""}--all`;
-  printNote(`${count(items.length, "key")}${groups}${more}`);
+  printNote(`${count(keys, "key")}${groups}${more}`);
+}
+
+function prefixesIn({ body }: Reply): string[] {
+  return (body.prefixes ?? []) as string[];
+}
+
+/** As text, the values stay as they were written. */
+function itemsText(pages: readonly Reply[]): string {
+  return pages.flatMap(({ text }) => elementTexts(memberTexts(text).get("items") ?? "[]")).join();
+}
+
+function rowsText(
+  pages: readonly Reply[],
+  { keysOnly }: ListOptions,
+  { isFirst, isLast }: { readonly isFirst: boolean; readonly isLast: boolean },
+): string {
+  const items = pages.flatMap(({ body }) => body.items as ShownEntry[]);
+  const rows = inKeyOrder(items, pages.flatMap(prefixesIn)).map((row) =>
+    "prefix" in row ? { key: row.prefix, version: "(prefix)" } : row,
+  );
+  if (rows.length === 0) return "";
+  // All parts need the same columns, and a later one may have a TTL.
+  const lines = keysOnly
+    ? rows.map(({ key }) => showKey(key))
+    : entryLines(rows, isFirst && isLast ? undefined : true).slice(isFirst ? 0 : 1);
+  return `${lines.join("\n")}\n`;
 }

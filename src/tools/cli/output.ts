@@ -34,12 +34,16 @@ const COLUMN_GAP = 2;
  * a million rows; the table libraries take quadratic time.
  */
 export function printTable(headings: readonly string[], rows: readonly string[][]): void {
+  printLine(tableLines(headings, rows).join("\n"));
+}
+
+export function tableLines(headings: readonly string[], rows: readonly string[][]): string[] {
   const table = [headings.map((heading) => colors.dim(heading)), ...rows];
   const widthOf = (cell = "") => Bun.stringWidth(cell);
   const widths = headings.map((_, column) => maxOf(table.map((row) => widthOf(row[column]))));
   const pad = (cell: string, column: number) =>
     cell + " ".repeat(Math.max(0, (widths[column] ?? 0) - widthOf(cell)) + COLUMN_GAP);
-  printLine(table.map((row) => row.map(pad).join("").trimEnd()).join("\n"));
+  return table.map((row) => row.map(pad).join("").trimEnd());
 }
 
 /** Escapes control characters, which could move a terminal's cursor or change its colors. */
@@ -109,15 +113,15 @@ export class Progress {
   readonly #isTerminal = Boolean(process.stderr.isTTY);
   #shownAtMs = this.#isTerminal ? Number.NEGATIVE_INFINITY : this.#startedAtMs;
 
-  /** `total` may be an estimate. */
+  /** `total` may be an estimate, or 0 if it is unknown. */
   constructor(total = 0) {
     this.#total = total;
   }
 
   show(done: number, detail = ""): void {
     const total = Math.max(done, this.#total);
-    const percent = Math.floor((100 * done) / Math.max(1, total));
-    this.showText(`${percent} %  ${done} of ${total}${detail}`);
+    const share = `${Math.floor((100 * done) / Math.max(1, total))} %  ${done} of ${total}`;
+    this.showText((this.#total === 0 ? `${done} so far` : share) + detail);
   }
 
   showText(text: string): void {

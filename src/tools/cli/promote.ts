@@ -18,8 +18,9 @@ interface PromoteOptions extends ClientOptions {
 
 type NewLeader = Pick<StatusAnswer, "node" | "role" | "epoch" | "leader">;
 
-/** An election is quick, but takes longer if state must first be copied from another node. */
+/** A node answers nobody while it merges and repairs the state that it has collected. */
 const PROMOTE_TIMEOUT_MS = 30_000;
+const REMIND_MS = 10_000;
 const STATUS_TIMEOUT_MS = 2_000;
 /** How long to wait for the followers to connect to the new leader. */
 const FOLLOWERS_MS_MAX = 3_000;
@@ -89,9 +90,19 @@ function lowerQuorum(target: Target, status: StatusAnswer): string {
 
 async function runElection(client: NodeClient, force: boolean, json = false): Promise<NewLeader> {
   const deadlineMs = performance.now() + client.timeoutMs;
-  const reply = await client.post("/admin/promote", { force }).catch((error: unknown) => {
-    if (!isIndeterminate(error)) throw error;
-  });
+  const request = {
+    method: "POST",
+    path: "/admin/promote",
+    body: { force },
+    isLong: true,
+  } as const;
+  const waiting = setInterval(() => printNote("The election is still in progress."), REMIND_MS);
+  const reply = await client
+    .request(request)
+    .catch((error: unknown) => {
+      if (!isIndeterminate(error)) throw error;
+    })
+    .finally(() => clearInterval(waiting));
   if (reply?.ok) return reply.body as unknown as NewLeader;
   if (reply !== undefined) {
     if (json) printLine(reply.text.trim());

@@ -1,6 +1,7 @@
 /** `kvnode restore`: checks a backup, and writes it into an empty group or cluster. */
 import type { Command } from "commander";
 import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
+import { size } from "#base/words.ts";
 import { type BackupEnd, isMemberLine } from "#core/contracts/backup.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { linesOf } from "./input.ts";
@@ -8,7 +9,7 @@ import { isIndeterminate } from "./nodes/errors.ts";
 import type { NodeClient } from "./nodes/node-client.ts";
 import { requestAtLeader } from "./nodes/reach.ts";
 import { errorOfReply } from "./nodes/replies.ts";
-import { count, printable, printJson, printLine, printNote } from "./output.ts";
+import { count, Progress, printable, printJson, printLine, printNote } from "./output.ts";
 import { BackupCollections, type Numbered } from "./transfer/backup-collections.ts";
 import {
   BackupCheck,
@@ -49,7 +50,17 @@ export function addRestore(program: Command): void {
 async function restore(file: string, options: RestoreOptions): Promise<void> {
   const source = new BackupSource(file, { timeoutMs: options.timeout, twice: !options.verify });
   const check = new BackupCheck(source.name);
-  for await (const bytes of source.read()) check.add(bytes);
+  const progress = new Progress();
+  let checked = 0;
+  try {
+    for await (const bytes of source.read()) {
+      check.add(bytes);
+      checked += bytes.length;
+      progress.showText(`Checked ${size(checked)} so far.`);
+    }
+  } finally {
+    progress.clear();
+  }
   const end = check.end();
   const { made, stale, partial } = check.head ?? {};
   if (stale) printNote("Warning: this backup was made with --stale and may lack some writes.");
@@ -111,8 +122,9 @@ async function writeAll(client: NodeClient, source: BackupSource, end: BackupEnd
 async function* operationsIn(source: BackupSource, end: BackupEnd): AsyncGenerator<BulkOperation> {
   const collections = new BackupCollections(end.moment);
   // Every collection has a line that starts with "db" or "keyBase64".
-  if (end.others ?? end.binary) await collections.plan(linesIn(source, end));
-  for await (const numbered of linesIn(source, end)) {
+  if (end.others ?? end.binary)
+    await collections.plan(linesIn(source, end, "Finding the collections"));
+  for await (const numbered of linesIn(source, end, "Restoring")) {
     const [line] = numbered;
     if (isMemberLine(line)) {
       for (const operation of collections.add(numbered)) yield operation;
@@ -124,15 +136,26 @@ async function* operationsIn(source: BackupSource, end: BackupEnd): AsyncGenerat
   yield* collections.end();
 }
 
-/** The lines between the last reset and the trailer. */
-async function* linesIn(source: BackupSource, end: BackupEnd): AsyncGenerator<Numbered> {
+/** The lines between the last reset and the trailer. `doing` labels the progress. */
+async function* linesIn(
+  source: BackupSource,
+  end: BackupEnd,
+  doing: string,
+): AsyncGenerator<Numbered> {
   const last = 1 + end.entries + (end.members ?? 0) + (end.replaced ?? 0);
   let [number, resets] = [0, 0];
-  for await (const line of linesOf(unchanged(source, end))) {
-    number += 1;
-    if (number === 1 || number > last) continue;
-    if (line === RESET) resets += 1;
-    else if (resets === end.resets) yield [line, number];
+  const progress = new Progress();
+  try {
+    for await (const line of linesOf(unchanged(source, end))) {
+      number += 1;
+      if (number === 1 || number > last) continue;
+      if (number % 1_000 === 0)
+        progress.showText(`${doing}: ${Math.floor((100 * number) / last)} %`);
+      if (line === RESET) resets += 1;
+      else if (resets === end.resets) yield [line, number];
+    }
+  } finally {
+    progress.clear();
   }
 }
 

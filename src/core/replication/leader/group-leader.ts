@@ -15,7 +15,7 @@ import type {
   CompareMessage,
 } from "../../contracts/messages.ts";
 import type { Proposer, Waiter } from "../../contracts/proposer.ts";
-import type { FollowerStatus } from "../../contracts/status.ts";
+import type { CatchUp, FollowerStatus } from "../../contracts/status.ts";
 import type { GroupChange } from "../../contracts/storage.ts";
 import type { WriteTrace } from "../../contracts/write-trace.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
@@ -37,8 +37,6 @@ const PAGE_BUDGET = 256 * 1024;
 
 export interface FollowerView
   extends Omit<FollowerStatus, "node" | "address" | "learner" | "disk"> {
-  /** See Progress.share. */
-  readonly progress: number;
   readonly full: boolean;
 }
 
@@ -116,11 +114,16 @@ export class GroupLeader {
       synced: progress?.synced ?? false,
       watermark,
       lagEntries: this.sequence - watermark,
-      progress: progress?.share ?? 0,
       lagMs: this.#sender.lagMs(watermark),
       queueBytes: this.#sender.queueBytes(follower),
       full: this.#proposer.memory.isFull(follower),
     };
+  }
+
+  /** For a status. Its cost grows with the data, though slowly. */
+  catchUpOf(follower: number): { readonly catchUp?: CatchUp } {
+    const catchUp = this.#pages.catchUpOf(follower);
+    return catchUp ? { catchUp } : {};
   }
 
   /** Whether this follower has everything except the entries in flight. */

@@ -3,6 +3,7 @@
  * node's rate limit.
  */
 import type { CatchUpPage } from "../../contracts/replica-state.ts";
+import type { CatchUp } from "../../contracts/status.ts";
 import { withExtents } from "../../entries/extents.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import { MESSAGE_UNITS_MAX } from "./message-batches.ts";
@@ -14,10 +15,14 @@ export interface PagingParts extends SendingParts {
   readonly pages: PageSender;
 }
 
+const ALL_SENT: CatchUp = { progress: 0.99, leftMs: null };
+
 export class PageSender {
   readonly #parts: SendingParts;
   /** The learners whose next page is delayed by the rate limit. */
   readonly #waiting = new Set<number>();
+  /** By follower, when its current catch-up began, and the entries in its pages so far. */
+  readonly #sent = new Map<number, { readonly sinceMs: number; entries: number }>();
   #stopped = false;
 
   constructor(parts: SendingParts) {
@@ -31,6 +36,7 @@ export class PageSender {
   /** Starts catch-up for a follower that has connected and reported its state. */
   begin(follower: number, held: Held): void {
     this.#parts.leader.joined(follower, held);
+    this.#sent.delete(follower);
     this.#send(follower);
   }
 
@@ -41,7 +47,25 @@ export class PageSender {
     if (behind && sender.queueBytes(follower) <= linkQueueBytes / 4) {
       leader.resume(follower);
     }
+    if (leader.followers[follower]?.streaming) this.#sent.delete(follower);
     this.#send(follower);
+  }
+
+  /** Counts entries, because most sequence numbers may belong to overwritten ones. */
+  catchUpOf(follower: number): CatchUp | undefined {
+    const { leader, leadership, clock } = this.#parts;
+    const progress = leader.followers[follower];
+    const unsent = progress?.unsent(leader.sequence);
+    // After its last page, a follower may still have to load a snapshot.
+    if (!unsent) return progress?.streaming && !progress.synced ? ALL_SENT : undefined;
+    const left = leadership.replica.countAbove(unsent.from, unsent.until);
+    if (left === 0) return ALL_SENT;
+    const sent = this.#sent.get(follower);
+    if (!sent?.entries) return { progress: 0, leftMs: null };
+    return {
+      progress: Math.min(ALL_SENT.progress, sent.entries / (sent.entries + left)),
+      leftMs: Math.round(((clock.nowMs() - sent.sinceMs) * left) / sent.entries),
+    };
   }
 
   #send(follower: number): void {
@@ -77,6 +101,8 @@ export class PageSender {
     if (page === undefined) {
       return 0;
     }
+    const start = { sinceMs: this.#parts.clock.nowMs(), entries: 0 };
+    this.#sent.getOrInsert(follower, start).entries += page.entries.length;
     if (!page.last) this.#sendQuorum(follower, page.upTo);
     const incarnationRecords = page.last ? host.record.incarnationRecords : [];
     const entries = page.last

@@ -149,11 +149,12 @@ export class Progress {
     return this.synced ? this.storedCommit : Math.max(this.watermark, this.#snapshotAt);
   }
 
-  /** How far its catch-up has come, from 0 to 1, by sequence numbers. */
-  get share(): number {
+  /** The sequence numbers that its pages still have to cover, unless it is away or streaming. */
+  unsent(newest: number): Pick<PageRange, "from" | "until"> | undefined {
     const state = this.#state;
-    if (state.name !== "catching up") return state === STREAMING ? 1 : 0;
-    return Math.min(0.99, state.next / Math.max(1, state.until));
+    if (state === BEHIND) return { from: Math.max(this.watermark, this.#pagedTo), until: newest };
+    if (state.name !== "catching up") return undefined;
+    return { from: state.next, until: state.alone ? newest : state.until };
   }
 
   get removed(): boolean {

@@ -181,8 +181,9 @@ export class GroupMembers implements MemberService {
     const { slot, address, name, role } = member;
     const isOwn = slot === group.record.slot;
     const leads = isOwn ? leader !== undefined : address === group.follower.leadership?.address;
-    const view = isOwn ? undefined : leader?.followerView(group.links?.indexOf(slot) ?? -1);
-    const isUp = isOwn ? !group.upkeep.catchingUp : view?.synced && view.progress === 1;
+    const index = group.links?.indexOf(slot) ?? -1;
+    const view = isOwn ? undefined : leader?.followerView(index);
+    const isUp = isOwn ? !group.upkeep.catchingUp : leader?.isUpToDate(index);
     const state =
       isOwn || view?.connected ? (isUp ? "up" : "catching up") : view ? "down" : "unknown";
     const nonVoter = role === "read-only" ? role : "learner";
@@ -194,7 +195,8 @@ export class GroupMembers implements MemberService {
       leaving: role === "leaving" || role === "removing",
       lagEntries: view?.lagEntries ?? (isOwn && leads ? 0 : null),
       lagMs: view?.lagMs ?? (isOwn && leads ? 0 : null),
-      progress: state === "catching up" ? (view?.progress ?? null) : null,
+      progress:
+        state === "catching up" ? (leader?.catchUpOf(index).catchUp?.progress ?? null) : null,
     };
   }
 }

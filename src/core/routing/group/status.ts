@@ -22,7 +22,7 @@ export function statusOf(node: Node): NodeStatus {
       const index = links?.indexOf(member.slot) ?? -1;
       const { address } = member;
       const { peer, disk = null } = links?.peers[index] ?? {};
-      const { progress: _, ...view } = leader.followerView(index);
+      const view = { ...leader.followerView(index), ...leader.catchUpOf(index) };
       const name = peer?.node ?? (member.name || address);
       const role = isVoter(member) ? {} : { learner: true };
       return index < 0 ? [] : [{ node: name, address, disk, ...view, ...role }];

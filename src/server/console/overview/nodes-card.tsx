@@ -1,6 +1,6 @@
 /** The live picture of the nodes. */
 
-import { count, roleBeside, size } from "#base/words.ts";
+import { count, progressInWords, roleBeside, size } from "#base/words.ts";
 import type { Overview, OverviewNode } from "#core/contracts/overview.ts";
 import { Card } from "../parts/layout.tsx";
 import type { Tone } from "../parts/note.tsx";
@@ -50,7 +50,9 @@ function captionOf(node: OverviewNode, leader: string | null): string {
   return role === "leader" ? "leader, not ready" : state;
 }
 
-function Figures({ node: { lagEntries, partitions, keys, memory, role } }: { node: OverviewNode }) {
+function Figures({ node }: { node: OverviewNode }) {
+  const { lagEntries, catchUp, partitions, keys, memory, role } = node;
+  if (catchUp) return <span>{progressInWords(catchUp)}</span>;
   const lag = lagEntries ? `${count(lagEntries, "write")} behind` : undefined;
   const share = partitions && `leads ${partitions.primaries} of ${partitions.replicas}`;
   const plain =

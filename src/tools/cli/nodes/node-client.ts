@@ -180,7 +180,7 @@ export function keyPath(key: string, query: Query = {}): string {
 export async function* listPages(client: NodeClient, query: Query): AsyncGenerator<Reply> {
   for (let { after } = query; ; ) {
     const path = pathWith("/kv", { ...query, after });
-    const reply = await requestKeys(client, { path });
+    const reply = await requestKeys(client, { path, isLong: true });
     if (!reply.ok) throw errorOfReply(reply, path);
     yield reply;
     if (typeof reply.body.next !== "string") return;

@@ -1,11 +1,14 @@
 /** The output of `kvnode status` for a partitioned cluster. */
+import { progressInWords } from "#base/words.ts";
 import type { Note } from "#core/contracts/overview.ts";
 import type {
+  CatchUp,
   ControllerStatus,
   MemberView,
   PartitionView,
   WorkerView,
 } from "#core/contracts/status.ts";
+import { workerCatchUps } from "#server/diagnosis/catch-up.ts";
 import { adviceOf, warningsOf } from "#server/diagnosis/cluster-notes.ts";
 import { incompleteUpgrade } from "#server/diagnosis/group-advice.ts";
 import { note } from "#server/diagnosis/note.ts";
@@ -60,7 +63,8 @@ export function showCluster(
   printLine("");
   if (status.workers.length > 0) {
     const headings = ["WORKER", "ADDRESS", "COPIES", "PRIMARY OF", "HEARTBEAT", "STATE"];
-    const rows = status.workers.map((worker) => rowOfWorker(worker, reports));
+    const catchUps = workerCatchUps(reports);
+    const rows = status.workers.map((one) => rowOfWorker(one, reports, catchUps.get(one.id)));
     printTable(headings, rows);
     printResources([...reports.statuses.values()]);
     printLine("");
@@ -106,14 +110,19 @@ function showPartitions(status: ControllerStatus, all: boolean): void {
   if (more > 0) printLine(`and ${more} more: use --partitions to list all`);
 }
 
-function rowOfWorker(worker: WorkerView, { statuses, loading }: WorkerReports): string[] {
+function rowOfWorker(
+  worker: WorkerView,
+  { statuses, loading }: WorkerReports,
+  catchUp: CatchUp | undefined,
+): string[] {
   const { id, address, partitions, primaries, heartbeatAgeMs, status } = worker;
   const age = heartbeatAgeMs === null ? "never" : `${showAge(heartbeatAgeMs)} ago`;
   const own = statuses.get(id);
   const activity = ACTIVITIES.find(([field]) => own?.[field])?.[1];
+  const progress = catchUp ? `: ${progressInWords(catchUp)}` : "";
   const state = loading.includes(id)
     ? colors.yellow("loading its data")
-    : paint(status) + (activity ? colors.yellow(`, ${activity}`) : "");
+    : paint(status) + (activity ? colors.yellow(`, ${activity}${progress}`) : "");
   return [id, address, String(partitions), String(primaries), age, state];
 }
 

@@ -1,6 +1,6 @@
 /** The output of `kvnode status` for a group. */
 
-import { duration } from "#base/words.ts";
+import { duration, progressInWords } from "#base/words.ts";
 import type { Note } from "#core/contracts/overview.ts";
 import { votingFollowers } from "#core/contracts/quorum-risk.ts";
 import type { FollowerStatus, StatusAnswer } from "#core/contracts/status.ts";
@@ -91,9 +91,10 @@ function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
     return own.ready === false ? colors.red("rejects writes") : colors.green("leading");
   }
   if (own.role === "leader") return colors.yellow("in an older epoch");
-  if (own.rolledBack) return colors.red("rolled back");
+  const progress = follower?.catchUp ? `: ${progressInWords(follower.catchUp)}` : "";
+  if (own.rolledBack) return colors.red(`rolled back${progress && `, rebuilding${progress}`}`);
   if (own.role === "candidate") return colors.yellow("requesting votes");
-  if (own.rebuilding) return colors.yellow("rebuilding");
+  if (own.rebuilding) return colors.yellow(`rebuilding${progress}`);
   if (own.blank) return colors.yellow("empty: no data yet");
   if (leader === undefined) {
     return own.ready
@@ -104,7 +105,7 @@ function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
   if (!follower.connected) return colors.yellow("not connected");
   return follower.synced && own.ready !== false
     ? colors.green("synced")
-    : colors.yellow("catching up");
+    : colors.yellow(`catching up${progress}`);
 }
 
 /** The status fields that `--json` includes. They are null for an unreachable node. */

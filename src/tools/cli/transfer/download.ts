@@ -2,13 +2,14 @@
 import { Option } from "commander";
 import { formatDuration } from "#base/duration.ts";
 import { CommandError, EXIT } from "#base/exit-code.ts";
+import { size } from "#base/words.ts";
 import type { Reply } from "../../client/exchange.ts";
 import { untilSilent } from "../input.ts";
 import { isUnreachable, NeverSentError } from "../nodes/errors.ts";
 import { type NodeClient, refuseController } from "../nodes/node-client.ts";
 import { clientForAddress, HOPS_MAX } from "../nodes/reach.ts";
 import { errorOfReply, refusal } from "../nodes/replies.ts";
-import { printNote } from "../output.ts";
+import { Progress, printNote } from "../output.ts";
 import type { BackupCheck } from "./backup-format.ts";
 
 /**
@@ -28,13 +29,19 @@ export async function* downloadBackup(
       "incomplete: check kvnode status, or raise --timeout.",
     EXIT.unreachable,
   );
+  const progress = new Progress();
+  let received = 0;
   try {
     for await (const bytes of untilSilent(stream, client.timeoutMs, () => silence)) {
+      received += bytes.length;
+      progress.showText(`Received ${size(received)} so far.`);
       check.add(bytes);
       yield bytes;
     }
   } catch (error) {
     throw error instanceof CommandError ? error : interrupted(client);
+  } finally {
+    progress.clear();
   }
   try {
     check.end();

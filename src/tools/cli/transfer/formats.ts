@@ -50,22 +50,32 @@ export function unguardText(text: string): string {
 
 const ROWS_TOGETHER = 1_000;
 
-export function writeEntries(format: FileFormat, entries: readonly StoredEntry[]) {
-  if (format === "jsonl") return lines(entries);
-  return format === "json" ? array(entries) : table(entries, format === "csv" ? "," : "\t");
+/** CSV and TSV iterate over the entries twice. `onKey` is called for each one that is written. */
+export function writeEntries(format: FileFormat, entries: Iterable<StoredEntry>, onKey = () => {}) {
+  function* counted(): Generator<StoredEntry> {
+    for (const entry of entries) {
+      onKey();
+      yield entry;
+    }
+  }
+  if (format === "jsonl") return lines(counted());
+  if (format === "json") return array(counted());
+  return table(counted(), format === "csv" ? "," : "\t", needsTtlColumn(entries));
 }
 
-function* lines(entries: readonly StoredEntry[]): Generator<string> {
+function* lines(entries: Iterable<StoredEntry>): Generator<string> {
   for (const entry of entries) {
     yield* objectTexts(entry);
     yield "\n";
   }
 }
 
-function* array(entries: readonly StoredEntry[]): Generator<string> {
+function* array(entries: Iterable<StoredEntry>): Generator<string> {
   yield "[";
-  for (const [index, entry] of entries.entries()) {
-    yield index === 0 ? "\n" : ",\n";
+  let separator = "\n";
+  for (const entry of entries) {
+    yield separator;
+    separator = ",\n";
     yield* objectTexts(entry);
   }
   yield "\n]\n";
@@ -85,33 +95,33 @@ function* objectTexts(entry: StoredEntry): Generator<string> {
   yield "]}";
 }
 
-/** The ttl column appears only if at least one entry has a TTL. */
-function* table(entries: readonly StoredEntry[], delimiter: string): Generator<string> {
-  const binary = entries.find((entry) => isBinaryKey(entry.key));
-  if (binary !== undefined) {
-    throw new UsageError(
-      `CSV and TSV can't hold binary keys such as "${printableKey(binary.key).slice(0, 60)}"; ` +
-        "export as JSON or JSON Lines, or select other keys with --prefix.",
+/** Whether at least one entry has a TTL. Throws if a table can't hold the entries. */
+function needsTtlColumn(entries: Iterable<StoredEntry>): boolean {
+  const refuse = (what: string) =>
+    new UsageError(
+      `CSV and TSV can't hold ${what}; export as JSON or JSON Lines, or select other keys with ` +
+        "--prefix.",
     );
+  let hasTtls = false;
+  for (const { key, collection, ttl } of entries) {
+    if (isBinaryKey(key)) throw refuse(`binary keys such as "${printableKey(key).slice(0, 60)}"`);
+    if (collection)
+      throw refuse(`collections such as the ${collection.type} ${JSON.stringify(key)}`);
+    hasTtls ||= ttl !== undefined;
   }
-  const { key, collection } = entries.find((entry) => entry.collection !== undefined) ?? {};
-  if (collection !== undefined) {
-    throw new UsageError(
-      `CSV and TSV can't hold collections such as the ${collection.type} ${JSON.stringify(key)}; ` +
-        "export as JSON or JSON Lines, or select other keys with --prefix.",
-    );
-  }
-  const hasTtls = entries.some(({ ttl }) => ttl !== undefined);
+  return hasTtls;
+}
+
+function* table(entries: Iterable<StoredEntry>, delimiter: string, hasTtls: boolean) {
   // Readers treat a carriage return as a line break too, so it must be quoted.
   const options: Options = { delimiter, quoted_match: /[\r\n"]|^\s|\s$|^$/ };
   yield stringify([["key", "value", "type", ...(hasTtls ? ["ttl"] : [])]], { delimiter });
-  for (let from = 0; from < entries.length; from += ROWS_TOGETHER) {
-    const rows = entries.slice(from, from + ROWS_TOGETHER).map((entry) => {
-      const expiry = hasTtls ? [entry.ttl ?? ""] : [];
-      return [guardText(entry.key), ...cellsOf(entry), ...expiry];
-    });
-    yield stringify(rows, options);
+  const rows: string[][] = [];
+  for (const entry of entries) {
+    rows.push([guardText(entry.key), ...cellsOf(entry), ...(hasTtls ? [entry.ttl ?? ""] : [])]);
+    if (rows.length === ROWS_TOGETHER) yield stringify(rows.splice(0), options);
   }
+  yield stringify(rows, options);
 }
 
 /**

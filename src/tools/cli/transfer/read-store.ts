@@ -4,34 +4,17 @@ import { pushAll } from "#base/arrays.ts";
 import { isBinaryKey, keyIn, keyToBase64Url } from "#base/binary-keys.ts";
 import { hasScores } from "#base/collection-types.ts";
 import { elementTexts, memberTexts } from "#base/json-text.ts";
-import { isEntryLine, isMemberLine } from "#core/contracts/backup.ts";
-import { type CollectionMember, shortName } from "#core/entries/collections/member-entry.ts";
-import {
-  bytesFromJson,
-  memberFromJson,
-  memberToJson,
-} from "#core/entries/collections/member-json.ts";
+import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
+import { bytesFromJson, memberToJson } from "#core/entries/collections/member-json.ts";
 import { historyIn } from "#core/entries/collections/stream-history.ts";
 import type { Query } from "../../client/keys.ts";
-import { selectedDatabase } from "../database.ts";
 import { linesOf } from "../input.ts";
 import { ForbiddenError } from "../nodes/errors.ts";
 import { keyPath, listPages, type NodeClient, requestKeys } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
 import { refusal } from "../nodes/replies.ts";
 import { printNote } from "../output.ts";
-import {
-  BackupCheck,
-  type BackupCollection,
-  type BackupEntry,
-  type EndingMember,
-  membersAt,
-  RESET,
-  readBackupEntry,
-  readBackupMember,
-  ttlAt,
-  typeOfBackupId,
-} from "./backup-format.ts";
+import { BackupCheck, type BackupCollection, membersAt, ttlAt } from "./backup-format.ts";
 import {
   downloadBackup,
   isLeaderless,
@@ -39,53 +22,65 @@ import {
   type StaleOptions,
   warnStale,
 } from "./download.ts";
-import type { FileFormat } from "./formats.ts";
 import type { Contents, StoredEntry } from "./operations.ts";
+import type { SortedBackup } from "./sorted-backup.ts";
 
 export interface ReadOptions extends StaleOptions {
   readonly prefix: string;
 }
 
-/** Sorted by key, with values as they were written. */
-export async function readStore(client: NodeClient, options: ReadOptions, format: FileFormat) {
-  const entries = await backedUpEntries(client, options, format).catch((error: unknown) => {
+/**
+ * Sorted by key, with values as they were written. The result can be iterated several times, for as
+ * long as `backup` is open.
+ */
+export async function readStore(client: NodeClient, options: ReadOptions, backup: SortedBackup) {
+  const momentMs = await downloadSorted(client, options, backup).catch((error: unknown) => {
     if (!(error instanceof ForbiddenError)) throw error;
-    return listedEntries(client, options);
   });
-  if (format !== "json" && format !== "jsonl") return entries;
-  // A hash whose fields have all expired may not have been removed yet.
-  return entries.filter(({ collection: it }) => it?.type !== "hash" || it.members.length > 0);
-}
-
-/** All entries at one point in time. */
-async function backedUpEntries(client: NodeClient, options: ReadOptions, format: FileFormat) {
-  await client.connect();
-  const check = new BackupCheck(`The response of ${client.url}`);
-  const entries = new Map<string, BackupEntry>();
-  let members = new GatheredMembers();
-  for await (const line of linesOf(downloadBackup(client, check, options))) {
-    if (line === RESET) {
-      entries.clear();
-      members = new GatheredMembers();
-    } else if (isMemberLine(line)) {
-      if (format === "json" || format === "jsonl") members.add(line);
-    } else if (isEntryLine(line)) {
-      const entry = readBackupEntry(line);
-      if (entry.db !== selectedDatabase()) continue;
-      if ((entry.value ?? entry.collection) === undefined) entries.delete(entry.key);
-      else if (entry.key.startsWith(options.prefix)) entries.set(entry.key, entry);
+  const listed = momentMs === undefined ? await listedEntries(client, options) : undefined;
+  function* entries(): Generator<StoredEntry> {
+    for (const entry of listed ?? backedUpEntries(backup, momentMs ?? 0)) {
+      // A hash whose fields have all expired may not have been removed yet.
+      if (entry.collection?.type !== "hash" || entry.collection.members.length > 0) yield entry;
     }
   }
-  const { moment } = check.end();
-  return [...entries.values()]
-    .flatMap((entry): StoredEntry[] => {
-      const expiry = ttlAt(moment, entry);
-      const { key, value = "null", raw } = entry;
-      if (expiry === null) return [];
-      const contents = entry.collection && { collection: members.take(entry.collection, moment) };
-      return [{ key, value, ...(raw && { raw }), ...contents, ...expiry }];
-    })
-    .sort((one, other) => (one.key < other.key ? -1 : 1));
+  return { [Symbol.iterator]: entries };
+}
+
+/** Fills `backup` with the entries at one point in time, and returns that moment. */
+export async function downloadSorted(
+  client: NodeClient,
+  options: ReadOptions,
+  backup: SortedBackup,
+) {
+  await client.connect();
+  const check = new BackupCheck(`The response of ${client.url}`);
+  const lines = linesOf(downloadBackup(client, check, options));
+  for await (const line of lines) backup.add(line, options.prefix);
+  return check.end().moment;
+}
+
+function* backedUpEntries(backup: SortedBackup, momentMs: number): Generator<StoredEntry> {
+  for (const entry of backup.entries()) {
+    const expiry = ttlAt(momentMs, entry);
+    const { key, value = "null", raw, collection } = entry;
+    if (expiry === null || (entry.value ?? collection) === undefined) continue;
+    const contents = collection && { collection: contentsOf(collection, backup, momentMs) };
+    yield { key, value, ...(raw && { raw }), ...contents, ...expiry };
+  }
+}
+
+/** Lists, sorted sets and streams are in their own order, and the others sorted by name. */
+function contentsOf(
+  { id, type, ...rest }: BackupCollection,
+  backup: SortedBackup,
+  momentMs: number,
+): Contents {
+  const sortKey = ({ name, value }: CollectionMember) => (hasScores(type) ? value + name : name);
+  const members = [...membersAt(momentMs, backup.members(id))]
+    .sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1))
+    .map((member) => JSON.stringify(memberToJson(type, member)));
+  return { type, members, ...historyIn(rest) };
 }
 
 async function listedEntries(client: NodeClient, { prefix, stale }: ReadOptions) {
@@ -172,29 +167,4 @@ function entryOf(text: string): StoredEntry {
   const key = keyIn(members);
   const value = members.get("base64") ?? members.get("value") ?? "null";
   return { key, value, ...(members.has("base64") && { raw: true }), ...(ttl && { ttl }) };
-}
-
-/** Collects the members in the lines of a backup. */
-class GatheredMembers {
-  /** By ID, and by short name or part. */
-  readonly #members = new Map<string, Map<string, EndingMember[]>>();
-
-  add(line: string): void {
-    const { id, member: text, part, removed = "", endsMs } = readBackupMember(line);
-    const members = this.#members.getOrInsertComputed(id, () => new Map());
-    const member = text && memberFromJson(typeOfBackupId(id), JSON.parse(text));
-    if (!member) members.delete(removed);
-    else if (part) members.getOrInsert(part, []).push(member);
-    else members.set(shortName(member.name), [{ ...member, endsMs }]);
-  }
-
-  /** Lists, sorted sets and streams are in their own order, and the others sorted by name. */
-  take({ id, type, ...rest }: BackupCollection, momentMs: number): Contents {
-    const sortKey = ({ name, value }: CollectionMember) => (hasScores(type) ? value + name : name);
-    const members = [...membersAt(momentMs, [...(this.#members.get(id)?.values() ?? [])].flat())]
-      .sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1))
-      .map((member) => JSON.stringify(memberToJson(type, member)));
-    this.#members.delete(id);
-    return { type, members, ...historyIn(rest) };
-  }
 }

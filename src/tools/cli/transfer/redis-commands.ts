@@ -1,22 +1,18 @@
 /** An export as the commands that recreate each key in Redis 7. Arguments are byte strings. */
-import { SQLiteError } from "bun:sqlite";
 import { pushAll } from "#base/arrays.ts";
 import { bytesOfKey } from "#base/binary-keys.ts";
-import { CommandError } from "#base/exit-code.ts";
 import { parseRecord } from "#core/entries/collections/group-records.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import { isRecord, memberToJson, type TimedMember } from "#core/entries/collections/member-json.ts";
 import { formatId, idOfName, splitFields } from "#core/entries/collections/stream-entry.ts";
 import type { HistoryJson } from "#core/entries/collections/stream-history.ts";
 import { bytesOf, fromJson } from "#core/entries/value.ts";
-import { linesOf } from "../input.ts";
 import { ForbiddenError } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { printNote } from "../output.ts";
-import { BackupCheck, membersAt, ttlAt } from "./backup-format.ts";
-import { downloadBackup } from "./download.ts";
+import { membersAt, ttlAt } from "./backup-format.ts";
 import { CHUNK_MAX } from "./operations.ts";
-import type { ReadOptions } from "./read-store.ts";
+import { downloadSorted, type ReadOptions } from "./read-store.ts";
 import { encoded } from "./save-as.ts";
 import { SortedBackup } from "./sorted-backup.ts";
 
@@ -34,24 +30,14 @@ const ADDERS = {
 
 /** Yields only once the backup is complete, so a failed download leaves Redis unchanged. */
 export async function* redisCommands(client: NodeClient, options: ReadOptions, onKey: () => void) {
-  await client.connect();
-  const check = new BackupCheck(`The response of ${client.url}`);
-  try {
-    using backup = new SortedBackup();
-    const lines = linesOf(downloadBackup(client, check, options));
-    for await (const line of lines) backup.add(line, options.prefix);
-    yield* encoded(inResp(commandsOf(backup, check.end().moment, onKey)), "latin1");
-  } catch (error) {
-    if (error instanceof ForbiddenError) {
-      throw new ForbiddenError(
-        "A token with a prefix can't export as RESP: use a token without one, and add --prefix.",
-      );
-    }
-    if (!(error instanceof SQLiteError)) throw error;
-    throw new CommandError(
-      `The export can't be sorted on disk (${error.message}): set TMPDIR to a directory with room.`,
+  using backup = new SortedBackup();
+  const momentMs = await downloadSorted(client, options, backup).catch((error: unknown) => {
+    if (!(error instanceof ForbiddenError)) throw error;
+    throw new ForbiddenError(
+      "A token with a prefix can't export as RESP: use a token without one, and add --prefix.",
     );
-  }
+  });
+  yield* encoded(inResp(commandsOf(backup, momentMs, onKey)), "latin1");
 }
 
 function* commandsOf(backup: SortedBackup, momentMs: number, onKey: () => void) {
