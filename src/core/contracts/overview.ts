@@ -14,7 +14,6 @@ import {
   texts,
   whole,
 } from "./schema.ts";
-import { CATCH_UP } from "./status.ts";
 
 /** A statement about the health of the group or cluster. */
 const FINDING = object({
@@ -42,6 +41,14 @@ export const TRAFFIC = object(
   "Counters since the node started. A request counts at the node that the client called.",
 );
 export type Traffic = TypeOf<typeof TRAFFIC>;
+
+export const CATCH_UP = object(
+  {
+    progress: real(0.4, "The share of the missing entries that has been sent, below 1."),
+    leftMs: orNull(whole(12_000, "An estimate of the time left. Null at the start and the end.")),
+  },
+  "Present while it is catching up.",
+);
 
 const NODE = object({
   name: text("db1", "Its NODE_ID, or its host and port if that is unknown."),

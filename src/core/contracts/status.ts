@@ -6,7 +6,7 @@ import { CLUSTER_EVENTS } from "#base/logging/log-events.ts";
 import { CLUSTER_IDENTITY } from "./assignment.ts";
 import { DISK } from "./disk.ts";
 import { MEMORY } from "./memory.ts";
-import { TRAFFIC } from "./overview.ts";
+import { CATCH_UP, TRAFFIC } from "./overview.ts";
 import {
   choice,
   type Fields,
@@ -87,13 +87,6 @@ const REPORTED_DISK = optional(
   orNull(DISK, "The speed of its disk; null until it has reported it."),
 );
 
-export const CATCH_UP = object(
-  {
-    progress: real(0.4, "The share of the missing entries that has been sent, below 1."),
-    leftMs: orNull(whole(12_000, "An estimate of the time left. Null at the start and the end.")),
-  },
-  "Present while it is catching up.",
-);
 export type CatchUp = TypeOf<typeof CATCH_UP>;
 
 const FOLLOWER = object({

@@ -132,7 +132,9 @@ function readQuery(query: Query) {
   return { isLocal: level === "local", partition };
 }
 
-type BackupParts = Pick<HttpParts, "scheduler" | "madeGarbage"> & { readonly signal: AbortSignal };
+type BackupParts = Pick<HttpParts, "clock" | "scheduler" | "madeGarbage"> & {
+  readonly signal: AbortSignal;
+};
 
 /** Writes the lines that src/core/contracts/backup.ts describes. */
 class BackupText {

@@ -1,7 +1,7 @@
-import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { expect, test } from "bun:test";
 import { atMost } from "#base/clock.ts";
 import { Owner } from "#base/scheduling/owner.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 
 function create() {
