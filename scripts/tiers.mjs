@@ -110,6 +110,7 @@ export const EXTENDED = [
   "test/playground/stories.test.ts",
   "test/process/follow/faults.test.ts",
   "test/process/follow/follow.test.ts",
+  "test/process/follow/load.test.ts",
   "test/process/follow/switch.test.ts",
   "test/process/limits.test.ts",
   "test/process/loading.test.ts",

@@ -1,0 +1,91 @@
+/** A follow beside an application that keeps writing. */
+import { expect, test } from "bun:test";
+import type { Redis } from "ioredis";
+import { freePort } from "../../support/free-port.ts";
+import { hasReference } from "../../support/references.ts";
+import { LONG_SUITE } from "../../support/tier.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+import { contentsOf } from "./contents.ts";
+import { followServers, keepWriting, repeat } from "./servers.ts";
+
+const { redis, kvnode, relay, start, follow } = followServers();
+const NO_BUFFER_LIMIT = ["SET", "client-output-buffer-limit", "pubsub 0 0 0"] as const;
+
+/** Changes keys with so many bytes of names that the import interrupts its scan for them. */
+async function crowd(client: Redis, names: number, bytes: number) {
+  await client.config(...NO_BUFFER_LIMIT);
+  const name = `string.rep('k', ${bytes}) .. i .. '{k}'`;
+  const churn = `redis.call('SET', ${name}, 1) redis.call('DEL', ${name})`;
+  await client.eval(`for i = 1, ${names} do ${churn} end`, 0);
+}
+
+/** Overwrites random keys of DEBUG POPULATE at a steady rate. Returns what stops it. */
+function overwrite(client: Redis, keys: number, perSecond: number) {
+  let [startMs, written] = [performance.now(), 0];
+  return keepWriting(async () => {
+    await Bun.sleep(20);
+    const due = Math.floor(((performance.now() - startMs) * perSecond) / 1_000) - written;
+    const key = `'key:' .. (${written} + i) * 7919 % ${keys}`;
+    await repeat(client, due, `'SET', ${key}, string.rep('v', 90) .. ${written} + i, 'EX', 3600`);
+    written += due;
+  });
+}
+
+/** Each write happens just before the import sends that command for the first time. */
+const RACES = {
+  "is drained and refilled": { type: ["lpop", "queue"], lrange: ["rpush", "queue", "second"] },
+  "gets another type": { get: ["set", "queue", "text"] },
+} as const;
+
+test.if(hasReference()).each([
+  ["Redis", "is drained and refilled"],
+  ["Redis Cluster", "gets another type"],
+] as const)("a scan of %s keeps the newer copy of a key that %s", async (source, race) => {
+  const flags = source === "Redis" ? "" : `--cluster-enabled yes --cluster-port ${freePort()}`;
+  const [from, to] = await Promise.all([redis(flags), kvnode()]);
+  const steps = Object.entries<readonly [string, ...string[]]>(RACES[race]);
+  const via = await relay(from, async (request) => {
+    const step = request.includes(`\r\n${steps[0]?.[0]}\r\n`) && steps.shift();
+    if (!step) return;
+    await from.client.call(...step[1]);
+    if (steps.length > 0) return;
+    await crowd(from.client, 2_500, 10_000);
+    await waitUntil(() => via.passed.replyBytes > 25_000_000);
+  });
+  if (flags) {
+    await from.client.config("SET", "cluster-announce-port", via.port);
+    await from.client.call("cluster", "addslotsrange", 0, 16_383);
+    await waitUntil(async () => /state:ok/.test(await from.client.cluster("INFO")));
+  }
+  await from.client.pipeline().rpush("queue", "first").rpush("log", 1).set("name", 1).exec();
+  const { code, stderr } = await (await follow(via, to)).stop();
+  expect([steps, code, stderr]).toEqual([[], 0, expect.stringContaining("the copy is current")]);
+  expect(await contentsOf(to.client)).toEqual(await contentsOf(from.client));
+});
+
+test.if(hasReference())("a scan that is outrun gets half of the time, and says so", async () => {
+  const keys = 40_000;
+  const [from, to] = await Promise.all([redis(), kvnode()]);
+  await from.client.call("debug", "populate", keys);
+  // Each read of 1,000 keys takes a second: `s` is one of the scan, and `c` one of changed keys.
+  let [reads, isSlow] = ["", true];
+  const via = await relay(from, async (request) => {
+    const read = /^(?:\*1\r\n\$4\r\nping\r\n)*\*2\r\n\$6\r\nstrlen\r\n\$(\d+)/.exec(request);
+    if (!read || !isSlow) return;
+    if (reads === "") await crowd(from.client, 15_000, 2_000);
+    reads += Number(read[1]) > 2_000 ? "c" : "s";
+    await Bun.sleep(1_000);
+  });
+  const running = start(via, to);
+  await waitUntil(() => /c.*c.*c/.test(reads));
+  expect(reads).not.toContain("cc");
+  await running.untilPrinted(`of ${keys}; `);
+  if (!LONG_SUITE) return;
+
+  const stopWriting = overwrite(from.client, keys, 3_000);
+  await running.untilPrinted("cannot catch up", 60_000);
+  expect(running.stderr()).toMatch(/: [23],\d{3} keys a second change .* copies [\d,]+ a second/);
+  isSlow = false;
+  await running.untilPrinted("has caught up", 60_000);
+  await stopWriting();
+});
