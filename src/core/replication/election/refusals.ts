@@ -75,7 +75,8 @@ export function tooFewNodes(silent: readonly string[], needed: number): KvError 
 }
 
 function whatItTakes({ silent, empty, needed, inMemory, unused }: Missing): string {
-  const lost = `${list(empty)} lost ${empty.length === 1 ? "its" : "their"} data`;
+  // `empty` lists only the other members, so it has none if the candidate alone lost its data.
+  const lost = `${list(empty) || "this node"} lost ${empty.length > 1 ? "their" : "its"} data`;
   if (silent.length === 0) {
     const directories = needed === 1 ? "directory of one node" : `directories of ${needed} nodes`;
     return `${lost}; restore the data ${directories}`;
