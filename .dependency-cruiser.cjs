@@ -240,11 +240,10 @@ module.exports = {
     }),
     ...only({
       name: "security-is-protocol-independent",
-      comment:
-        "security serves HTTP and Redis, and may import only contracts, utilities and key names",
+      comment: "security serves HTTP and Redis, and may import only contracts, base and key names",
       from: { path: inside("security") },
       to: [
-        inside("security", "contracts", "net", "logging", "utilities"),
+        inside("security", "contracts", "net", "scheduling", "logging", "utilities"),
         // A token's prefix applies to a key's name in every database.
         "^src/core/entries/(databases|internal-keys)\\.ts$",
         ...OUTSIDE,

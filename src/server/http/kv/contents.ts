@@ -11,11 +11,11 @@ import { answerLike, DATABASE_IN_QUERY, inQuery, type RouteDoc } from "../openap
 import type { HttpParts } from "../parts.ts";
 import { countOf, databaseIn, queryOf } from "../request/query.ts";
 import { quote } from "../response/answers.ts";
-import { answerWithProgress, describeProgress } from "../response/progress.ts";
 import { streamMembers } from "../response/stream.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { rawRoute, route } from "../route.ts";
 import { KEY_FIELDS, STORED_OR_COLLECTION } from "./kv-docs.ts";
+import { answerWithProgress, describeProgress } from "./progress.ts";
 import { SharedDigest } from "./shared-digest.ts";
 
 /** A worker covers all of its replicas, or one if `partition` is given. */

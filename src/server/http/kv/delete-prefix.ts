@@ -12,9 +12,9 @@ import { RequestOrigin } from "../request/origin.ts";
 import { failWithoutKey } from "../request/path.ts";
 import { databaseIn, flagOf, queryOf, strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
-import { answerWithProgress } from "../response/progress.ts";
 import { rawRoute, route } from "../route.ts";
 import { DELETE_BATCH_DOC, DELETE_PREFIX_DOC, USAGE_PAGE_DOC } from "./prefix-docs.ts";
+import { answerWithProgress } from "./progress.ts";
 
 export function deletePrefix(parts: HttpParts) {
   return rawRoute("DELETE /kv", DELETE_PREFIX_DOC, async (request) => {

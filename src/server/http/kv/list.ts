@@ -39,10 +39,10 @@ import {
   searchOf,
 } from "../request/query.ts";
 import { jsonOf, jsonText, keyField, quote } from "../response/answers.ts";
-import { answerWithProgress } from "../response/progress.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { route } from "../route.ts";
 import { LIST_DOC, USAGE_DOC } from "./prefix-docs.ts";
+import { answerWithProgress } from "./progress.ts";
 
 /** A page ends early after this much text. A thousand values can take a gigabyte. */
 const PAGE_TEXT = { max: 8 * 1024 * 1024, min: 256 * 1024 };

@@ -23,8 +23,8 @@ import {
   type ParameterDoc,
   type RouteDoc,
 } from "../openapi/openapi.ts";
-import { describeProgress } from "../response/progress.ts";
 import { KEY_FIELDS, STORED_OR_COLLECTION, VERSION, WRITE_ERRORS } from "./kv-docs.ts";
+import { describeProgress } from "./progress.ts";
 
 const PREFIX_IN_QUERY = inQuery("prefix", text("user:", "Only keys with this prefix."));
 

@@ -2,7 +2,7 @@
 
 import type { Logger } from "#base/logging/log.ts";
 import { noteOutcome } from "../access/audit.ts";
-import { errorFields, jsonOf, LINES_HEADERS, toKvError } from "./answers.ts";
+import { errorFields, jsonOf, LINES_HEADERS, toKvError } from "../response/answers.ts";
 
 /** The shortest time between two lines of progress. */
 const PROGRESS_EVERY_MS = 200;
