@@ -7,7 +7,7 @@ import {
   TEXT_KEY_BYTES_MAX,
   unreserved,
 } from "#base/binary-keys.ts";
-import { type KvError, refusal } from "#base/errors.ts";
+import { KvError, refusal } from "#base/errors.ts";
 import { fromByteString, utf8Length } from "#base/utf8.ts";
 import { clientKey } from "../entries/databases.ts";
 import { isReserved } from "../entries/internal-keys.ts";
@@ -66,4 +66,14 @@ export function checkStoredKey(stored: string): string {
 
 function invalidKey(message: string): KvError {
   return refusal("invalid_request", message, { field: "key" });
+}
+
+/** A bug in a command. That may have written already, so its whole request must be refused. */
+export class UncheckedKey extends KvError {
+  constructor() {
+    const message =
+      "The command used a key that it had not declared, so nothing was applied; report this as a " +
+      "bug in kvnode.";
+    super({ code: "invalid_request", message, outcome: "refused" });
+  }
 }

@@ -4,22 +4,12 @@
  * commands of several clients, so no command inherits the keys of an earlier one.
  */
 
-import { KvError } from "#base/errors.ts";
+import { UncheckedKey } from "../contracts/keys.ts";
 import { isInternal } from "../entries/internal-keys.ts";
 
 /** Up to this many keys are searched in order, which is faster than creating a `Set`. */
 const SEARCHED_MAX = 8;
 const NO_KEYS: readonly string[] = [];
-
-/** A bug in a command. That may have written already, so its whole request must be refused. */
-export class UncheckedKey extends KvError {
-  constructor() {
-    const message =
-      "The command used a key that it had not declared, so nothing was applied; report this as a " +
-      "bug in kvnode.";
-    super({ code: "invalid_request", message, outcome: "refused" });
-  }
-}
 
 export class CheckedKeys {
   /** Most commands have only this key. It is empty if they have none. */

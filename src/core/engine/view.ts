@@ -33,8 +33,6 @@ import type { EventSink, RequestEvents } from "./key-events.ts";
 import { KeyListing } from "./key-listing.ts";
 import { Work } from "./work.ts";
 
-export { UncheckedKey } from "./checked-keys.ts";
-
 /** Shorter JSON texts, such as counters, count one byte per character, which saves a scan. */
 const MEASURED_ABOVE = 24;
 

@@ -3,6 +3,7 @@
 import type { Cancel } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import { UncheckedKey } from "../../contracts/keys.ts";
 import type { Proposer } from "../../contracts/proposer.ts";
 import { TOUCHED_BYTES_MAX } from "../../contracts/transaction.ts";
 import {
@@ -12,7 +13,6 @@ import {
   type WaitAnswer,
   type Waiting,
 } from "../../contracts/wait.ts";
-import { UncheckedKey } from "../checked-keys.ts";
 import { putSlot, recordedReply, slotKeyOf, storedSerial } from "../once/slot-record.ts";
 import type { KeyFilter, Outcome, Request } from "../request.ts";
 import { absent } from "../results.ts";
