@@ -129,6 +129,7 @@ export const EXTENDED = [
   "test/redis/collections/transfer.test.ts",
   "test/redis/notifications.test.ts",
   "test/redis/overload.test.ts",
+  "test/redis/shortcuts.test.ts",
   "test/unit/core/entries/image.test.ts",
   "test/unit/core/storage/cheap-check.test.ts",
   "test/upgrade/first-start.test.ts",

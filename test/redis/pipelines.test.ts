@@ -140,7 +140,7 @@ test("messages wait for the outcome, and an indeterminate one answers every comm
   ];
   const replies = wire.pipelined(lines);
   expect(await subscriber.reply()).toBe(encode("message c plain"));
-  expect((await nodes.ask(leader, "GET /metrics")).text).toMatch(/"indeterminate".* 1$/m);
+  expect((await nodes.ask(leader, "GET /metrics")).text).toMatch(/"indeterminate".* 3$/m);
   const lost = expect.stringMatching(/^-INDETERMINATE /);
   expect(await replies).toEqual([
     ...[OK, QUEUED, QUEUED, lost],
@@ -148,6 +148,8 @@ test("messages wait for the outcome, and an indeterminate one answers every comm
     ...[OK, QUEUED, "*1\r\n:1\r\n"],
     ...[OK, QUEUED, lost],
   ]);
+  // As without a pipeline, the commands of a failed transaction are not counted.
+  expect(await wire.ask("INFO commandstats")).toMatch(/^cmdstat_set:calls=1,/m);
   expect(await messagesOf(wire, subscriber)).toEqual(["alone"]);
   expect((await nodes.ask(leader, "GET /slowlog")).text).toMatch(/PIPELINE.*INDETERMINATE/);
 });

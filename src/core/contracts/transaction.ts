@@ -127,6 +127,14 @@ export function keysIn({ conditions, operations }: Pick<Transaction, "conditions
   return keys;
 }
 
+/**
+ * Whether the parts of a merged transaction may succeed separately after this error. A full group
+ * still accepts reads and deletes, and replies that are too large together may fit one by one.
+ */
+export function mayPassAlone(error: unknown): boolean {
+  return error instanceof KvError && (error.status < 500 || error.code === "out_of_memory");
+}
+
 export function runsScript(operations: readonly Operation[]): boolean {
   return operations.some((operation) => operation.do === "call" && operation.script !== undefined);
 }

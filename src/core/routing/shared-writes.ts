@@ -1,12 +1,17 @@
 /** Forwards the small Redis writes that several clients send in one turn as one transaction. */
 
 import { minOf } from "#base/arrays.ts";
-import { KvError, refusal } from "#base/errors.ts";
+import { refusal } from "#base/errors.ts";
 import type { Sender } from "../contracts/forward-port.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Operation } from "../contracts/operations.ts";
 import type { Timing } from "../contracts/timing.ts";
-import { kindOf, type Transaction, type TransactionAnswer } from "../contracts/transaction.ts";
+import {
+  kindOf,
+  mayPassAlone,
+  type Transaction,
+  type TransactionAnswer,
+} from "../contracts/transaction.ts";
 import { mayWrite } from "../engine/operations/table.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
 import type { Router } from "./router.ts";
@@ -103,10 +108,8 @@ export class SharedWrites {
       }
     } catch (error) {
       this.#quickSinceMs.delete(kind);
-      const mayPassAlone =
-        error instanceof KvError && (error.status < 500 || error.code === "out_of_memory");
       for (const { request } of members) {
-        if (mayPassAlone) request.sendAlone(1);
+        if (mayPassAlone(error)) request.sendAlone(1);
         else request.release().reject(error);
       }
     }

@@ -4,6 +4,7 @@ import { KvError } from "#base/errors.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import type { Reply } from "../resp/reply.ts";
 import type { Client } from "../session/client.ts";
+import { ALLOWS } from "../session/shortcuts.ts";
 import { toKey } from "./arguments.ts";
 import { copyBulk, storedBulk } from "./stored-reply.ts";
 
@@ -46,11 +47,7 @@ function nextGet(first: Args, client: Client, following: Parser): Args | undefin
   const next = following.peek();
   if (next === undefined || next instanceof Error || next.length !== 2 || next[0] !== first[0])
     return undefined;
-  const { reads, server, muted, tracker } = client;
-  // CLIENT CACHING NO exempts only the first GET from tracking.
-  if (muted > 0 || server.monitors.size > 0 || tracker !== undefined) return undefined;
-  // With a threshold of 0, the slow log lists every command.
-  return reads.needsBarrier || server.slowLog.thresholdMs === 0 ? undefined : next;
+  return ALLOWS.nextGet(client) ? next : undefined;
 }
 
 function append(args: Args, client: Client, start: number): number | undefined {

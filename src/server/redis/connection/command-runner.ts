@@ -57,7 +57,7 @@ export class CommandRunner {
     this.#plan = started;
     this.timer.planned(started);
     client.room.isMerged = started instanceof Pipeline;
-    client.keyspace.start(started.operations, this.#waiter, nowMs);
+    client.keyspace.start(started, this.#waiter, nowMs);
     client.room.isMerged = false;
   }
 

@@ -8,6 +8,7 @@ import { type Part, planOf } from "../commands/plans.ts";
 import { commandOf } from "../commands/table.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import type { Client, NamedCommand, NodeCommand, Plan, Queue } from "../session/client.ts";
+import { ALLOWS } from "../session/shortcuts.ts";
 import { admit, isPointless } from "./admit.ts";
 import { Pipeline } from "./pipeline.ts";
 
@@ -22,8 +23,7 @@ export function merge(
   following: Parser,
 ): Pipeline | undefined {
   const next = following.peek();
-  // CLIENT REPLY SKIP drops one reply, which must not include others.
-  if (next === undefined || client.muted === 1) return undefined;
+  if (next === undefined || !ALLOWS.pipeline(client)) return undefined;
   // Some clients send this after every write, and it ends a pipeline.
   if (!(next instanceof Error) && next[0] === "WAIT") return undefined;
   const pipeline = new Pipeline(args, client, following);
@@ -44,7 +44,9 @@ function takePart(pipeline: Pipeline, client: Client, following: Parser): Part |
   if (command.kind === "node") {
     if (command.typed === "MULTI") return takeTransaction(pipeline, client, following);
     if (command.typed === "CLIENT CACHING") return partAtNode(command, args);
-    return command.publishes && !isSubscribed(client) ? partAtNode(command, args) : undefined;
+    return command.publishes && ALLOWS.mergedMessage(client)
+      ? partAtNode(command, args)
+      : undefined;
   }
   const blocks = command.kind === "view" && command.blocking?.timeoutMs(args) !== undefined;
   return blocks || isPointless(command, client) ? undefined : planOf(command, args, client);
@@ -52,8 +54,7 @@ function takePart(pipeline: Pipeline, client: Client, following: Parser): Part |
 
 /** Takes the commands after a MULTI, up to its EXEC. */
 function takeTransaction(pipeline: Pipeline, client: Client, following: Parser): Part | undefined {
-  // A watched key would become a precondition of the other commands too.
-  if (client.watched.size > 0 || isSubscribed(client)) return undefined;
+  if (!ALLOWS.mergedMulti(client)) return undefined;
   const commands: Queue["commands"] = [];
   for (let args = pipeline.take(); args !== undefined; args = pipeline.take()) {
     const command = commandOf(args);
@@ -66,11 +67,6 @@ function takeTransaction(pipeline: Pipeline, client: Client, following: Parser):
     commands.push({ command, args });
   }
   return undefined;
-}
-
-/** A subscriber's own messages would overtake the replies to its earlier commands. */
-function isSubscribed({ subscriber }: Client): boolean {
-  return subscriber !== undefined && subscriber.count > 0;
 }
 
 function partAtNode(command: NamedCommand & NodeCommand, args: Args): Part {

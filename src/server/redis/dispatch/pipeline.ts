@@ -3,10 +3,10 @@
  * one round of replication.
  */
 
-import { KvError } from "#base/errors.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Operation } from "#core/contracts/operations.ts";
-import { isTouchesTooMuch } from "#core/contracts/transaction.ts";
+import { isTouchesTooMuch, mayPassAlone } from "#core/contracts/transaction.ts";
+import { mayWrite } from "#core/engine/operations/table.ts";
 import { bytesOf, type Part, sharesOf } from "../commands/plans.ts";
 import { commandOf } from "../commands/table.ts";
 import { errorReply } from "../resp/errors.ts";
@@ -34,11 +34,12 @@ const partsMaxFrom = new WeakMap<Args, number>();
 
 export class Pipeline implements Part {
   readonly operations: Operation[] = [];
+  mergedWrites = 0;
   /** The error that its commands were answered with, if it failed as a whole. */
   failure: Reply | undefined;
   readonly #parts: Part[] = [];
-  /** The first command of each part. */
-  readonly #heads: Args[] = [];
+  /** The position in `#commands` of each part's first command. */
+  readonly #starts: number[] = [];
   readonly #partsMax: number;
   readonly #commandsMax: number;
   /** The commands that were taken from the parser. The first `#added` belong to its parts. */
@@ -87,8 +88,9 @@ export class Pipeline implements Part {
     }
     if (this.#scripts > SCRIPTS_MAX) return false;
     if (part.operations.length > 0) this.#rounds += 1;
+    if (part.operations.some(mayWrite)) this.mergedWrites += 1;
     this.#parts.push(part);
-    this.#heads.push(this.#commands[this.#added] as Args);
+    this.#starts.push(this.#added);
     this.#added = this.#commands.length;
     for (const operation of part.operations) this.operations.push(operation);
     // A message that follows no write has nothing to wait for.
@@ -114,11 +116,7 @@ export class Pipeline implements Part {
   }
 
   replyToError(error: unknown): Reply | Promise<Reply> {
-    // A full group still accepts reads and deletes, and replies that are too large together may fit
-    // separately.
-    const mayPassAlone =
-      error instanceof KvError && (error.status < 500 || error.code === "out_of_memory");
-    if (!mayPassAlone) return this.#fail(error);
+    if (!mayPassAlone(error)) return this.#fail(error);
     // Dividing after any other refusal would run an endless script several more times.
     const partsMax = isTouchesTooMuch(error) ? Math.ceil(this.#parts.length / DIVISOR) : 0;
     for (const args of this.#commands) partsMaxFrom.set(args, partsMax);
@@ -129,8 +127,21 @@ export class Pipeline implements Part {
 
   /** Its commands share the time equally. Those that were put back are reported later. */
   report(totalMs: number): void {
+    const client = this.#client;
     const ms = totalMs / this.#commands.length;
-    for (const args of this.#commands) report(commandOf(args), args, this.#client, ms);
+    for (const args of this.failure === undefined ? this.#commands : this.#withoutUnrun()) {
+      // CLIENT LIST shows the last one.
+      client.command = commandOf(args);
+      report(client.command, args, client, ms);
+    }
+  }
+
+  /** Its commands, except those between the MULTI and the EXEC of a failed transaction. */
+  #withoutUnrun(): Args[] {
+    return this.#parts.flatMap(({ operations }, at) => {
+      const own = this.#commands.slice(this.#starts[at], this.#starts[at + 1]);
+      return operations.length === 0 ? own : own.toSpliced(1, own.length - 2);
+    });
   }
 
   /** A part without operations, such as PUBLISH, does not depend on the writes around it. */
@@ -155,7 +166,7 @@ export class Pipeline implements Part {
       } catch (error) {
         replies.push(errorReply(error));
       }
-      const { typed } = commandOf(this.#heads[at] as Args);
+      const { typed } = commandOf(this.#commands[this.#starts[at] as number] as Args);
       this.#client.server.counts.addReply(replies[at] as Reply, typed);
       if (slice.over) await slice.next();
     }

@@ -15,6 +15,7 @@ import { Timing } from "#core/contracts/timing.ts";
 import {
   type Condition,
   isTouchesTooMuch,
+  mayPassAlone,
   runsScript,
   TOUCHED_BYTES_MAX,
   type Transaction,
@@ -30,15 +31,22 @@ import { formatVersion, type Version } from "#core/entries/version.ts";
 import { isUnavailable } from "../resp/errors.ts";
 import { ARG_OVERHEAD_BYTES } from "../resp/parser.ts";
 import { amended } from "../scripts/amended.ts";
-import type { Tracker } from "../tracking/tracker.ts";
 import type { FreshReads } from "./fresh-reads.ts";
 import type { RedisParts } from "./parts.ts";
 import type { ReplyRoom } from "./reply-memory.ts";
+import { ALLOWS, type Modes } from "./shortcuts.ts";
 
 /** The result of an operation, from which a reply is built. */
 export type Found = Partial<Result>;
 
 const NOTHING: Found = {};
+
+/** A command, or the commands of a pipeline, as one transaction. */
+export interface Started {
+  readonly operations: readonly Operation[];
+  /** In a pipeline, how many writes the metrics would count if its parts ran separately. */
+  readonly mergedWrites?: number;
+}
 
 /** Receives the outcome of `start`. */
 export interface Waiter {
@@ -46,10 +54,8 @@ export interface Waiter {
   readonly reject: (error: unknown) => void;
 }
 
-interface Owner {
+interface Owner extends Modes {
   readonly id: number;
-  readonly tracker: Tracker | undefined;
-  readonly reads: FreshReads;
   readonly room: ReplyRoom;
   readonly account: Account;
   readonly controls: { readonly origin: Origin };
@@ -93,13 +99,13 @@ export class Keyspace {
 
   /** Like `readHere`, for one key. Undefined means that the caller must do a normal read. */
   peek(key: string): BodyBytes | undefined {
-    const body = this.#reads.servesLocally() ? this.service.peekLocal?.(key) : undefined;
+    const body = ALLOWS.localRead(this.#owner) ? this.service.peekLocal?.(key) : undefined;
     return body && body.bodyEnd - body.bodyStart <= this.#room.bytesMax ? body : undefined;
   }
 
   /** Reads from the local replica. Returns undefined if the read must go to the leader. */
   readHere(operations: readonly Operation[]): Found[] | undefined {
-    if (!this.#reads.servesLocally()) return undefined;
+    if (!ALLOWS.localRead(this.#owner)) return undefined;
     const inspects = operations[0]?.do === "inspect";
     const view = inspects ? this.viewHere(operations.map(({ key }) => key)) : undefined;
     if (view !== undefined) return runRequest(operations, view);
@@ -123,7 +129,7 @@ export class Keyspace {
 
   /** Like `readHere`, for a command that evaluates a view. */
   viewHere(keys: readonly string[]): View | undefined {
-    if (!this.#reads.servesLocally()) return undefined;
+    if (!ALLOWS.localRead(this.#owner)) return undefined;
     const source = this.service.readSource?.(keys);
     if (source === undefined) return undefined;
     const view = new View(source);
@@ -146,14 +152,18 @@ export class Keyspace {
   }
 
   /** Like `run`, with callbacks instead of further promises. They are never called at once. */
-  start(operations: readonly Operation[], waiter: Waiter, beganAtMs: number): void {
+  start({ operations, mergedWrites }: Started, waiter: Waiter, beganAtMs: number): void {
     if (!operations.some(mayWrite)) {
       this.run(operations).then(waiter.resolve, waiter.reject);
       return;
     }
     this.#execute(transactionOf(operations), this.timing).then(
-      (answer) => waiter.resolve(this.#changed(answer, beganAtMs).results),
-      (error) => waiter.reject(this.#failed(error, beganAtMs)),
+      (answer) => waiter.resolve(this.#changed(answer, beganAtMs, mergedWrites).results),
+      (error) => {
+        // Commands that are put back are counted when they run again.
+        const writes = mergedWrites !== undefined && mayPassAlone(error) ? 0 : mergedWrites;
+        waiter.reject(this.#failed(error, beganAtMs, writes));
+      },
     );
   }
 
@@ -303,10 +313,8 @@ export class Keyspace {
     // What it writes is in memory already, and is no part of the reply.
     const bytesMax = room.bytesMax + writtenBytesOf(operations);
     transaction.bytesMax = Math.min(TOUCHED_BYTES_MAX, bytesMax);
-    const { tracker, id } = this.#owner;
-    if (tracker?.mode.noloop || (tracker?.isReading && runsScript(operations))) {
-      transaction.client = id;
-    }
+    // Routing shares only the transactions that name no client.
+    if (!ALLOWS.sharedWrite(this.#owner)) transaction.client = this.#owner.id;
     const retry = async (error: unknown) => {
       if (mayGrow && isTouchesTooMuch(error)) {
         await room.grow();
@@ -326,8 +334,9 @@ export class Keyspace {
     }
   }
 
-  #changed(answer: TransactionAnswer, beganAtMs: number): TransactionAnswer {
-    this.#parts.meter.writeAcknowledged(performance.now() - beganAtMs, answer.acks);
+  #changed(answer: TransactionAnswer, beganAtMs: number, writes = 1): TransactionAnswer {
+    const ms = performance.now() - beganAtMs;
+    for (let left = writes; left > 0; left--) this.#parts.meter.writeAcknowledged(ms, answer.acks);
     return this.served(answer);
   }
 
@@ -369,9 +378,10 @@ export class Keyspace {
     this.#reads.expect(node === undefined ? undefined : written);
   }
 
-  #failed(thrown: unknown, beganAtMs: number): unknown {
+  #failed(thrown: unknown, beganAtMs: number, writes = 1): unknown {
     const error = thrown instanceof KvError ? withOutcome(thrown) : thrown;
-    this.#parts.meter.writeFailed(performance.now() - beganAtMs, error);
+    const ms = performance.now() - beganAtMs;
+    for (let left = writes; left > 0; left--) this.#parts.meter.writeFailed(ms, error);
     if (isUnavailable(error)) this.#owner.writeRefused();
     return error;
   }
