@@ -8,6 +8,7 @@ import type { ErrorCode } from "#base/errors.ts";
 import type { StopSignal } from "#base/scheduling/time-slice.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
+import type { DigestFollower } from "../entries/digest.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Version } from "../entries/version.ts";
@@ -212,8 +213,11 @@ export interface KvService {
    * votes are needed. With `force` it proceeds without them, and logs possible data loss.
    */
   promote(options: { readonly force: boolean }): Promise<void>;
-  /** Computes the digest in steps. Each yields how much of the current replica is done, up to 1. */
-  digest(): Generator<number, KeysDigest>;
+  /**
+   * Computes the digest in steps. Each yields how much of the current replica is done, up to 1. A
+   * worker ignores `follower`.
+   */
+  digest(follower?: DigestFollower): Generator<number, KeysDigest>;
   readiness(): Readiness;
   /**
    * Stores a manual entry with version 0.n, for `POST /replicate`. A leader rejects it with
@@ -268,7 +272,7 @@ export interface PartitionedService {
   /** Like KvService.entries, for the keys of all local replicas in key order. */
   keys(): Iterable<string | undefined>;
   /** Computes a local replica's digest in steps. Throws `not_member` if there is no replica. */
-  digest(partition: number): Generator<number, PartitionDigest>;
+  digest(partition: number, follower?: DigestFollower): Generator<number, PartitionDigest>;
   /** Like KvService.entries, for one local replica. Throws `not_member` if there is none. */
   entries(partition: number, database?: number): Iterable<ReadEntry | undefined>;
   /** URLs of the workers that should have a replica of the partition. */

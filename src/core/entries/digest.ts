@@ -85,6 +85,12 @@ export class Digest {
   }
 }
 
+/** Gets a complete digest again after each write, until `signal` aborts. */
+export interface DigestFollower {
+  readonly signal: AbortSignal;
+  reached(digest: Digest): void;
+}
+
 /**
  * Computes a digest while writes continue, by walking the records in number order. A write to a
  * record that the walk has passed updates the digest, and the others are picked up when it reaches
@@ -94,6 +100,13 @@ export class DigestWalk {
   readonly digest = new Digest();
   /** The number of the last record visited. */
   #number = 0;
+  #follower: DigestFollower | undefined;
+
+  /** Call it when the walk has ended. */
+  reportTo(follower: DigestFollower): void {
+    this.#number = Number.POSITIVE_INFINITY;
+    this.#follower = follower;
+  }
 
   visit(number: number, entry: Entry): void {
     this.#number = number;
@@ -102,8 +115,10 @@ export class DigestWalk {
 
   /** Leaves out tombstones, which nodes drop at different times, and a group's own keys. */
   changed(number: number, entry: Entry, how: "add" | "remove"): void {
-    if (number > this.#number || entry.value === undefined) return;
-    if (!isInternal(entry.key) || isMemberKey(entry.key)) this.digest[how](entry);
+    if (number > this.#number || (isInternal(entry.key) && !isMemberKey(entry.key))) return;
+    if (entry.value !== undefined) this.digest[how](entry);
+    // An overwrite first removes the old entry, but the replica is never in that state.
+    if (how === "add") this.#follower?.reached(this.digest);
   }
 }
 
@@ -111,7 +126,11 @@ export class DigestWalk {
  * Hashes all live entries, in steps of about a millisecond, and yields the share that is done. The
  * result is as of the last step.
  */
-export function* digesting(store: EntryStore, digests: Set<DigestWalk>): Generator<number, Digest> {
+export function* digesting(
+  store: EntryStore,
+  digests: Set<DigestWalk>,
+  follower?: DigestFollower,
+): Generator<number, Digest> {
   const walk = new DigestWalk();
   digests.add(walk);
   try {
@@ -124,8 +143,13 @@ export function* digesting(store: EntryStore, digests: Set<DigestWalk>): Generat
       yield number / store.highest;
       left = STEP_BYTES;
     }
-    return walk.digest;
   } finally {
     digests.delete(walk);
   }
+  if (follower?.signal.aborted === false) {
+    digests.add(walk);
+    follower.signal.addEventListener("abort", () => digests.delete(walk));
+    walk.reportTo(follower);
+  }
+  return walk.digest;
 }

@@ -15,7 +15,7 @@ import type { BodyBytes } from "./body.ts";
 import { BulkLoad } from "./bulk-load.ts";
 import type { DatabaseStats } from "./database-counts.ts";
 import { ALL_DATABASES, type EvictionScope } from "./databases.ts";
-import { type Digest, digesting } from "./digest.ts";
+import { type Digest, type DigestFollower, digesting } from "./digest.ts";
 import type { Entry, WalkedEntry } from "./entry.ts";
 import { EvictableKeys } from "./evictable-keys.ts";
 import { ExpiryIndex } from "./expiry-index.ts";
@@ -418,9 +418,9 @@ export class Replica {
   }
 
   /** Hashes all live entries, in steps of about 1 ms. The result is as of the last step. */
-  *digesting(): Generator<number, Digest> {
+  *digesting(follower?: DigestFollower): Generator<number, Digest> {
     const { store, digests } = this.#data;
-    return yield* digesting(store, digests);
+    return yield* digesting(store, digests, follower);
   }
 
   /**

@@ -8,7 +8,7 @@ import {
 import type { KeysDigest, ListPage, NodeCounters } from "../contracts/service.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
 import { ALL_DATABASES } from "../entries/databases.ts";
-import { Digest } from "../entries/digest.ts";
+import { Digest, type DigestFollower } from "../entries/digest.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { Replica } from "../entries/replica.ts";
 import type { Group } from "../replication/group.ts";
@@ -52,14 +52,17 @@ export function backupFormatOf({ groups }: Pick<Node, "groups">): number {
   return groups.values().every(isPlain) ? FIRST_BACKUP_FORMAT : COLLECTIONS_BACKUP_FORMAT;
 }
 
-/** See KvService.digest. */
-export function* digestOf(groups: readonly Group[]): Generator<number, KeysDigest> {
+/** See KvService.digest. Only a single group can have a `follower`. */
+export function* digestOf(
+  groups: readonly Group[],
+  follower?: DigestFollower,
+): Generator<number, KeysDigest> {
   const digest = new Digest();
   for (const group of groups) {
     // A snapshot may replace the replica between two steps.
     for (let hashed: Replica | undefined; hashed !== group.replica; ) {
       hashed = group.replica;
-      const own = yield* hashed.digesting();
+      const own = yield* hashed.digesting(follower);
       if (hashed === group.replica) digest.addAll(own);
     }
   }

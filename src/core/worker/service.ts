@@ -41,9 +41,9 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
       topology.checkReadable();
       return topology.copyOf(partition).reads.entries(database);
     },
-    *digest(partition) {
+    *digest(partition, follower) {
       const group = topology.copyOf(partition);
-      const digest = yield* digestOf([group]);
+      const digest = yield* digestOf([group], follower);
       const { watermark } = group.watermarks;
       const generation = group.report().synced;
       return { partition, generation, watermark, ...digest };

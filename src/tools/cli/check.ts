@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import { CommandError } from "#base/exit-code.ts";
 import { leaderAmong, type Member, nameOf } from "#server/diagnosis/group.ts";
 import { checkCluster } from "./check/check-cluster.ts";
+import { inCommonState } from "./check/common-state.ts";
 import {
   areEqual,
   countDifferences,
@@ -40,9 +41,9 @@ export function addCheck(program: Command): void {
     .description(
       "Compares the digests of all nodes, even without a leader, and waits briefly for " +
         "replication to catch up. If they still differ, it compares every key with the leader " +
-        "(or the most up-to-date node) and lists missing, extra and stale keys. Concurrent " +
-        "writes show up as differences. In a partitioned cluster, it gets the placement from " +
-        "the controller or any worker and compares the replicas of each partition.",
+        "(or the most up-to-date node) and lists missing, extra and stale keys. Clients " +
+        "may write meanwhile, unless a node runs 0.6. In a partitioned cluster, it gets the " +
+        "placement from the controller or any worker and compares the replicas of each partition.",
     )
     .addOption(waitOption("how long to wait for the nodes to respond and converge", "5s"))
     .action(check);
@@ -98,7 +99,7 @@ async function fetchDigests(client: NodeClient, digests: Digests): Promise<reado
     const replica = member.status ? await digests.fetch(node, client.at(member.url)) : absent;
     return { ...member, node, ...replica };
   });
-  return Promise.all(digested);
+  return inCommonState(await Promise.all(digested));
 }
 
 /** Whether waiting longer is pointless. A host name that does not resolve will not start to. */

@@ -15,6 +15,8 @@ export interface NodeRequest {
   readonly signal?: AbortSignal | undefined;
   /** Set if the node may report progress. The time limit then applies to each report. */
   readonly onProgress?: (count: number) => void;
+  /** With `onProgress`, gets each of the other lines as it arrives. */
+  readonly onLine?: (line: string) => void;
 }
 
 /** A node's JSON response. */
@@ -70,6 +72,7 @@ export async function exchange(send: Send, request: NodeRequest, limitMs: number
       const count = PROGRESS.exec(line)?.[1];
       if (count === undefined) last = line;
       else onProgress(Number(count));
+      if (count === undefined) request.onLine?.(line);
     }
   }
   const body = parseObject(last);

@@ -28,7 +28,7 @@ export function groupAdmin(
     status: () => statusOf(node),
     readiness: () => readinessOf(node),
     counters: () => ({ ...countersOf(node), syncedEpoch: generationOf(group.record.syncedEpoch) }),
-    digest: () => digestOf([group]),
+    digest: (follower) => digestOf([group], follower),
     traceWrite: () => topology.leader().traceWrite(settings.nodeId),
     members: new GroupMembers(node, topology),
     config,

@@ -2,14 +2,15 @@
 
 import { keyFields } from "#base/binary-keys.ts";
 import type { ErrorCode } from "#base/errors.ts";
-import { exampleOf, object, whole } from "#core/contracts/schema.ts";
+import { exampleOf, flag, object, whole } from "#core/contracts/schema.ts";
 import { clientKey } from "#core/entries/databases.ts";
+import type { DigestFollower } from "#core/entries/digest.ts";
 import { generationOf } from "#core/entries/epoch.ts";
 import type { ReadEntry } from "#core/entries/reading.ts";
 import { clientGone } from "../connections.ts";
 import { answerLike, DATABASE_IN_QUERY, inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
-import { countOf, databaseIn, queryOf } from "../request/query.ts";
+import { countOf, databaseIn, flagOf, queryOf } from "../request/query.ts";
 import { quote } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
@@ -28,25 +29,29 @@ export function contents({ service, scheduler, connections, logger }: HttpParts)
     parameters: [DATABASE_IN_QUERY, ...parameters],
     errors: [...errors, "recovering"],
   };
+  const digestDoc = { ...DIGEST_DOC, parameters: [FOLLOW_IN_QUERY, ...parameters], errors };
   const digests = new Map<number | undefined, SharedDigest>();
   function digestOf(partition: number | undefined): SharedDigest {
     const known = digests.get(partition);
     // A worker hashes one replica after another, so a part of its total may be too old.
     if (known !== undefined && (partition !== undefined || !partitioned)) return known;
-    const own = partition === undefined ? undefined : partitioned?.digest(partition);
-    const started = new SharedDigest(own ?? service.digest(), scheduler, () =>
-      digests.delete(partition),
-    );
+    const start = (follower: DigestFollower) =>
+      partitioned && partition !== undefined
+        ? partitioned.digest(partition, follower)
+        : service.digest(follower);
+    const started = new SharedDigest(start, scheduler, () => digests.delete(partition));
     digests.set(partition, started);
     return started;
   }
   return [
-    route("GET /digest", { ...DIGEST_DOC, parameters, errors }, (request, query) => {
+    route("GET /digest", digestDoc, (request, query) => {
       const partition = countOf(query, "partition");
+      const follows = flagOf(query, "follow");
       connections?.disableTimeout(request);
-      return answerWithProgress(request, { field: "percent", logger }, (onProgress) =>
-        digestOf(partition).join(clientGone(request), onProgress),
-      );
+      return answerWithProgress(request, { field: "percent", logger }, (onProgress, send) => {
+        const onSample = follows ? send : undefined;
+        return digestOf(partition).join({ signal: clientGone(request), onProgress, onSample });
+      });
     }),
     // This is also a compatibility endpoint, so unknown parameters are ignored.
     rawRoute("GET /dump", dumpDoc, (request) => {
@@ -72,6 +77,15 @@ function dumped(entry: ReadEntry): string {
 export const PARTITION_IN_QUERY = inQuery(
   "partition",
   whole(7, { minimum: 0, description: "Use only this worker's replica of the given partition." }),
+);
+
+const FOLLOW_IN_QUERY = inQuery(
+  "follow",
+  flag(false, {
+    description:
+      "With `Accept: application/x-ndjson`, the response stays open after the digest, and has " +
+      "further ones from the states that writes lead to. Equal replicas soon report one in common.",
+  }),
 );
 
 const DIGEST_DOC: RouteDoc = {

@@ -17,12 +17,13 @@ export interface ProgressOptions {
 
 /**
  * Responds with the result of `work`. If the client wants progress, the response has one JSON
- * object per line, and the last is an error, or the result with `"done":true`.
+ * object per line, and the last is an error, or the result with `"done":true`. Only then
+ * does `work` get `send`, for lines of its own.
  */
 export async function answerWithProgress(
   request: Request,
   { field, logger, isWanted = acceptsLines(request) }: ProgressOptions,
-  work: (onProgress: (count: number) => void) => Promise<object>,
+  work: (onProgress: (count: number) => void, send?: (line: object) => void) => Promise<object>,
 ): Promise<Response> {
   if (!isWanted) return jsonOf(await work(() => {}));
   let controller: ReadableStreamDefaultController<string> | undefined;
@@ -33,16 +34,19 @@ export async function answerWithProgress(
   const body = new ReadableStream<string>({ start: attach, cancel: () => attach(undefined) });
   const firstLine = Promise.withResolvers<void>();
   let dueAtMs = performance.now() + PROGRESS_EVERY_MS;
+  const send = (line: object) => {
+    controller?.enqueue(`${JSON.stringify(line)}\n`);
+    firstLine.resolve();
+  };
   const working = work((count) => {
     if (performance.now() < dueAtMs) return;
     dueAtMs = performance.now() + PROGRESS_EVERY_MS;
-    controller?.enqueue(`{"${field}":${count}}\n`);
-    firstLine.resolve();
-  });
+    send({ [field]: count });
+  }, send);
   // An early refusal still gets its own status.
   await Promise.race([firstLine.promise, working]);
   const end = (last: object, outcome: string) => {
-    controller?.enqueue(`${JSON.stringify(last)}\n`);
+    send(last);
     controller?.close();
     return outcome;
   };

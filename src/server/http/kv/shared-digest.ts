@@ -1,42 +1,76 @@
 /**
  * The digest of a replica describes the moment at which it is complete. So it is also valid for the
  * requests that arrive while it is being computed, and they share it.
+ *
+ * While clients write, no two nodes complete theirs in the same state. A request can therefore
+ * follow the digest through the later writes. It gets the lowest digest of each interval, because
+ * nodes that pass through the same states often choose the same one, at any rate of writes.
  */
 
 import type { Scheduler } from "#base/scheduling/scheduler.ts";
 import { runInSlices } from "#base/scheduling/time-slice.ts";
 import type { KeysDigest } from "#core/contracts/service.ts";
+import type { Digest, DigestFollower } from "#core/entries/digest.ts";
 
-type OnProgress = (percent: number) => void;
+const SAMPLE_EVERY_MS = 100;
+
+export interface DigestRequest {
+  readonly signal: AbortSignal;
+  onProgress(percent: number): void;
+  /** Set to follow the digest. The request then lasts until `signal` aborts. */
+  readonly onSample?: ((sample: KeysDigest) => void) | undefined;
+}
+
+type Start = (follower: DigestFollower) => Iterator<number, KeysDigest>;
 
 export class SharedDigest {
-  readonly #waiting = new Set<OnProgress>();
-  readonly #ended = new AbortController();
+  readonly #requests = new Set<DigestRequest>();
+  readonly #abandoned = new AbortController();
   readonly #result: Promise<KeysDigest>;
+  #lowest: KeysDigest | undefined;
+  #sampleAtMs = 0;
 
   /** `onEnd` is called once, when no more requests may join. */
-  constructor(steps: Iterator<number, KeysDigest>, scheduler: Scheduler, onEnd: () => void) {
-    this.#ended.signal.addEventListener("abort", onEnd);
+  constructor(start: Start, scheduler: Scheduler, onEnd: () => void) {
+    const { signal } = this.#abandoned;
+    signal.addEventListener("abort", onEnd);
     const report = (share: number) => {
-      for (const onProgress of this.#waiting) onProgress(Math.floor(100 * share));
+      for (const request of this.#requests) request.onProgress(Math.floor(100 * share));
     };
-    this.#result = runInSlices(steps, scheduler.slice(this.#ended.signal), report).finally(() =>
-      this.#ended.abort(),
-    );
+    const steps = start({ signal, reached: (digest) => this.#reached(digest) });
+    this.#result = runInSlices(steps, scheduler.slice(signal), report).finally(() => {
+      signal.removeEventListener("abort", onEnd);
+      if (!signal.aborted) onEnd();
+    });
   }
 
-  /** Rejects as soon as `signal` aborts. The work stops when the last request has gone. */
-  join(signal: AbortSignal, onProgress: OnProgress): Promise<KeysDigest> {
-    return new Promise((resolve, reject) => {
-      const leave = () => {
-        this.#waiting.delete(onProgress);
-        if (this.#waiting.size === 0) this.#ended.abort(signal.reason);
-        reject(signal.reason);
-      };
-      this.#waiting.add(onProgress);
-      signal.addEventListener("abort", leave);
-      if (signal.aborted) leave();
-      this.#result.then(resolve, reject);
-    });
+  /** Rejects as soon as the request's signal aborts. The work stops when the last one has gone. */
+  async join(request: DigestRequest): Promise<KeysDigest> {
+    const { signal, onSample } = request;
+    const { promise, resolve, reject } = Promise.withResolvers<KeysDigest>();
+    this.#requests.add(request);
+    signal.addEventListener("abort", () => reject(signal.reason));
+    if (signal.aborted) reject(signal.reason);
+    this.#result.then((result) => {
+      if (onSample === undefined) resolve(result);
+      else onSample(result);
+    }, reject);
+    try {
+      return await promise;
+    } finally {
+      this.#requests.delete(request);
+      if (this.#requests.size === 0) this.#abandoned.abort(signal.reason);
+    }
+  }
+
+  #reached(state: Digest): void {
+    const digest = state.toHex();
+    if (this.#lowest === undefined || digest < this.#lowest.digest) {
+      this.#lowest = { keys: state.keys, digest };
+    }
+    if (performance.now() < this.#sampleAtMs) return;
+    this.#sampleAtMs = performance.now() + SAMPLE_EVERY_MS;
+    for (const request of this.#requests) request.onSample?.(this.#lowest);
+    this.#lowest = undefined;
   }
 }

@@ -5,6 +5,7 @@ import type { ControllerStatus, PartitionView, WorkerView } from "#core/contract
 import { type PartitionedCluster, reachWorkers, readCluster } from "../nodes/discovery.ts";
 import { pollUntil } from "../nodes/retry.ts";
 import { colors, count, Progress, printJson, printLine, printNote, printTable } from "../output.ts";
+import { inCommonState } from "./common-state.ts";
 import {
   areEqual,
   countDifferences,
@@ -204,7 +205,7 @@ async function digestsOf(
       return { worker: id, primary: id === primary, ...replica };
     }),
   );
-  return { partition, state, missing, copies };
+  return { partition, state, missing, copies: await inCommonState(copies) };
 }
 
 /** Maps the items with at most `limit` calls in flight. The results keep the items' order. */

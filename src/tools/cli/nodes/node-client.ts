@@ -82,7 +82,8 @@ export class NodeClient {
       request.onProgress?.(count);
     };
     const headers = { ...request.headers, accept: "application/x-ndjson" };
-    const long = { ...request, headers, onProgress, signal: liveness.signal };
+    const signal = AbortSignal.any([liveness.signal, request.signal ?? []].flat());
+    const long = { ...request, headers, onProgress, signal };
     return await exchange(send, long, Number.POSITIVE_INFINITY);
   };
 

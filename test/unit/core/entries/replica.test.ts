@@ -366,3 +366,18 @@ describe("the group's internal entry", () => {
     expect(replica.keys).toBe(1);
   });
 });
+
+test("a digest's follower sees the state after each write, until it leaves", () => {
+  const first: Entry = { key: "a", value: "1", epoch: 1, sequence: 1 };
+  const overwrite: Entry = { ...first, value: "2", sequence: 2 };
+  const [replica, left] = [replicaOf([first]), new AbortController()];
+  const seen: string[] = [];
+  runAtOnce(replica.digesting({ signal: left.signal, reached: (now) => seen.push(now.toHex()) }));
+  replica.apply(overwrite);
+  replica.apply({ ...first, value: undefined, sequence: 3 });
+  left.abort();
+  replica.apply({ ...first, sequence: 4 });
+  expect(replica.keys).toBe(1);
+  const states = [[overwrite], []].map((all) => runAtOnce(replicaOf(all).digesting()).toHex());
+  expect(seen).toEqual(states);
+});
