@@ -107,8 +107,10 @@ describe("a proxied request", () => {
   ])("%s leaves no timer behind", async (_what, how) => {
     using made = spyOn(globalThis, "setTimeout");
     using cleared = spyOn(globalThis, "clearTimeout");
+    // Only the response to a write has a time limit.
+    const write = { method: "DELETE" };
     // On a busy machine, an aborted response may end before its headers are read.
-    const answer = await fetch(`${via}/long/dump?${how}`).catch(() => undefined);
+    const answer = await fetch(`${via}/long/kv/a?${how}`, write).catch(() => undefined);
     if (how === "leave") await answer?.body?.cancel();
     else await answer?.arrayBuffer().catch(() => {});
     await waitUntil(
