@@ -60,3 +60,8 @@ export async function poll(
   const deadlineMs = clock.nowMs() + timeoutMs;
   while (!holds() && clock.nowMs() < deadlineMs) await delay(clock, everyMs);
 }
+
+/** Tells work that its request has ended. An AbortSignal is one. */
+export interface StopSignal {
+  throwIfAborted(): void;
+}

@@ -277,8 +277,7 @@ async function compare(place: Place, mode: Mode, seed: number) {
       expect(pipelined.seen).toEqual(single.seen);
       runs.push({ single: single.logged, pipelined: pipelined.logged });
     } catch (error) {
-      console.error(`The commands were: ${lines.join("|")}`);
-      throw error;
+      throw new Error(`${error}\nThe commands were: ${lines.join("|")}`, { cause: error });
     }
   }
   return runs;

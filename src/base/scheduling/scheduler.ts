@@ -6,8 +6,8 @@
  * After a slow job, those that may be slow too wait for a short *pause*, and for as long as the
  * node *holds* them back for a failover.
  */
-import type { Clock } from "../clock.ts";
-import { SLICE_MS, type StopSignal, TimeSlice } from "./time-slice.ts";
+import type { Clock, StopSignal } from "../clock.ts";
+import { SLICE_MS, TimeSlice } from "./time-slice.ts";
 
 type SchedulerClock = Pick<Clock, "nowMs" | "endOfTurn" | "after">;
 

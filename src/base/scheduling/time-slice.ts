@@ -4,14 +4,11 @@
  * milliseconds.
  */
 
+import type { StopSignal } from "../clock.ts";
+
 export interface SliceSource {
   nowMs(): number;
   inOwnTurn(run: () => void): void;
-}
-
-/** Tells work that its request has ended. An AbortSignal is one. */
-export interface StopSignal {
-  throwIfAborted(): void;
 }
 
 /**

@@ -1,6 +1,6 @@
 /** The calls on all keys with a prefix: grouping by delimiter, usage, and deleting. */
 
-import type { StopSignal } from "#base/scheduling/time-slice.ts";
+import type { StopSignal } from "#base/clock.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { Usage } from "./answers.ts";
 import type { Origin } from "./origin.ts";

@@ -4,8 +4,8 @@
  * in it. Keys and prefixes have their stored names (src/core/entries/databases.ts).
  */
 
+import type { StopSignal } from "#base/clock.ts";
 import type { ErrorCode } from "#base/errors.ts";
-import type { StopSignal } from "#base/scheduling/time-slice.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
 import type { DigestFollower } from "../entries/digest.ts";

@@ -1,6 +1,6 @@
 /** Stops the listings of a Redis client that has gone. */
 
-import type { StopSignal } from "#base/scheduling/time-slice.ts";
+import type { StopSignal } from "#base/clock.ts";
 import { LEFTOVER_MS } from "#core/contracts/origin.ts";
 import { ReplyError } from "../resp/reply.ts";
 import type { Client } from "../session/client.ts";

@@ -1,7 +1,8 @@
 /** Collects the subscriptions of all nodes for PUBSUB. Nodes that do not answer are left out. */
 
+import type { StopSignal } from "#base/clock.ts";
 import type { Scheduler } from "#base/scheduling/scheduler.ts";
-import type { StopSignal, TimeSlice } from "#base/scheduling/time-slice.ts";
+import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import type { Peers } from "#core/contracts/peers.ts";
 import type { ChannelKind, Kind } from "./envelope.ts";
 
