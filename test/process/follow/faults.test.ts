@@ -89,8 +89,13 @@ describe.if(hasReference())("the source", () => {
   test("changes more keys than the import can remember", async () => {
     const { from, expectEqual } = await following();
     await from.client.config("SET", "client-output-buffer-limit", "pubsub 0 0 0");
-    const name = "string.rep('k', 10000) .. i";
-    const churn = `for i = 1, 7000 do redis.call('SET', ${name}, 1) redis.call('DEL', ${name}) end`;
+    // Redis is silent during the script, which must end well within the import's timeout. Building
+    // each name once, with the number first, takes about a third of the time.
+    const churn = `local padding = string.rep('k', 10000)
+      for i = 1, 7000 do
+        local name = i .. padding
+        redis.call('SET', name, 1) redis.call('DEL', name)
+      end`;
     await from.client.multi().del("key:1").eval(churn, 0).exec();
     await expectEqual("Too many keys changed");
   });
