@@ -7,23 +7,25 @@ import { testSharing } from "./forwarded/sharing-test.ts";
 import type { RunSums } from "./result.ts";
 import { runSeed } from "./run.ts";
 
-const SEEDS_PER_TEST = byTier({ quick: 8, all: 15 });
-const TESTS = byTier({ quick: 1, all: 2 });
+const SEEDS_PER_RANGE = byTier({ quick: 8, all: 15 });
+const RANGES = byTier({ quick: 1, all: 2 });
 /** Seed 3 takes as long as twenty others, so the quick tier starts after it. */
 const FIRST = SEED + byTier({ quick: 3, all: 0 });
-const FIRST_SEEDS = Array.from({ length: TESTS }, (_, at) => FIRST + at * SEEDS_PER_TEST);
+const SEEDS = Array.from({ length: RANGES * SEEDS_PER_RANGE }, (_, at) => FIRST + at);
 const sums: RunSums[] = [];
 
-test.each(FIRST_SEEDS)("groups hold all invariants under random faults, from seed %d", (first) => {
-  let sharedBatches = 0;
-  for (let seed = first; seed < first + SEEDS_PER_TEST; seed++) {
-    const result = runSeed({ seed });
-    expect(result.violation === undefined ? "" : formatVerdict(result)).toBe("");
-    sharedBatches += result.sums.sharedBatches;
-    sums.push(result.sums);
+// Each seed is a test, so that the timeout limits one run and not the sum of many.
+test.each(SEEDS)("groups hold all invariants under random faults, from seed %d", (seed) => {
+  const result = runSeed({ seed });
+  expect(result.violation === undefined ? "" : formatVerdict(result)).toBe("");
+  sums.push(result.sums);
+});
+
+test("each range of seeds shares batches, or the checks of hot keys would prove nothing", () => {
+  for (let at = 0; at < sums.length; at += SEEDS_PER_RANGE) {
+    const range = sums.slice(at, at + SEEDS_PER_RANGE);
+    expect(range.some(({ sharedBatches }) => sharedBatches > 0)).toBe(true);
   }
-  // Without shared batches, the checks of hot keys would prove nothing.
-  expect(sharedBatches).toBeGreaterThan(0);
 });
 
 testSharing(sums);
