@@ -28,6 +28,8 @@ export async function startRedis(options: DeployOptions, onDisk = false): Promis
   await using onError = new AsyncDisposableStack();
   const processes = onError.use(new Processes(options.logDirectory));
   const [primary = 0] = ports;
+  // A replica may acknowledge a write to WAIT before it has synced it. WAITAOF is new in 7.2.
+  const synced = onDisk && Bun.semver.satisfies(redisVersion(), ">=7.2");
   const replicationPort = options.proxy?.open(primary) ?? primary;
   const launch = (index: number) => {
     const port = ports[index];
@@ -63,11 +65,11 @@ export async function startRedis(options: DeployOptions, onDisk = false): Promis
     },
     description:
       `Redis ${redisVersion()} ${onDisk ? "with appendfsync always" : "in memory"}, ` +
-      `replicas: ${followers}, WAIT ${options.quorum}`,
+      `replicas: ${followers}, ${synced ? "WAITAOF 1" : "WAIT"} ${options.quorum}`,
     onBun: false,
     // Replicas reject writes and may be stale, so the follower workloads go to the primary.
     async connect({ quorum = options.quorum, valueBytes }) {
-      return { protocol: { name: "redis", replicas: quorum, valueBytes }, targets };
+      return { protocol: { name: "redis", replicas: quorum, synced, valueBytes }, targets };
     },
   };
 }

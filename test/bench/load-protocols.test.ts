@@ -67,6 +67,13 @@ describe("Redis scripts", () => {
     }
   });
 
+  test("a script with WAITAOF needs enough replicas that have synced it", async () => {
+    const { codec } = await redisScripts("limiter", { replicas: 2, synced: true });
+    const reply = "*2\r\n:7\r\n:3599000\r\n*2\r\n:1\r\n";
+    expectAnswer(codec, Buffer.from(`${reply}:2\r\n`), SERVED);
+    expect(answerTo(codec(), `${reply}:1\r\n`)?.failure).toBe("short");
+  });
+
   test("a lock is requested until it is granted, and its release must succeed", async () => {
     const protocol = await redisScripts("lock", { replicas: 1 });
     const [acquire, release] = protocol.scripts.map((script) => Bun.SHA1.hash(script, "hex"));
@@ -90,6 +97,14 @@ describe("Redis", () => {
   test("counts a write as served after both replies, if enough replicas have it", () => {
     expectAnswer(started(protocol, PUT), Buffer.from("+OK\r\n:3\r\n"), SERVED);
     expectAnswer(started(protocol, PUT), Buffer.from("+OK\r\n:12\r\n"), SERVED);
+  });
+
+  test("with WAITAOF, counts the replicas and not the local disk", () => {
+    const synced = redis({ replicas: 1, synced: true });
+    expect(text(synced.encode(PUT))).toContain("WAITAOF\r\n$1\r\n1\r\n$1\r\n1\r\n");
+    expectAnswer(started(synced, PUT), Buffer.from("+OK\r\n*2\r\n:1\r\n:2\r\n"), SERVED);
+    const short = failed("short", "WAIT counted 0 of 1 replicas");
+    expectAnswer(started(synced, PUT), Buffer.from("+OK\r\n*2\r\n:1\r\n:0\r\n"), short);
   });
 
   test("reports an error reply with its message", () => {

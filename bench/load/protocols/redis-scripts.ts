@@ -111,7 +111,7 @@ function lock(
 
 /** Collects a script's reply, which is one line or an array of lines, and checks that of WAIT. */
 function readReplies(
-  { replicas }: RedisOptions,
+  { replicas, synced }: RedisOptions,
   judge: (reply: string) => Answer | undefined,
 ): Codec["feed"] {
   let text = "";
@@ -123,8 +123,10 @@ function readReplies(
       end = text.indexOf("\n", end) + 1;
       if (end === 0) return undefined;
     }
-    if (replicas > 0 && !text.includes("\n", end)) return undefined;
-    const [reply, waited] = [text.slice(0, end), text.slice(end + 1, -2)];
+    // WAITAOF replies with an array, whose last element counts the replicas.
+    const waitLines = text.slice(end).split("\r\n").slice(0, -1);
+    if (replicas > 0 && waitLines.length < (synced ? 3 : 1)) return undefined;
+    const [reply, waited = "0"] = [text.slice(0, end), waitLines.at(-1)?.slice(1)];
     text = "";
     if (reply.startsWith("-") || Number(waited) >= replicas) return judge(reply);
     const body = `WAIT counted ${waited} of ${replicas} replicas`;

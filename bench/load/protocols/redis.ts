@@ -15,6 +15,8 @@ export interface RedisOptions {
   /** The arguments of WAIT. With 0 replicas, no WAIT is sent. */
   readonly replicas: number;
   readonly waitMs?: number;
+  /** Send WAITAOF instead, which counts the replicas that have synced the write to their disks. */
+  readonly synced?: boolean;
   /** The length that a value must have when it is read; default: any. */
   readonly valueBytes?: number;
   /** Commands per request, not counting WAIT; default 1. */
@@ -46,8 +48,9 @@ export function redis(options: RedisOptions): Protocol {
 }
 
 /** What follows a write; empty if it needs no replica. */
-export function waitCommand({ replicas, waitMs = WAIT_MS_DEFAULT }: RedisOptions): string {
-  return replicas === 0 ? "" : toCommand("WAIT", `${replicas}`, `${waitMs}`);
+export function waitCommand({ replicas, synced, waitMs = WAIT_MS_DEFAULT }: RedisOptions): string {
+  const command = synced ? ["WAITAOF", "1"] : ["WAIT"];
+  return replicas === 0 ? "" : toCommand(...command, `${replicas}`, `${waitMs}`);
 }
 
 function wordsOf(operation: Operation): string[] {
@@ -113,7 +116,7 @@ class RedisCodec implements Codec {
       case PLUS:
         break;
       case COLON:
-        // The last reply is that of WAIT; earlier integers are results of INCR.
+        // The last integer counts the replicas, also for WAITAOF. Earlier ones are other results.
         if (this.#missing === 1) this.#judgeCount(toNumber(bytes, from + 1, lineEnd));
         break;
       case DOLLAR:
