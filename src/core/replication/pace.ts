@@ -20,8 +20,11 @@ export class Pace {
     return Math.max(0, this.#freeAtMs - this.#clock.nowMs());
   }
 
+  msFor(bytes: number): number {
+    return (bytes / this.#bytesPerSecond) * 1_000;
+  }
+
   sent(bytes: number): void {
-    const from = Math.max(this.#freeAtMs, this.#clock.nowMs());
-    this.#freeAtMs = from + (bytes / this.#bytesPerSecond) * 1_000;
+    this.#freeAtMs = Math.max(this.#freeAtMs, this.#clock.nowMs()) + this.msFor(bytes);
   }
 }

@@ -2,6 +2,7 @@
  * Offers a snapshot to a follower that lacks much, and sends it an image if it asks for one; see
  * ../follower/BULK.md. Whenever this does not apply, page-sender.ts simply goes on.
  */
+import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import { buildOf } from "../../links/builds.ts";
 import { checksumOf } from "../follower/incoming-image.ts";
 import type { Image } from "../images.ts";
@@ -13,6 +14,10 @@ const BULK_ENTRIES = 10_000;
 const SHARES = { snapshot: 1 / 2, snapshotByImage: 1 / 8, image: 1 / 4 };
 /** Handling an entry costs about as much as copying this many bytes. */
 const ENTRY_COST_BYTES = 1_024;
+/** About how long both nodes work on an entry of a page. */
+const ENTRY_MS = 0.01;
+/** An image saves CPU time, so it may take this multiple of the time that pages would. */
+const SLOWDOWN_MAX = 1.25;
 const PIECES_IN_FLIGHT = 4;
 
 interface Transfer {
@@ -127,7 +132,16 @@ export class BulkSender {
   #allowsImage(follower: number): boolean {
     const { build, links, images, leadership } = this.#parts;
     const isEqual = build !== undefined && buildOf(links.peers[follower]?.peer) === build.id;
-    return isEqual && images.placeFor(leadership.replica) !== undefined;
+    return isEqual && this.#suitsRate(follower) && !!images.placeFor(leadership.replica);
+  }
+
+  /** An image is larger than pages, so under a learner's rate limit it can be much slower. */
+  #suitsRate(follower: number): boolean {
+    const { leader, leadership, pace } = this.#parts;
+    if (!leader.followers[follower]?.learner) return true;
+    const { size, bytes, imageBytes } = leadership.replica;
+    const pagesMs = Math.max(ENTRY_MS * size, pace.msFor(bytes - ENTRY_BYTES * size));
+    return pace.msFor(imageBytes) <= SLOWDOWN_MAX * pagesMs;
   }
 
   #unsent(follower: number): { from: number; entries: number } {

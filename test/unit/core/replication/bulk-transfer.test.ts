@@ -223,9 +223,9 @@ describe("the image", () => {
     await group.untilHolds(() => catchUp() === undefined);
   });
 
-  test("of a moving partition keeps to REBALANCE_RATE", async () => {
+  /** Moves a partition under a rate limit, and returns the pieces of its image. */
+  async function move(value: string, bytesPerMs: number) {
     const workers = new AppointedWorkers({ replicas: 1, writeQuorum: 1 });
-    const bytesPerMs = 10;
     workers.settings = { ...SMALL, rebalanceBytesPerSecond: 1_000 * bytesPerMs };
     workers.build = BUILD;
     const pieces: { atMs: number; bytes: number }[] = [];
@@ -239,14 +239,25 @@ describe("the image", () => {
     workers.assign(assignment);
     await workers.untilOpen("a");
     for (let at = 0; at < KEYS; at++) {
-      await workers.outcome(putAt(workers.leader("a").engine, `key${at}`, VALUE));
+      await workers.outcome(putAt(workers.leader("a").engine, `key${at}`, value));
     }
     workers.assign({ ...assignment, learners: copies("b") });
-    await workers.untilHolds(() => workers.valueAt("b", "key0") === VALUE);
+    await workers.untilHolds(() => workers.valueAt("b", "key0") === value);
+    return pieces;
+  }
+
+  test("of a moving partition keeps to REBALANCE_RATE", async () => {
+    const [value, bytesPerMs] = [JSON.stringify("v".repeat(500)), 20];
+    const pieces = await move(value, bytesPerMs);
     const last = pieces.pop();
     const bytes = pieces.reduce((sum, piece) => sum + piece.bytes, 0);
-    expect(bytes).toBeGreaterThan(KEYS * VALUE.length);
+    expect(bytes).toBeGreaterThan(KEYS * value.length);
     expect(Number(last?.atMs) - Number(pieces[0]?.atMs)).toBeGreaterThan(bytes / bytesPerMs - 1);
+  });
+
+  test("of short values is not sent if REBALANCE_RATE makes it slower than pages", async () => {
+    expect(await move("1", 10)).toEqual([]);
+    expect(await move("1", 32 * 1_024)).not.toEqual([]);
   });
 });
 
