@@ -53,8 +53,11 @@ export function drawFreely(seed: number): ClusterParameters {
   const durable = chance(random, 0.5);
   const clients = drawClients(random);
   // Scale the rate limit to the data, so that copying a replica takes a few seconds at most.
-  // The constant covers collections and the records of forwarded writes.
-  const copyBytes = 2_000 + clients.keys * clients.valueLength;
+  // The constant covers the records of forwarded writes. Streams and the receipts of their reads
+  // take tens of kilobytes.
+  const collections = drawCollections(seed);
+  const streamBytes = collections.clients > 0 && collections.streams ? 20_000 : 0;
+  const copyBytes = 2_000 + streamBytes + clients.keys * clients.valueLength;
   // Prefer a quorum of 2. One of three replicas may then be down, which allows the most cases.
   const writeQuorum = chance(random, 0.5)
     ? Math.min(replicas, workers, 2)
@@ -82,7 +85,7 @@ export function drawFreely(seed: number): ClusterParameters {
     network: { ...drawNetwork(random), delayMs: logUniform(random, 0.05, 10) },
     clients,
     forwarded: drawForwarded(seed),
-    collections: drawCollections(seed),
+    collections,
     rates: drawRates(seed, FAULTS, durable),
     targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
     schedule: "none",
