@@ -143,7 +143,7 @@ describe.if(isAvailable).each(["group", "cluster"] as const)("the first start of
     fleet.processOf(silent).kill("SIGSTOP");
     await Promise.all(others.places.map((place) => others.end(place, "SIGKILL")));
     await others.startAll(KVNODE_COMMAND);
-    await others.untilLogged(new RegExp(`${UNCHECKED}.*${silent.url}`));
+    await others.untilLogged(new RegExp(`${silent.url}.*${UNCHECKED}`));
     await others.untilLevel(LEVELS[PREVIOUS]);
     await contents.check(others);
   });
