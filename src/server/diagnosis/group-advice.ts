@@ -222,7 +222,7 @@ export function incompleteUpgrade(awaited: readonly string[]): string {
   const who = awaited.length === 0 ? "" : `: upgrade or start ${list(awaited)}`;
   return (
     `Not all nodes have connected with this release yet${who}. Until then, the nodes keep the ` +
-    "old file format and can be downgraded."
+    "file format of the previous release, and can go back to that release."
   );
 }
 

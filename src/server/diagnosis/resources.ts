@@ -85,10 +85,13 @@ function warningsOf(resources: NodeResources): string[] {
 }
 
 function memoryWarning(memory: MemoryStatus): string {
+  // A large write is refused below 100%.
+  const refused = memory.refusedWrites > 0 ? "Some writes have been refused. " : "";
+  const advice = `${refused}Delete keys or raise the limit.`;
   if (memory.cacheBytes !== undefined) {
     return (
       `Memory that can't be evicted is above ${100 * MEMORY_HIGH}% of MAX_MEMORY; at 100%, ` +
-      "writes that add data are refused. Delete keys or raise the limit."
+      `writes that add data are refused. ${advice}`
     );
   }
   const effect =
@@ -100,7 +103,7 @@ function memoryWarning(memory: MemoryStatus): string {
     percentOf(memory) >= 100
       ? `MAX_MEMORY is reached, so ${effect}.`
       : `Memory is above ${100 * MEMORY_HIGH}% of MAX_MEMORY; at 100%, ${effect}.`;
-  return `${state} Delete keys or raise the limit.`;
+  return `${state} ${advice}`;
 }
 
 export function percentOf({ usedBytes, limitBytes }: MemoryStatus): number {

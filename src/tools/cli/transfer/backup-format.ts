@@ -222,7 +222,7 @@ export class BackupCheck {
 /** Such as `4 entries and 10 members`. */
 export function countsOf(check: BackupCheck): string {
   const { entries, members } = check.end();
-  const rest = members === undefined ? "" : ` and ${count(members, "member")}`;
+  const rest = members === undefined ? "" : ` and ${count(members, "collection member")}`;
   return count(entries, "entry", "entries") + rest + withLibraries(check);
 }
 

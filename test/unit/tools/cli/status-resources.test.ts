@@ -16,6 +16,7 @@ function warningsFor(...nodes: readonly Partial<NodeResources>[]): string[] {
 
 test.each<[string, Partial<NodeResources>, RegExp]>([
   ["high memory", { memory: memory({ usedBytes: 801 }) }, /at 100%, writes .* refused/],
+  ["refusals", { memory: memory({ usedBytes: 990, refusedWrites: 2 }) }, /have been refused/],
   ["eviction", { memory: memory({ usedBytes: 999, eviction: "expiring" }) }, /reached.*evicted/],
   ["tombstones", { tombstoneBytes: 101 }, /Start the nodes that are down/],
   ["a slow disk", { disk: { commitMs: 200, slow: true } }, /disk is slow/],
