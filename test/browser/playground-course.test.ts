@@ -146,6 +146,17 @@ describe.if(hasBrowser)("the course", () => {
     expect(await scoreOf(page)).toStartWith("0 of");
   });
 
+  test("a link is followed although the last move has yet to reach the address bar", async () => {
+    const page = await open(urlOf("challenge=2"));
+    await page.clock.install();
+    await page.clock.pauseAt(Date.now() + 60_000);
+    await buttonOf(page, "Play").dispatchEvent("click");
+    // A link changes the address at once, but its event may follow a timer that is due.
+    await page.evaluate("history.pushState(null, '', '#challenges')");
+    await page.clock.runFor(1_000);
+    expect(await page.evaluate("location.hash")).toBe("#challenges");
+  });
+
   const fill = `for (let size = 1 << 23; size > 0; size >>= 1)
     try { localStorage.filler = (localStorage.filler ?? "") + "x".repeat(size) } catch {}`;
   test.each([

@@ -84,7 +84,10 @@ function useUpdates(player: Player): void {
         ?.focus({ preventScroll: true });
     }
     attemptOf(player)?.save();
-    const timer = setTimeout(() => history.replaceState(null, "", linkTo(player)), URL_AFTER_MS);
+    const { hash } = location;
+    // The learner may have clicked a link whose event has not arrived yet.
+    const save = () => location.hash === hash && history.replaceState(null, "", linkTo(player));
+    const timer = setTimeout(save, URL_AFTER_MS);
     return () => clearTimeout(timer);
   }, [change]);
 }
