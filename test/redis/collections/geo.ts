@@ -43,7 +43,7 @@ const from = fc.oneof(often(line(of("FROMLONLAT"), center)), line(of("FROMMEMBER
 const by = fc.oneof(line(of("BYRADIUS"), length, unit), line(of("bybox"), length, length, unit));
 const option = fc.oneof(
   often(of("ASC|desc|COUNT 1|COUNT 3|COUNT 20|COUNT 4 ANY|WITHDIST|WITHHASH|WITHCOORD"), 16),
-  of("ANY|COUNT 0|COUNT x|COUNT|STORE|x|FROMMEMBER a|FROMLONLAT 1 1|BYRADIUS 9 km|BYBOX 1 1 m"),
+  of("ANY|COUNT 0|COUNT x|COUNT|x|FROMMEMBER a|FROMLONLAT 1 1|BYRADIUS 9 km|BYBOX 1 1 m"),
   of("STORE @b|STORE @c store @b|STOREDIST @distances"),
 );
 const search = fc.oneof(
@@ -63,6 +63,8 @@ export const GEO: RandomCommands = {
     line(of("GEODIST"), source, member, fc.oneof(member, line(member, some(unit, 2)))),
     often(search, 2),
     often(line(search, some(option)), 8),
+    // Before another option, it would name a key in another partition.
+    line(search, of("STORE")),
     line(of("geosearch"), key, fc.oneof(from, by), of("ASC ASC ASC")),
     line(of("ZADD @odd"), of("-1|0.5|-7e15|1e17|1e19|1e300|inf|-inf"), of("a")),
     of("GEOPOS @odd a|GEOHASH @odd a|GEOPOS @a|GEOADD @a CH CH NX|ZRANGE @distances 0 3"),
