@@ -32,6 +32,11 @@ const READ_COSTS = {
 const findsAtFollower = (key: string) => (world: SteeredWorld) =>
   world.history.succeeded("read").some((it) => it.node !== "A" && it.key === key && it.value);
 
+function atOneNode(moves: readonly string[]): readonly string[] {
+  const last = moves.findLast((move) => move.startsWith("read 2 ")) ?? "";
+  return replacing(/^read 2 ./, last.slice(0, "read 2 C".length))(moves);
+}
+
 const OWN_WRITE: Challenge = {
   number: 2,
   title: "Miss your own write",
@@ -141,8 +146,11 @@ const ANSWER_FIRST: Challenge = {
       READ_MY_VERSION,
       {
         label: "Let followers apply writes in order",
-        effect: "As in the book, y waits for x. kvnode lets y pass, so that its OK comes sooner.",
+        effect:
+          "As in the book, y waits for x, and the reader stays at one node. kvnode lets y pass, " +
+          "so that its OK comes sooner.",
         settings: { isOrdered: true },
+        rewrite: atOneNode,
       },
     ],
     measures: { ...READ_COSTS, ...ORDER_COST },
