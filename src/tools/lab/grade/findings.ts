@@ -74,11 +74,14 @@ export class Findings {
 }
 
 export function verdictOf({ checks }: Grade) {
-  const required = checks.filter((check) => check.required);
-  const named = (as: Result) => required.flatMap(({ name, result }) => (result === as ? name : []));
-  const [failed, open] = [named("fail").join(", "), named("undecided").join(", ")];
-  const undecided = open && ` Undecided: ${open}.`;
-  if (failed) return { tone: "broken", text: `Required checks that fail: ${failed}.${undecided}` };
-  if (open) return { tone: "open", text: `No required check fails.${undecided}` };
-  return { tone: "kept", text: "All required checks pass." };
+  const sentence = (lead: string, result: Result, required = true) => {
+    const found = checks.filter((check) => check.result === result && check.required === required);
+    return found.length > 0 ? ` ${lead}: ${found.map(({ name }) => name).join(", ")}.` : "";
+  };
+  const failed = sentence("Required checks that fail", "fail").trim();
+  const open = sentence("Undecided", "undecided");
+  const rest = open + sentence("Optional checks that fail", "fail", false);
+  if (failed) return { tone: "broken", text: failed + rest };
+  if (open) return { tone: "open", text: `No required check fails.${rest}` };
+  return { tone: "kept", text: `All required checks pass.${rest}` };
 }

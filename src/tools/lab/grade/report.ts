@@ -17,7 +17,8 @@ export function printGrade(grade: Grade): void {
   for (const { name, result, required, summary, evidence, cause, fix, ...at } of grade.checks) {
     const text = `${printable(summary)}${required ? "" : " (not required)"}`;
     printLine(`${PAINT[result](result.padEnd(10))}${name.padEnd(14)}${text}`);
-    const lesson = [...evidence, `Usual cause: ${cause}`, `Fix: ${fix}`, `${at.task} ${at.link}`];
+    const exercise = `Try it in kvnode: ${at.task} ${at.link}`;
+    const lesson = [...evidence, `Usual cause: ${cause}`, `Fix: ${fix}`, exercise];
     if (cause) printLine(`\n${lesson.join("\n").replace(/^/gm, "    ")}\n`);
   }
   const rows = grade.latency.map((row) => [`${row.quorum}`, ms(row.meanMs), ms(row.theoryMs)]);
@@ -43,7 +44,7 @@ function checkView(check: Grade["checks"][number]): string {
   const { name, result, summary, evidence, cause = "", fix = "", task = "", link = "" } = check;
   const lesson = `<div>${tags("pre", [evidence.join("\n")])}
 <p><b>Usual cause.</b> ${escapeHTML(cause)}</p><p><b>Fix.</b> ${escapeHTML(fix)}</p>
-<p><b>Try it.</b> ${escapeHTML(task)}
+<p><b>Try it in kvnode.</b> ${escapeHTML(task)}
 <a href="${escapeHTML(link)}">${escapeHTML(link)}</a></p></div>`;
   return `<article><b class="${result}">${result}</b><h3>${name}</h3>
 ${tags("p", [summary])}${cause && lesson}</article>`;

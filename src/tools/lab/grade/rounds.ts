@@ -10,6 +10,11 @@ import * as healthy from "./healthy-checks.ts";
 import { fresh, type Probe } from "./probe.ts";
 import { untestable } from "./system.ts";
 
+const TOO_SLOW =
+  "Sends may be queuing for a pool of threads or connections, or the machine is busy. Both " +
+  "flatten the plot and can hide bugs: use a larger pool, an idle machine, or a longer delay.";
+const TOO_FAST = "Such fast writes can hide bugs: check that each send is delayed, or delay more.";
+
 export async function runRounds(probe: Probe): Promise<void> {
   const { system, findings, signal } = probe;
   const isThorough = (quorum: number) => [system.quorums[0], 1, 3].includes(quorum);
@@ -31,14 +36,19 @@ export async function runRounds(probe: Probe): Promise<void> {
   }
   const isFull = system.quorums.every((quorum) => quorum === system.followers.length);
   if (isFull) findings.notes.push("A full quorum hides dropped sends. Test a lower one too.");
-  const isOdd = (ms: number) => ms < Math.max(system.delayMs / 20, 10) || ms > 3 * system.delayMs;
-  const odd = findings.latency.find(({ meanMs }) => isOdd(meanMs));
-  if (odd === undefined) return;
-  const took = `At quorum ${odd.quorum}, writes took ${duration(odd.meanMs)} on average`;
-  const expected = `but the delay (--delay) predicts ${duration(odd.theoryMs)}`;
-  const slow = "Queues or a busy machine can hide bugs: use an idle machine, or a longer delay";
-  const fast = "Such fast writes can hide bugs: check that each send is delayed, or delay it more";
-  findings.notes.push(`${took}, ${expected}. ${odd.meanMs > 3 * system.delayMs ? slow : fast}.`);
+  const note = noteOnLatency(probe);
+  if (note !== undefined) findings.notes.push(note);
+}
+
+/** Explains the first mean that is far from the theory. */
+function noteOnLatency({ findings, system: { delayMs } }: Probe): string | undefined {
+  for (const { quorum, meanMs, theoryMs } of findings.latency) {
+    const took = `At quorum ${quorum}, writes took ${duration(meanMs)} on average`;
+    const facts = `${took}, but the delay (--delay) predicts ${duration(theoryMs)}.`;
+    if (meanMs > theoryMs + delayMs / 2) return `${facts} ${TOO_SLOW}`;
+    if (meanMs < Math.max(delayMs / 20, 10)) return `${facts} ${TOO_FAST}`;
+  }
+  return undefined;
 }
 
 async function start(probe: Probe): Promise<void> {
