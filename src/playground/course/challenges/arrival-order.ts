@@ -9,8 +9,8 @@ export const ARRIVAL_ORDER: Challenge = {
   number: 18,
   title: "Make two replicas differ forever",
   task:
-    "This code has a common bug: a follower keeps whichever write arrives last. The correct " +
-    "apply() ignores a lower version. Write x twice at A, and leave a follower with the old value.",
+    "This code has a common bug: a follower keeps whichever write arrives last. Write x twice " +
+    "at A, and leave a follower with the old value.",
   terms: { replica: "A replica is one node's copy of the data." },
   // With this seed, the first writes arrive in order unless the learner interferes.
   settings: { ...THREE, seed: 11, bug: "arrival-order" },

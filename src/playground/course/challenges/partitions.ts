@@ -285,7 +285,8 @@ const TWO_PARTITIONS: Challenge = {
         label: "Put both in one partition, and apply its writes in order",
         effect:
           "This is the book's remedy: y waits for x. Keys with the same {chat} tag share a " +
-          "partition. kvnode's own followers keep no order, so there a read must name a version.",
+          "partition. This replay simulates the book's followers. kvnode's keep no order, so " +
+          "with them a read must name a version.",
         settings: { ...TAGGED, isOrdered: true },
       },
       {

@@ -6,7 +6,7 @@ export const WRITE_QUORUM: readonly Script[] = [
   {
     name: "cancelled-sends",
     title: "Sends canceled at the quorum",
-    about: "A write reaches its quorum before it has been sent to the slower follower.",
+    about: "A write reaches its quorum while the send to one follower still waits out its delay.",
     takeaway:
       "The quorum decides when the client gets its OK, not who gets the write. The remaining " +
       "sends must go on. A canceled send is not lag, because nothing is on its way to C.",
@@ -20,7 +20,7 @@ export const WRITE_QUORUM: readonly Script[] = [
         "A has its quorum, so it cancels the remaining send. C has no x.",
       ],
       ["Two seconds pass. All nodes are up, and no write is in flight.", "wait; wait"],
-      ["The client reads at C. Lag plays no part: nothing is on its way to C.", "read 1 C x local"],
+      ["The client reads at C, which has received all that it ever will.", "read 1 C x local"],
     ],
   },
   {
