@@ -5,10 +5,11 @@ import type { World } from "../world/world.ts";
 import { ConnectedClients, drawCachedNames, drawConnected } from "./clients.ts";
 
 export function connectToGroup(world: World): ConnectedClients<Member> {
-  const { seed, network, maxDelayMs, replicationTimeoutMs } = world.parameters;
+  const { seed, network, maxDelayMs, replicationTimeoutMs, rates } = world.parameters;
   const hopMs = 2 * network.delayMs * (0.5 + network.spread / 5) + network.gridMs;
-  // A call has half of the timeout.
-  const canForward = 4 * hopMs + maxDelayMs < replicationTimeoutMs / 2;
+  // A call has half of the timeout. A fault may double the speed of the caller's clock for good.
+  const speedMax = (rates.clockJump ?? 0) > 0 ? 2 : 1;
+  const canForward = speedMax * (4 * hopMs + maxDelayMs) < replicationTimeoutMs / 2;
   return new ConnectedClients(world, {
     count: canForward ? drawConnected(seed) : 0,
     servedBy: ({ node, forwarding }) => {
