@@ -91,6 +91,8 @@ test.each([
   for (const line of ["PFADD damaged a", "PFCOUNT damaged", "PFMERGE merged damaged"]) {
     expect(await wire.ask(line)).toStartWith(`-${code} `);
   }
+  // Without elements, Redis checks only the header.
+  expect(await wire.ask("PFADD damaged")).toStartWith(code === "WRONGTYPE" ? `-${code} ` : ":0");
   expect(await wire.oneByOne(["GET damaged", "EXISTS merged"])).toEqual([bulk(value), ":0\r\n"]);
 });
 

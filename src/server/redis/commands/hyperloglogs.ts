@@ -28,7 +28,7 @@ export const HYPERLOGLOGS: Commands = {
 function add([, name, ...elements]: Args, session: Session, view: View): Reply {
   const key = toKey(name, session);
   const bytes = stringAt(view, key);
-  if (bytes === undefined || !isDense(bytes)) {
+  if (bytes === undefined || (!isDense(bytes) && elements.length > 0)) {
     const registers = decode(bytes, view);
     for (const element of elements) registers.raise(...placeOf(element));
     return integer(store(key, registers, session, view));
