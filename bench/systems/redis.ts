@@ -10,6 +10,8 @@ import { runLoad } from "../load/run-load.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { type Deployment, type DeployOptions, fromProcesses, localTarget } from "./deployment.ts";
 
+const PROMPT_MS = 20;
+
 export interface RedisDeployment extends Deployment {
   /** Restarts the primary from a new snapshot, or a replica empty, and waits until it is loaded. */
   restart(index: number): Promise<void>;
@@ -52,9 +54,11 @@ export async function startRedis(options: DeployOptions, onDisk = false): Promis
     });
   for (const index of ports.keys()) launch(index);
   await untilReady();
-  onError.move();
+  if (synced) onError.use(promptReplicas(primary));
+  const running = onError.move();
   return {
     ...fromProcesses(processes, () => ports.map((_, index) => `redis${index}`)),
+    [Symbol.asyncDispose]: () => running.disposeAsync(),
     usage: () => Promise.all(ports.map((port, at) => usageOf(port, processes.idOf(`redis${at}`)))),
     async restart(index) {
       if (index === 0) await ask(primary, "SAVE");
@@ -70,6 +74,23 @@ export async function startRedis(options: DeployOptions, onDisk = false): Promis
     // Replicas reject writes and may be stale, so the follower workloads go to the primary.
     async connect({ quorum = options.quorum, valueBytes }) {
       return { protocol: { name: "redis", replicas: quorum, synced, valueBytes }, targets };
+    },
+  };
+}
+
+/**
+ * A replica reports what it has synced when a waiting client makes the primary ask, and otherwise
+ * once a second. Without this writer, the last WAITAOF of every load would wait for that second.
+ */
+function promptReplicas(port: number): Disposable {
+  const client = new Redis({ host: HOST, port, protocol: 2 }).on("error", () => {});
+  const timer = setInterval(() => {
+    void client.pipeline().set("prompt", 1).call("WAIT", 1, 1).exec();
+  }, PROMPT_MS);
+  return {
+    [Symbol.dispose]() {
+      clearInterval(timer);
+      client.disconnect();
     },
   };
 }
