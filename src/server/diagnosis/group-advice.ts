@@ -11,7 +11,7 @@ import {
   votingFollowers,
 } from "../contracts/quorum-risk.ts";
 import { groupWait } from "./catch-up.ts";
-import { type Group, type Member, refusalsIn, uniqueName } from "./group.ts";
+import { type Group, type Member, nameOf, refusalsIn, uniqueName } from "./group.ts";
 import {
   memberCommand,
   note,
@@ -201,7 +201,7 @@ function withJoinCommand(report: Note, flags: TlsFlags): Note {
 }
 
 /** Names the members that an incomplete upgrade waits for. */
-export function upgradeNote({ members }: Group): Note | undefined {
+export function upgradeNote({ members, leader }: Group): Note | undefined {
   // Releases 0.1 and 0.2 report nothing, and 0.3 only `upgraded`.
   const levelOf = (status: LevelStatus) => status.featureLevel ?? Number(status.upgraded === true);
   const levelMaxOf = (status: LevelStatus) =>
@@ -209,10 +209,12 @@ export function upgradeNote({ members }: Group): Note | undefined {
   const reports = members.flatMap(({ status }) => status ?? []);
   const newest = maxOf(reports.map(levelMaxOf), 0);
   if (newest <= maxOf(reports.map(levelOf), 0)) return undefined;
+  // An old leader may be unable to connect to a node just because that one is upgraded.
+  const isLeaderOld = leader?.status !== undefined && levelMaxOf(leader.status) < newest;
   const awaited = members.filter(({ status, follower }) =>
     status === undefined
       ? follower?.connected !== true
-      : levelMaxOf(status) < newest || follower?.connected === false,
+      : levelMaxOf(status) < newest || (follower?.connected === false && !isLeaderOld),
   );
   return note(incompleteUpgrade(awaited.map(({ address }) => address)));
 }
@@ -224,6 +226,15 @@ export function incompleteUpgrade(awaited: readonly string[]): string {
     `Not all nodes have connected with this release yet${who}. Until then, the nodes keep the ` +
     "file format of the previous release, and can go back to that release."
   );
+}
+
+/** Followers without any settings are all named after their role, which misleads nobody. */
+export function sharedNameWarnings({ members }: Group): Note[] {
+  return [...Map.groupBy(members, nameOf)].flatMap(([name, same]) => {
+    if (same.length < 2 || name === "follower") return [];
+    const who = list(same.map(({ address }) => address));
+    return note(`warning: ${who} share the name ${name}. Restart one with an unused NODE_ID.`);
+  });
 }
 
 /** Everything that needs attention. The next step comes last, where the eye ends up. */
@@ -249,6 +260,7 @@ export function notesOf(group: Group, flags: TlsFlags): Note[] {
       note(`No link from ${list(same.map(({ from }) => named(from)))} to ${what}.`),
     ),
     upgradeNote(group),
+    ...sharedNameWarnings(group),
     ...resourceWarnings(nodes),
     ...reportsOf(nodes, ({ possibleLoss }) => possibleLoss.map((loss) => `warning: ${loss}`)),
     ...reportsOf(nodes, repairs),

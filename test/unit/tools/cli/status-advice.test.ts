@@ -7,6 +7,7 @@ import type { Member } from "#server/diagnosis/group.ts";
 import {
   quorumWarning,
   recoveryAdvice,
+  sharedNameWarnings,
   slowLeaderAdvice,
   upgradeNote,
 } from "#server/diagnosis/group-advice.ts";
@@ -146,4 +147,30 @@ test("an incomplete upgrade names the members that are old or down", () => {
   );
   expect(noteFor({ upgraded: true }, { upgraded: false }, DOWN)).toBeUndefined();
   expect(noteFor({}, {}, {})).toBeUndefined();
+});
+
+test("an upgraded node that is not connected is awaited only if the leader is upgraded too", () => {
+  const upgraded = { featureLevel: 4, featureLevelMax: 5 };
+  const noteFor = (ofLeader: Own) => {
+    const members = [
+      { address: "http://a", status: ofLeader },
+      { address: "http://b", status: upgraded, follower: { connected: false } },
+    ] as Member[];
+    return upgradeNote({ members, leader: members[0], reportedLeader: null })?.message;
+  };
+  expect(noteFor({ upgraded: true })).toContain("upgrade or start http://a.");
+  expect(noteFor(upgraded)).toContain("upgrade or start http://b.");
+});
+
+test("members that share a name get a warning, unless it is that of their role", () => {
+  const warningsFor = (...names: string[]) => {
+    const members = names.map((node, at) => ({ address: ADDRESSES[at], status: { node } }));
+    const group = { members: members as Member[], leader: undefined, reportedLeader: null };
+    return sharedNameWarnings(group).map(({ message }) => message);
+  };
+  expect(warningsFor("node2", "node3", "node3")).toEqual([
+    "warning: http://b and http://c share the name node3. Restart one with an unused NODE_ID.",
+  ]);
+  expect(warningsFor("node1", "node2", "node3")).toEqual([]);
+  expect(warningsFor("leader", "follower", "follower")).toEqual([]);
 });
