@@ -6,6 +6,7 @@ import { printNote } from "../../cli/output.ts";
 import { awaitNode, delaysInMs, findRoutes } from "./discovery.ts";
 import { isOk } from "./exchange.ts";
 import * as faults from "./fault-checks.ts";
+import type { Grade } from "./findings.ts";
 import * as healthy from "./healthy-checks.ts";
 import { fresh, type Probe } from "./probe.ts";
 import { untestable } from "./system.ts";
@@ -36,13 +37,13 @@ export async function runRounds(probe: Probe): Promise<void> {
   }
   const isFull = system.quorums.every((quorum) => quorum === system.followers.length);
   if (isFull) findings.notes.push("A full quorum hides dropped sends. Test a lower one too.");
-  const note = noteOnLatency(probe);
+  const note = noteOnLatency(findings.latency, system.delayMs);
   if (note !== undefined) findings.notes.push(note);
 }
 
 /** Explains the first mean that is far from the theory. */
-function noteOnLatency({ findings, system: { delayMs } }: Probe): string | undefined {
-  for (const { quorum, meanMs, theoryMs } of findings.latency) {
+export function noteOnLatency(latency: Grade["latency"], delayMs: number): string | undefined {
+  for (const { quorum, meanMs, theoryMs } of latency) {
     const took = `At quorum ${quorum}, writes took ${duration(meanMs)} on average`;
     const facts = `${took}, but the delay (--delay) predicts ${duration(theoryMs)}.`;
     if (meanMs > theoryMs + delayMs / 2) return `${facts} ${TOO_SLOW}`;

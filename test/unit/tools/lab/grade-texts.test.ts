@@ -1,0 +1,26 @@
+/** The verdict of `kvnode grade`, and its note on the latency. */
+import { expect, test } from "bun:test";
+import { type Grade, verdictOf } from "#tools/lab/grade/findings.ts";
+import { noteOnLatency } from "#tools/lab/grade/rounds.ts";
+
+test.each([
+  ["pass", "pass", "kept", "All required checks pass."],
+  ["pass", "fail", "kept", "All required checks pass. Optional checks that fail: keys."],
+  ["pass", "undecided", "kept", "All required checks pass."],
+  ["undecided", "pass", "open", "No required check fails. Undecided: quorum."],
+  ["fail", "fail", "broken", "Required checks that fail: quorum. Optional checks that fail: keys."],
+])("the verdict for a required %s and an optional %s", (required, optional, tone, text) => {
+  const checks = [
+    { name: "quorum", required: true, result: required },
+    { name: "keys", required: false, result: optional },
+  ];
+  expect(verdictOf({ checks } as Grade)).toEqual({ tone, text });
+});
+
+test("only a mean latency that is far from the theory gets a note", () => {
+  const noteFor = (meanMs: number) =>
+    noteOnLatency([{ quorum: 3, writes: 100, meanMs, theoryMs: 500 }], 1_000);
+  expect(noteFor(540)).toBeUndefined();
+  expect(noteFor(1_200)).toMatch(/^At quorum 3, .* predicts 500 ms\. Sends may be queuing/);
+  expect(noteFor(4)).toContain("check that each send is delayed");
+});
