@@ -284,9 +284,9 @@ const TWO_PARTITIONS: Challenge = {
       {
         label: "Put both in one partition, and apply its writes in order",
         effect:
-          "This is the book's remedy: y waits for x. Keys with the same {chat} tag share a " +
-          "partition. This replay simulates the book's followers. kvnode's keep no order, so " +
-          "with them a read must name a version.",
+          "This is the book's remedy: on its way to A, y waits behind x. Keys with the same " +
+          "{chat} tag share a partition. This replay simulates the book's followers. In kvnode, " +
+          "followers keep no order, so a read must name a version.",
         settings: { ...TAGGED, isOrdered: true },
       },
       {
