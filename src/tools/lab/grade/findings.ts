@@ -78,10 +78,10 @@ export function verdictOf({ checks }: Grade) {
     const found = checks.filter((check) => check.result === result && check.required === required);
     return found.length > 0 ? ` ${lead}: ${found.map(({ name }) => name).join(", ")}.` : "";
   };
-  const failed = sentence("Required checks that fail", "fail").trim();
+  const failed = sentence("Required checks that fail", "fail");
   const open = sentence("Undecided", "undecided");
   const rest = open + sentence("Optional checks that fail", "fail", false);
-  if (failed) return { tone: "broken", text: failed + rest };
+  if (failed) return { tone: "broken", text: `Not passed.${failed}${rest}` };
   if (open) return { tone: "open", text: `No required check fails.${rest}` };
   return { tone: "kept", text: `All required checks pass.${rest}` };
 }

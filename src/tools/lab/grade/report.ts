@@ -7,7 +7,7 @@ import styles from "./report.css" with { type: "text" };
 
 const { escapeHTML } = Bun;
 const PAINT = { pass: colors.green, fail: colors.red, undecided: colors.yellow };
-const LINKS = "The links need a running kvnode: run npm start in its folder.";
+const LINKS = "The links need a running kvnode: run kvnode cluster, or npm start in its folder.";
 
 const ms = (amount: number) => `${Math.round(amount)} ms`;
 const tags = (tag: string, texts: readonly string[]) =>
@@ -31,9 +31,10 @@ export function reportOf(grade: Grade): string {
   const { tone, text } = verdictOf(grade);
   const checks = (required: boolean) =>
     grade.checks.flatMap((check) => (check.required === required ? checkView(check) : [])).join("");
-  const body = `<p class="verdict ${tone}">${text}</p>${tags("p", grade.notes)}
+  const body = `<p class="verdict ${tone}">${text}</p>
 <section><h2>Required by the assignment</h2>${checks(true)}</section>
 <section><h2>Beyond the assignment</h2>${checks(false)}</section>
+${grade.notes.length > 0 ? `<section><h2>Notes</h2>${tags("p", grade.notes)}</section>` : ""}
 ${grade.latency.length > 0 ? latencyView(grade) : ""}
 <section><h2>Assumptions</h2><ul>${tags("li", grade.assumptions)}</ul></section>
 <p class="quiet">${LINKS}</p>`;

@@ -8,7 +8,7 @@ test.each([
   ["pass", "fail", "kept", "All required checks pass. Optional checks that fail: keys."],
   ["pass", "undecided", "kept", "All required checks pass."],
   ["undecided", "pass", "open", "No required check fails. Undecided: quorum."],
-  ["fail", "fail", "broken", "Required checks that fail: quorum. Optional checks that fail: keys."],
+  ["fail", "pass", "broken", "Not passed. Required checks that fail: quorum."],
 ])("the verdict for a required %s and an optional %s", (required, optional, tone, text) => {
   const checks = [
     { name: "quorum", required: true, result: required },
