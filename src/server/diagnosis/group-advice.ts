@@ -208,7 +208,8 @@ export function upgradeNote({ members, leader }: Group): Note | undefined {
     status.featureLevelMax ?? Number(status.upgraded !== undefined);
   const reports = members.flatMap(({ status }) => status ?? []);
   const newest = maxOf(reports.map(levelMaxOf), 0);
-  if (newest <= maxOf(reports.map(levelOf), 0)) return undefined;
+  const isNew = reports.every(({ blank }) => blank);
+  if (isNew || newest <= maxOf(reports.map(levelOf), 0)) return undefined;
   // An old leader may be unable to connect to a node just because that one is upgraded.
   const isLeaderOld = leader?.status !== undefined && levelMaxOf(leader.status) < newest;
   const awaited = members.filter(({ status, follower }) =>

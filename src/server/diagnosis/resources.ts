@@ -87,23 +87,18 @@ function warningsOf(resources: NodeResources): string[] {
 function memoryWarning(memory: MemoryStatus): string {
   // A large write is refused below 100%.
   const refused = memory.refusedWrites > 0 ? "Some writes have been refused. " : "";
-  const advice = `${refused}Delete keys or raise the limit.`;
-  if (memory.cacheBytes !== undefined) {
-    return (
-      `Memory that can't be evicted is above ${100 * MEMORY_HIGH}% of MAX_MEMORY; at 100%, ` +
-      `writes that add data are refused. ${advice}`
-    );
-  }
+  const { usedBytes, cacheBytes, eviction } = memory;
+  const what = cacheBytes === undefined ? "Memory" : "Memory that can't be evicted";
   const effect =
-    memory.eviction === "none"
+    eviction === "none" || cacheBytes !== undefined
       ? "writes that add data are refused"
       : "keys with a TTL are evicted, or writes are refused if there are none";
   // A node that evicts hovers just below its limit.
   const state =
-    percentOf(memory) >= 100
+    percentOf({ ...memory, usedBytes: usedBytes - (cacheBytes ?? 0) }) >= 100
       ? `MAX_MEMORY is reached, so ${effect}.`
-      : `Memory is above ${100 * MEMORY_HIGH}% of MAX_MEMORY; at 100%, ${effect}.`;
-  return `${state} ${advice}`;
+      : `${what} is above ${100 * MEMORY_HIGH}% of MAX_MEMORY; at 100%, ${effect}.`;
+  return `${state} ${refused}Find keys to delete with kvnode usage, or raise the limit.`;
 }
 
 export function percentOf({ usedBytes, limitBytes }: MemoryStatus): number {

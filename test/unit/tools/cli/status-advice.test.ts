@@ -147,6 +147,7 @@ test("an incomplete upgrade names the members that are old or down", () => {
   );
   expect(noteFor({ upgraded: true }, { upgraded: false }, DOWN)).toBeUndefined();
   expect(noteFor({}, {}, {})).toBeUndefined();
+  expect(noteFor({ blank: true, featureLevel: 0, featureLevelMax: 5 }, DOWN)).toBeUndefined();
 });
 
 test("an upgraded node that is not connected is awaited only if the leader is upgraded too", () => {

@@ -38,6 +38,8 @@ test("a full cache causes a warning only when the other keys are about to displa
   expect(warningsFor({ memory: memory({ ...full, cacheBytes: 300 }) })).toEqual([]);
   const [warning] = warningsFor({ memory: memory({ ...full, cacheBytes: 100 }) });
   expect(warning).toContain("can't be evicted is above 80%");
+  const [displaced] = warningsFor({ memory: memory({ ...full, cacheBytes: 0 }) });
+  expect(displaced).toContain("MAX_MEMORY is reached, so writes that add data are refused.");
 });
 
 test("a node without the others' EVICTION_DATABASES causes a warning", () => {
