@@ -5,6 +5,8 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { ControllerStatus } from "#core/contracts/status.ts";
+import { idealOf } from "../process/torture/partitioned/placement.ts";
 import { call } from "../support/call.ts";
 import { Credentials } from "../support/credentials.ts";
 import { freePorts } from "../support/free-port.ts";
@@ -59,6 +61,21 @@ async function kill(...nodes: KvnodeProcess[]): Promise<void> {
 async function untilMetric(url: string, line: RegExp, request?: BunFetchRequestInit) {
   const holds = async () => line.test(await (await fetch(`${url}/metrics`, request)).text());
   await waitUntil(holds, { what: `${url} to show ${line}` });
+}
+
+/**
+ * Waits until all partitions are in this state and have their intended primaries. A partition is
+ * `ok` even if a handover is still to come, and a scrape would stretch that handover to minutes.
+ */
+async function untilPartitions(controller: string, state: string): Promise<void> {
+  const holds = async () => {
+    const status = (await (await fetch(`${controller}/status`)).json()) as ControllerStatus;
+    const up = status.workers.filter((one) => one.status === "up").map(({ id }) => id);
+    return status.partitions.every(
+      (one) => one.state === state && one.primary === idealOf(one.partition, up, 1)[0],
+    );
+  };
+  await waitUntil(holds, { what: `all partitions to be ${state}, at their intended primaries` });
 }
 
 async function write(url: string, status = 200): Promise<void> {
@@ -265,8 +282,8 @@ describe("alerts of a partitioned cluster", () => {
         await untilReady(...workers.slice(0, 2));
       }
     }
-    const allOk = /^kvnode_partitions\{state="ok"\} 4/m;
-    await untilMetric(controller, allOk);
+    await untilPartitions(controller, "ok");
+    await untilMetric(controller, /^kvnode_partitions\{state="ok"\} 4/m);
     await untilReady(...workers);
     const since = await scrape(urls);
     await write(workers[0] ?? "");
@@ -278,6 +295,7 @@ describe("alerts of a partitioned cluster", () => {
     await expectChecks([{ ...healthy, since }], drawn(isForClusters));
 
     await kill(...nodes.slice(0, 1));
+    await untilPartitions(controller, "under-replicated");
     await untilMetric(controller, allUnderReplicated);
     await expectAlerts([healthy, await hold(10)], ["NodeDown", "PartitionsUnderReplicated"]);
     await kill(...nodes.slice(1, 2));
@@ -287,7 +305,7 @@ describe("alerts of a partitioned cluster", () => {
     await kill(...nodes);
     await Promise.all(workers.map(startWorker));
     await untilMetric(controller, /type="began_anew"\} [1-9]/);
-    await untilMetric(controller, allOk);
+    await untilPartitions(controller, "ok");
     await expectAlerts([healthy, await hold(1)], ["PartitionsLost"]);
     await kill(...started);
     await expectAlerts([healthy, await hold(1)], ["NobodyLeads"]);
