@@ -1,7 +1,7 @@
 /** Renders a generated table of the docs: `bun scripts/doc-tables.ts settings|rules|commands`. */
 import { SETTINGS, settingNames } from "#server/config/table.ts";
 import { RULES } from "#server/http/access/rules.ts";
-import { asTyped, COMMANDS } from "#server/redis/commands/table.ts";
+import { asTyped, COMMANDS } from "#server/redis/commands/table/table.ts";
 
 export function settingsTable(): string {
   const rows = settingNames().map((name) => {

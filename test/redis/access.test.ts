@@ -2,8 +2,8 @@
 
 import { beforeAll, expect, test } from "bun:test";
 import type { TLSSocket } from "node:tls";
-import { COLLECTION_COMMANDS } from "#server/redis/commands/catalog.ts";
-import { COMMANDS } from "#server/redis/commands/table.ts";
+import { COLLECTION_COMMANDS } from "#server/redis/commands/table/catalog.ts";
+import { COMMANDS } from "#server/redis/commands/table/table.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";

@@ -2,8 +2,8 @@
 import { beforeAll, expect, test } from "bun:test";
 import { networkInterfaces } from "node:os";
 import { Redis } from "ioredis";
-import { DOCUMENTED } from "#server/redis/commands/command.ts";
-import { adviceFor } from "#server/redis/commands/refusals.ts";
+import { DOCUMENTED } from "#server/redis/commands/table/command.ts";
+import { adviceFor } from "#server/redis/commands/table/refusals.ts";
 import { freePort } from "../support/free-port.ts";
 import { type GroupNode, startKvnode } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";

@@ -4,7 +4,7 @@
  */
 import { beforeAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { findCommand } from "#server/redis/commands/table.ts";
+import { findCommand } from "#server/redis/commands/table/table.ts";
 import type { Holder } from "../support/credentials.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { SEED } from "../support/seed.ts";

@@ -1,9 +1,9 @@
 /** Preloaded into a node, this adds commands that use keys which they do not declare. */
 import type { View } from "#core/engine/view.ts";
-import { toKey } from "#server/redis/commands/arguments.ts";
-import { CATALOG } from "#server/redis/commands/catalog.ts";
-import { reach } from "#server/redis/commands/reach.ts";
-import { reads, valueOrNil, writes } from "#server/redis/commands/shapes.ts";
+import { CATALOG } from "#server/redis/commands/table/catalog.ts";
+import { toKey } from "#server/redis/commands/toolkit/arguments.ts";
+import { reach } from "#server/redis/commands/toolkit/reach.ts";
+import { reads, valueOrNil, writes } from "#server/redis/commands/toolkit/shapes.ts";
 import type { Args } from "#server/redis/resp/parser.ts";
 import type { Session } from "#server/redis/session/client.ts";
 

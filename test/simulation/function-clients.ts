@@ -8,7 +8,7 @@ import type { KvService } from "#core/contracts/service.ts";
 import { transactionOf } from "#core/contracts/transaction.ts";
 import type { Node } from "#core/replication/node.ts";
 import { createStream } from "#playground/simulation/draw.ts";
-import { CALL_MARKS } from "#server/redis/commands/functions.ts";
+import { CALL_MARKS } from "#server/redis/commands/scripting/functions.ts";
 import { Libraries } from "#server/redis/functions/libraries.ts";
 import { libraryOf } from "../redis/function-corpus.ts";
 import { between, chance, pick, untilNextMs } from "./draw.ts";

@@ -1,7 +1,7 @@
 /** Every command on collections respects a token's role and prefix, also inside a script. */
 
 import { expect, test } from "bun:test";
-import { COLLECTION_COMMANDS, MANUAL } from "#server/redis/commands/catalog.ts";
+import { COLLECTION_COMMANDS, MANUAL } from "#server/redis/commands/table/catalog.ts";
 import { dial, redisNodes } from "../nodes.ts";
 
 const { nodes } = redisNodes();

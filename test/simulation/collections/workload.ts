@@ -6,7 +6,7 @@ import type { Transaction } from "#core/contracts/transaction.ts";
 import { CHUNK_BYTES, CHUNKED_ABOVE } from "#core/entries/chunks.ts";
 import { INLINE_LENGTH } from "#core/entries/collections/member-entry.ts";
 import { createStream } from "#playground/simulation/draw.ts";
-import { commandOf } from "#server/redis/commands/table.ts";
+import { commandOf } from "#server/redis/commands/table/table.ts";
 import { between, chance, logUniform, pick } from "../draw.ts";
 
 /**

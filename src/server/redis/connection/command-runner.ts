@@ -1,7 +1,7 @@
 /** Takes one command of a connection from the parser to its reply. */
 
 import { InvariantError } from "#base/invariant.ts";
-import type { Part } from "../commands/plans.ts";
+import type { Part } from "../commands/toolkit/plans.ts";
 import { CommandTimer } from "../dispatch/command-timer.ts";
 import { dispatch } from "../dispatch/dispatch.ts";
 import { Pipeline } from "../dispatch/pipeline.ts";

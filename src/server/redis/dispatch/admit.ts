@@ -1,9 +1,9 @@
 /** Decides whether a connection's command may run, and whether it needs to. */
 
 import { beyondPrefix, checkRole, checkScope } from "../../security/scope.ts";
-import { toKey } from "../commands/arguments.ts";
-import { keysOf } from "../commands/plans.ts";
-import { checkWhileSubscribed } from "../commands/pubsub.ts";
+import { checkWhileSubscribed } from "../commands/clients/pubsub.ts";
+import { toKey } from "../commands/toolkit/arguments.ts";
+import { keysOf } from "../commands/toolkit/plans.ts";
 import type { Args } from "../resp/parser.ts";
 import { type Client, type Command, type NamedCommand, notAdmitted } from "../session/client.ts";
 

@@ -2,7 +2,7 @@
 
 import { KvError } from "#base/errors.ts";
 import type { Wait } from "#core/contracts/wait.ts";
-import { callOf } from "../commands/plans.ts";
+import { callOf } from "../commands/toolkit/plans.ts";
 import { errorReply, isUnavailable } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { fromBytes, nil, type Reply } from "../resp/reply.ts";

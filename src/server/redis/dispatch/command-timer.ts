@@ -1,8 +1,8 @@
 /** Times one connection's commands, one at a time, for the slow log and the statistics. */
 import { timedKeys } from "#core/contracts/slow-log.ts";
-import { toKey } from "../commands/arguments.ts";
-import { keysOf, type Part } from "../commands/plans.ts";
-import { lookUp } from "../commands/table.ts";
+import { lookUp } from "../commands/table/table.ts";
+import { toKey } from "../commands/toolkit/arguments.ts";
+import { keysOf, type Part } from "../commands/toolkit/plans.ts";
 import type { Args } from "../resp/parser.ts";
 import type { Reply } from "../resp/reply.ts";
 import type { Client, NamedCommand } from "../session/client.ts";

@@ -4,9 +4,9 @@
  */
 
 import { isTouchesTooMuch } from "#core/contracts/transaction.ts";
-import { enqueue, QUEUED } from "../commands/multi.ts";
-import { callOf, type Part, planOfCall, replyTo } from "../commands/plans.ts";
-import { commandOf } from "../commands/table.ts";
+import { enqueue, QUEUED } from "../commands/clients/multi.ts";
+import { commandOf } from "../commands/table/table.ts";
+import { callOf, type Part, planOfCall, replyTo } from "../commands/toolkit/plans.ts";
 import { errorReply } from "../resp/errors.ts";
 import { type Args, type Parser, ProtocolError } from "../resp/parser.ts";
 import { type Reply, ReplyError } from "../resp/reply.ts";

@@ -3,9 +3,9 @@
  * about the connection, so any command can be put back and dispatched in the usual way.
  */
 
-import { partOfTransaction } from "../commands/multi.ts";
-import { type Part, planOf } from "../commands/plans.ts";
-import { commandOf } from "../commands/table.ts";
+import { partOfTransaction } from "../commands/clients/multi.ts";
+import { commandOf } from "../commands/table/table.ts";
+import { type Part, planOf } from "../commands/toolkit/plans.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import type { Client, NamedCommand, NodeCommand, Plan, Queue } from "../session/client.ts";
 import { ALLOWS } from "../session/shortcuts.ts";

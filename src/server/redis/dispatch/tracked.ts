@@ -1,8 +1,8 @@
 /** Registers the reads of a tracking connection before they are forwarded. */
 
-import { toKey } from "../commands/arguments.ts";
-import { keyArguments } from "../commands/command.ts";
-import { cachingAnswerOf } from "../commands/tracking.ts";
+import { cachingAnswerOf } from "../commands/clients/tracking.ts";
+import { keyArguments } from "../commands/table/command.ts";
+import { toKey } from "../commands/toolkit/arguments.ts";
 import type { Client, Queue } from "../session/client.ts";
 import { ANY_PARTITION, type Tracker } from "../tracking/tracker.ts";
 

@@ -5,12 +5,16 @@ import { runOperations } from "#core/engine/operations/table.ts";
 import type { View } from "#core/engine/view.ts";
 import { checkRole } from "../../security/scope.ts";
 import { includesRole } from "../../security/tokens-file.ts";
-import { keyArguments } from "../commands/command.ts";
-import { keysUsedBy } from "../commands/plans.ts";
-import { reach } from "../commands/reach.ts";
-import { REMOVALS } from "../commands/removals.ts";
-import { type InScript, runsInScripts, SCRIPT_COMMANDS } from "../commands/script-commands.ts";
-import { findCommand } from "../commands/table.ts";
+import {
+  type InScript,
+  runsInScripts,
+  SCRIPT_COMMANDS,
+} from "../commands/scripting/script-commands.ts";
+import { keyArguments } from "../commands/table/command.ts";
+import { REMOVALS } from "../commands/table/removals.ts";
+import { findCommand } from "../commands/table/table.ts";
+import { keysUsedBy } from "../commands/toolkit/plans.ts";
+import { reach } from "../commands/toolkit/reach.ts";
 import { BudgetExceeded, type Script, type ScriptHost } from "../lua/run.ts";
 import { runningMs } from "../lua/running-time.ts";
 import { prefixOf, SHARD_MARK } from "../pubsub/channels.ts";

@@ -5,7 +5,7 @@ import { Replica } from "#core/entries/replica.ts";
 import { StateMerge } from "#core/replication/election/state-merge.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
 import { AMPLE_ROOM } from "#core/replication/follower/room.ts";
-import { commandOf } from "#server/redis/commands/table.ts";
+import { commandOf } from "#server/redis/commands/table/table.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
 import type { InterpreterParts } from "#server/redis/interpreter/script-session.ts";
 import { toBytes } from "#server/redis/resp/reply.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import { DOCUMENTED, docsOf } from "#server/redis/commands/command.ts";
-import { type Argument, parseSyntax } from "#server/redis/commands/syntax.ts";
-import { COMMANDS } from "#server/redis/commands/table.ts";
+import { DOCUMENTED, docsOf } from "#server/redis/commands/table/command.ts";
+import { type Argument, parseSyntax } from "#server/redis/commands/table/syntax.ts";
+import { COMMANDS } from "#server/redis/commands/table/table.ts";
 
 test("every command has a line in the manual", () => {
   const names = Object.keys(COMMANDS).flatMap((name) => [name, name.replace(/\|.*/, "")]);

@@ -7,7 +7,7 @@ import type { Node } from "#core/replication/node.ts";
 import { type Directory, groupDirectory } from "#core/routing/peers/directory.ts";
 import { Mesh } from "#core/routing/peers/mesh.ts";
 import { parseRedisAddress } from "#server/config/address.ts";
-import { commandOf } from "#server/redis/commands/table.ts";
+import { commandOf } from "#server/redis/commands/table/table.ts";
 import { errorReply } from "#server/redis/resp/errors.ts";
 import { type Endpoint, endpointOf } from "#server/redis/sentinel/endpoint.ts";
 import type { Client, NodeCommand } from "#server/redis/session/client.ts";

@@ -13,7 +13,7 @@ import { Records } from "#core/entries/store/records.ts";
 import { LeaderProposer } from "#core/replication/leader/proposer.ts";
 import { readSettings } from "#server/config/read-settings.ts";
 import type { GroupNodeSettings } from "#server/config/settings.ts";
-import { MANUAL } from "#server/redis/commands/catalog.ts";
+import { MANUAL } from "#server/redis/commands/table/catalog.ts";
 import { serveGroupNode } from "#server/serving/group-node.ts";
 import type { Endpoints } from "#server/serving/process.ts";
 import { type Line, times, Wire } from "../../../redis/wire.ts";

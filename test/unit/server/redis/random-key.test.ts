@@ -3,7 +3,7 @@ import { fromKeyCursor, toKeyCursor } from "#base/binary-keys.ts";
 import { randomId } from "#base/random.ts";
 import { compareKeys } from "#core/entries/key-order.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { pickKey, type Seek } from "#server/redis/commands/random-key.ts";
+import { pickKey, type Seek } from "#server/redis/commands/keys/random-key.ts";
 import { times } from "../../../redis/wire.ts";
 
 function seekIn(sorted: readonly string[]): Seek {

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { toEntry, type Write } from "#core/entries/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { bytesOf } from "#core/entries/value.ts";
-import { storedBulk } from "#server/redis/commands/stored-reply.ts";
+import { storedBulk } from "#server/redis/commands/strings/stored-reply.ts";
 import { echoed } from "#server/redis/resp/reply.ts";
 import { arbitraryBody } from "../../../support/arbitrary-writes.ts";
 

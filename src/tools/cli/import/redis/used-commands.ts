@@ -1,5 +1,5 @@
 /** Tells a dry run which of the commands that a Redis has run kvnode would refuse. */
-import { adviceFor } from "#server/redis/commands/refusals.ts";
+import { adviceFor } from "#server/redis/commands/table/refusals.ts";
 import { count, printNote } from "../../output.ts";
 import type { RedisConnection } from "./connection.ts";
 
@@ -22,7 +22,7 @@ export async function checkUsedCommands(primaries: readonly Server[]) {
     if (!(await addCalls(primary, calls))) commandsChecked = false;
   }
   // Loaded on demand, so that other commands start without the server's code.
-  const { COMMANDS, asTyped } = await import("#server/redis/commands/table.ts");
+  const { COMMANDS, asTyped } = await import("#server/redis/commands/table/table.ts");
   // Redis 6 counts subcommands under the name of their command.
   const known = new Set(Object.keys(COMMANDS).flatMap((name) => [name, name.split("|")[0]]));
   const refusedCommands = [...calls]

@@ -1,0 +1,158 @@
+/** Connection commands, including those that client libraries send when they connect. */
+
+import { REDIS_VERSION } from "#base/redis-version.ts";
+import { syntaxError, wrongArity } from "../../resp/errors.ts";
+import type { Args } from "../../resp/parser.ts";
+import {
+  array,
+  bulk,
+  echoed,
+  fail,
+  integer,
+  map,
+  nil,
+  OK,
+  type Reply,
+  ReplyError,
+  verbatim,
+} from "../../resp/reply.ts";
+import type { Client, Commands } from "../../session/client.ts";
+import { lineOf } from "../../session/client-list.ts";
+import { toDatabase, toInteger } from "../toolkit/arguments.ts";
+import { atNode } from "../toolkit/shapes.ts";
+
+export const SESSION: Commands = {
+  hello: atNode(-1, hello, { needs: "nothing", slowOnPurpose: true }),
+  auth: atNode(-2, auth, { needs: "nothing", slowOnPurpose: true }),
+  quit: atNode(-1, quit, { needs: "nothing", inMulti: "immediate" }),
+  reset: atNode(1, reset, { needs: "nothing", inMulti: "immediate" }),
+  ping: atNode(-1, pingFrom),
+  echo: atNode(2, ([, arg = ""]) => echoed(arg)),
+  select: atNode(2, select, { inMulti: "selects" }),
+  readonly: atNode(1, (_, client) => allowStaleReads(client, true)),
+  readwrite: atNode(1, (_, client) => allowStaleReads(client, false)),
+  "client|id": atNode(2, (_, { id }) => integer(id)),
+  "client|setname": atNode(3, ([, , name], client) => label(client, "name", name)),
+  "client|getname": atNode(2, (_, { labels: { name }, protocol }) =>
+    name === "" ? nil(protocol) : bulk(name),
+  ),
+  "client|setinfo": atNode(4, setInfo),
+  "client|info": atNode(2, (_, client) => verbatim(client.protocol, lineOf(client))),
+  "acl|whoami": atNode(2, (_, { token }) => bulk(token?.name ?? "default")),
+  "module|list": atNode(2, () => array([])),
+};
+
+async function hello([, version, ...options]: Args, client: Client): Promise<Reply> {
+  const protocol =
+    version === undefined
+      ? client.protocol
+      : toInteger(version, "ERR Protocol version is not an integer or out of range");
+  if (protocol !== 2 && protocol !== 3)
+    throw new ReplyError("NOPROTO unsupported protocol version");
+  let [password, name]: (string | undefined)[] = [];
+  for (let option = options.shift(); option !== undefined; option = options.shift()) {
+    if (/^auth$/i.test(option) && options.length >= 2) [, password] = options.splice(0, 2);
+    else if (/^setname$/i.test(option) && options.length >= 1)
+      name = toLabel("name", options.shift());
+    else fail(`Syntax error in HELLO option '${option}'`);
+  }
+  if (password !== undefined) await logIn(client, password);
+  if (!client.admitted) {
+    throw new ReplyError(
+      "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO " +
+        "AUTH <user> <pass> option can be used to authenticate the client and select the RESP " +
+        "protocol version at the same time",
+    );
+  }
+  if (name !== undefined) client.labels.name = name;
+  client.protocol = protocol;
+  return map(protocol, {
+    server: bulk("redis"),
+    version: bulk(REDIS_VERSION),
+    proto: integer(protocol),
+    id: integer(client.id),
+    mode: bulk("standalone"),
+    role: bulk("master"),
+    modules: array([]),
+  });
+}
+
+async function auth(args: Args, client: Client): Promise<Reply> {
+  if (args.length > 3) throw syntaxError();
+  if (args.length === 2 && client.server.access?.tokens === undefined) {
+    fail(
+      "AUTH <password> called without any password configured for the default user. Are you " +
+        "sure your configuration is correct?",
+    );
+  }
+  await logIn(client, args.at(-1) ?? "");
+  return OK;
+}
+
+/** The password is a token. The user name is ignored. */
+async function logIn(client: Client, password: string): Promise<void> {
+  const { access } = client.server;
+  if (access?.tokens === undefined) return;
+  const token = access.tokens.find(password);
+  if (token !== undefined) return client.useToken(token);
+  await access.authFailures.refuse(client.ip, "AUTH was called with an unknown token.");
+  throw new ReplyError("WRONGPASS invalid username-password pair or user is disabled.");
+}
+
+function quit(_: Args, client: Client): Reply {
+  client.quits = true;
+  return OK;
+}
+
+function reset(_: Args, client: Client): Reply {
+  client.discard();
+  client.subscriber?.clear();
+  client.stopTracking();
+  client.useToken(undefined);
+  client.server.monitors.delete(client);
+  client.muted = 0;
+  client.protocol = 2;
+  client.database = 0;
+  client.reads.mayBeStale = false;
+  client.labels.name = "";
+  return "+RESET\r\n";
+}
+
+function allowStaleReads(client: Client, allowed: boolean): Reply {
+  client.reads.mayBeStale = allowed;
+  return OK;
+}
+
+function pingFrom(args: Args, client: Client): Reply {
+  const reply = ping(args);
+  return client.onlyListens ? array([bulk("pong"), echoed(args[1] ?? "")]) : reply;
+}
+
+export function ping(args: Args): Reply {
+  if (args.length > 2) throw wrongArity("ping");
+  return args[1] === undefined ? "+PONG\r\n" : echoed(args[1]);
+}
+
+function select([, index]: Args, client: Client): Reply {
+  client.database = toDatabase(index);
+  return OK;
+}
+
+function setInfo([, , attribute = "", text]: Args, client: Client): Reply {
+  const name = attribute.toLowerCase();
+  if (name === "lib-name" || name === "lib-ver") return label(client, name, text);
+  fail(`Unrecognized option '${attribute}'`);
+}
+
+function label(client: Client, name: keyof Client["labels"], text?: string): Reply {
+  client.labels[name] = toLabel(name, text);
+  return OK;
+}
+
+function toLabel(name: keyof Client["labels"], text = ""): string {
+  if (!/^[!-~]{0,1024}$/.test(text)) {
+    const what = name === "name" ? "Client names" : name;
+    fail(`${what} cannot contain spaces, newlines or special characters.`);
+  }
+  return text;
+}

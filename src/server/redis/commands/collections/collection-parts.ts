@@ -1,0 +1,149 @@
+/** Building blocks for the commands on collections. */
+
+import { hasScores } from "#base/collection-types.ts";
+import { compileGlob } from "#base/glob.ts";
+import type { EventType } from "#core/engine/key-events.ts";
+import type { Collection, MemberPage } from "#core/engine/types/collection.ts";
+import type { View } from "#core/engine/view.ts";
+import { MEMBERS_READ_MAX, tooMany } from "#core/engine/work.ts";
+import { type CollectionMember, SLOTS } from "#core/entries/collections/member-entry.ts";
+import type { Args } from "../../resp/parser.ts";
+import { bulks, echoed, integer, joined, nil, type Reply } from "../../resp/reply.ts";
+import type { Command, Session } from "../../session/client.ts";
+import { scanOptionsOf, toCursor } from "../keys/scan.ts";
+import { compactEncodingOf } from "../toolkit/compact-encoding.ts";
+import { changes } from "../toolkit/events.ts";
+import { reads, writes } from "../toolkit/shapes.ts";
+
+const SMALL_SIZE = 128;
+const PAGE_SIZE_MAX = 25_000;
+
+/** Opens the collection that an argument names. Throws if the key has another type. */
+export type Open<C extends Collection> = (
+  name: string | undefined,
+  session: Session,
+  view: View,
+) => C;
+
+/** A command that reads the collection in its first argument. */
+export function reading<C extends Collection>(
+  open: Open<C>,
+  arity: number,
+  reply: (collection: C, args: Args, session: Session) => Reply,
+): Command {
+  return reads(arity, (args, session, view) =>
+    reply(lookedUp(open(args[1], session, view), session), args, session),
+  );
+}
+
+/** HDEL, SREM and ZREM. */
+export function deleting(open: Open<Collection>, event: EventType): Command {
+  return writes(-3, changes(event), ([, key, ...names], session, view) => {
+    const collection = open(key, session, view);
+    return integer(names.filter((name) => collection.delete(name)).length);
+  });
+}
+
+/** HSCAN, SSCAN and ZSCAN. `itemsOf` returns what the reply has for a member. */
+export function scanning(
+  open: Open<Collection>,
+  itemsOf: (member: CollectionMember) => readonly string[],
+): Command {
+  return reads(-3, ([, key, at, ...words], session, view) => {
+    // Redis parses the cursor before it looks at the key, and the options only if the key exists.
+    const cursor = toCursor(at);
+    const collection = open(key, session, view);
+    const of = collection.type === "hash" ? "fields" : "members";
+    const { pattern, limit, values } = scanOptionsOf(collection.exists ? words : [], of);
+    const page = stampedPageOf(collection, cursor, Math.min(limit, PAGE_SIZE_MAX));
+    const matches = pattern === "*" ? undefined : compileGlob(pattern);
+    const items = page.members.flatMap((one) =>
+      matches?.(one.name) === false ? [] : values ? itemsOf(one) : one.name,
+    );
+    return joined(["*2\r\n", echoed(String(page.cursor)), listOf(items)]);
+  });
+}
+
+/**
+ * A collection that is rewritten gets a new ID, and its members new slots. So a cursor has a stamp
+ * of the ID above its slot. If that is outdated, the scan starts over, now without a stamp so that
+ * it is certain to end.
+ */
+function stampedPageOf(collection: Collection, cursor: number, count: number): MemberPage {
+  const stamp = SLOTS * (1 + (Bun.hash.crc32(collection.id) % 2 ** 20));
+  const slot = cursor % SLOTS;
+  if (cursor > 0 && cursor < SLOTS) return pageOf(collection, slot, count);
+  if (cursor > 0 && cursor - slot !== stamp) return pageOf(collection, 0, PAGE_SIZE_MAX);
+  const page = pageOf(collection, slot, count);
+  return { ...page, cursor: page.cursor === 0 ? 0 : stamp + page.cursor };
+}
+
+/** Redis returns a compact collection in one page, and libraries rely on that. */
+function pageOf(collection: Collection, cursor: number, count: number): MemberPage {
+  const isOnePage =
+    (cursor === 0 && collection.size <= Math.min(count, SMALL_SIZE)) ||
+    compactEncodingOf(collection) !== undefined;
+  return isOnePage ? { members: allOf(collection), cursor: 0 } : collection.scan(cursor, count);
+}
+
+export function nameOf({ name }: CollectionMember): string {
+  return name;
+}
+
+export function bulkOrNil(bytes: string | undefined, { protocol }: Session): Reply {
+  return bytes === undefined ? nil(protocol) : echoed(bytes);
+}
+
+export function listOf(items: readonly string[]): Reply {
+  return bulks(`*${items.length}\r\n`, items);
+}
+
+/** Converts inclusive indexes, which count from the end if negative, to the bounds of a slice. */
+export function ranksOf(first: number, last: number, length: number): [start: number, end: number] {
+  const start = Math.min(length, first < 0 ? Math.max(0, length + first) : first);
+  return [start, Math.max(start, Math.min(length, (last < 0 ? length + last : last) + 1))];
+}
+
+/** Counts a read as a hit or a miss for INFO, and returns the collection. */
+export function lookedUp<C extends Collection>(collection: C, { server }: Session): C {
+  server.counts[collection.exists ? "hits" : "misses"] += 1;
+  return collection;
+}
+
+/** The stored order of a hash or set looks random, so a small one is sorted by name. */
+export function allOf(collection: Collection, values = true): CollectionMember[] {
+  const members = collection.slice(0, collection.length, values);
+  if (hasScores(collection.type) || members.length > SMALL_SIZE) return members;
+  return members.sort((one, other) => (one.name < other.name ? -1 : 1));
+}
+
+/**
+ * Picks `count` different members, or for a negative count that many with repetitions, as
+ * `SRANDMEMBER` does. `ranks` are those of the members that have not expired, if some may have.
+ */
+export function randomMembers(
+  collection: Collection,
+  count: number,
+  values = true,
+  ranks?: readonly number[],
+): CollectionMember[] {
+  const { length } = ranks ?? collection;
+  const memberAt = (at: number) => collection.at(ranks?.[at] ?? at, values);
+  if (length === 0) return [];
+  if (count >= length) return allOf(collection, values);
+  if (Math.abs(count) > MEMBERS_READ_MAX) throw tooMany("reads", Math.abs(count));
+  const below = (limit: number) => Math.floor(Math.random() * limit);
+  if (count < 0) return Array.from({ length: -count }, () => memberAt(below(length)));
+  // A Fisher–Yates shuffle of the ranks, of which only the moved ones are kept.
+  const moved = new Map<number, number>();
+  return Array.from({ length: count }, (_, taken) => {
+    const at = taken + below(length - taken);
+    const rank = moved.get(at) ?? at;
+    moved.set(at, moved.get(taken) ?? taken);
+    return memberAt(rank);
+  });
+}
+
+export function lengthOf({ length }: { readonly length: number }): number {
+  return length;
+}

@@ -1,0 +1,155 @@
+/** SORT and SORT_RO. Both run at the leader, because BY and GET find their keys at run time. */
+
+import { madeProgress } from "#base/progress.ts";
+import { Collection, range } from "#core/engine/types/collection.ts";
+import { Hash } from "#core/engine/types/hashes.ts";
+import { List } from "#core/engine/types/lists.ts";
+import { bytesOfItem } from "#core/engine/types/strings.ts";
+import type { View } from "#core/engine/view.ts";
+import { isCollection, sliceOf } from "#core/entries/value.ts";
+import { syntaxError } from "../../resp/errors.ts";
+import { type Args, copyOf } from "../../resp/parser.ts";
+import { bulkBytes, fail, integer, nil, type Reply, toBytes } from "../../resp/reply.ts";
+import type { Commands, Session } from "../../session/client.ts";
+import { parseDoubleInRange } from "../../values/double-text.ts";
+import { toInteger, toKey } from "../toolkit/arguments.ts";
+import { stores } from "../toolkit/events.ts";
+import { arrayOf, sortInPlace } from "../toolkit/long-results.ts";
+import { reachOnly } from "../toolkit/reach.ts";
+import { reads, writes } from "../toolkit/shapes.ts";
+import { lookedUp } from "./collection-parts.ts";
+
+export const SORTS: Commands = {
+  sort_ro: reads(-2, sorting(true), { local: false }),
+  sort: writes(-2, stores("l sortstore"), sorting(false), { storeKey }),
+};
+
+type Options = ReturnType<typeof parseOptions>;
+/** Returns what a pattern of BY or GET names for this element. */
+type Lookup = (element: string) => string | undefined;
+
+function sorting(isReadOnly: boolean) {
+  return (args: Args, session: Session, view: View): Reply => {
+    const options = parseOptions(args, isReadOnly);
+    const key = toKey(args[1], session);
+    const type = view.live(view.outline(key))?.type;
+    const source = new Collection(view, key, type === "set" || type === "zset" ? type : "list");
+    const destination = storeKey(args);
+    // A set has no order of its own, and what is stored or given to a script must be repeatable.
+    if (!options.sorts && type === "set" && (destination !== undefined || session.scriptKeys)) {
+      [options.sorts, options.alpha, options.by] = [true, true, "#"];
+    }
+    const toLookup = (pattern: string) => lookupOf(pattern, isReadOnly, session, view);
+    const elements = select(lookedUp(source, session), options, toLookup(options.by));
+    const values =
+      options.gets.length === 0 ? elements : fetchAll(elements, options.gets.map(toLookup), view);
+    if (destination === undefined) {
+      const absent = toBytes(nil(session.protocol));
+      return arrayOf(values, (value) => (value === undefined ? absent : bulkBytes(value)));
+    }
+    const target = reachOnly(toKey(destination, session), session, view);
+    const stored = values.map((value) => value ?? "");
+    if (view.has(target)) view.delete(target);
+    new List(view, target).push("last", stored);
+    return integer(stored.length);
+  };
+}
+
+function storeKey(args: Args): string | undefined {
+  let destination: string | undefined;
+  for (let at = 2; at + 1 < args.length; at++) {
+    const word = args[at]?.toUpperCase();
+    if (word === "STORE") destination = args[++at];
+    else if (word === "BY" || word === "GET") at += 1;
+  }
+  return destination;
+}
+
+function parseOptions(args: Args, isReadOnly: boolean) {
+  let [by, sorts, alpha, order, offset, count] = ["#", true, false, 1, 0, -1];
+  const gets: string[] = [];
+  for (let at = 2; at < args.length; at++) {
+    const word = args[at]?.toUpperCase();
+    if (word === "ASC" || word === "DESC") order = word === "ASC" ? 1 : -1;
+    else if (word === "ALPHA") alpha = true;
+    else if (word === "LIMIT" && at + 2 < args.length) {
+      [offset, count] = [toInteger(args[++at]), toInteger(args[++at])];
+    } else if (++at === args.length) throw syntaxError();
+    else if (word === "GET") gets.push(args[at] as string);
+    else if (word === "BY") {
+      by = args[at] as string;
+      sorts &&= by.includes("*");
+    } else if (word !== "STORE" || isReadOnly) throw syntaxError();
+  }
+  return { by, sorts, alpha, order, offset, count, gets };
+}
+
+/** The elements within LIMIT, in order. Unless it sorts, it reads no others. */
+function select(source: Collection, options: Options, weigh: Lookup): string[] {
+  const { sorts, alpha, order, offset, count } = options;
+  const { length, type, view } = source;
+  const start = Math.min(length, Math.max(0, offset));
+  const end = count < 0 ? length : Math.min(length, start + count);
+  function read(from: number, to: number): string[] {
+    view.work.expectReads(to - from);
+    return range(from, to).map((rank) => source.at(rank)[type === "list" ? "value" : "name"]);
+  }
+  if (!sorts) return order > 0 ? read(start, end) : read(length - end, length - start).reverse();
+  const weighed = read(0, length).map((element) => {
+    const weight = weigh(element);
+    if (!alpha) return { element, number: toNumber(weight), text: element };
+    if (weight !== element) hold(weight, view);
+    return { element, number: Number(weight !== undefined), text: weight ?? "" };
+  });
+  sortInPlace(weighed, (one, other) => {
+    if (one.number !== other.number) return one.number < other.number ? -order : order;
+    return one.text === other.text ? 0 : one.text < other.text ? -order : order;
+  });
+  return weighed.slice(start, end).map(({ element }) => element);
+}
+
+function toNumber(weight = ""): number {
+  madeProgress();
+  const number = weight === "" ? 0 : parseDoubleInRange(weight.trimStart());
+  return Number.isNaN(number) ? fail("One or more scores can't be converted into double") : number;
+}
+
+function fetchAll(elements: readonly string[], lookups: readonly Lookup[], view: View) {
+  view.work.expectReads(elements.length * lookups.length);
+  return elements.flatMap((element) => lookups.map((lookup) => hold(lookup(element), view)));
+}
+
+/** Counts a value toward the limits of the request, like a member that was read. */
+function hold(value: string | undefined, view: View): string | undefined {
+  view.work.membersHeld += 1;
+  view.countRead("", { name: "", value: value ?? "" });
+  return value;
+}
+
+function lookupOf(pattern: string, isTracked: boolean, session: Session, view: View): Lookup {
+  const star = pattern.indexOf("*");
+  if (star < 0) return (element) => (pattern === "#" ? element : undefined);
+  const arrow = pattern.indexOf("->", star);
+  const field = arrow < 0 ? "" : pattern.slice(arrow + 2);
+  const [head, tail] = [pattern.slice(0, star), pattern.slice(star + 1, field ? arrow : undefined)];
+  return (element) => {
+    const key = reachOnly(toKey(head + element + tail, session), session, view);
+    if (isTracked) view.track(key);
+    const value = view.work.unheld(() => valueAt(key, field, view));
+    view.work.scanned(pattern.length + element.length + (value?.length ?? 0));
+    return value;
+  };
+}
+
+/** A string, or with `field` a field of a hash. A key of another type counts as absent. */
+function valueAt(key: string, field: string, view: View): string | undefined {
+  const item = view.live(view.outline(key));
+  if (field !== "") {
+    const value = item?.type === "hash" ? new Hash(view, key).get(field) : undefined;
+    // A slice of a packed hash would keep all of that in memory.
+    return value && copyOf(value);
+  }
+  if (item === undefined || isCollection(item.type)) return undefined;
+  const bytes = bytesOfItem(view, item);
+  return sliceOf(bytes, 0, bytes.length);
+}

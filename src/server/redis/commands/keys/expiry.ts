@@ -1,0 +1,84 @@
+/** Commands that read or change a key's TTL. */
+import type { KeyTest } from "#core/contracts/operations.ts";
+import type { View } from "#core/engine/view.ts";
+import type { Args } from "../../resp/parser.ts";
+import { fail, integer, type Reply } from "../../resp/reply.ts";
+import type { Command, Commands, Session } from "../../session/client.ts";
+import { type TimeUnit, toExpiry, toKey } from "../toolkit/arguments.ts";
+import {
+  counted,
+  guarded,
+  planRead,
+  planWrite,
+  reads,
+  renewal,
+  whetherDone,
+} from "../toolkit/shapes.ts";
+
+/** The test that each option applies to the key's current TTL. */
+const TESTS = new Map<string, KeyTest["is"]>([
+  ["NX", "endless"],
+  ["XX", "ending"],
+  ["GT", "sooner"],
+  ["LT", "later"],
+]);
+
+export const EXPIRY: Commands = {
+  ttl: timeLeft(1_000),
+  pttl: timeLeft(1),
+  expiretime: expiryTime(1_000),
+  pexpiretime: expiryTime(1),
+  expire: expire("expire", "EX"),
+  pexpire: expire("pexpire", "PX"),
+  expireat: expire("expireat", "EXAT"),
+  pexpireat: expire("pexpireat", "PXAT"),
+  persist: planWrite(2, (key) => ({
+    operations: guarded([{ key, is: "ending" }], [renewal(key, null)]),
+    reply: whetherDone,
+  })),
+};
+
+function timeLeft(unitMs: number): Command {
+  const command = planRead(({ value, ttlMs }) => {
+    if (value === undefined) return integer(-2);
+    return integer(ttlMs === undefined ? -1 : Math.round(Math.floor(ttlMs) / unitMs));
+  }, "type");
+  // A follower's clock lags, so it would report too long a TTL, even longer than the one set.
+  return { ...command, local: false };
+}
+
+/** The leader converts the group clock to its own wall clock, so no network delay is added. */
+function expiryTime(unitMs: number): Command {
+  function evaluate([, key]: Args, session: Session, view: View): Reply {
+    const { value, expiresAtMs } = view.live(view.outline(toKey(key, session), false)) ?? {};
+    counted({ value }, session);
+    if (expiresAtMs === undefined) return integer(value === undefined ? -2 : -1);
+    return integer(Math.round((view.clockOriginMs + expiresAtMs) / unitMs));
+  }
+  return reads(2, evaluate, { local: false });
+}
+
+function expire(name: string, unit: TimeUnit): Command {
+  return planWrite(-3, (key, [, , time = "", ...options], session) => {
+    const asked = testsOf(options);
+    const ttlMs = toExpiry(time, unit, name, session);
+    const tests = asked.map((is) => ({ key, is, ttlMs }));
+    return { operations: guarded(tests, [renewal(key, ttlMs)]), reply: whetherDone };
+  });
+}
+
+function testsOf(options: Args): KeyTest["is"][] {
+  const tests = new Set<KeyTest["is"]>();
+  for (const option of options) {
+    const test = TESTS.get(option.toUpperCase());
+    if (test === undefined) fail(`Unsupported option ${option}`);
+    tests.add(test);
+  }
+  if (tests.has("endless") && tests.size > 1) {
+    fail("NX and XX, GT or LT options at the same time are not compatible");
+  }
+  if (tests.has("sooner") && tests.has("later")) {
+    fail("GT and LT options at the same time are not compatible");
+  }
+  return tests.size === 0 ? ["present"] : [...tests];
+}

@@ -1,0 +1,128 @@
+/** Commands that move, copy or measure a key of any type. */
+import { hasIds } from "#base/collection-types.ts";
+import { utf8Length } from "#base/utf8.ts";
+import { Collection } from "#core/engine/types/collection.ts";
+import { Stream } from "#core/engine/types/streams.ts";
+import { putAgain } from "#core/engine/types/strings.ts";
+import type { Item, View } from "#core/engine/view.ts";
+import { bodyLength } from "#core/entries/body.ts";
+import { memoryOfMembers } from "#core/entries/collections/metadata.ts";
+import { ENTRY_BYTES, EXPIRY_INDEX_BYTES } from "#core/entries/indexed-store.ts";
+import { isCollection } from "#core/entries/value.ts";
+import { syntaxError } from "../../resp/errors.ts";
+import type { Args } from "../../resp/parser.ts";
+import { fail, integer, nil, OK, type Reply, ReplyError } from "../../resp/reply.ts";
+import type { Commands, Plan, Session } from "../../session/client.ts";
+import { toDatabase, toInteger, toKey } from "../toolkit/arguments.ts";
+import type { EventRule } from "../toolkit/events.ts";
+import { TWO_KEYS, writes } from "../toolkit/shapes.ts";
+
+const SAME = "ERR source and destination objects are the same";
+
+export const KEYS: Commands = {
+  rename: writes(3, renames("rename"), rename, TWO_KEYS),
+  renamenx: writes(3, renames("rename"), renameIfAbsent, TWO_KEYS),
+  copy: writes(-3, renames("copy"), copy, { ...TWO_KEYS, keysUsed: copied }),
+  move: writes(3, renames("move"), moveToDatabase, { keysUsed: moved }),
+};
+
+export const MEMORY: Commands = {
+  "memory|usage": { kind: "plan", arity: -3, needs: "read", keys: [2, 2, 1], plan: usage },
+};
+
+function renames(name: string): EventRule {
+  return (events, _, to, from) => {
+    events.add("n new", to);
+    if (from !== undefined) events.add(`g ${name}_from`, from);
+    events.add(`g ${name}_to`, to);
+  };
+}
+
+function rename(args: Args, session: Session, view: View): Reply {
+  const [from, to] = renamed(args, session, view);
+  if (from !== to) move(from, to, view);
+  return OK;
+}
+
+function renameIfAbsent(args: Args, session: Session, view: View): Reply {
+  const [from, to] = renamed(args, session, view);
+  return integer(!view.has(to) && move(from, to, view));
+}
+
+function renamed([, from, to]: Args, session: Session, view: View): [string, string] {
+  const key = toKey(from, session);
+  if (!view.has(key)) fail("no such key");
+  return [key, toKey(to, session)];
+}
+
+function moveToDatabase(args: Args, session: Session, view: View): Reply {
+  const [from, to] = moved(args, session);
+  if (from === to) throw new ReplyError(SAME);
+  return integer(view.has(from) && !view.has(to) && move(from, to, view));
+}
+
+function move(from: string, to: string, view: View): true {
+  const item = view.outline(from) as Item;
+  putAgain(view, item, { key: to, expiresAtMs: item.expiresAtMs });
+  view.delete(item.key);
+  return true;
+}
+
+function copy(args: Args, session: Session, view: View): Reply {
+  const [from, to] = copied(args, session);
+  if (from === to) throw new ReplyError(SAME);
+  if (!view.has(from) || (view.has(to) && !copyOptions(args, session).replaces)) return integer(0);
+  const item = view.get(from) as Item;
+  if (isCollection(item.type)) {
+    const members = new Collection(view, from, item.type).slice();
+    // The copy starts from the same metadata and TTL, and then gets its own ID.
+    view.put(to, item, item.expiresAtMs);
+    new (hasIds(item.type) ? Stream : Collection)(view, to, item.type).replace(members);
+  } else view.put(to, item, item.expiresAtMs);
+  return integer(1);
+}
+
+function copied(args: Args, session: Session): [string, string] {
+  const options = copyOptions(args, session);
+  return [toKey(args[1], session), toKey(args[2], options)];
+}
+
+function moved([, key, database]: Args, session: Session): [string, string] {
+  return [toKey(key, session), toKey(key, { database: toDatabase(database) })];
+}
+
+function copyOptions(args: Args, { database }: Session) {
+  const options = { database, replaces: false };
+  for (let at = 3; at < args.length; at++) {
+    const option = args[at]?.toUpperCase();
+    if (option === "REPLACE") options.replaces = true;
+    else if (option === "DB" && at + 1 < args.length) options.database = toDatabase(args[++at]);
+    else throw syntaxError();
+  }
+  return options;
+}
+
+/** A collection's ID and counts. */
+const METADATA_BYTES = 20;
+
+/** A key's share of the data that MAX_MEMORY limits. */
+function usage(args: Args, session: Session): Plan {
+  // SAMPLES is checked as in Redis, but the size is known without sampling.
+  for (let at = 3; at < args.length; at += 2) {
+    const [option, count] = [args[at]?.toUpperCase(), args[at + 1]];
+    if (option !== "SAMPLES" || count === undefined || toInteger(count) < 0) throw syntaxError();
+  }
+  const key = toKey(args[2], session);
+  return {
+    operations: [{ do: "inspect", key, fact: "size" }],
+    reply([{ value, type, ttlMs } = {}]) {
+      if (value === undefined) return nil(session.protocol);
+      const expires = ttlMs !== undefined;
+      const header = bodyLength({ key, value: "", ...(expires && { expiresAtMs: ttlMs }) });
+      const data = isCollection(type) ? METADATA_BYTES + memoryOfMembers(value) : Number(value);
+      return integer(
+        ENTRY_BYTES + utf8Length(key) + header + data + (expires ? EXPIRY_INDEX_BYTES : 0),
+      );
+    },
+  };
+}

@@ -1,0 +1,181 @@
+/**
+ * RANDOMKEY takes the key with a random rank, in a cluster within a random partition. If that finds
+ * none, or is not possible (in MULTI), it descends through listings.
+ *
+ * For that, the keys form a tree, with a branch for each next character. The descent lists the
+ * branches below a prefix by seeking past each, and follows one at random, until a page is left.
+ * A branch weighs as much as its keys, up to a page, so a lone key beside a million is rarely
+ * picked. The number of seeks depends on the alphabet and the depth, not on the size of a branch.
+ */
+
+import { pushAll } from "#base/arrays.ts";
+import { FIRST_ESCAPE, PAST_ALL_KEYS } from "#base/binary-keys.ts";
+import { type Random, randomBelow, systemRandom } from "#base/random.ts";
+import type { View } from "#core/engine/view.ts";
+import { clientKey } from "#core/entries/databases.ts";
+import { storedPrefix } from "#core/entries/internal-keys.ts";
+import type { Args } from "../../resp/parser.ts";
+import { fromBytes, isNil, keyBulk, nil, type Reply } from "../../resp/reply.ts";
+import type { Client, Commands, Session } from "../../session/client.ts";
+import type { Rewind } from "../../session/rewind.ts";
+import { callBy } from "../toolkit/plans.ts";
+import { atNode } from "../toolkit/shapes.ts";
+
+/** How many extra keys a page may have, to make up for those that are left out. */
+const SKIPPED_MAX = 250;
+/** After this many expired keys, the search goes on in time slices. */
+const TRIED_MAX = 100;
+
+export const RANDOM_KEY: Commands = {
+  randomkey: atNode(1, randomKey, { inMulti: "lists", evaluate }),
+};
+
+export function pickByRank(session: Session, view: View, prefix: string, tries = Infinity): Reply {
+  const keys = view.listing.around(prefix, Math.random()).take(tries);
+  const key = keys.find((one) => view.listed(one));
+  return key === undefined ? nil(session.protocol) : keyBulk(clientKey(key));
+}
+
+function evaluate(_: Args, session: Session, view: View): Reply {
+  const prefix = storedPrefix(session.database, session.token?.prefix ?? "");
+  return pickByRank(session, view, prefix, TRIED_MAX);
+}
+
+/** A local pick is synchronous, so that the replies to a pipeline share one write. */
+function randomKey(args: Args, client: Client, rewind?: Rewind): Reply | Promise<Reply> {
+  if (rewind !== undefined) return descend(client, rewind);
+  const orDescend = (picked: Reply) => (isNil(picked) ? descend(client) : picked);
+  const pick = () => {
+    const view = client.keyspace.viewHere([]);
+    if (view !== undefined) return orDescend(evaluate(args, client, view));
+    return pickAtLeader(args, client).then(orDescend);
+  };
+  return client.keyspace.passBarrier()?.then(pick) ?? pick();
+}
+
+async function pickAtLeader(args: Args, client: Client): Promise<Reply> {
+  const { keyspace, database, token } = client;
+  // The key chooses among the partitions that the token's prefix allows.
+  const key = storedPrefix(database, token?.prefix ?? "") + randomBelow(systemRandom, 2 ** 30);
+  const [found] = await keyspace.run([callBy(client, { keys: [key], args, writes: false })]);
+  return fromBytes(found?.value ?? "");
+}
+
+async function descend(client: Client, rewind?: Rewind): Promise<Reply> {
+  const { database, protocol } = client;
+  const slice = client.slice(client.whileOpen());
+  // However many are pipelined or run on other connections, only one starts in each turn.
+  await slice.next();
+  const { made, gone } = rewind?.changesIn(database) ?? {};
+  const seek: Seek = async (prefix, from, limit) => {
+    const keys: string[] = [];
+    let after = from;
+    do {
+      if (slice.over) await slice.next();
+      // Inside MULTI, a page may consist of keys that only later commands create.
+      const asked = limit + Math.min(made?.size ?? 0, SKIPPED_MAX);
+      const options = { prefix, after, limit: asked, values: false };
+      const page = await client.keyspace.list(database, options);
+      for (const { key } of page.items) if (!made?.has(key)) keys.push(key);
+      after = page.next;
+    } while (after !== null && keys.length < limit);
+    return keys.slice(0, limit);
+  };
+  const listed = await pickKey(seek, systemRandom);
+  // Keys that later commands of a MULTI delete are no longer listed, but are candidates too.
+  const candidates = (gone?.length ?? 0) + (listed === undefined ? 0 : 1);
+  const key = gone?.at(randomBelow(systemRandom, candidates)) ?? listed;
+  return key === undefined ? nil(protocol) : keyBulk(key);
+}
+
+/** Lists up to `limit` keys in order. A shorter result means that there are no more. */
+export type Seek = (prefix: string, after: string | null, limit: number) => Promise<string[]>;
+
+const PAGE = 32;
+/** The most pages listed below one prefix. That is enough for printable ASCII. */
+const PAGES_MAX = 100;
+const CODE_POINT_MAX = 0x10ffff;
+
+/** Returns undefined if there is no key. */
+export async function pickKey(seek: Seek, random: Random): Promise<string | undefined> {
+  let picked: string | undefined;
+  for (let prefix = ""; ; ) {
+    const { keys, isComplete } = await sampleBranches(seek, prefix);
+    // If the branch has been deleted meanwhile, the key that led here did exist during the call.
+    if (keys.length === 0) return picked;
+    picked =
+      (isComplete ? undefined : await pickBeyond(seek, prefix, keys, random)) ??
+      (keys[randomBelow(random, keys.length)] as string);
+    if (picked === prefix) return picked;
+    const branch = branchOf(picked, prefix);
+    const own = keys.filter((key) => key.startsWith(branch));
+    if (own.length > 0 && own.length < PAGE) return picked;
+    prefix = own.length === keys.length ? await sharedPrefix(seek, branch, picked) : branch;
+  }
+}
+
+/** Lists the first page of each branch. */
+async function sampleBranches(seek: Seek, prefix: string) {
+  const keys: string[] = [];
+  let after: string | null = null;
+  for (let pages = 0; pages < PAGES_MAX; pages++) {
+    const page = await seek(prefix, after, PAGE);
+    if (page.length < PAGE) return { keys: [...keys, ...page], isComplete: true };
+    const last = branchOf(page.at(-1) as string, prefix);
+    // The last branch may be cut off, so it starts the next page, unless it fills this one.
+    const before = page.filter((key) => !key.startsWith(last));
+    pushAll(keys, before.length > 0 ? before : page);
+    after = before.at(-1) ?? last + PAST_ALL_KEYS;
+  }
+  return { keys, isComplete: false };
+}
+
+/**
+ * For more branches than can be listed, as in Chinese text: seeks to a random character. Returns
+ * undefined if that character is among those of the `listed` keys.
+ */
+async function pickBeyond(seek: Seek, prefix: string, listed: readonly string[], random: Random) {
+  const [first = 0, last = 0] = [listed[0], listed.at(-1)].map((key) =>
+    key?.codePointAt(prefix.length),
+  );
+  async function keyPast(code: number): Promise<string | undefined> {
+    // Surrogates are not characters.
+    const character = String.fromCodePoint(code >= 0xd800 && code < 0xe000 ? 0xd7ff : code);
+    return (await seek(prefix, prefix + character + PAST_ALL_KEYS, 1))[0];
+  }
+  // The bytes that are not UTF-8 sort after all characters.
+  if ((await keyPast(CODE_POINT_MAX)) !== undefined && randomBelow(random, 2) === 0) {
+    const byte = String.fromCharCode(FIRST_ESCAPE + randomBelow(random, 0x80));
+    return (await seek(prefix, prefix + byte, 1))[0];
+  }
+  const highest = await lowestWhere(last, CODE_POINT_MAX, async (code) => !(await keyPast(code)));
+  const code = first + randomBelow(random, highest - first + 1);
+  return code > last ? await keyPast(code - 1) : undefined;
+}
+
+/** Extends a prefix as far as all its keys agree, so that a long one is not walked step by step. */
+async function sharedPrefix(seek: Seek, prefix: string, sample: string): Promise<string> {
+  const [first = sample] = await seek(prefix, null, 1);
+  const rest = [...first.slice(prefix.length)];
+  const extended = (length: number) => prefix + rest.slice(0, length).join("");
+  async function forksAfter(length: number): Promise<boolean> {
+    return (await seek(prefix, extended(length + 1) + PAST_ALL_KEYS, 1)).length > 0;
+  }
+  return extended(await lowestWhere(0, rest.length, forksAfter));
+}
+
+/** The prefix and the key's next character. */
+function branchOf(key: string, prefix: string): string {
+  return prefix + String.fromCodePoint(key.codePointAt(prefix.length) as number);
+}
+
+/** A binary search. The condition is taken to hold for `high`. */
+async function lowestWhere(low: number, high: number, holds: (at: number) => Promise<boolean>) {
+  let [from, to] = [low, high];
+  while (from < to) {
+    const middle = (from + to) >>> 1;
+    if (await holds(middle)) to = middle;
+    else from = middle + 1;
+  }
+  return from;
+}

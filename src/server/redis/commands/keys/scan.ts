@@ -1,0 +1,139 @@
+/** Commands that iterate over keys. A token with a prefix sees only its own keys. */
+
+import { compileKeyGlob, prefixOfGlob } from "#base/glob.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
+import { syntaxError } from "../../resp/errors.ts";
+import type { Args } from "../../resp/parser.ts";
+import {
+  bulk,
+  fail,
+  integer,
+  joined,
+  joinedInSlices,
+  keyBulk,
+  type Reply,
+} from "../../resp/reply.ts";
+import type { Client, Commands } from "../../session/client.ts";
+import type { Rewind } from "../../session/rewind.ts";
+import { toInteger } from "../toolkit/arguments.ts";
+import { atNode, typeNameOf } from "../toolkit/shapes.ts";
+
+/** A page takes well under one time slice. */
+const PAGE_MAX = 250;
+/** A longer pattern can take milliseconds for one long key. */
+const SHORT_PATTERN = 128;
+
+interface Range {
+  readonly pattern: string;
+  readonly after: string | null;
+  readonly limit: number;
+  readonly type?: string | undefined;
+  /** Set inside MULTI. */
+  readonly rewind: Rewind | undefined;
+}
+
+const ALL = { pattern: "*", after: null, limit: Number.POSITIVE_INFINITY };
+
+export const SCANS: Commands = {
+  scan: atNode(-2, scan, { inMulti: "lists" }),
+  keys: atNode(2, keys, { inMulti: "lists" }),
+  dbsize: atNode(1, count, { inMulti: "lists" }),
+};
+
+export function toCursor(arg = ""): number {
+  if (!/^\d{1,20}$/.test(arg)) fail("invalid cursor");
+  return Number(arg);
+}
+
+/** Parses what follows the cursor. */
+export function scanOptionsOf(options: Args, of: "keys" | "fields" | "members") {
+  let [pattern, limit, values] = ["*", 10, true];
+  let type: string | undefined;
+  for (let at = 0; at < options.length; at++) {
+    const option = options[at]?.toUpperCase();
+    if (option === "NOVALUES") {
+      if (of !== "fields") fail("NOVALUES option can only be used in HSCAN");
+      values = false;
+      continue;
+    }
+    const arg = options[++at];
+    if (arg === undefined) throw syntaxError();
+    if (option === "MATCH") pattern = arg;
+    else if (option === "TYPE" && of === "keys") type = arg.toLowerCase();
+    else if (option === "COUNT" && toInteger(arg) > 0) limit = toInteger(arg);
+    else throw syntaxError();
+  }
+  return { pattern, limit, type, values };
+}
+
+async function scan(args: Args, client: Client, rewind?: Rewind): Promise<Reply> {
+  const cursor = toCursor(args[1]);
+  const { pattern, limit, type } = scanOptionsOf(args.slice(2), "keys");
+  const { cursors } = client.server;
+  const after = await cursors.find(cursor, client.token?.prefix);
+  const { next, parts } = await listKeys(client, { pattern, after, limit, rewind, type });
+  const onward = next === null ? 0 : cursors.after(next, client.token?.prefix);
+  return joinedInSlices(["*2\r\n", bulk(String(onward)), ...parts], client.slice(UNSTOPPABLE));
+}
+
+async function keys([, pattern = ""]: Args, client: Client, rewind?: Rewind): Promise<Reply> {
+  const { parts } = await listKeys(client, { ...ALL, pattern, rewind });
+  return joinedInSlices(parts, client.slice(UNSTOPPABLE));
+}
+
+async function count(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {
+  const { service } = client.server;
+  if (service.partitioned !== undefined || client.token?.prefix) {
+    let total = 0;
+    await walk(client, { ...ALL, rewind }, (page) => {
+      total += page.length;
+    });
+    return integer(total);
+  }
+  await client.keyspace.untilCountable();
+  const added = rewind?.addedTo(client.database) ?? 0;
+  // Other clients may have deleted the added keys since.
+  return integer(Math.max(0, service.databaseStats(client.database).keys - added));
+}
+
+/** Encodes an array reply page by page, because encoding a million keys at once takes too long. */
+async function listKeys(client: Client, range: Range) {
+  const pages: Reply[] = [];
+  let length = 0;
+  const next = await walk(client, range, (page) => {
+    length += page.length;
+    if (page.length > 0) pages.push(joined(page.map(keyBulk)));
+  });
+  return { next, parts: [`*${length}\r\n`, ...pages] };
+}
+
+/**
+ * Passes the matches among the next `limit` keys to `take`, in order, a page at a time. Returns the
+ * key after which to continue.
+ */
+async function walk(client: Client, range: Range, take: (page: readonly string[]) => void) {
+  const { pattern, rewind, type } = range;
+  const { keyspace, database } = client;
+  const slice = client.slice(client.whileOpen());
+  // However many scans are pipelined or run on other connections, only one runs in each turn.
+  await slice.next();
+  const prefix = prefixOfGlob(pattern);
+  const matches = compileKeyGlob(pattern);
+  const step = pattern.length > SHORT_PATTERN ? 1 : PAGE_MAX;
+  const undo = rewind?.pagesAfter(database, { prefix, after: range.after });
+  let { after } = range;
+  for (let left = range.limit; ; ) {
+    const limit = Math.min(left, PAGE_MAX);
+    const page = await keyspace.list(database, { prefix, after, limit, values: false });
+    const items = page.items.filter((item) => type === undefined || typeNameOf(item) === type);
+    const listed = items.map(({ key }) => key);
+    after = page.next;
+    left -= page.items.length;
+    const all = undo?.(listed, after) ?? listed;
+    for (let from = 0; from === 0 || from < all.length; from += step) {
+      take(all.slice(from, from + step).filter(matches));
+      if (slice.over) await slice.next();
+    }
+    if (after === null || left <= 0) return after;
+  }
+}

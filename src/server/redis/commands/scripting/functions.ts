@@ -1,0 +1,145 @@
+/** FCALL and FUNCTION. See ../../functions/DESIGN.md. */
+import { compileGlob } from "#base/glob.ts";
+import { beyondPrefix } from "../../../security/scope.ts";
+import { runStep } from "../../functions/leader-steps.ts";
+import { callOfStep, type LibraryChange, resultOf } from "../../functions/libraries.ts";
+import { type Library, NAME_LENGTH_MAX } from "../../functions/library.ts";
+import { badSubcommand } from "../../resp/errors.ts";
+import type { Args } from "../../resp/parser.ts";
+import {
+  array,
+  bulk,
+  echoed,
+  fail,
+  fromBytes,
+  integer,
+  map,
+  nil,
+  OK,
+  type Protocol,
+  type Reply,
+  set,
+} from "../../resp/reply.ts";
+import type { Client, Command, Commands, Plan, Session } from "../../session/client.ts";
+import { auditOf } from "../keys/flush.ts";
+import { checkUpgraded } from "../toolkit/after-upgrade.ts";
+import { atNode } from "../toolkit/shapes.ts";
+import { kill, scriptPlan } from "./scripts.ts";
+
+/** A call names its function in the place of a script's SHA-1, after one of these marks. */
+export const CALL_MARKS = { any: "+", readOnly: "=" } as const;
+
+const FCALL = { kind: "script", arity: -3, needs: "read" } as const;
+
+export const FUNCTIONS: Commands = {
+  fcall: { ...FCALL, plan: (args, session) => planCall(args, session, true) },
+  fcall_ro: { ...FCALL, plan: (args, session) => planCall(args, session, false) },
+  "function|load": changing(-3, loadOf),
+  "function|delete": changing(3, ([, , text = ""]) => ({ do: "delete", text })),
+  "function|flush": changing(-2, flushOf),
+  "function|list": atNode(-2, list),
+  "function|stats": atNode(2, stats),
+  "function|kill": atNode(2, kill, { needs: "write" }),
+};
+
+function planCall(args: Args, session: Session, mayWrite: boolean): Plan {
+  const [, name = "", count = ""] = args;
+  if (name.length > NAME_LENGTH_MAX) fail("Function not found");
+  if (!/^(0|-?[1-9]\d{0,17})$/.test(count)) fail("Bad number of keys provided");
+  const sha = (mayWrite ? CALL_MARKS.any : CALL_MARKS.readOnly) + name.toLowerCase();
+  return scriptPlan({ sha, source: "", sendsSource: false }, args, session, mayWrite);
+}
+
+function loadOf(args: Args): LibraryChange {
+  const unknown = args.slice(2, -1).find((option) => option.toLowerCase() !== "replace");
+  if (unknown !== undefined) fail(`Unknown option given: ${unknown}`);
+  return { do: args.length > 3 ? "replace" : "load", text: args.at(-1) ?? "" };
+}
+
+function flushOf([, name = "", option = "sync", ...rest]: Args): LibraryChange {
+  if (rest.length > 0) throw badSubcommand(["FUNCTION", name]);
+  if (!/^a?sync$/i.test(option)) fail("FUNCTION FLUSH only supports SYNC|ASYNC option");
+  return { do: "flush", text: "" };
+}
+
+function changing(arity: number, changeOf: (args: Args) => LibraryChange): Command {
+  function audited(change: LibraryChange, client: Client, library: string): Reply {
+    const loads = change.do === "load" || change.do === "replace";
+    auditOf(`FUNCTION ${loads ? "LOAD" : change.do.toUpperCase()}`, client, { library })();
+    return loads ? bulk(library) : OK;
+  }
+  function planHere(args: Args, client: Client): Plan {
+    const change = changeOf(args);
+    return {
+      operations: [callOfStep("decide", [change.do, change.text])],
+      reply: ([found]) => audited(change, client, resultOf<"decide">(found?.value).name),
+    };
+  }
+  async function run(args: Args, client: Client): Promise<Reply> {
+    const { server, keyspace } = client;
+    if (server.service.partitioned !== undefined) {
+      const change = changeOf(args);
+      return audited(change, client, await server.libraries.change(change));
+    }
+    // In a group it is an ordinary write, which WAIT then covers.
+    const plan = planHere(args, client);
+    return plan.reply(await keyspace.run(plan.operations), client);
+  }
+  return atNode(arity, run, {
+    needs: "write",
+    check: checkChange,
+    planInMulti: planHere,
+    evaluate: (args, { server }, view) => fromBytes(runStep(args.slice(2), view, server.scripts)),
+  });
+}
+
+function checkChange(args: Args, client: Client): void {
+  const { token, queue, server } = client;
+  // All tokens share the libraries.
+  if (token?.prefix) throw beyondPrefix(token);
+  if (queue !== undefined && server.service.partitioned !== undefined) {
+    fail("A change of the libraries affects every partition; send it outside MULTI.");
+  }
+  checkUpgraded(args, client);
+}
+
+async function list(args: Args, { server, protocol }: Client): Promise<Reply> {
+  let withCode = false;
+  let pattern: string | undefined;
+  for (let at = 2; at < args.length; at++) {
+    const option = args[at]?.toLowerCase();
+    if (option === "withcode" && !withCode) withCode = true;
+    else if (option !== "libraryname" || pattern !== undefined)
+      fail(`Unknown argument ${args[at]}`);
+    else pattern = args[++at] ?? fail("library name argument was not given");
+  }
+  const matches = compileGlob(pattern?.toLowerCase() ?? "*");
+  const all = await server.libraries.list(0, withCode);
+  const wanted = all.filter(({ name }) => matches(name.toLowerCase()));
+  return array(wanted.map((library) => describe(library, protocol)));
+}
+
+function describe({ name, functions, source }: Library, protocol: Protocol): Reply {
+  const described = functions.map(({ name, description, flags }) =>
+    map(protocol, {
+      name: bulk(name),
+      description: description === undefined ? nil(protocol) : echoed(description),
+      flags: set(protocol, flags ? flags.split(",").map((flag) => `+${flag}\r\n`) : []),
+    }),
+  );
+  return map(protocol, {
+    library_name: bulk(name),
+    engine: bulk("LUA"),
+    functions: array(described),
+    ...(source !== "" && { library_code: echoed(source) }),
+  });
+}
+
+async function stats(_: Args, { server, protocol }: Client): Promise<Reply> {
+  const all = await server.libraries.list(0, false);
+  const LUA = map(protocol, {
+    libraries_count: integer(all.length),
+    functions_count: integer(all.reduce((sum, { functions }) => sum + functions.length, 0)),
+  });
+  return map(protocol, { running_script: nil(protocol), engines: map(protocol, { LUA }) });
+}

@@ -1,0 +1,156 @@
+/** EVAL and SCRIPT. A script runs at the leader (../interpreter). */
+import type { CalledScript } from "#core/contracts/operations.ts";
+import { checkJoined } from "#core/contracts/peers.ts";
+import { beyondPrefix } from "../../../security/scope.ts";
+import type { Script } from "../../lua/run.ts";
+import { hasFlag } from "../../lua/shebang.ts";
+import { prefixOf, SHARD_MARK } from "../../pubsub/channels.ts";
+import type { Args } from "../../resp/parser.ts";
+import {
+  array,
+  bulk,
+  fail,
+  fromBytes,
+  integer,
+  OK,
+  type Reply,
+  ReplyError,
+} from "../../resp/reply.ts";
+import { isCompileError, scriptOf } from "../../scripts/cache.ts";
+import type { Client, Commands, Plan, Session } from "../../session/client.ts";
+import type { Found } from "../../session/keyspace.ts";
+import { toInteger, toKey } from "../toolkit/arguments.ts";
+import { callBy } from "../toolkit/plans.ts";
+import { atNode } from "../toolkit/shapes.ts";
+
+const SHA_LENGTH = 40;
+
+/** The token's role applies to each command of the script instead. */
+const SCRIPT = { kind: "script", arity: -3, needs: "read" } as const;
+
+export const SCRIPTS: Commands = {
+  eval: { ...SCRIPT, plan: (args, session) => bySource(args, session, true) },
+  eval_ro: { ...SCRIPT, plan: (args, session) => bySource(args, session, false) },
+  evalsha: { ...SCRIPT, prepare, plan: (args, session) => bySha(args, session, true) },
+  evalsha_ro: { ...SCRIPT, prepare, plan: (args, session) => bySha(args, session, false) },
+  "script|load": atNode(3, load, { prepare: loadEarly }),
+  "script|exists": atNode(-3, exists),
+  "script|flush": atNode(-2, flush, {
+    needs: "write",
+    check: (_, { server }) => checkJoined(server.peers),
+  }),
+  "script|kill": atNode(2, kill, { needs: "write" }),
+};
+
+/** The commands that added their script to the cache. A pipeline may plan them more than once. */
+const introducing = new WeakSet<Args>();
+
+function bySource(args: Args, session: Session, mayWrite: boolean): Plan {
+  const { cache } = session.server.scripts;
+  const script = scriptOf(args[1] ?? "");
+  const isNew = cache.get(script.sha) === undefined || introducing.has(args);
+  const plan = scriptPlan({ ...script, sendsSource: isNew }, args, session, mayWrite);
+  if (!isNew) return plan;
+  introducing.add(args);
+  // An EVALSHA in the same pipeline or MULTI is planned before this one has run.
+  cache.add(script, "eval", prefixOf(session.token));
+  function reply(results: readonly Found[], session: Session): Reply {
+    if (isCompileError(results[0]?.value ?? "")) cache.forget(script.sha);
+    else cache.announce(script, prefixOf(session.token));
+    return plan.reply(results, session);
+  }
+  return { operations: plan.operations, reply };
+}
+
+function bySha(args: Args, session: Session, mayWrite: boolean): Plan {
+  const script = find(args[1] ?? "", session);
+  if (script === undefined) throw new ReplyError("NOSCRIPT No matching script. Please use EVAL.");
+  const called = { sha: script.sha, source: script.source, sendsSource: false };
+  return scriptPlan(called, args, session, mayWrite);
+}
+
+function find(sha: string, { server }: Session): Script | undefined {
+  const { cache } = server.scripts;
+  return cache.get(sha) ?? (sha.length === SHA_LENGTH ? cache.get(sha.toLowerCase()) : undefined);
+}
+
+function prepare([, sha = ""]: Args, client: Client): Promise<void> | undefined {
+  if (sha.length !== SHA_LENGTH || find(sha, client) !== undefined) return undefined;
+  return client.server.scripts.cache.fetch(sha.toLowerCase());
+}
+
+export function scriptPlan(
+  script: CalledScript & Script,
+  args: Args,
+  session: Session,
+  mayWrite: boolean,
+): Plan {
+  const { token } = session;
+  const keys = declaredKeys(args, session);
+  const writes = mayWrite && token?.role !== "read" && !hasFlag(script.source, "no-writes");
+  const call = callBy(session, { keys, args: args.slice(2), writes }, script);
+  return { operations: [call], reply: publishAndReply };
+}
+
+function declaredKeys(args: Args, session: Session): string[] {
+  const count = toInteger(args[2]);
+  if (count > args.length - 3) {
+    fail("Number of keys can't be greater than number of args");
+  }
+  if (count < 0) fail("Number of keys can't be negative");
+  const keys: string[] = [];
+  for (let at = 3; at < 3 + count; at++) {
+    // Libraries pass an empty string for a key that the script will not use.
+    if (args[at] !== "") keys.push(toKey(args[at], session));
+  }
+  return keys;
+}
+
+function publishAndReply([found = {}]: readonly Found[], { server }: Session): Reply {
+  const { value = "", messages } = found;
+  for (let at = 0; messages !== undefined && at < messages.length; at += 2) {
+    const kind = messages[at] === SHARD_MARK ? "shard" : "channel";
+    if (kind === "shard") at += 1;
+    server.channels.publish(messages[at] ?? "", messages[at + 1] ?? "", kind);
+  }
+  return fromBytes(value);
+}
+
+async function load([, , source = ""]: Args, { server, token }: Client): Promise<Reply> {
+  const { scripts } = server;
+  const script = scriptOf(source);
+  await server.clock.scheduler.turn(true);
+  const error = scripts.compile(script);
+  if (error !== undefined) return fromBytes(error);
+  await scripts.cache.load(script, prefixOf(token));
+  return bulk(script.sha);
+}
+
+/** In a MULTI, an EVALSHA runs before the SCRIPT LOAD that precedes it. That one reports errors. */
+async function loadEarly(args: Args, client: Client): Promise<void> {
+  await load(args, client).catch(() => {});
+}
+
+async function exists(args: Args, client: Client): Promise<Reply> {
+  const replies: Reply[] = [];
+  for (const sha of args.slice(2)) {
+    await prepare(["", sha], client);
+    replies.push(integer(find(sha, client) !== undefined));
+  }
+  return array(replies);
+}
+
+async function flush([, , ...options]: Args, { server, token }: Client): Promise<Reply> {
+  // All tokens share the scripts.
+  if (token?.prefix) throw beyondPrefix(token);
+  if (!/^(a?sync)?$/i.test(options.join(" "))) {
+    fail("SCRIPT FLUSH only support SYNC|ASYNC option");
+  }
+  await server.scripts.cache.flush();
+  return OK;
+}
+
+/** A node answers no command while a script runs, and stops the script by itself. */
+export function kill(): Reply {
+  throw new ReplyError("NOTBUSY No scripts in execution right now.");
+}

@@ -1,0 +1,112 @@
+/** CONFIG. Only `notify-keyspace-events` can change, and every partition stores its own copy. */
+
+import { KvError } from "#base/errors.ts";
+import { compileGlob } from "#base/glob.ts";
+import { EVENT_FLAGS, parseEventFlags } from "#core/contracts/event-flags.ts";
+import { SLOW_REQUESTS_KEPT } from "#core/contracts/slow-log.ts";
+import { EVENT_FLAGS_KEY } from "#core/engine/key-events.ts";
+import type { View } from "#core/engine/view.ts";
+import { DATABASES } from "#core/entries/databases.ts";
+import { syntaxError } from "../../resp/errors.ts";
+import type { Args } from "../../resp/parser.ts";
+import { bulk, fail, map, OK, type Reply } from "../../resp/reply.ts";
+import type { Client, Commands, Server, Session } from "../../session/client.ts";
+import { auditOf } from "../keys/flush.ts";
+import { evaluateAtLeader } from "../toolkit/at-leader.ts";
+import { atNode } from "../toolkit/shapes.ts";
+import { policyOf, resetStatistics } from "./info.ts";
+
+const NOTIFY = "notify-keyspace-events";
+/** This partition is written last and answers reads, so an incomplete change never looks done. */
+const FIRST = 0;
+
+export const CONFIG: Commands = {
+  "config|get": atNode(-3, get, { evaluate }),
+  "config|set": atNode(-4, set, { needs: "admin", evaluate }),
+  "config|resetstat": atNode(2, resetStatistics, { needs: "admin" }),
+};
+
+function settingsOf({ server, database }: Client): Record<string, string | number> {
+  const { memory } = server.service.status();
+  return {
+    save: "",
+    appendonly: server.durable ? "yes" : "no",
+    appendfsync: "always",
+    databases: DATABASES,
+    timeout: 0,
+    maxmemory: memory?.limitBytes ?? 0,
+    "maxmemory-policy": policyOf(memory, database),
+    maxclients: server.maxConnections,
+    "proto-max-bulk-len": server.maxValueBytes,
+    port: server.port,
+    "cluster-enabled": "no",
+    [NOTIFY]: server.notifier.localFlags,
+    "slowlog-log-slower-than": Math.round(server.slowLog.thresholdMs * 1_000),
+    "slowlog-max-len": SLOW_REQUESTS_KEPT,
+  };
+}
+
+async function get(args: Args, client: Client): Promise<Reply> {
+  const { server, protocol } = client;
+  const names = args.slice(2).map((arg) => arg.toLowerCase());
+  const settings = settingsOf(client);
+  // Dashboards send `CONFIG GET *`, which must work without a leader.
+  if (names.includes(NOTIFY)) settings[NOTIFY] = await atLeader(server, FIRST);
+  const patterns = names.map((name) => compileGlob(name));
+  const asked = Object.entries(settings).filter(([name]) => patterns.some((fits) => fits(name)));
+  return map(protocol, Object.fromEntries(asked.map(([name, is]) => [name, bulk(String(is))])));
+}
+
+/** Set-up scripts set what they rely on, so a read-only parameter accepts its current value. */
+function set(args: Args, client: Client): Reply | Promise<Reply> {
+  if (args.length % 2 === 1) throw syntaxError();
+  const settings = new Map(Object.entries(settingsOf(client)));
+  const wanted = new Map<string, string>();
+  for (let at = 2; at < args.length; at += 2) {
+    const [name = "", value = ""] = [args[at]?.toLowerCase(), args[at + 1]];
+    if (wanted.has(name)) {
+      fail(`CONFIG SET failed (possibly related to argument '${args[at]}') - duplicate parameter`);
+    }
+    if (name !== NOTIFY && settings.get(name)?.toString() !== value.toLowerCase()) {
+      fail(`CONFIG SET changes only ${NOTIFY}; use flags for other settings.`);
+    }
+    wanted.set(name, value);
+  }
+  const letters = wanted.get(NOTIFY);
+  return letters === undefined ? OK : setEventFlags(letters, client);
+}
+
+async function setEventFlags(letters: string, client: Client): Promise<Reply> {
+  const { server } = client;
+  const flags = parseEventFlags(letters);
+  if (flags === undefined) {
+    fail(`Invalid event class; use only the letters ${EVENT_FLAGS}.`);
+  }
+  const count = server.service.partitioned?.countPartitions() ?? 1;
+  const others = Array.from({ length: count - 1 }, (_, at) => at + 1);
+  const audit = auditOf("CONFIG SET", client, { [NOTIFY]: flags });
+  try {
+    await Promise.all(others.map((partition) => atLeader(server, partition, flags)));
+    await atLeader(server, FIRST, flags);
+  } catch (error) {
+    audit(error);
+    if (count === 1 || !(error instanceof KvError)) throw error;
+    const message = "Only some partitions may have the new value; repeat the command.";
+    throw new KvError({ code: error.code, message, outcome: "indeterminate" });
+  }
+  audit();
+  return OK;
+}
+
+function atLeader(server: Server, partition: number, flags?: string): Promise<string> {
+  const writes = flags !== undefined;
+  const args = writes ? ["CONFIG", "SET", NOTIFY, flags] : ["CONFIG", "GET", NOTIFY];
+  return evaluateAtLeader(server, partition, { args, writes });
+}
+
+/** Stores the flags if there are any. Its reply is not for the client: it is the bare value. */
+function evaluate([, , , flags]: Args, _: Session, view: View): Reply {
+  view.discover(EVENT_FLAGS_KEY);
+  if (flags !== undefined) view.put(EVENT_FLAGS_KEY, { value: flags, type: "bytes" });
+  return view.get(EVENT_FLAGS_KEY)?.value ?? view.interpreter.eventSink?.defaultFlags ?? "";
+}

@@ -1,0 +1,233 @@
+/**
+ * Commands that describe the node. Every node reports itself as master, since all accept writes.
+ */
+
+import { randomBytes } from "node:crypto";
+import os from "node:os";
+import { REDIS_POLICIES } from "#base/eviction.ts";
+import { hostnameOf } from "#base/loopback.ts";
+import { residentBytes } from "#base/net/open-files.ts";
+import { REDIS_VERSION } from "#base/redis-version.ts";
+import type { MemoryStatus } from "#core/contracts/memory.ts";
+import type { NodeStatus } from "#core/contracts/status.ts";
+import { ALL_DATABASES } from "#core/entries/databases.ts";
+import type { Args } from "../../resp/parser.ts";
+import { array, bulk, OK, type Reply, verbatim } from "../../resp/reply.ts";
+import type { Commands, Session } from "../../session/client.ts";
+import { atNode } from "../toolkit/shapes.ts";
+
+const EVERY_SECTION = ["all", "everything"];
+const RUN_ID = randomBytes(20).toString("hex");
+
+export const INFO: Commands = {
+  info: atNode(-1, info),
+  time: atNode(1, time),
+};
+
+export function info(args: Args, client: Session): Reply {
+  const asked = args.slice(1).map((arg) => arg.toLowerCase());
+  const wantsAll = asked.some((name) => EVERY_SECTION.includes(name));
+  const wantsDefault = asked.length === 0 || asked.includes("default");
+  const isImplied = (name: string) => wantsAll || (wantsDefault && name !== "Commandstats");
+  const sections = Object.entries(sectionsOf(client))
+    .filter(([name]) => isImplied(name) || asked.includes(name.toLowerCase()))
+    .map(([name, fields]) => {
+      const lines = Object.entries(fields).map((field) => `${field.join(":")}\r\n`);
+      return `# ${name}\r\n${lines.join("")}`;
+    });
+  return verbatim(client.protocol, sections.join("\r\n"));
+}
+
+export function time(): Reply {
+  const nowMs = Date.now();
+  return array([Math.floor(nowMs / 1_000), (nowMs % 1_000) * 1_000].map(String).map(bulk));
+}
+
+type Fields = Readonly<Record<string, string | number>>;
+
+const SECONDS_A_DAY = 86_400;
+
+/**
+ * The sections of INFO, by heading. Each field has the meaning that it has in Redis; one that
+ * kvnode does not measure is left out. Nothing here depends on the number of keys. A token with a
+ * prefix gets only what clients need to connect.
+ */
+function sectionsOf({ server, token, database }: Session): Readonly<Record<string, Fields>> {
+  const uptime = Math.floor(process.uptime());
+  const ofHandshakes = {
+    Server: {
+      redis_version: REDIS_VERSION,
+      redis_mode: "standalone",
+      tcp_port: server.port,
+      kvnode_version: server.version,
+      uptime_in_seconds: uptime,
+      uptime_in_days: Math.floor(uptime / SECONDS_A_DAY),
+    },
+    Persistence: { loading: 0, aof_enabled: Number(server.durable) },
+    Replication: { role: "master" },
+    Cluster: { cluster_enabled: 0 },
+  };
+  if (token?.prefix) return ofHandshakes;
+  const { service, clients, counts, channels, maxConnections, tracking } = server;
+  const status = service.status();
+  const stalls = server.stalls();
+  const { refusedWrites = 0, ...totals } = sinceReset(totalsOf(server, status), counts.atReset);
+  // A leader also counts the writes that it refused for HTTP clients and other nodes.
+  const errors = new Map(counts.errors);
+  if (refusedWrites > (errors.get("OOM") ?? 0)) errors.set("OOM", refusedWrites);
+  const { user, system } = process.cpuUsage();
+  return {
+    Server: {
+      ...ofHandshakes.Server,
+      os: `${os.type()} ${os.release()} ${os.machine()}`,
+      arch_bits: 64,
+      process_id: process.pid,
+      run_id: RUN_ID,
+    },
+    Clients: {
+      connected_clients: clients.size,
+      maxclients: maxConnections,
+      blocked_clients: counts.blocked,
+      tracking_clients: tracking.trackers.size,
+      pubsub_clients: [...clients.values()].filter((one) => one.subscriber?.count).length,
+    },
+    Memory: memory(status, database),
+    Persistence: {
+      ...ofHandshakes.Persistence,
+      // In Redis too, a replica that loads a snapshot this way still serves its old data.
+      async_loading: Number(status.rebuilding ?? false),
+      rdb_bgsave_in_progress: 0,
+      aof_rewrite_in_progress: 0,
+      ...(status.storageFailed !== undefined && {
+        aof_last_write_status: status.storageFailed ? "err" : "ok",
+      }),
+      ...(status.durable &&
+        status.disk && {
+          kvnode_commit_usec: Math.round(1_000 * status.disk.commitMs),
+          kvnode_disk_slow: Number(status.disk.slow),
+        }),
+    },
+    Stats: {
+      ...totals,
+      total_error_replies: errors.values().reduce((sum, count) => sum + count, 0),
+      instantaneous_ops_per_sec: counts.rate.perSecond,
+      pubsub_channels: channels.local.channel.size,
+      pubsub_patterns: channels.local.pattern.size,
+      tracking_total_keys: tracking.table.keys.size,
+      tracking_total_items: tracking.table.items,
+      tracking_total_prefixes: tracking.table.prefixes.size,
+      kvnode_dropped_subscribers: channels.deliveries.dropped,
+      kvnode_stalls: stalls.count,
+      kvnode_longest_stall_usec: 1_000 * stalls.longestMs,
+    },
+    Replication: replication(status, server),
+    CPU: { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) },
+    Commandstats: commandStats(server),
+    Errorstats: Object.fromEntries(
+      errors.entries().map(([code, count]) => [`errorstat_${code}`, `count=${count}`]),
+    ),
+    Cluster: ofHandshakes.Cluster,
+    Keyspace: keyspace(server),
+  };
+}
+
+type Totals = Readonly<Record<string, number>>;
+
+/** The figures that CONFIG RESETSTAT sets to zero. */
+function totalsOf({ counts }: Session["server"], { memory }: NodeStatus): Totals {
+  return {
+    total_connections_received: counts.connections,
+    total_commands_processed: counts.commands,
+    total_net_input_bytes: counts.receivedBytes,
+    total_net_output_bytes: counts.sentBytes,
+    rejected_connections: counts.refused,
+    expired_keys: memory?.expiredKeys ?? 0,
+    evicted_keys: memory?.evictedKeys ?? 0,
+    keyspace_hits: counts.hits,
+    keyspace_misses: counts.misses,
+    refusedWrites: memory?.refusedWrites ?? 0,
+  };
+}
+
+function sinceReset(totals: Totals, atReset: Totals): Totals {
+  const since = Object.entries(totals).map(([name, total]) => [name, total - (atReset[name] ?? 0)]);
+  return Object.fromEntries(since);
+}
+
+export function resetStatistics(_: Args, { server }: Session): Reply {
+  server.counts.atReset = totalsOf(server, server.service.status());
+  server.counts.byCommand.clear();
+  server.counts.errors.clear();
+  return OK;
+}
+
+/** As in Redis, `used_memory` is the figure that is compared with `maxmemory`. */
+function memory(node: NodeStatus, database: number): Fields {
+  const { memory: status, tombstones = 0, tombstoneBytes = 0 } = node;
+  const resident = residentBytes();
+  const used = status?.usedBytes ?? resident;
+  const peak = Math.max(used, resident, 1_024 * process.resourceUsage().maxRSS);
+  return {
+    ...withHuman("used_memory", used),
+    ...withHuman("used_memory_rss", resident),
+    ...withHuman("used_memory_peak", peak),
+    ...withHuman("total_system_memory", os.totalmem()),
+    ...withHuman("maxmemory", status?.limitBytes ?? 0),
+    maxmemory_policy: policyOf(status, database),
+    mem_fragmentation_ratio: (resident / used).toFixed(2),
+    kvnode_tombstones: tombstones,
+    kvnode_tombstone_bytes: tombstoneBytes,
+  };
+}
+
+function withHuman(name: string, bytes: number): Fields {
+  const [unit, letter] = bytes < 2 ** 30 ? [2 ** 20, "M"] : [2 ** 30, "G"];
+  return { [name]: bytes, [`${name}_human`]: `${(bytes / unit).toFixed(2)}${letter}` };
+}
+
+/** It describes one database, because queue libraries warn unless it is `noeviction`. */
+export function policyOf(status: MemoryStatus | undefined, database: number): string {
+  const isSafe = status === undefined || status.evictionDatabases?.includes(database) === false;
+  return REDIS_POLICIES[isSafe ? "none" : status.eviction];
+}
+
+/**
+ * Redisson sends WAIT for `connected_slaves`, so it counts the followers that WAIT can. Lettuce
+ * connects to those that are listed. Offsets are sequence numbers, not bytes.
+ */
+function replication(status: NodeStatus, { discovery }: Session["server"]): Fields {
+  const counted = status.followers.filter((one) => one.connected && one.synced && !one.learner);
+  const listed = counted.flatMap(({ address, watermark, lagMs }) => {
+    const at = discovery.endpointOf(address);
+    if (at === undefined) return [];
+    const place = `ip=${at.isLocal ? hostnameOf(address) : at.host},port=${at.port}`;
+    return `${place},state=online,offset=${watermark},lag=${Math.floor(lagMs / 1_000)}`;
+  });
+  return {
+    role: "master",
+    connected_slaves: counted.length,
+    ...Object.fromEntries(listed.map((line, at) => [`slave${at}`, line])),
+    master_repl_offset: status.watermark,
+    kvnode_role: status.role,
+  };
+}
+
+function commandStats({ counts }: Session["server"]): Fields {
+  const fields = [...counts.byCommand].map(([typed, { calls, ms, rejected, failed }]) => [
+    `cmdstat_${typed.toLowerCase().replace(" ", "|")}`,
+    `calls=${calls},usec=${Math.round(1e3 * ms)},` +
+      `usec_per_call=${((1e3 * ms) / (calls || 1)).toFixed(2)},` +
+      `rejected_calls=${rejected},failed_calls=${failed}`,
+  ]);
+  return Object.fromEntries(fields);
+}
+
+function keyspace({ service }: Session["server"]): Fields {
+  const fields: Record<string, string> = {};
+  for (const database of ALL_DATABASES) {
+    const { keys, expiring, totalTtlMs } = service.databaseStats(database);
+    const meanTtlMs = expiring === 0 ? 0 : Math.round(totalTtlMs / expiring);
+    if (keys > 0) fields[`db${database}`] = `keys=${keys},expires=${expiring},avg_ttl=${meanTtlMs}`;
+  }
+  return fields;
+}

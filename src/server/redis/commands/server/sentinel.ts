@@ -1,0 +1,92 @@
+/** The commands with which clients in Sentinel mode find a node; see ../../sentinel/DESIGN.md. */
+import { createHash } from "node:crypto";
+import type { Args } from "../../resp/parser.ts";
+import { array, bulk, fail, integer, map, nil, type Reply, ReplyError } from "../../resp/reply.ts";
+import { type Endpoint, textOf } from "../../sentinel/endpoint.ts";
+import type { Client, Commands } from "../../session/client.ts";
+import { atNode } from "../toolkit/shapes.ts";
+
+export const SENTINEL: Commands = {
+  role: atNode(1, role),
+  "sentinel|get-master-addr-by-name": atNode(3, masterAddress),
+  "sentinel|master": byName(async (client) =>
+    describeMaster(client, (await masterFor(client)) ?? namesNobody(client)),
+  ),
+  // redis-py goes on to the next sentinel after an empty list, but not after an error.
+  "sentinel|masters": atNode(2, async (_, client) => {
+    const master = await masterFor(client);
+    return array(master === undefined ? [] : [describeMaster(client, master)]);
+  }),
+  "sentinel|sentinels": byName(describeOthers),
+  "sentinel|replicas": byName(() => array([])),
+  "sentinel|slaves": byName(() => array([])),
+};
+
+/** A loopback address, or the path of the Unix socket. */
+const ON_THIS_MACHINE = /^(::1$|(::ffff:)?127\.|\/)/i;
+
+function role(_: Args, { server, token }: Client): Reply {
+  const offset = token?.prefix ? 0 : server.service.status().watermark;
+  return array([bulk("master"), integer(offset), array([])]);
+}
+
+function byName(reply: (client: Client) => Reply | Promise<Reply>) {
+  return atNode(3, ([, , asked], client) => {
+    const { name } = client.server.discovery;
+    if (asked === name) return reply(client);
+    fail(`No such master with that name; use '${name}', or change SENTINEL_NAME on the nodes.`);
+  });
+}
+
+async function masterAddress([, , name]: Args, client: Client): Promise<Reply> {
+  if (name !== client.server.discovery.name) return nil(client.protocol, "*");
+  const { host, port } = (await masterFor(client)) ?? namesNobody(client);
+  return array([bulk(host), bulk(port)]);
+}
+
+/** Predis goes on to the next sentinel only after this error, and not after nil. */
+function namesNobody({ server }: Client): never {
+  const why = server.discovery.unavailable ?? "knows no master";
+  throw new ReplyError(`IDONTKNOW This node ${why}; ask another node.`);
+}
+
+async function masterFor(client: Client): Promise<Endpoint | undefined> {
+  if (client.server.port === 0) {
+    fail("Sentinel mode needs REDIS_PORT; set it, or connect without Sentinel.");
+  }
+  const master = await client.server.discovery.master(client.ip);
+  if (master === undefined || reaches(client, master)) return master;
+  fail(
+    `The master's only known address is ${master.host}, which a client at ${client.ip} ` +
+      "can't use; set REDIS_ADDRESS on each node to the host:port at which clients reach it.",
+  );
+}
+
+function reaches({ ip }: Client, { isLocal }: Endpoint): boolean {
+  return !isLocal || ON_THIS_MACHINE.test(ip);
+}
+
+function describeMaster(client: Client, master: Endpoint): Reply {
+  const { discovery, peers } = client.server;
+  return describe(client, master, {
+    name: discovery.name,
+    flags: "master",
+    "role-reported": "master",
+    "config-epoch": discovery.epoch,
+    "num-slaves": 0,
+    "num-other-sentinels": peers.count,
+    quorum: Math.floor((peers.count + 1) / 2) + 1,
+  });
+}
+
+async function describeOthers(client: Client): Promise<Reply> {
+  const others = (await client.server.discovery.sentinels()).filter((one) => reaches(client, one));
+  return array(others.map((one) => describe(client, one, { flags: "sentinel" })));
+}
+
+/** Predis reads the first five fields by position. */
+function describe({ protocol }: Client, at: Endpoint, more: Record<string, string | number>) {
+  const runid = createHash("sha1").update(textOf(at)).digest("hex");
+  const fields = Object.entries({ name: runid, ip: at.host, port: at.port, runid, ...more });
+  return map(protocol, Object.fromEntries(fields.map(([name, is]) => [name, bulk(String(is))])));
+}

@@ -1,0 +1,43 @@
+/** SLOWLOG. It shows the requests of both protocols, with their keys as the only arguments. */
+import type { SlowRequest } from "#core/contracts/answers.ts";
+import { badSubcommand } from "../../resp/errors.ts";
+import type { Args } from "../../resp/parser.ts";
+import { array, bulk, integer, keyBulk, OK, type Reply } from "../../resp/reply.ts";
+import type { Client, Commands } from "../../session/client.ts";
+import { toCount } from "../toolkit/arguments.ts";
+import { atNode } from "../toolkit/shapes.ts";
+
+const ADMIN = { needs: "admin" } as const;
+const DEFAULT_COUNT = 10;
+const INVALID_COUNT = "ERR count should be greater than or equal to -1";
+
+export const SLOWLOG: Commands = {
+  "slowlog|get": atNode(-2, get, ADMIN),
+  "slowlog|len": atNode(2, (_, { server }) => integer(server.slowLog.requests().length), ADMIN),
+  "slowlog|reset": atNode(2, reset, ADMIN),
+};
+
+function get([, , asked, ...others]: Args, { server }: Client): Reply {
+  if (others.length > 0) throw badSubcommand(["SLOWLOG", "GET"]);
+  const count = asked === undefined ? DEFAULT_COUNT : toCount(asked, INVALID_COUNT, -1);
+  const requests = server.slowLog.requests();
+  return array((count === -1 ? requests : requests.slice(0, count)).map(entryOf));
+}
+
+function entryOf(request: SlowRequest): Reply {
+  const { id, at, totalMs, operation, keys, keyCount, client, clientName } = request;
+  const more = keyCount > keys.length ? [`... (${keyCount - keys.length} more arguments)`] : [];
+  return array([
+    integer(id),
+    integer(Math.floor(Date.parse(at) / 1_000)),
+    integer(Math.round(totalMs * 1_000)),
+    array([...operation.split(" "), ...keys, ...more].map(keyBulk)),
+    bulk(client),
+    bulk(clientName),
+  ]);
+}
+
+function reset(_: Args, { server }: Client): Reply {
+  server.slowLog.reset();
+  return OK;
+}

@@ -1,0 +1,62 @@
+/** The fast path of GET, which copies values from the local replica into the reply. */
+
+import { KvError } from "#base/errors.ts";
+import type { Args, Parser } from "../../resp/parser.ts";
+import type { Reply } from "../../resp/reply.ts";
+import type { Client } from "../../session/client.ts";
+import { ALLOWS } from "../../session/shortcuts.ts";
+import { toKey } from "../toolkit/arguments.ts";
+import { copyBulk, storedBulk } from "./stored-reply.ts";
+
+/** The scheduler is not asked between these. */
+const COMMANDS_MAX = 64;
+const scratch = Buffer.alloc(16 * 1024);
+
+/**
+ * Also answers the GETs that directly follow, because dispatching and timing each one, and a buffer
+ * for its reply, cost more than its lookup.
+ */
+export function getStored(args: Args, client: Client, following: Parser): Reply | undefined {
+  const { counts } = client.server;
+  const stored = client.keyspace.peek(toKey(args[1], client));
+  if (stored === undefined) return undefined;
+  let next = nextGet(args, client, following);
+  let end = next && copyBulk(stored, scratch, 0);
+  if (end === undefined) {
+    const reply = storedBulk(stored);
+    if (reply !== undefined) counts.hits += 1;
+    return reply;
+  }
+  let count = 1;
+  for (; next !== undefined && count < COMMANDS_MAX; count++) {
+    const nextEnd = append(next, client, end);
+    if (nextEnd === undefined) break;
+    end = nextEnd;
+    following.take();
+    next = nextGet(args, client, following);
+  }
+  counts.hits += count;
+  counts.commands += count - 1;
+  counts.addCalls("GET", count - 1, 0);
+  const reply = Buffer.allocUnsafe(end);
+  scratch.copy(reply, 0, 0, end);
+  return reply;
+}
+
+function nextGet(first: Args, client: Client, following: Parser): Args | undefined {
+  const next = following.peek();
+  if (next === undefined || next instanceof Error || next.length !== 2 || next[0] !== first[0])
+    return undefined;
+  return ALLOWS.nextGet(client) ? next : undefined;
+}
+
+function append(args: Args, client: Client, start: number): number | undefined {
+  try {
+    const stored = client.keyspace.peek(toKey(args[1], client));
+    return stored && copyBulk(stored, scratch, start);
+  } catch (error) {
+    // A key beyond the token's prefix is refused again when its turn comes.
+    if (error instanceof KvError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,263 @@
+/** Commands that read and write whole values. */
+
+import type { Expiry, Operation, Put } from "#core/contracts/operations.ts";
+import { checkValueBytes } from "#core/contracts/transaction.ts";
+import { StringValue } from "#core/engine/types/strings.ts";
+import type { View } from "#core/engine/view.ts";
+import { isCollection } from "#core/entries/value.ts";
+import { syntaxError, WRONG_TYPE, wrongArity } from "../../resp/errors.ts";
+import type { Args } from "../../resp/parser.ts";
+import { array, echoed, fail, integer, nil, OK, type Reply, ReplyError } from "../../resp/reply.ts";
+import type { Command, Commands, Plan, Session } from "../../session/client.ts";
+import type { Found } from "../../session/keyspace.ts";
+import {
+  invalidExpiry,
+  TIME_UNITS,
+  type TimeUnit,
+  toExpiry,
+  toInteger,
+  toKey,
+  toValue,
+} from "../toolkit/arguments.ts";
+import { edits } from "../toolkit/events.ts";
+import {
+  counted,
+  guarded,
+  LOCAL_READ,
+  planRead,
+  planWrite,
+  renewal,
+  stringIn,
+  typeNameOf,
+  valueOrNil,
+  whetherDone,
+  writes,
+} from "../toolkit/shapes.ts";
+import { comparison } from "./conditions.ts";
+import { getStored } from "./get-stored.ts";
+
+const done = () => OK;
+const remove = forEachKey("delete", (all) => integer(all.filter(({ existed }) => existed).length));
+const countFound: Plan["reply"] = (all, session) =>
+  integer(all.filter((one) => counted(one, session).value !== undefined).length);
+const getRange: Command = { kind: "plan", arity: 4, ...LOCAL_READ, plan: range };
+
+export const STRINGS: Commands = {
+  get: { ...planRead(valueOrNil), fastPath: getStored },
+  mget: forEachKey(
+    "get",
+    (all, session) => array(all.map((one) => readValue(one, session))),
+    readValue,
+  ),
+  exists: forEachKey("type", countFound),
+  // Unlike its type, reading a key's length counts as a use.
+  touch: forEachKey("length", countFound),
+  type: planRead((found) => `+${typeNameOf(found)}\r\n`, "type"),
+  strlen: planRead((found) => integer(Number(stringIn(found))), "length"),
+  getrange: getRange,
+  substr: getRange,
+  set: planWrite(-3, set),
+  setnx: planWrite(3, (key, [, , value], session) => ifAbsent([put(key, value, session)])),
+  setex: setFor("setex", "EX"),
+  psetex: setFor("psetex", "PX"),
+  mset: setMany("mset", (operations) => ({ operations, reply: done })),
+  msetnx: setMany("msetnx", ifAbsent),
+  getset: planWrite(3, (key, [, , value], session) => getAnd(key, [put(key, value, session)])),
+  getdel: planWrite(2, (key) => getAnd(key, [{ do: "delete", key }])),
+  getex: planWrite(-2, getAndRenew),
+  append: planWrite(3, append),
+  setrange: writes(4, edits("$ setrange"), setRange),
+  del: remove,
+  unlink: remove,
+};
+
+function readValue(found: Found, session: Session): Reply {
+  return valueOrNil(isCollection(counted(found, session).type) ? {} : found, session);
+}
+
+function range(args: Args, session: Session): Plan {
+  const [start, end] = [toInteger(args[2]), toInteger(args[3])];
+  return {
+    operations: [{ do: "inspect", key: toKey(args[1], session), fact: "range", start, end }],
+    reply: ([found]) => echoed(stringIn(counted(found, session))),
+  };
+}
+
+function put(key: string, arg: string | undefined, session: Session, ttlMs?: Expiry): Put {
+  const value = toValue(arg, session.server.maxValueBytes);
+  return { do: "put", key, value, type: "string", ttlMs, keepsTtl: false };
+}
+
+function set(key: string, args: Args, session: Session): Plan {
+  if (args.length === 3) return { operations: [put(key, args[2], session)], reply: done };
+  const { only, compares, compared = "", gets, expiry, time } = readOptions(args, "set");
+  const hasTime = expiry !== undefined && expiry !== "KEEPTTL" && expiry !== "PERSIST";
+  const ttlMs = hasTime ? expiryOf(time, expiry, "set", session) : undefined;
+  const write = put(key, args[2], session, ttlMs);
+  const steps: Operation[] = [expiry === "KEEPTTL" ? { ...write, keepsTtl: true } : write];
+  // Removing a key that has expired sends `expired`, and no replica ever has the value.
+  if (ttlMs === 0) steps.push({ do: "delete", key });
+  if (compares) steps.unshift(comparison(key, compares, compared, steps.length));
+  const operations = only === undefined ? steps : guarded([{ key, is: only }], steps);
+  return gets ? getAnd(key, operations) : { operations, reply: okOrNil };
+}
+
+function okOrNil(results: readonly Found[], { protocol }: Session): Reply {
+  const failed = results[0]?.failed ?? results[1]?.failed;
+  if (failed === "wrong type") throw new ReplyError(WRONG_TYPE);
+  return failed ? nil(protocol) : OK;
+}
+
+function setFor(name: string, unit: TimeUnit): Command {
+  return planWrite(4, (key, [, , time, value], session) => {
+    const ttlMs = expiryOf(time, unit, name, session);
+    return { operations: [put(key, value, session, ttlMs)], reply: done };
+  });
+}
+
+function setMany(name: string, planOf: (puts: Operation[]) => Plan): Command {
+  function plan(args: Args, session: Session): Plan {
+    if (args.length % 2 === 0) throw wrongArity(name);
+    const pair = (arg: string, at: number) =>
+      at % 2 === 1 ? put(toKey(arg, session), args[at + 1], session) : [];
+    return planOf(args.flatMap(pair));
+  }
+  return { kind: "plan", arity: -3, needs: "write", keys: [1, -1, 2], plan };
+}
+
+function ifAbsent(puts: readonly Operation[]): Plan {
+  const tests = puts.map(({ key }) => ({ key, is: "absent" as const }));
+  return { operations: guarded(tests, puts), reply: whetherDone };
+}
+
+function getAnd(key: string, operations: readonly Operation[]): Plan {
+  return {
+    operations: [{ do: "get", key, guards: operations.length }, ...operations],
+    reply: ([found], session) => valueOrNil(counted(found, session), session),
+  };
+}
+
+function getAndRenew(key: string, args: Args, session: Session): Plan {
+  const { expiry, time } = readOptions(args, "getex");
+  if (expiry === undefined) return getAnd(key, []);
+  if (expiry === "PERSIST" || expiry === "KEEPTTL") {
+    return getAnd(key, guarded([{ key, is: "ending" }], [renewal(key, null)]));
+  }
+  try {
+    const ttlMs = expiryOf(time, expiry, "getex", session);
+    return getAnd(key, guarded([{ key, is: "present" }], [renewal(key, ttlMs)]));
+  } catch (error) {
+    // Redis validates the expiry only if the key exists.
+    const reply: Plan["reply"] = ([found]) => {
+      if (counted(found, session).value === undefined) return nil(session.protocol);
+      stringIn(found ?? {});
+      throw error;
+    };
+    return { ...getAnd(key, []), reply };
+  }
+}
+
+function append(key: string, args: Args, session: Session): Plan {
+  const bytesMax = session.server.maxValueBytes;
+  const value = toValue(args[2], bytesMax);
+  return {
+    operations: [{ do: "append", key, value, type: "string", bytesMax }],
+    reply([found = {}]) {
+      if (found.failed === "wrong type") throw new ReplyError(WRONG_TYPE);
+      return integer(Number(found.value));
+    },
+  };
+}
+
+function setRange([, name, at, patch = ""]: Args, session: Session, view: View): Reply {
+  const { maxValueBytes } = session.server;
+  const offset = toInteger(at);
+  if (offset < 0) fail("offset is out of range");
+  const string = new StringValue(view, toKey(name, session));
+  if (patch !== "") {
+    checkValueBytes(Math.max(string.bytes.length, offset + patch.length), maxValueBytes);
+    string.write(offset, patch);
+  }
+  return integer(string.bytes.length);
+}
+
+function expiryOf(arg: string | undefined, unit: TimeUnit, command: string, session: Session) {
+  if (arg === undefined || toInteger(arg) <= 0) throw invalidExpiry(command);
+  return toExpiry(arg, unit, command, session);
+}
+
+function forEachKey(
+  does: "get" | "delete" | "type" | "length",
+  reply: Plan["reply"],
+  item?: Plan["item"],
+): Command {
+  const operationOf = (key: string): Operation =>
+    does === "get" || does === "delete" ? { do: does, key } : { do: "inspect", key, fact: does };
+  return {
+    kind: "plan",
+    arity: -2,
+    needs: does === "delete" ? "write" : "read",
+    keys: [1, -1, 1],
+    divisible: true,
+    local: does !== "delete",
+    plan: (args, session) => ({
+      operations: args.slice(1).map((arg) => operationOf(toKey(arg, session))),
+      reply,
+      item,
+    }),
+  };
+}
+
+interface SetOptions {
+  /** NX or XX. */
+  only: "absent" | "present" | undefined;
+  /** IFEQ or the like, and its argument. */
+  compares?: string;
+  compared?: string | undefined;
+  gets: boolean;
+  expiry: TimeUnit | "KEEPTTL" | "PERSIST" | undefined;
+  /** The argument of a time unit. */
+  time: string | undefined;
+}
+
+const NAMES = {
+  set: byName([...TIME_UNITS, "NX", "XX", "GET", "KEEPTTL", "IFEQ", "IFNE", "IFDEQ", "IFDNE"]),
+  getex: byName([...TIME_UNITS, "PERSIST"]),
+};
+
+/** Lowercase is included, so that most lookups need no conversion. */
+function byName<const Name extends string>(names: readonly Name[]): ReadonlyMap<string, Name> {
+  return new Map(names.flatMap((name) => [name, name.toLowerCase()].map((key) => [key, name])));
+}
+
+/** As in Redis, an option may be repeated, but not combined with one that contradicts it. */
+function readOptions(args: Args, command: "set" | "getex"): SetOptions {
+  const names = command === "set" ? NAMES.set : NAMES.getex;
+  const options: SetOptions = { only: undefined, gets: false, expiry: undefined, time: undefined };
+  for (let at = command === "set" ? 3 : 2; at < args.length; at++) {
+    const arg = args[at] as string;
+    const name = names.get(arg) ?? names.get(arg.toUpperCase());
+    if (name === undefined) throw syntaxError();
+    if (name === "GET") {
+      options.gets = true;
+    } else if (name === "NX" || name === "XX") {
+      options.only = unlessOther(options.only, name === "NX" ? "absent" : "present");
+    } else if (name === "IFEQ" || name === "IFNE" || name === "IFDEQ" || name === "IFDNE") {
+      options.compares = unlessOther(options.compares, name);
+      options.compared = args[++at];
+      // Redis accepts NX and XX only after a comparison.
+      if (options.compared === undefined || options.only) throw syntaxError();
+    } else {
+      options.expiry = unlessOther(options.expiry, name);
+      if (name === "KEEPTTL" || name === "PERSIST") continue;
+      options.time = args[++at];
+      if (options.time === undefined) throw syntaxError();
+    }
+  }
+  return options;
+}
+
+function unlessOther<T>(before: T | undefined, now: T): T {
+  if (before !== undefined && before !== now) throw syntaxError();
+  return now;
+}

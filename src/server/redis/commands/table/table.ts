@@ -1,0 +1,99 @@
+/** Looks commands up by name, and adds those that describe the others: COMMAND and HELP. */
+
+import { wrongArity } from "../../resp/errors.ts";
+import type { Args } from "../../resp/parser.ts";
+import { array, fail, type Reply, ReplyError } from "../../resp/reply.ts";
+import type { Command, Commands, NamedCommand } from "../../session/client.ts";
+import { atNode } from "../toolkit/shapes.ts";
+import { CATALOG } from "./catalog.ts";
+import { commandsAbout } from "./command.ts";
+import { adviceFor } from "./refusals.ts";
+
+/** How many characters of the client's arguments an error message quotes. */
+const QUOTED_MAX = 128;
+/** Libraries recognize a missing feature by "unknown command", so these refusals begin with it. */
+const PARTLY_KNOWN = ["acl", "module", "function"];
+
+const BY_NAME = new Map<string, NamedCommand>();
+const NAMES = new Set<string>();
+const WITH_SUBCOMMANDS = new Set<string>();
+/** Commands without subcommands in lowercase and uppercase, so most lookups need no conversion. */
+const AS_WRITTEN = new Map<string, NamedCommand | undefined>();
+
+const OWN = commandsAbout(BY_NAME, NAMES, findCommand);
+for (const [name, command] of Object.entries({ ...CATALOG, ...OWN })) add(name, command);
+for (const name of NAMES) {
+  if (WITH_SUBCOMMANDS.has(name)) add(`${name}|help`, atNode(2, help));
+  else AS_WRITTEN.set(name, BY_NAME.get(name)).set(name.toUpperCase(), BY_NAME.get(name));
+}
+
+export const COMMANDS: Commands = Object.fromEntries(BY_NAME);
+
+function add(name: string, command: Command): void {
+  const [parent = name, subcommand] = name.split("|");
+  BY_NAME.set(name, { ...command, typed: asTyped(name) });
+  NAMES.add(parent);
+  if (subcommand !== undefined) WITH_SUBCOMMANDS.add(parent);
+}
+
+/** Looks up a command. Throws if it is unknown or has the wrong number of arguments. */
+export function commandOf(args: Args): NamedCommand {
+  const command = AS_WRITTEN.get(args[0] ?? "") ?? BY_NAME.get(nameOf(args));
+  if (command !== undefined && fitsArity(command, args)) return command;
+  throw wrongArity(nameOf(args));
+}
+
+/** Like `commandOf`, but returns what is wrong instead of throwing. */
+export function findCommand(args: Args): NamedCommand | "unknown" | "arity" {
+  const command = lookUp(args);
+  if (command === undefined) return "unknown";
+  return fitsArity(command, args) ? command : "arity";
+}
+
+/** Finds a command whatever its number of arguments. */
+export function lookUp(args: Args): NamedCommand | undefined {
+  const first = args[0] ?? "";
+  return (
+    AS_WRITTEN.get(first) ??
+    BY_NAME.get(`${first}|${args[1] ?? ""}`.toLowerCase()) ??
+    BY_NAME.get(first.toLowerCase())
+  );
+}
+
+function fitsArity({ arity }: Command, { length }: Args): boolean {
+  return arity < 0 ? length >= -arity : length === arity;
+}
+
+function nameOf([first = "", ...others]: Args): string {
+  const name = first.toLowerCase();
+  const [second] = others;
+  const whole = `${name}|${second?.toLowerCase() ?? ""}`;
+  if (BY_NAME.has(whole)) return whole;
+  // Libraries compare this whole text to detect a standalone server.
+  if (name === "cluster") fail("This instance has cluster support disabled");
+  const advice = adviceFor(whole);
+  if (!NAMES.has(name) || (advice && PARTLY_KNOWN.includes(name))) {
+    throw new ReplyError(unknown(first, others) + (advice ? `(${advice})` : ""));
+  }
+  if (second === undefined || !WITH_SUBCOMMANDS.has(name)) return name;
+  const shown = second.slice(0, QUOTED_MAX);
+  const error = `ERR unknown subcommand '${shown}'. Try ${name.toUpperCase()} HELP.`;
+  throw new ReplyError(advice ? `${error} ${advice}` : error);
+}
+
+function unknown(name: string, others: Args): string {
+  let shown = "";
+  for (const arg of others) {
+    if (shown.length < QUOTED_MAX) shown += `'${arg.slice(0, QUOTED_MAX - shown.length)}' `;
+  }
+  return `ERR unknown command '${name.slice(0, QUOTED_MAX)}', with args beginning with: ${shown}`;
+}
+
+function help([name = ""]: Args): Reply {
+  const own = [...BY_NAME.keys()].filter((each) => each.startsWith(`${name.toLowerCase()}|`));
+  return array(own.map((each) => `+${asTyped(each)}\r\n`));
+}
+
+export function asTyped(name: string): string {
+  return name.toUpperCase().replace("|", " ");
+}

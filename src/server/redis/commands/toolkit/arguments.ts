@@ -1,0 +1,97 @@
+/** Converts command arguments to keys, values, numbers and times. */
+
+import { madeProgress } from "#base/progress.ts";
+import { keyOfBytes } from "#core/contracts/keys.ts";
+import type { Expiry } from "#core/contracts/operations.ts";
+import { checkValueBytes, TTL_MS_MAX } from "#core/contracts/transaction.ts";
+import { DATABASES, storedKey } from "#core/entries/databases.ts";
+import { fail, ReplyError } from "../../resp/reply.ts";
+import type { Session } from "../../session/client.ts";
+
+const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
+
+const NOT_POSITIVE = "ERR value is out of range, must be positive";
+export const NO_INTEGER = "ERR value is not an integer or out of range";
+
+/** Returns the name under which the key is stored. */
+export function toKey(arg: string | undefined, { database }: Pick<Session, "database">): string {
+  // A command may have a million keys.
+  madeProgress();
+  return storedKey(database, keyOfBytes(arg ?? ""));
+}
+
+export function toDatabase(arg: string | undefined): number {
+  const database = toInteger(arg);
+  if (database >= 0 && database < DATABASES) return database;
+  fail("DB index is out of range");
+}
+
+/** An argument is stored as it is. */
+export function toValue(value: string | undefined = "", bytesMax: number): string {
+  checkValueBytes(value.length, bytesMax);
+  return value;
+}
+
+/** Parses a 64-bit integer. The result is not exact above 2^53. */
+export function toInteger(arg = "", message = NO_INTEGER): number {
+  const small = smallNumberOf(arg);
+  if (small > 0) return small;
+  if (isInteger(arg)) return Number(arg);
+  throw new ReplyError(message);
+}
+
+/** Parses an integer that is at least `least`. Redis has the same error for any other argument. */
+export function toCount(arg: string | undefined, error = NOT_POSITIVE, least = 0): number {
+  const count = toInteger(arg, error);
+  if (count < least) throw new ReplyError(error);
+  return count;
+}
+
+export function isInteger(arg: string): boolean {
+  return INTEGER.test(arg) && (arg.length < 19 || BigInt.asIntN(64, BigInt(arg)) === BigInt(arg));
+}
+
+/** Fast path for up to nine digits without a leading zero. Returns 0 for anything else. */
+function smallNumberOf(arg: string): number {
+  if (arg.length > 9) return 0;
+  let number = 0;
+  for (let at = 0; at < arg.length; at++) {
+    const digit = arg.charCodeAt(at) - 0x30;
+    number = number * 10 + digit;
+    if (digit < 0 || digit > 9 || number === 0) return 0;
+  }
+  return number;
+}
+
+/** Seconds or milliseconds, relative to now or to the Unix epoch. */
+export const TIME_UNITS = ["EX", "PX", "EXAT", "PXAT"] as const;
+
+export type TimeUnit = (typeof TIME_UNITS)[number];
+
+/** Returns 0 if the time has passed by this machine's clock, and at most the longest TTL. */
+export function toExpiry(arg: string, unit: TimeUnit, command: string, session: Session): Expiry {
+  const unitMs = unit === "EX" || unit === "EXAT" ? 1_000 : 1;
+  const isAbsolute = unit === "EXAT" || unit === "PXAT";
+  const ms = toInteger(arg) * unitMs;
+  if (Math.abs(ms) > 2 ** 62) {
+    // Redis accepts whatever fits in 64 bits, which a double is too coarse to tell.
+    const exactMs = BigInt(arg) * BigInt(unitMs) + BigInt(isAbsolute || ms < 0 ? 0 : Date.now());
+    if (BigInt.asIntN(64, exactMs) !== exactMs) throw invalidExpiry(command);
+  }
+  const leftMs = isAbsolute ? ms - Date.now() : ms;
+  if (leftMs <= 0) return 0;
+  if (leftMs > TTL_MS_MAX) return TTL_MS_MAX;
+  // A leader of 0.6 reads only durations, which grow by the time that they take to reach it.
+  return isAbsolute && session.server.peers.hasNewFormats ? { unixMs: ms } : leftMs;
+}
+
+export function invalidExpiry(command: string): ReplyError {
+  return new ReplyError(`ERR invalid expire time in '${command}' command`);
+}
+
+export function toBlockMs(arg: string | undefined): number {
+  const timeoutMs = toInteger(arg, "ERR timeout is not an integer or out of range");
+  if (timeoutMs < 0) fail("timeout is negative");
+  if (timeoutMs + Date.now() >= 2 ** 63) fail("timeout is out of range");
+  return timeoutMs;
+}

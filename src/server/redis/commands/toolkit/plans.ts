@@ -1,0 +1,133 @@
+/** Turns commands into operations, and their results into replies. */
+
+import { madeProgress } from "#base/progress.ts";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
+import type { Operation, RedisCall } from "#core/contracts/operations.ts";
+import { errorReply } from "../../resp/errors.ts";
+import { ARG_OVERHEAD_BYTES, type Args } from "../../resp/parser.ts";
+import { fromBytes, joinedInSlices, type Reply } from "../../resp/reply.ts";
+import type {
+  Client,
+  Command,
+  KeyCommand,
+  Plan,
+  Session,
+  ViewCommand,
+} from "../../session/client.ts";
+import type { Found } from "../../session/keyspace.ts";
+import { toKey } from "./arguments.ts";
+
+/** One command, or all from a MULTI to its EXEC. */
+export interface Part {
+  readonly operations: readonly Operation[];
+  /** Builds the reply from one result per operation, and sends its messages. May throw. */
+  reply(results: readonly Found[], client: Client): Reply | Promise<Reply>;
+  /** Builds the reply if the transaction failed. By default that is one error. */
+  replyToError?(error: unknown): Reply | Promise<Reply>;
+}
+
+export function planOf(command: KeyCommand, args: Args, session: Session): Plan {
+  if (command.kind === "view") return planOfCall(callOf(command, args, session));
+  return command.plan(args, session);
+}
+
+export function callOf(command: ViewCommand, args: Args, session: Session): RedisCall {
+  const keys = keysUsedBy(command, args, session);
+  return {
+    do: "call",
+    key: keys[0] ?? "",
+    keys,
+    args,
+    writes: command.needs === "write",
+    protocol: session.protocol,
+    database: session.database,
+    script: undefined,
+    // The leader needs the prefix for `reach`.
+    grant: session.token?.prefix ? session.token : undefined,
+  };
+}
+
+/** A call that carries the session's token to the leader. */
+export function callBy(
+  { protocol, database, token: grant }: Session,
+  { keys, args, writes }: Pick<RedisCall, "keys" | "args" | "writes">,
+  script?: RedisCall["script"],
+): RedisCall {
+  return { do: "call", key: keys[0] ?? "", keys, args, writes, protocol, database, script, grant };
+}
+
+export function planOfCall(call: RedisCall): Plan {
+  return { operations: [call], reply: evaluated };
+}
+
+function evaluated([found]: readonly Found[]): Reply {
+  return fromBytes(found?.value ?? "");
+}
+
+/** The stored names of the keys that the command uses. */
+export function keysUsedBy(command: ViewCommand, args: Args, session: Session): readonly string[] {
+  if (command.keysUsed !== undefined) return command.keysUsed(args, session);
+  if (command.keys?.[1] === 1 && !command.storeKey) return [toKey(args[1], session)];
+  return keysOf(command, args).map((arg) => toKey(arg, session));
+}
+
+export function keysOf({ keys, storeKey }: Command, args: Args): Args {
+  if (keys === undefined || keys[0] === 0) return [];
+  const [first, last, step] = keys;
+  const end = (last < 0 ? args.length + last : last) + 1;
+  const named = args.slice(first, end);
+  const destination = storeKey?.(args);
+  if (destination !== undefined) named.push(destination);
+  return step === 1 ? named : named.filter((_, at) => at % step === 0);
+}
+
+/** Splits the results of a transaction into those of each of its plans. */
+export function sharesOf(plans: readonly Pick<Plan, "operations">[], results: readonly Found[]) {
+  let end = 0;
+  return plans.map(({ operations }) => {
+    madeProgress();
+    end += operations.length;
+    return results.slice(end - operations.length, end);
+  });
+}
+
+export function replyOrError(plan: Plan, share: readonly Found[], client: Client): Reply {
+  try {
+    return plan.reply(share, client);
+  } catch (error) {
+    return errorReply(error);
+  }
+}
+
+export function bytesOf(args: Args): number {
+  return args.reduce((sum, { length }) => sum + length + ARG_OVERHEAD_BYTES, 0);
+}
+
+/** An array reply for more bytes than this takes several milliseconds to build. */
+const LONG_REPLY_BYTES = 512 * 1024;
+
+/** Builds a plan's reply, in slices if it is long. */
+export function replyTo(
+  plan: Plan,
+  results: readonly Found[],
+  client: Client,
+): Reply | Promise<Reply> {
+  const { item } = plan;
+  const sizeOf = (sum: number, { value = "" }: Found) => sum + value.length + ARG_OVERHEAD_BYTES;
+  const isLong = item !== undefined && results.reduce(sizeOf, 0) > LONG_REPLY_BYTES;
+  return isLong ? arrayInSlices(results, item, client) : plan.reply(results, client);
+}
+
+async function arrayInSlices(
+  results: readonly Found[],
+  item: NonNullable<Plan["item"]>,
+  client: Client,
+) {
+  const slice = client.slice(UNSTOPPABLE);
+  const parts: Reply[] = [`*${results.length}\r\n`];
+  for (const found of results) {
+    parts.push(item(found, client));
+    if (slice.over) await slice.next();
+  }
+  return joinedInSlices(parts, slice);
+}
