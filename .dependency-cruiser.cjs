@@ -186,7 +186,7 @@ module.exports = {
       from: { path: inside("config") },
       to: [
         inside("config", "utilities"),
-        "^src/core/contracts/(default-quorum|event-flags)\\.ts$",
+        "^src/core/contracts/(protocol/default-quorum|requests/event-flags)\\.ts$",
         ...OUTSIDE,
       ],
     }),
@@ -211,7 +211,7 @@ module.exports = {
     }),
     ...only({
       name: "engine-knows-no-replication",
-      comment: "src/core/engine reaches its leader through contracts/proposer.ts, and does no I/O",
+      comment: "src/core/engine reaches its leader through the Proposer interface, and does no I/O",
       from: { path: inside("engine") },
       to: [
         inside("engine", "contracts", "entries"),
@@ -341,10 +341,10 @@ module.exports = {
       to: [
         inside("cli", "lab", "diagnosis", "client", "net", "logging", "utilities", "config"),
         // Pure helpers shared with the server, such as key placement and the backup format.
-        "^src/core/contracts/(placement|forward-port|backup|idempotency-key)\\.ts$",
+        "^src/core/contracts/(protocol/placement|interfaces/forward-port|api/backup)\\.ts$",
         "^src/server/contracts/quorum-risk\\.ts$",
         // The limits of keys and TTLs, which an import checks before it writes.
-        "^src/core/contracts/(keys|transaction)\\.ts$",
+        "^src/core/contracts/requests/(keys|transaction|idempotency-key)\\.ts$",
         // The forms of members, which backups, exports and imports read and write.
         "^src/core/entries/(value|collections/(member-[a-z]+|metadata|stream-[a-z]+|group-records))\\.ts$",
         // Which Redis commands a node has, which a dry run reports before any node exists.

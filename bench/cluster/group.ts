@@ -1,7 +1,7 @@
 /** A leader and its followers as real processes, which can be killed, paused and restarted. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { FollowerStatus, NodeStatus } from "#core/contracts/status.ts";
+import type { FollowerStatus, NodeStatus } from "#core/contracts/api/status.ts";
 import { snapshotsIn } from "#core/storage/data-directory.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import type { DelayingProxy } from "./delaying-proxy.ts";

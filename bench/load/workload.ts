@@ -2,7 +2,7 @@
  * Generates the requests of a workload. Each request depends only on its index, so every server
  * gets the same sequence, and the index of a recorded row identifies its request.
  */
-import { partitionOf } from "#core/contracts/placement.ts";
+import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import type { Route, WorkloadSpec } from "./load-spec.ts";
 import type { Operation, Protocol } from "./protocol.ts";
 

@@ -11,8 +11,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { bench, group, summary } from "mitata";
-import { emptyRecord } from "#core/contracts/group-record.ts";
-import type { Storage } from "#core/contracts/storage.ts";
+import type { Storage } from "#core/contracts/interfaces/storage.ts";
+import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";

@@ -1,5 +1,5 @@
 /** Checks that a worker that was down fetches only what changed, and measures bytes and time. */
-import type { WorkerStatus } from "#core/contracts/status.ts";
+import type { WorkerStatus } from "#core/contracts/api/status.ts";
 import { Metrics } from "../cluster/metrics.ts";
 import { barChart } from "../plot/charts.ts";
 import { inPart } from "../runner/figures.ts";

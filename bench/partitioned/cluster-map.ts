@@ -1,5 +1,5 @@
 /** Queries on the controller's partition map. */
-import { Candidates } from "#core/contracts/placement.ts";
+import { Candidates } from "#core/contracts/protocol/placement.ts";
 
 export interface MemberPlace {
   readonly id: string;

@@ -1,5 +1,5 @@
 /** Writes keys to a partitioned cluster and checks later that they are still there. */
-import { partitionOf } from "#core/contracts/placement.ts";
+import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import { toTarget } from "../load/load.ts";
 import { toRequest } from "../load/request.ts";
 import { runRoutedLoop } from "../load/routed-loop.ts";

@@ -3,7 +3,7 @@
  * After a failure, the client switches to the next worker.
  */
 import { sum } from "simple-statistics";
-import { partitionOf } from "#core/contracts/placement.ts";
+import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import { Client } from "../load/client.ts";
 import { startSweep } from "../load/load.ts";
 import { toRequest } from "../load/request.ts";

@@ -1,6 +1,6 @@
 /** `npm run bench:remote`: measures what a distant read-only member costs writers. */
 import { join } from "node:path";
-import type { MemberList } from "#core/contracts/members.ts";
+import type { MemberList } from "#core/contracts/api/members.ts";
 import { DelayingProxy } from "../cluster/delaying-proxy.ts";
 import { freePorts, HOST, startNode } from "../cluster/node-process.ts";
 import { Processes } from "../cluster/processes.ts";

@@ -15,7 +15,7 @@ export const FIRST_ESCAPE = 0xdc00;
 const ESCAPED_ZERO = "\udc80";
 /** The empty string itself is an internal key. */
 export const EMPTY_KEY = "\udc81";
-/** Precedes the size of a key that was cut off; see src/core/contracts/keys.ts. */
+/** Precedes the size of a key that was cut off; see src/core/contracts/requests/keys.ts. */
 export const CUT_OFF = " \udc82";
 /** Appended to a prefix, this sorts after every key that starts with it. */
 export const PAST_ALL_KEYS = "\udcff";

@@ -1,6 +1,6 @@
 /** The pure parts of `bench:partitioned`. */
 import { describe, expect, test } from "bun:test";
-import { Candidates, partitionOf } from "#core/contracts/placement.ts";
+import { Candidates, partitionOf } from "#core/contracts/protocol/placement.ts";
 import { targetFor } from "../../bench/load/workload.ts";
 import { clusterCases } from "../../bench/partitioned/cases.ts";
 import {

@@ -4,7 +4,7 @@
  */
 
 import { describe, expect, test } from "bun:test";
-import type { ControllerStatus } from "#core/contracts/status.ts";
+import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { call } from "../support/call.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { writeEveryPartition } from "../support/write-every-partition.ts";

@@ -5,7 +5,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ControllerStatus } from "#core/contracts/status.ts";
+import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { idealOf } from "../process/torture/partitioned/placement.ts";
 import { call } from "../support/call.ts";
 import { Credentials } from "../support/credentials.ts";

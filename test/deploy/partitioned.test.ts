@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
-import type { ControllerStatus } from "#core/contracts/status.ts";
+import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { call } from "../support/call.ts";
 import { type GroupNode, startKvnode } from "../support/kvnode-process.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";

@@ -1,7 +1,7 @@
 /** Scales the StatefulSet as docs/operate/members.md describes, with real nodes as its pods. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import type { MemberList } from "#core/contracts/members.ts";
+import type { MemberList } from "#core/contracts/api/members.ts";
 import { connect } from "#tools/client/connect.ts";
 import { commandsUnder } from "../process/recipe/machines.ts";
 import { call } from "../support/call.ts";

@@ -3,7 +3,7 @@
  * leader connects to. `drain` waits until the node has processed what was sent.
  */
 import { connect, type Socket } from "node:net";
-import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { unbundleFrames } from "#server/transport/frame-bundle.ts";
 import { decodeFrame } from "#server/transport/frames.ts";
 import {

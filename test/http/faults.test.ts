@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { type LogFields, silentLogger } from "#base/logging/log.ts";
-import type { KvService } from "#core/contracts/service.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { createApp } from "#server/http/app.ts";
 
 const SECRET = "a detail that is nobody's business";

@@ -1,6 +1,6 @@
 /** The routes under `/members`, on a real group without automatic failover. */
 import { afterAll, describe, expect, test } from "bun:test";
-import type { MemberStatus } from "#core/contracts/members.ts";
+import type { MemberStatus } from "#core/contracts/api/members.ts";
 import { call } from "../support/call.ts";
 import { freePort } from "../support/free-port.ts";
 import { type HttpNode, startHttpGroup, startHttpNode } from "../support/http-group.ts";

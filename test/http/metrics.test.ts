@@ -2,9 +2,9 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { Histogram, Registry } from "prom-client";
-import type { NodeCounters } from "#core/contracts/service.ts";
-import type { NodeStatus } from "#core/contracts/status.ts";
-import { StorageError } from "#core/contracts/storage.ts";
+import type { NodeStatus } from "#core/contracts/api/status.ts";
+import type { NodeCounters } from "#core/contracts/interfaces/service.ts";
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { statusFields } from "#server/http/admin/status.ts";
 import { DurationHistogram } from "#server/http/metrics/duration-histogram.ts";

@@ -1,6 +1,6 @@
 /** `/overview` and `/via/{node}` in a group. */
 import { afterAll, describe, expect, test } from "bun:test";
-import type { Overview } from "#core/contracts/overview.ts";
+import type { Overview } from "#core/contracts/api/overview.ts";
 import { call } from "../support/call.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 import { waitUntil } from "../support/wait-until.ts";

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { createBudgets } from "#base/memory/budgets.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import type { WatchEvent } from "#core/contracts/watch.ts";
+import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { jsonText } from "#server/http/response/answers.ts";
 import { PATIENCE, ResponseMemory } from "#server/http/response/response-memory.ts";

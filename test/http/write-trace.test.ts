@@ -1,6 +1,6 @@
 /** `GET /lab/write`: the write trace, on a real group. */
 import { afterAll, expect, test } from "bun:test";
-import type { SeenWrite } from "#core/contracts/write-trace.ts";
+import type { SeenWrite } from "#core/contracts/api/write-trace.ts";
 import { call } from "../support/call.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 import { startHttpWorkers } from "../support/http-workers.ts";

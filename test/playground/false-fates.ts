@@ -1,6 +1,6 @@
 /** The page predicts a message's fate before it arrives. This watches what the real code does. */
 import { spyOn } from "bun:test";
-import type { GroupMessage } from "#core/contracts/messages.ts";
+import type { GroupMessage } from "#core/contracts/protocol/messages.ts";
 import { generationOf } from "#core/entries/epoch.ts";
 import { Candidate } from "#core/replication/election/candidate.ts";
 import { PreVote } from "#core/replication/election/pre-vote.ts";

@@ -2,7 +2,7 @@
 
 import { afterAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
-import { BACKUP_FORMAT } from "#core/contracts/backup.ts";
+import { BACKUP_FORMAT } from "#core/contracts/api/backup.ts";
 import { call } from "../support/call.ts";
 import { expectExit } from "../support/expect-outcome.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";

@@ -2,9 +2,9 @@
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { SLOW_COMMIT_MS } from "#core/contracts/disk.ts";
-import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol.ts";
-import type { ControllerStatus, StatusAnswer } from "#core/contracts/status.ts";
+import type { ControllerStatus, StatusAnswer } from "#core/contracts/api/status.ts";
+import { SLOW_COMMIT_MS } from "#core/contracts/protocol/disk.ts";
+import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { freePort, freePorts } from "../support/free-port.ts";

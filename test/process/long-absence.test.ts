@@ -1,6 +1,6 @@
 /** A node is away while sessions expire, and then returns. */
 import { expect, test } from "bun:test";
-import type { ReplicaUpkeep } from "#core/contracts/status.ts";
+import type { ReplicaUpkeep } from "#core/contracts/api/status.ts";
 import { call } from "../support/call.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { DEPLOYMENTS, processFleet } from "../support/process-fleet.ts";

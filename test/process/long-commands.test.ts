@@ -1,6 +1,6 @@
 /** Commands that take several failover timeouts, with TLS, PEER_SECRET and DATA_DIR. */
 import { expect, test } from "bun:test";
-import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol.ts";
+import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { bulk, type Line, OK } from "../redis/wire.ts";
 import { logged } from "../support/guarded-nodes.ts";

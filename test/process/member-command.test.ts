@@ -1,6 +1,6 @@
 /** `kvnode member`, and what new and removed nodes say, on real processes. */
 import { afterAll, describe, expect, test } from "bun:test";
-import type { MemberList } from "#core/contracts/members.ts";
+import type { MemberList } from "#core/contracts/api/members.ts";
 import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { Credentials } from "../support/credentials.ts";

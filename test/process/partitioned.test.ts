@@ -1,7 +1,7 @@
 /** A partitioned cluster of real processes with disks: a controller and four workers. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { systemRandom } from "#base/random.ts";
-import { partitionOf } from "#core/contracts/placement.ts";
+import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import type { Answered } from "../linearizability/recorder.ts";
 import { call } from "../support/call.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";

@@ -1,7 +1,7 @@
 /** Real data directories that are replaced by older copies, in a group and in a cluster. */
 import { describe, expect, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
-import type { ControllerStatus } from "#core/contracts/status.ts";
+import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { call } from "../support/call.ts";
 import { freePort } from "../support/free-port.ts";
 import { type GroupNode, runKvnode, waitUntilReady } from "../support/kvnode-process.ts";

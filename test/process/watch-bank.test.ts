@@ -1,6 +1,6 @@
 /** Bank transfers on real nodes, with network delay, a paused follower and a killed leader. */
 import { expect, test } from "bun:test";
-import type { StatusAnswer } from "#core/contracts/status.ts";
+import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { connect } from "#tools/client/connect.ts";
 import { ACCOUNTS, BALANCE, Ledger, TOTAL, transfer } from "../support/bank.ts";
 import { call } from "../support/call.ts";

@@ -5,7 +5,7 @@
 import { beforeAll, beforeEach, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { SlowRequest } from "#core/contracts/answers.ts";
+import type { SlowRequest } from "#core/contracts/api/answers.ts";
 import type { ClientList, RecentEvent } from "#server/contracts/activity.ts";
 import { connect } from "#tools/client/connect.ts";
 import { freePort } from "../support/free-port.ts";

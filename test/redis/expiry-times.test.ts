@@ -1,6 +1,6 @@
 /** Absolute and very distant expiry times. */
 import { beforeAll, expect, test } from "bun:test";
-import { TTL_MS_MAX } from "#core/contracts/transaction.ts";
+import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { dial, hasRedis, redisNodes } from "./nodes.ts";
 import { OK, Wire } from "./wire.ts";
 

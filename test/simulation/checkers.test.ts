@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from "bun:test";
 import type { Owner } from "#base/scheduling/owner.ts";
-import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol.ts";
-import { levelChange } from "#core/contracts/storage.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
+import { levelChange } from "#core/contracts/interfaces/storage.ts";
+import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { CHUNKED_ABOVE } from "#core/entries/chunks.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import type { Node } from "#core/replication/node.ts";

@@ -7,7 +7,7 @@
  */
 
 import type { Random } from "#base/random.ts";
-import type { Freshness } from "#core/contracts/service.ts";
+import type { Freshness } from "#core/contracts/interfaces/service.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { compareVersions, formatVersion } from "#core/entries/version.ts";
 import { createStream } from "#playground/simulation/draw.ts";

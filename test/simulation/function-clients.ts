@@ -4,8 +4,8 @@
  * partitions must have the same libraries.
  */
 import type { Random } from "#base/random.ts";
-import type { KvService } from "#core/contracts/service.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import type { Node } from "#core/replication/node.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { CALL_MARKS } from "#server/redis/commands/scripting/functions.ts";

@@ -5,7 +5,7 @@
  */
 
 import type { Random } from "#base/random.ts";
-import { defaultWriteQuorum } from "#core/contracts/default-quorum.ts";
+import { defaultWriteQuorum } from "#core/contracts/protocol/default-quorum.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { type CollectionParameters, drawCollections } from "./collections/workload.ts";
 import { between, chance, logUniform, pick } from "./draw.ts";

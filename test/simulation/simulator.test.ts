@@ -6,9 +6,9 @@
 import { describe, expect, test } from "bun:test";
 import { KvError } from "#base/errors.ts";
 import type { InjectedBug } from "#core/contracts/injected-bug.ts";
-import type { PeerMessage } from "#core/contracts/messages.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import { type TransactionAnswer, transactionOf } from "#core/contracts/transaction.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import { type TransactionAnswer, transactionOf } from "#core/contracts/requests/transaction.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { type PoolOptions, runPool } from "./command/pool.ts";
 import { BugSearch } from "./command/table.ts";

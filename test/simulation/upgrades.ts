@@ -2,7 +2,7 @@
  * Rolling upgrades. In some runs, machines start with the previous release, which is this build
  * with a lower limit on the feature level, and are upgraded one by one.
  */
-import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol.ts";
+import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { Machine, Process } from "#playground/simulation/machine.ts";
 import type { VirtualClock } from "#playground/simulation/virtual-clock.ts";

@@ -1,6 +1,6 @@
 /** Any message that one node may send to another, for property tests. */
 import fc from "fast-check";
-import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { QUORUM_KEY, quorumToValue } from "#core/entries/quorum-entry.ts";
 

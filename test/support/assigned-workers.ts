@@ -4,14 +4,14 @@
  */
 
 import { silentLogger } from "#base/logging/log.ts";
+import type { Storage } from "#core/contracts/interfaces/storage.ts";
 import {
   type AssignedReplica,
   type Assignment,
   type ClusterIdentity,
   replicasOf,
-} from "#core/contracts/assignment.ts";
-import type { Build } from "#core/contracts/replica-state.ts";
-import type { Storage } from "#core/contracts/storage.ts";
+} from "#core/contracts/protocol/assignment.ts";
+import type { Build } from "#core/contracts/protocol/replica-state.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import type { Group } from "#core/replication/group.ts";
 import type { GroupLeader } from "#core/replication/leader/group-leader.ts";

@@ -3,7 +3,7 @@
  * entries and the group record, and its number is printed once it is on disk. It runs until it is
  * killed.
  */
-import { emptyRecord } from "#core/contracts/group-record.ts";
+import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 
 const ENTRIES = 10;

@@ -1,5 +1,5 @@
-import type { RecordChange } from "#core/contracts/controller-store.ts";
-import { StorageError } from "#core/contracts/storage.ts";
+import type { RecordChange } from "#core/contracts/interfaces/controller-store.ts";
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
 
 /** A controller's store that rejects all commits while it is broken. */

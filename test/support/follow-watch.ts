@@ -1,5 +1,5 @@
 /** Reads a watch in the background, for tests that drive a virtual clock. */
-import type { Watch, WatchEvent } from "#core/contracts/watch.ts";
+import type { Watch, WatchEvent } from "#core/contracts/requests/watch.ts";
 
 export interface FollowedWatch {
   readonly events: readonly WatchEvent[];

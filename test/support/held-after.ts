@@ -1,5 +1,5 @@
 /** Computes a watcher's final state. */
-import type { WatchEvent } from "#core/contracts/watch.ts";
+import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 
 /** The keys that a watcher holds after applying these events. */
 export function heldAfter(events: readonly WatchEvent[]): Map<string, string> {

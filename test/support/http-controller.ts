@@ -1,7 +1,7 @@
 /** A real controller with a real server and a real store, in the test's own process. */
 
 import { systemRandom } from "#base/random.ts";
-import type { ControllerStore } from "#core/contracts/controller-store.ts";
+import type { ControllerStore } from "#core/contracts/interfaces/controller-store.ts";
 import { Controller, type ControllerOptions } from "#core/controller/controller.ts";
 import { ControllerView } from "#core/controller/service.ts";
 import { createControllerApp } from "#server/http/controller/app.ts";

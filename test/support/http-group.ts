@@ -4,7 +4,7 @@
  */
 
 import { systemRandom } from "#base/random.ts";
-import type { Storage } from "#core/contracts/storage.ts";
+import type { Storage } from "#core/contracts/interfaces/storage.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import { Node } from "#core/replication/node.ts";
 import { createGroupService } from "#core/routing/group/service.ts";

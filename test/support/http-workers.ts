@@ -5,7 +5,7 @@
 
 import { systemRandom } from "#base/random.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import type { ForwardPort } from "#core/contracts/forward-port.ts";
+import type { ForwardPort } from "#core/contracts/interfaces/forward-port.ts";
 import { Callee } from "#core/routing/calls/callee.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { Worker, type WorkerSettings } from "#core/worker/worker.ts";

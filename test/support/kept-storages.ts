@@ -5,7 +5,7 @@
 import { afterEach } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { type RowStorage, type Storage, StorageError } from "#core/contracts/storage.ts";
+import { type RowStorage, type Storage, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { snapshotDirectory } from "#core/storage/snapshot-directory.ts";
 import { StorageWithFiles } from "#core/storage/snapshot-files.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";

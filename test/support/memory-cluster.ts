@@ -5,8 +5,8 @@
 
 import { type Logger, silentLogger } from "#base/logging/log.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
-import type { Build } from "#core/contracts/replica-state.ts";
-import type { DraftFile, Storage } from "#core/contracts/storage.ts";
+import type { DraftFile, Storage } from "#core/contracts/interfaces/storage.ts";
+import type { Build } from "#core/contracts/protocol/replica-state.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import { Node } from "#core/replication/node.ts";
 import type { NodeSettings } from "#core/replication/options.ts";

@@ -4,8 +4,8 @@
  */
 
 import type { Clock } from "#base/clock.ts";
-import type { PeerMessage } from "#core/contracts/messages.ts";
-import { REFUSED } from "#core/contracts/protocol.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
+import { REFUSED } from "#core/contracts/protocol/protocol.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "#core/links/network.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
 

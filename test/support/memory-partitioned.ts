@@ -5,11 +5,11 @@
 
 import { KvError } from "#base/errors.ts";
 import { type Logger, silentLogger } from "#base/logging/log.ts";
-import type { ForwardPort, Sent } from "#core/contracts/forward-port.ts";
-import type { ControllerPort } from "#core/contracts/heartbeat.ts";
-import { partitionOf } from "#core/contracts/placement.ts";
-import type { KvService } from "#core/contracts/service.ts";
-import type { Storage } from "#core/contracts/storage.ts";
+import type { ForwardPort, Sent } from "#core/contracts/interfaces/forward-port.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
+import type { Storage } from "#core/contracts/interfaces/storage.ts";
+import type { ControllerPort } from "#core/contracts/protocol/heartbeat.ts";
+import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import { Controller, type ControllerOptions } from "#core/controller/controller.ts";
 import type { Node } from "#core/replication/node.ts";
 import { Callee } from "#core/routing/calls/callee.ts";

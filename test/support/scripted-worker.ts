@@ -2,14 +2,14 @@
  * A fake worker that sends heartbeats and holds no data. It follows assignments at once: it leads
  * the partitions assigned to it, and reports every member as synced.
  */
-import type { AssignedReplica, Assignment } from "#core/contracts/assignment.ts";
+import type { AssignedReplica, Assignment } from "#core/contracts/protocol/assignment.ts";
 import {
   HEARTBEAT_PROTOCOL,
   type Heartbeat,
   type HeartbeatAnswer,
   type ReplicaReport,
-} from "#core/contracts/heartbeat.ts";
-import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol.ts";
+} from "#core/contracts/protocol/heartbeat.ts";
+import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
 
 export const SETTINGS = { partitions: 8, replicas: 3, writeQuorum: 2 };
 

@@ -1,6 +1,6 @@
 /** Converts the packed entries of a decoded message to strings, for comparison. */
 
-import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { unpacked } from "#core/entries/packed-entry.ts";
 

@@ -1,5 +1,5 @@
 /** Shows that every partition of a cluster accepts writes. */
-import { partitionOf } from "#core/contracts/placement.ts";
+import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import { call } from "./call.ts";
 import { waitUntil } from "./wait-until.ts";
 

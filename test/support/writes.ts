@@ -1,6 +1,6 @@
 /** Plain puts and deletes through a service, with answers that name the entry they wrote. */
-import type { Writes } from "#core/contracts/service.ts";
-import { type TransactionAnswer, transactionOf } from "#core/contracts/transaction.ts";
+import type { Writes } from "#core/contracts/interfaces/service.ts";
+import { type TransactionAnswer, transactionOf } from "#core/contracts/requests/transaction.ts";
 import type { Entry } from "#core/entries/entry.ts";
 
 /** An acknowledged put, or a delete that wrote a tombstone. */

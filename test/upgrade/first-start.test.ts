@@ -1,7 +1,7 @@
 /** The first start of this release on old directories, when it is killed or gets no answer. */
 import { describe, expect, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
-import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol.ts";
+import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import type { Version } from "../../bench/guard/releases.ts";
 import { type Finished, KVNODE_COMMAND, type KvnodeProcess } from "../support/kvnode-process.ts";

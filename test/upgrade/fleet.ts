@@ -1,5 +1,5 @@
 /** Nodes at fixed addresses, each of which can be restarted with another release of kvnode. */
-import type { FollowerStatus } from "#core/contracts/status.ts";
+import type { FollowerStatus } from "#core/contracts/api/status.ts";
 import { untilSettled } from "../process/etcd/etcd-cluster.ts";
 import { call } from "../support/call.ts";
 import { type Finished, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";

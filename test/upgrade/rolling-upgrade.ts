@@ -1,6 +1,6 @@
 /** One rolling upgrade under load, with a downgrade on the way and another that comes too late. */
 import { expect } from "bun:test";
-import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol.ts";
+import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { libraryOf, load } from "../redis/function-corpus.ts";
 import { Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";

@@ -1,6 +1,6 @@
 /** One of each kind of entry, written and read through a given node. */
 import { expect } from "bun:test";
-import { partitionIn } from "#core/contracts/placement.ts";
+import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import type { Version } from "../../bench/guard/releases.ts";
 import { bulk, OK, times, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { cpSync, rmSync } from "node:fs";
-import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol.ts";
+import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import type { Version } from "../../bench/guard/releases.ts";
 import { untilSettled } from "../process/etcd/etcd-cluster.ts";
 import { Wire } from "../redis/wire.ts";

@@ -8,9 +8,9 @@
  *
  * Slots, `mapVersion`, and each partition's generation and revision only increase.
  */
-import type { Assignment, ClusterIdentity } from "../contracts/assignment.ts";
-import type { DiskStatus } from "../contracts/disk.ts";
-import type { FollowerReport, LeadReport, ReplicaReport } from "../contracts/heartbeat.ts";
+import type { Assignment, ClusterIdentity } from "../contracts/protocol/assignment.ts";
+import type { DiskStatus } from "../contracts/protocol/disk.ts";
+import type { FollowerReport, LeadReport, ReplicaReport } from "../contracts/protocol/heartbeat.ts";
 import type { ClusterChange } from "./events.ts";
 import { Ideals } from "./ideals.ts";
 import { MapLog } from "./map-log.ts";

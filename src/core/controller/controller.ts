@@ -12,14 +12,22 @@ import type { Logger } from "#base/logging/log.ts";
 import type { Random } from "#base/random.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { isoTime } from "#base/words.ts";
-import type { ClusterIdentity } from "../contracts/assignment.ts";
-import { ControllerCounters } from "../contracts/controller-service.ts";
-import type { ControllerStore, RecordChange } from "../contracts/controller-store.ts";
-import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "../contracts/heartbeat.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import { OldReleaseError } from "../contracts/old-release.ts";
-import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN, isOldLevel } from "../contracts/protocol.ts";
-import { StorageError } from "../contracts/storage.ts";
+import { ControllerCounters } from "../contracts/interfaces/controller-service.ts";
+import type { ControllerStore, RecordChange } from "../contracts/interfaces/controller-store.ts";
+import { StorageError } from "../contracts/interfaces/storage.ts";
+import type { ClusterIdentity } from "../contracts/protocol/assignment.ts";
+import type {
+  ControllerPort,
+  Heartbeat,
+  HeartbeatAnswer,
+} from "../contracts/protocol/heartbeat.ts";
+import { OldReleaseError } from "../contracts/protocol/old-release.ts";
+import {
+  FEATURE_LEVEL_MAX,
+  FEATURE_LEVEL_MIN,
+  isOldLevel,
+} from "../contracts/protocol/protocol.ts";
 import { firstEpoch } from "../entries/epoch.ts";
 import type { ClusterState, PlanSettings } from "./cluster-state.ts";
 import { createCluster } from "./create-cluster.ts";

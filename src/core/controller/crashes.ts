@@ -2,8 +2,8 @@
  * Recognizes a crashed primary before its heartbeats time out. A mistake costs only a change of
  * primary: the worker still counts as up, so none of its replicas moves.
  */
-import type { AssignedReplica } from "../contracts/assignment.ts";
-import { FAST_INTERVAL_MS } from "../contracts/heartbeat.ts";
+import type { AssignedReplica } from "../contracts/protocol/assignment.ts";
+import { FAST_INTERVAL_MS } from "../contracts/protocol/heartbeat.ts";
 import { canElect, hasData, type View, workerOf } from "./view.ts";
 
 /**

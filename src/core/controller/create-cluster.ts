@@ -1,7 +1,11 @@
 /** Builds a cluster's state, and updates the parts of it that are stored. */
 
 import { invariant } from "#base/invariant.ts";
-import { type Assignment, type ClusterIdentity, replicasOf } from "../contracts/assignment.ts";
+import {
+  type Assignment,
+  type ClusterIdentity,
+  replicasOf,
+} from "../contracts/protocol/assignment.ts";
 import {
   ClusterState,
   type Liveness,

@@ -5,8 +5,8 @@
  */
 
 import type { ClusterEventType } from "#base/logging/log-events.ts";
-import type { RecordChange } from "../contracts/controller-store.ts";
-import type { EventView } from "../contracts/status.ts";
+import type { EventView } from "../contracts/api/status.ts";
+import type { RecordChange } from "../contracts/interfaces/controller-store.ts";
 
 const EVENTS_KEPT = 200;
 

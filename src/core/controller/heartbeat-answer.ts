@@ -1,6 +1,6 @@
 /** Builds the parts of the response to a heartbeat. */
-import type { Assignment } from "../contracts/assignment.ts";
-import type { HeartbeatAnswer } from "../contracts/heartbeat.ts";
+import type { Assignment } from "../contracts/protocol/assignment.ts";
+import type { HeartbeatAnswer } from "../contracts/protocol/heartbeat.ts";
 import type { ClusterState } from "./cluster-state.ts";
 import { isSynced, viewOf } from "./view.ts";
 

@@ -4,7 +4,7 @@
  * A program that sends the compatibility heartbeat does neither, so its heartbeats count as they
  * arrive.
  */
-import type { Heartbeat } from "../contracts/heartbeat.ts";
+import type { Heartbeat } from "../contracts/protocol/heartbeat.ts";
 import type { ClusterState, Worker } from "./cluster-state.ts";
 import type { Refusal } from "./refusals.ts";
 

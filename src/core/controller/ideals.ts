@@ -3,7 +3,13 @@
  * scores. It is updated incrementally. When a worker leaves, only its partitions are recomputed;
  * when one joins, it costs one score per partition.
  */
-import { Candidates, insert, partitionSeed, scoreOf, workerSeed } from "../contracts/placement.ts";
+import {
+  Candidates,
+  insert,
+  partitionSeed,
+  scoreOf,
+  workerSeed,
+} from "../contracts/protocol/placement.ts";
 
 export interface Eligible {
   readonly id: string;

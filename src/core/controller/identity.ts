@@ -5,8 +5,8 @@
 
 import { refusal } from "#base/errors.ts";
 import { type Random, randomId } from "#base/random.ts";
-import type { ClusterIdentity } from "../contracts/assignment.ts";
-import { type Heartbeat, keepsOtherData } from "../contracts/heartbeat.ts";
+import type { ClusterIdentity } from "../contracts/protocol/assignment.ts";
+import { type Heartbeat, keepsOtherData } from "../contracts/protocol/heartbeat.ts";
 
 /** The cluster parameters in the controller's settings. Undefined accepts the cluster's value. */
 export interface ClusterSettings {

@@ -3,7 +3,7 @@
  * primary reports it synced, and replaces an unwanted member. The member count never decreases.
  */
 
-import { type AssignedReplica, replicasOf } from "../contracts/assignment.ts";
+import { type AssignedReplica, replicasOf } from "../contracts/protocol/assignment.ts";
 import { isWorthKeeping, nextGeneration, revise, type Step } from "./step.ts";
 import {
   canElect,

@@ -1,8 +1,13 @@
 /** The status of workers and partitions, as the API reports it. */
 
 import { allWants, anyOf, list } from "#base/words.ts";
-import type { AssignedReplica } from "../contracts/assignment.ts";
-import type { MemberView, PartitionState, PartitionView, WorkerView } from "../contracts/status.ts";
+import type {
+  MemberView,
+  PartitionState,
+  PartitionView,
+  WorkerView,
+} from "../contracts/api/status.ts";
+import type { AssignedReplica } from "../contracts/protocol/assignment.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import {
   hasData,

@@ -4,7 +4,7 @@
  */
 
 import { anyOf } from "#base/words.ts";
-import type { Assignment } from "../contracts/assignment.ts";
+import type { Assignment } from "../contracts/protocol/assignment.ts";
 import type { ClusterState, MoveKind, Partition, WorkerRecord } from "./cluster-state.ts";
 import { setAssignment } from "./create-cluster.ts";
 import { type ClusterChange, eventsOf, type PlanEvent } from "./events.ts";

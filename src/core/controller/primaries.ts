@@ -1,7 +1,7 @@
 /** Replaces a partition's primary when it fails or is slow, and restores the ideal one later. */
 
-import type { AssignedReplica } from "../contracts/assignment.ts";
-import { isMuchFaster } from "../contracts/disk.ts";
+import type { AssignedReplica } from "../contracts/protocol/assignment.ts";
+import { isMuchFaster } from "../contracts/protocol/disk.ts";
 import { hasCrashed, isWitness } from "./crashes.ts";
 import { nextGeneration, type Step } from "./step.ts";
 import { isOverdue } from "./tick.ts";

@@ -4,16 +4,16 @@
  * primary is trusted about the state of followers.
  */
 
-import type { Assignment } from "../contracts/assignment.ts";
-import type { DiskStatus } from "../contracts/disk.ts";
+import type { Assignment } from "../contracts/protocol/assignment.ts";
+import type { DiskStatus } from "../contracts/protocol/disk.ts";
 import {
   HEARTBEAT_PROTOCOL,
   type Heartbeat,
   keepsOtherData,
   type LeadReport,
   type ReplicaReport,
-} from "../contracts/heartbeat.ts";
-import { FEATURE_LEVEL_MIN } from "../contracts/protocol.ts";
+} from "../contracts/protocol/heartbeat.ts";
+import { FEATURE_LEVEL_MIN } from "../contracts/protocol/protocol.ts";
 import type { ClusterState, Partition, Worker, WorkerRecord } from "./cluster-state.ts";
 import { addWorker, setPresence } from "./create-cluster.ts";
 import { challengeFor, isOutdated, refusedInstance } from "./heartbeat-order.ts";

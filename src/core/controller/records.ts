@@ -1,6 +1,7 @@
 /** Converts the controller's state to and from stored records. */
-import type { ClusterIdentity } from "../contracts/assignment.ts";
-import type { RecordChange, StoredRecord } from "../contracts/controller-store.ts";
+
+import type { RecordChange, StoredRecord } from "../contracts/interfaces/controller-store.ts";
+import type { ClusterIdentity } from "../contracts/protocol/assignment.ts";
 import type { StoredAssignment, WorkerRecord } from "./cluster-state.ts";
 import type { ClusterEvent } from "./events.ts";
 import type { Decisions } from "./plan.ts";

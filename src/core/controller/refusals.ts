@@ -1,8 +1,8 @@
 /** The controller's errors, and the list of recently refused heartbeats for operators. */
 
 import { type ErrorCode, type KvError, refusal } from "#base/errors.ts";
-import type { RefusalView } from "../contracts/status.ts";
-import type { StorageError } from "../contracts/storage.ts";
+import type { RefusalView } from "../contracts/api/status.ts";
+import type { StorageError } from "../contracts/interfaces/storage.ts";
 
 const CODES = {
   other_protocol: "invalid_request",

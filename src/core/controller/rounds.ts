@@ -6,7 +6,7 @@
 
 import type { Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { StorageError } from "../contracts/storage.ts";
+import { StorageError } from "../contracts/interfaces/storage.ts";
 import { stopping, storageFailed } from "./refusals.ts";
 
 /** The delay before a round that could not be stored is retried. */

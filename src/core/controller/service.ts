@@ -2,17 +2,20 @@
 
 import { formatDuration } from "#base/duration.ts";
 import { refusal } from "#base/errors.ts";
-import type { ControllerCounters, ControllerService } from "../contracts/controller-service.ts";
-import type { Heartbeat, HeartbeatAnswer } from "../contracts/heartbeat.ts";
-import { partitionIn } from "../contracts/placement.ts";
-import type { Readiness } from "../contracts/service.ts";
 import type {
   ControllerStatus,
   EventView,
   MoveView,
   PartitionView,
   WorkerView,
-} from "../contracts/status.ts";
+} from "../contracts/api/status.ts";
+import type {
+  ControllerCounters,
+  ControllerService,
+} from "../contracts/interfaces/controller-service.ts";
+import type { Readiness } from "../contracts/interfaces/service.ts";
+import type { Heartbeat, HeartbeatAnswer } from "../contracts/protocol/heartbeat.ts";
+import { partitionIn } from "../contracts/protocol/placement.ts";
 import { type ClusterState, sinceMsOf } from "./cluster-state.ts";
 import type { Controller } from "./controller.ts";
 import { adviceOn, partitionStatus, workerStatus } from "./partition-status.ts";

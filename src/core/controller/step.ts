@@ -1,5 +1,5 @@
 /** One change to a partition's assignment, and helpers for the rules that produce it. */
-import type { AssignedReplica, Assignment } from "../contracts/assignment.ts";
+import type { AssignedReplica, Assignment } from "../contracts/protocol/assignment.ts";
 import type { MoveKind } from "./cluster-state.ts";
 import type { ClusterChange } from "./events.ts";
 import { nextEarlier, type View, workerOf } from "./view.ts";

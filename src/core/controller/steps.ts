@@ -3,7 +3,7 @@
  * and the next one waits until the workers have reported its result.
  */
 
-import type { AssignedReplica, Assignment } from "../contracts/assignment.ts";
+import type { AssignedReplica, Assignment } from "../contracts/protocol/assignment.ts";
 import type { ClusterState, Partition } from "./cluster-state.ts";
 import { addLearner, promote, withoutLearners } from "./membership.ts";
 import { relieveSlowPrimary, replacePrimary, restoreIdealPrimary } from "./primaries.ts";

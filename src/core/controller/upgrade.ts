@@ -1,6 +1,6 @@
 /** Decides when the cluster's feature level rises; see src/core/links/DESIGN.md. */
-import type { Heartbeat } from "../contracts/heartbeat.ts";
-import { FEATURE_LEVEL_MIN, isOldLevel } from "../contracts/protocol.ts";
+import type { Heartbeat } from "../contracts/protocol/heartbeat.ts";
+import { FEATURE_LEVEL_MIN, isOldLevel } from "../contracts/protocol/protocol.ts";
 import type { ClusterState, Worker } from "./cluster-state.ts";
 
 /**

@@ -6,8 +6,8 @@ import {
   type Assignment,
   type Configuration,
   isFirst,
-} from "../contracts/assignment.ts";
-import type { LeadReport, ReplicaReport } from "../contracts/heartbeat.ts";
+} from "../contracts/protocol/assignment.ts";
+import type { LeadReport, ReplicaReport } from "../contracts/protocol/heartbeat.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 
 export interface View {

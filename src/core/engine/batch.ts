@@ -9,8 +9,8 @@
 import { KvError, refusal } from "#base/errors.ts";
 import { madeProgress } from "#base/progress.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { Proposer, Waiter } from "../contracts/proposer.ts";
-import { isUpgradeFirst } from "../contracts/protocol.ts";
+import type { Proposer, Waiter } from "../contracts/interfaces/proposer.ts";
+import { isUpgradeFirst } from "../contracts/protocol/protocol.ts";
 import { CHUNKED_ABOVE } from "../entries/chunks.ts";
 import { chunkSize } from "../entries/collections/member-chunks.ts";
 import { isMemberKey } from "../entries/collections/member-entry.ts";

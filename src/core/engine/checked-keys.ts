@@ -4,7 +4,7 @@
  * commands of several clients, so no command inherits the keys of an earlier one.
  */
 
-import { UncheckedKey } from "../contracts/keys.ts";
+import { UncheckedKey } from "../contracts/requests/keys.ts";
 import { isInternal } from "../entries/internal-keys.ts";
 
 /** Up to this many keys are searched in order, which is faster than creating a `Set`. */

@@ -2,7 +2,7 @@
 
 import { type KvError, refusal } from "#base/errors.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { Condition } from "../contracts/transaction.ts";
+import type { Condition } from "../contracts/requests/transaction.ts";
 import type { Replica } from "../entries/replica.ts";
 import { isCollection, summaryOf, toJson } from "../entries/value.ts";
 import { formatVersion } from "../entries/version.ts";

@@ -5,18 +5,18 @@
  */
 
 import { type KvError, refusal } from "#base/errors.ts";
-import type { Engine, Recovery } from "../contracts/engine.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { Proposer } from "../contracts/proposer.ts";
-import type { SlotUse } from "../contracts/retry-slot.ts";
-import type { Timing } from "../contracts/timing.ts";
+import type { Engine, Recovery } from "../contracts/interfaces/engine.ts";
+import type { Proposer } from "../contracts/interfaces/proposer.ts";
+import type { SlotUse } from "../contracts/requests/retry-slot.ts";
+import type { Timing } from "../contracts/requests/timing.ts";
 import type {
   InDoubtRequest,
   Settled,
   Transaction,
   TransactionAnswer,
-} from "../contracts/transaction.ts";
-import type { Wait, Waiting } from "../contracts/wait.ts";
+} from "../contracts/requests/transaction.ts";
+import type { Wait, Waiting } from "../contracts/requests/wait.ts";
 import type { Entry } from "../entries/entry.ts";
 import { type ReadEntry, readAt } from "../entries/reading.ts";
 import { addOrReject, Batch, type BatchParts } from "./batch.ts";

@@ -6,9 +6,9 @@
  * a request is waiting for it, because that request may remove its TTL.
  */
 
+import type { Evictor } from "../contracts/api/memory.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { Evictor } from "../contracts/memory.ts";
-import type { Proposer } from "../contracts/proposer.ts";
+import type { Proposer } from "../contracts/interfaces/proposer.ts";
 import { countedBytes } from "../entries/counted-bytes.ts";
 import type { Write } from "../entries/entry.ts";
 import type { Waiters } from "./blocking/waiters.ts";

@@ -1,8 +1,8 @@
 /** Collects keyspace events, and holds them until their commit; see redis/pubsub/DESIGN.md. */
 
-import { expandEventFlags } from "../contracts/event-flags.ts";
-import type { Operation } from "../contracts/operations.ts";
-import type { Proposer } from "../contracts/proposer.ts";
+import type { Proposer } from "../contracts/interfaces/proposer.ts";
+import { expandEventFlags } from "../contracts/requests/event-flags.ts";
+import type { Operation } from "../contracts/requests/operations.ts";
 import type { Write } from "../entries/entry.ts";
 import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
 import type { ByKey } from "./by-key.ts";

@@ -7,7 +7,7 @@
 
 import { PAST_ALL_KEYS } from "#base/binary-keys.ts";
 import { madeProgress } from "#base/progress.ts";
-import type { ReadSource } from "../contracts/proposer.ts";
+import type { ReadSource } from "../contracts/interfaces/proposer.ts";
 import { isMemberKey, PREFIX_LENGTH } from "../entries/collections/member-entry.ts";
 import { databaseOf, storedKey } from "../entries/databases.ts";
 import type { Write } from "../entries/entry.ts";

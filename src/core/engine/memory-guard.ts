@@ -11,8 +11,8 @@
  * limit. Otherwise no worker could take a job from the queue that has filled the memory.
  */
 
-import type { Evictor } from "../contracts/memory.ts";
-import type { Proposer } from "../contracts/proposer.ts";
+import type { Evictor } from "../contracts/api/memory.ts";
+import type { Proposer } from "../contracts/interfaces/proposer.ts";
 import { isMemberKey } from "../entries/collections/member-entry.ts";
 import { countedBytes } from "../entries/counted-bytes.ts";
 import { databaseOf } from "../entries/databases.ts";

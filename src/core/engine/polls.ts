@@ -3,7 +3,7 @@
  * replicating it would make each poll a write. An unknown time is taken to be as late as it can be,
  * so that a live consumer never looks dead.
  */
-import type { ReadSource } from "../contracts/proposer.ts";
+import type { ReadSource } from "../contracts/interfaces/proposer.ts";
 
 /** A worker leads many partitions, so each gets less. */
 const BYTES_MAX = { group: 4 * 1024 * 1024, partition: 512 * 1024 };

@@ -2,9 +2,9 @@
 
 import type { KvError } from "#base/errors.ts";
 import { InvariantError } from "#base/invariant.ts";
-import type { Operation } from "../contracts/operations.ts";
-import type { Proposer } from "../contracts/proposer.ts";
-import type { Timing } from "../contracts/timing.ts";
+import type { Proposer } from "../contracts/interfaces/proposer.ts";
+import type { Operation } from "../contracts/requests/operations.ts";
+import type { Timing } from "../contracts/requests/timing.ts";
 import type { Version } from "../entries/version.ts";
 import type { View } from "./view.ts";
 

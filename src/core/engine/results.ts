@@ -1,6 +1,6 @@
 /** Builds results. They all have the same shape, which keeps property access fast. */
 
-import type { Failure, Result } from "../contracts/operations.ts";
+import type { Failure, Result } from "../contracts/requests/operations.ts";
 import type { Version } from "../entries/version.ts";
 import type { Item, View } from "./view.ts";
 

@@ -10,7 +10,7 @@
  */
 
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { Proposer } from "../contracts/proposer.ts";
+import type { Proposer } from "../contracts/interfaces/proposer.ts";
 import type { Write } from "../entries/entry.ts";
 import { METADATA_KEY, metadataOf, metadataToValue } from "../entries/group-metadata.ts";
 

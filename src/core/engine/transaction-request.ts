@@ -1,13 +1,17 @@
 /** Evaluates a transaction: its records, its preconditions, and then its operations. */
 
 import type { KvError } from "#base/errors.ts";
-import type { Recovery } from "../contracts/engine.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { Operation } from "../contracts/operations.ts";
-import type { Proposer } from "../contracts/proposer.ts";
-import { RecordedRefusal, type SlotAttempt } from "../contracts/retry-slot.ts";
-import type { Timing } from "../contracts/timing.ts";
-import { keysIn, type Transaction, type TransactionAnswer } from "../contracts/transaction.ts";
+import type { Recovery } from "../contracts/interfaces/engine.ts";
+import type { Proposer } from "../contracts/interfaces/proposer.ts";
+import type { Operation } from "../contracts/requests/operations.ts";
+import { RecordedRefusal, type SlotAttempt } from "../contracts/requests/retry-slot.ts";
+import type { Timing } from "../contracts/requests/timing.ts";
+import {
+  keysIn,
+  type Transaction,
+  type TransactionAnswer,
+} from "../contracts/requests/transaction.ts";
 import { type Entry, versionOf } from "../entries/entry.ts";
 import { isCollection, isText } from "../entries/value.ts";
 import { checkConditions } from "./conditions.ts";

@@ -7,9 +7,9 @@
 import { type KvError, refusal } from "#base/errors.ts";
 import { madeProgress } from "#base/progress.ts";
 import { type TextBytes, utf8Length } from "#base/utf8.ts";
-import { checkWritable } from "../contracts/keys.ts";
-import type { Operation, RedisCall, TimeToLive } from "../contracts/operations.ts";
-import type { ReadSource } from "../contracts/proposer.ts";
+import type { ReadSource } from "../contracts/interfaces/proposer.ts";
+import { checkWritable } from "../contracts/requests/keys.ts";
+import type { Operation, RedisCall, TimeToLive } from "../contracts/requests/operations.ts";
 import { type BodyBytes, valueBytesIn } from "../entries/body.ts";
 import { CHUNK_BYTES, type ChunkSource, joined } from "../entries/chunks.ts";
 import { chunkSize } from "../entries/collections/member-chunks.ts";

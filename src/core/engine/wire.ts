@@ -20,15 +20,15 @@ import {
 } from "#base/codec.ts";
 import { COLLECTION_TYPES } from "#base/collection-types.ts";
 import { tryParse } from "#base/json-text.ts";
-import { FAILURES, type Operation, type Result } from "../contracts/operations.ts";
+import { FAILURES, type Operation, type Result } from "../contracts/requests/operations.ts";
 import type {
   Condition,
   Once,
   Span,
   Transaction,
   TransactionAnswer,
-} from "../contracts/transaction.ts";
-import type { Attempt, Wait } from "../contracts/wait.ts";
+} from "../contracts/requests/transaction.ts";
+import type { Attempt, Wait } from "../contracts/requests/wait.ts";
 import type { Version } from "../entries/version.ts";
 import { KEY, VALUE } from "./operations/handler.ts";
 import { CALL_HANDLERS, KEYS } from "./operations/redis-calls.ts";

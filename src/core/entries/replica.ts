@@ -37,7 +37,7 @@ import { WriteBuffer } from "./write-buffer.ts";
 export interface ListOptions extends KeyRange {
   /** At most this many entries, ≥ 1. */
   readonly limit: number;
-  /** Lists each common prefix once, instead of its keys; see contracts/prefixes.ts. */
+  /** Lists each common prefix once, instead of its keys; see contracts/requests/prefixes.ts. */
   readonly delimiters?: readonly string[] | undefined;
 }
 

@@ -4,9 +4,9 @@
  */
 
 import type { Clock } from "#base/clock.ts";
-import type { HelloMessage } from "../contracts/messages.ts";
-import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "../contracts/protocol.ts";
-import type { LevelStatus } from "../contracts/status.ts";
+import type { LevelStatus } from "../contracts/api/status.ts";
+import type { HelloMessage } from "../contracts/protocol/messages.ts";
+import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "../contracts/protocol/protocol.ts";
 
 /** How long a new group or cluster may take to start all of its nodes. */
 const FIRST_START_MS = 60_000;

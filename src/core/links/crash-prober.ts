@@ -4,8 +4,8 @@
  */
 
 import type { Cancel, Clock } from "#base/clock.ts";
-import type { HelloMessage } from "../contracts/messages.ts";
-import { LOADING, REFUSED } from "../contracts/protocol.ts";
+import type { HelloMessage } from "../contracts/protocol/messages.ts";
+import { LOADING, REFUSED } from "../contracts/protocol/protocol.ts";
 import type { Link, Network } from "./network.ts";
 
 const REDIAL_MS = 100;

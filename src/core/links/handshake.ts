@@ -1,5 +1,5 @@
 /** Dials another node and exchanges `hello`, which every kind of link starts with. */
-import type { HelloMessage, PeerMessage } from "../contracts/messages.ts";
+import type { HelloMessage, PeerMessage } from "../contracts/protocol/messages.ts";
 import type { Link, Network } from "./network.ts";
 import type { LinkRefusals } from "./refusals.ts";
 

@@ -11,7 +11,7 @@ import {
   type GroupMessage,
   type HelloMessage,
   isAnswer,
-} from "../contracts/messages.ts";
+} from "../contracts/protocol/messages.ts";
 import { type ConnectionParts, PeerConnection, type PeerEvents } from "./peer-connection.ts";
 
 /** How long an unused connection stays open. */

@@ -7,7 +7,11 @@
  * The probe and its echo are ordinary messages for a nonexistent group, so they need no kind of
  * their own.
  */
-import type { CompareMessage, EntriesMessage, PeerMessage } from "../contracts/messages.ts";
+import type {
+  CompareMessage,
+  EntriesMessage,
+  PeerMessage,
+} from "../contracts/protocol/messages.ts";
 
 /** No partition has this number. */
 export const NO_GROUP = 2 ** 32 - 1;

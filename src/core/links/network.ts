@@ -3,7 +3,7 @@
  * implements it over WebSockets and, for tests and the simulator, in memory.
  */
 
-import type { PeerMessage } from "../contracts/messages.ts";
+import type { PeerMessage } from "../contracts/protocol/messages.ts";
 
 /** One connection to another node. */
 export interface Link {

@@ -12,14 +12,14 @@ import { LargestItem } from "#base/memory/largest-item.ts";
 import type { Random } from "#base/random.ts";
 import type { LongWork } from "#base/scheduling/long-work.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { DiskStatus } from "../contracts/disk.ts";
+import type { DiskStatus } from "../contracts/protocol/disk.ts";
 import type {
   GroupMessage,
   HelloMessage,
   PeerMessage,
   PongMessage,
-} from "../contracts/messages.ts";
-import { LOADING, REFUSED } from "../contracts/protocol.ts";
+} from "../contracts/protocol/messages.ts";
+import { LOADING, REFUSED } from "../contracts/protocol/protocol.ts";
 import { type Builds, levelMaxOf } from "./builds.ts";
 import { type DialParts, dial, type LinkTraffic } from "./handshake.ts";
 import { FIRST_PROBE, LATER_PROBE } from "./mtu-probe.ts";

@@ -5,8 +5,8 @@
  */
 
 import type { Cancel } from "#base/clock.ts";
-import type { DiskStatus } from "../contracts/disk.ts";
-import type { AnswerMessage, DialerMessage, HelloMessage } from "../contracts/messages.ts";
+import type { DiskStatus } from "../contracts/protocol/disk.ts";
+import type { AnswerMessage, DialerMessage, HelloMessage } from "../contracts/protocol/messages.ts";
 import type { LinkPool, PooledConnection, Subscriber } from "./link-pool.ts";
 import { BACKOFF_FIRST_MS, BACKOFF_MAX_MS, SILENCE_MAX_MS } from "./peer-connection.ts";
 

@@ -3,10 +3,11 @@
  * than the write quorum tolerates; see "An interrupted first start" in election/DESIGN.md. This
  * file is pure.
  */
-import type { GroupIdentity } from "../contracts/group-record.ts";
+
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { StateMessage } from "../contracts/messages.ts";
-import type { VoteState } from "../contracts/replica-state.ts";
+import type { GroupIdentity } from "../contracts/protocol/group-record.ts";
+import type { StateMessage } from "../contracts/protocol/messages.ts";
+import type { VoteState } from "../contracts/protocol/replica-state.ts";
 
 /**
  * Whether these states show no sign of an acknowledged write. None has ever had an entry, and too

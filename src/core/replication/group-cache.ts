@@ -8,8 +8,8 @@
  * - A worker is also filled by the partitions that it follows, and asks their primaries for room.
  */
 
-import type { Evictor } from "../contracts/memory.ts";
-import type { ReportUsageMessage, UsageMessage } from "../contracts/messages.ts";
+import type { Evictor } from "../contracts/api/memory.ts";
+import type { ReportUsageMessage, UsageMessage } from "../contracts/protocol/messages.ts";
 import type { KeyUsage, KeyUse } from "../entries/key-usage.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
 import type { Leadership } from "./follower/group-follower.ts";

@@ -1,8 +1,8 @@
 /** Local reads of one group's replica. They work on any member, and send no message. */
 
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { ReadSource } from "../contracts/proposer.ts";
-import type { Rescue } from "../contracts/service.ts";
+import type { ReadSource } from "../contracts/interfaces/proposer.ts";
+import type { Rescue } from "../contracts/interfaces/service.ts";
 import { walkForBackup } from "../entries/backup-walk.ts";
 import { type BodyBytes, expiryAt } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";

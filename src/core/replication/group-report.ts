@@ -1,6 +1,6 @@
 /** What a worker's heartbeat tells the controller about one replica. */
 
-import type { LeadReport, ReplicaReport } from "../contracts/heartbeat.ts";
+import type { LeadReport, ReplicaReport } from "../contracts/protocol/heartbeat.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { GroupState } from "./group-state.ts";
 

@@ -6,17 +6,17 @@
 
 import { printableKey } from "#base/binary-keys.ts";
 import { randomId } from "#base/random.ts";
-import type { Assignment, ClusterIdentity } from "../contracts/assignment.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { Change, GroupChange } from "../contracts/interfaces/storage.ts";
+import type { Assignment, ClusterIdentity } from "../contracts/protocol/assignment.ts";
 import {
   emptyRecord,
   type GroupRecord,
   type IncarnationRecord,
   type KnownPositions,
-} from "../contracts/group-record.ts";
-import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { ReportUsageMessage } from "../contracts/messages.ts";
-import type { VoteState } from "../contracts/replica-state.ts";
-import type { Change, GroupChange } from "../contracts/storage.ts";
+} from "../contracts/protocol/group-record.ts";
+import type { ReportUsageMessage } from "../contracts/protocol/messages.ts";
+import type { VoteState } from "../contracts/protocol/replica-state.ts";
 import { clientKey, databaseOf } from "../entries/databases.ts";
 import { QUORUM_KEY, type QuorumState, quorumOf, stableQuorum } from "../entries/quorum-entry.ts";
 import type { Replica } from "../entries/replica.ts";

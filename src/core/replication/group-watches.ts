@@ -1,7 +1,7 @@
 /** The clients that wait for one group's replica to change: watchers, and reads of a version. */
 
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { WatchOptions } from "../contracts/watch.ts";
+import type { WatchOptions } from "../contracts/requests/watch.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { readChange } from "../entries/reading.ts";
 import type { Version } from "../entries/version.ts";

@@ -6,12 +6,12 @@
 
 import type { KvError } from "#base/errors.ts";
 import { Owner } from "#base/scheduling/owner.ts";
-import type { Assignment, ClusterIdentity } from "../contracts/assignment.ts";
-import type { GroupRecord } from "../contracts/group-record.ts";
-import type { ReplicaReport } from "../contracts/heartbeat.ts";
-import type { DialerMessage, StateMessage } from "../contracts/messages.ts";
-import type { ReplicaUpkeep } from "../contracts/status.ts";
-import type { GroupChange } from "../contracts/storage.ts";
+import type { ReplicaUpkeep } from "../contracts/api/status.ts";
+import type { GroupChange } from "../contracts/interfaces/storage.ts";
+import type { Assignment, ClusterIdentity } from "../contracts/protocol/assignment.ts";
+import type { GroupRecord } from "../contracts/protocol/group-record.ts";
+import type { ReplicaReport } from "../contracts/protocol/heartbeat.ts";
+import type { DialerMessage, StateMessage } from "../contracts/protocol/messages.ts";
 import type { QuorumState } from "../entries/quorum-entry.ts";
 import type { Replica } from "../entries/replica.ts";
 import type { Link } from "../links/network.ts";

@@ -4,7 +4,7 @@
  */
 
 import { invariant } from "#base/invariant.ts";
-import type { StoredGroup } from "../contracts/storage.ts";
+import type { StoredGroup } from "../contracts/interfaces/storage.ts";
 import type { Entry } from "../entries/entry.ts";
 import { sizeOf } from "../entries/packed-entry.ts";
 import { Replica } from "../entries/replica.ts";

@@ -5,8 +5,8 @@
 import { attempt } from "#base/attempt.ts";
 import type { Clock } from "#base/clock.ts";
 import { checkMemory, madeProgress, STEP_BYTES } from "#base/progress.ts";
-import type { Build } from "../contracts/replica-state.ts";
-import { type Directory, StorageError } from "../contracts/storage.ts";
+import { type Directory, StorageError } from "../contracts/interfaces/storage.ts";
+import type { Build } from "../contracts/protocol/replica-state.ts";
 import { PieceWriter } from "../entries/image.ts";
 import type { Replica } from "../entries/replica.ts";
 import type { Memory } from "./memory.ts";

@@ -6,9 +6,9 @@
 
 import { isSamePlace } from "#base/loopback.ts";
 import type { LongWork } from "#base/scheduling/long-work.ts";
-import type { DiskStatus } from "../contracts/disk.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import { type HelloMessage, isAnswer, type PeerMessage } from "../contracts/messages.ts";
+import type { DiskStatus } from "../contracts/protocol/disk.ts";
+import { type HelloMessage, isAnswer, type PeerMessage } from "../contracts/protocol/messages.ts";
 import { type LinkPurpose, purposeOf } from "../links/builds.ts";
 import { answerToProbe, isProbe } from "../links/mtu-probe.ts";
 import type { Link, LinkEvents } from "../links/network.ts";

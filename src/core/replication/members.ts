@@ -6,7 +6,7 @@
  */
 
 import { isLoopback, isSamePlace } from "#base/loopback.ts";
-import type { GroupRecord } from "../contracts/group-record.ts";
+import type { GroupRecord } from "../contracts/protocol/group-record.ts";
 import type { Member } from "../links/peer-link.ts";
 
 /** Returns the members of a group without a controller, where a slot is a position in the list. */

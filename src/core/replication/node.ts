@@ -9,11 +9,7 @@ import { invariant } from "#base/invariant.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { randomId } from "#base/random.ts";
 import { Owner } from "#base/scheduling/owner.ts";
-import { isMuchFaster } from "../contracts/disk.ts";
-import { emptyRecord } from "../contracts/group-record.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { HelloMessage } from "../contracts/messages.ts";
-import { FEATURE_LEVEL_MAX, isOldLevel } from "../contracts/protocol.ts";
 import {
   type GroupChange,
   LEVEL_GROUP,
@@ -21,7 +17,11 @@ import {
   type Storage,
   type StoredGroup,
   storedLevelOf,
-} from "../contracts/storage.ts";
+} from "../contracts/interfaces/storage.ts";
+import { isMuchFaster } from "../contracts/protocol/disk.ts";
+import { emptyRecord } from "../contracts/protocol/group-record.ts";
+import type { HelloMessage } from "../contracts/protocol/messages.ts";
+import { FEATURE_LEVEL_MAX, isOldLevel } from "../contracts/protocol/protocol.ts";
 import type { Replica } from "../entries/replica.ts";
 import { Builds, instanceOf } from "../links/builds.ts";
 import { CrashProber } from "../links/crash-prober.ts";

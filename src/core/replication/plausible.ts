@@ -2,8 +2,8 @@
  * Recognizes messages that no correct node of any release sends, and that would make their receiver
  * break a rule later. They are ignored, which to the protocol is the same as losing them.
  */
-import type { GroupMessage } from "../contracts/messages.ts";
-import { type VoteState, withKeptData } from "../contracts/replica-state.ts";
+import type { GroupMessage } from "../contracts/protocol/messages.ts";
+import { type VoteState, withKeptData } from "../contracts/protocol/replica-state.ts";
 import type { Entry } from "../entries/entry.ts";
 
 /** Leaves a new leader room for trillions of writes before adding 1 has no effect on a double. */

@@ -6,7 +6,7 @@
  * another. That warning is *pending*: it is withdrawn once each absent member has joined empty, and
  * becomes permanent if one of them holds another group's data.
  */
-import type { IncarnationRecord } from "../contracts/group-record.ts";
+import type { IncarnationRecord } from "../contracts/protocol/group-record.ts";
 
 /** How many warnings are kept; the log has all of them. */
 const WARNINGS_KEPT = 20;

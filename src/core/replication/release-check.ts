@@ -12,9 +12,13 @@
 import type { Cancel, Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { isSamePlace } from "#base/loopback.ts";
-import type { HelloMessage } from "../contracts/messages.ts";
-import { CHECK_MS, OldReleaseError, type ReleaseReport } from "../contracts/old-release.ts";
-import { FEATURE_LEVEL_MIN, isOldLevel } from "../contracts/protocol.ts";
+import type { HelloMessage } from "../contracts/protocol/messages.ts";
+import {
+  CHECK_MS,
+  OldReleaseError,
+  type ReleaseReport,
+} from "../contracts/protocol/old-release.ts";
+import { FEATURE_LEVEL_MIN, isOldLevel } from "../contracts/protocol/protocol.ts";
 import { levelMaxOf } from "../links/builds.ts";
 import { dial } from "../links/handshake.ts";
 import type { Link, LinkEvents, Network } from "../links/network.ts";

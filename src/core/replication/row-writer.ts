@@ -2,7 +2,7 @@
  * Writes the rows of the groups that have a snapshot file, one group at a time, and then releases
  * the file; see follower/BULK.md. After each step it rests as long as it has worked.
  */
-import { type SnapshotFiles, StorageError } from "../contracts/storage.ts";
+import { type SnapshotFiles, StorageError } from "../contracts/interfaces/storage.ts";
 import type { Entry } from "../entries/entry.ts";
 import { ENTRY_BYTES } from "../entries/indexed-store.ts";
 import { sizeOf } from "../entries/packed-entry.ts";

@@ -11,7 +11,7 @@
  * matter: the leader that started the newer admission had R votes, and for each earlier admission
  * one of those voters had stored its record.
  */
-import type { GroupRecord, IncarnationRecord } from "../contracts/group-record.ts";
+import type { GroupRecord, IncarnationRecord } from "../contracts/protocol/group-record.ts";
 import { compareVersions } from "../entries/version.ts";
 
 export interface VoteRequest {

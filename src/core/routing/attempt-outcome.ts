@@ -1,7 +1,7 @@
 /** What the error of one attempt says about its request. */
 
 import type { ErrorCode, KvError } from "#base/errors.ts";
-import { RecordedRefusal } from "../contracts/retry-slot.ts";
+import { RecordedRefusal } from "../contracts/requests/retry-slot.ts";
 
 export type AttemptOutcome =
   /** The leader's record decides it for all attempts, or has shown that nothing can. */

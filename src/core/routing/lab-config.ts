@@ -1,6 +1,6 @@
 /** Validates the parts of `PATCH /config` that group members and workers share. */
 
-import type { Delays } from "../contracts/status.ts";
+import type { Delays } from "../contracts/api/status.ts";
 import { invalid } from "./refusals.ts";
 
 /** The longest simulated delay. A larger value is probably a mistake in the unit. */

@@ -3,8 +3,8 @@
 import { PAST_ALL_KEYS } from "#base/binary-keys.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { type TimeSlice, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import { commonPrefixOf, type ListedEntry, prefixEntry } from "../contracts/prefixes.ts";
-import type { ListPage } from "../contracts/service.ts";
+import type { ListPage } from "../contracts/interfaces/service.ts";
+import { commonPrefixOf, type ListedEntry, prefixEntry } from "../contracts/requests/prefixes.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";

@@ -2,7 +2,7 @@
 
 import { printableKey } from "#base/binary-keys.ts";
 import { type ErrorCode, KvError, refusal } from "#base/errors.ts";
-import type { Readiness } from "../contracts/service.ts";
+import type { Readiness } from "../contracts/interfaces/service.ts";
 import { clientKey } from "../entries/databases.ts";
 import { formatVersion, type Version } from "../entries/version.ts";
 

@@ -5,8 +5,8 @@ import {
   COLLECTIONS_BACKUP_FORMAT,
   FIELD_TTLS_BACKUP_FORMAT,
   FIRST_BACKUP_FORMAT,
-} from "../contracts/backup.ts";
-import type { KeysDigest, ListPage, NodeCounters } from "../contracts/service.ts";
+} from "../contracts/api/backup.ts";
+import type { KeysDigest, ListPage, NodeCounters } from "../contracts/interfaces/service.ts";
 import { ALL_DATABASES } from "../entries/databases.ts";
 import { Digest, type DigestFollower } from "../entries/digest.ts";
 import { LIBRARY_PREFIX } from "../entries/internal-keys.ts";

@@ -2,8 +2,8 @@
  * Names the requests that this node may send several times, and tells their leaders when it has the
  * replies. A slot is reused, so that a node has as many records as it had such requests at a time.
  */
-import type { ForwardPort } from "../contracts/forward-port.ts";
-import type { SlotUse } from "../contracts/retry-slot.ts";
+import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
+import type { SlotUse } from "../contracts/requests/retry-slot.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
 

@@ -8,16 +8,16 @@
  */
 
 import { KvError } from "#base/errors.ts";
-import type { Recovery } from "../contracts/engine.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import type { Recovery } from "../contracts/interfaces/engine.ts";
 import {
   FORWARD_MARGIN_MS,
   type ForwardPort,
   type Sender,
   type Sent,
-} from "../contracts/forward-port.ts";
-import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { SlotAttempt, SlotUse } from "../contracts/retry-slot.ts";
-import type { Timing } from "../contracts/timing.ts";
+} from "../contracts/interfaces/forward-port.ts";
+import type { SlotAttempt, SlotUse } from "../contracts/requests/retry-slot.ts";
+import type { Timing } from "../contracts/requests/timing.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
 import { outcomeOf } from "./attempt-outcome.ts";

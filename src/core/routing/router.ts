@@ -2,7 +2,7 @@
 
 import type { KvError } from "#base/errors.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { ForwardPort } from "../contracts/forward-port.ts";
+import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";

@@ -2,11 +2,21 @@
  * The service of every node that stores keys: it finds a request's partition, and serves the
  * request here or forwards it to the partition's leader. A group is a cluster with one partition.
  */
-import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../contracts/prefixes.ts";
-import type { ReadSource } from "../contracts/proposer.ts";
-import { sizeOfResults } from "../contracts/retry-slot.ts";
-import type { FoundEntry, KvService, NodeCounters, Rescue } from "../contracts/service.ts";
-import { Timing } from "../contracts/timing.ts";
+
+import type { ReadSource } from "../contracts/interfaces/proposer.ts";
+import type {
+  FoundEntry,
+  KvService,
+  NodeCounters,
+  Rescue,
+} from "../contracts/interfaces/service.ts";
+import type {
+  DeletedBatch,
+  DeletePrefixOptions,
+  DeleteStep,
+} from "../contracts/requests/prefixes.ts";
+import { sizeOfResults } from "../contracts/requests/retry-slot.ts";
+import { Timing } from "../contracts/requests/timing.ts";
 import {
   type InDoubtRequest,
   keysIn,
@@ -14,8 +24,8 @@ import {
   type Transaction,
   type TransactionAnswer,
   transactionOf,
-} from "../contracts/transaction.ts";
-import type { Wait, Waiting } from "../contracts/wait.ts";
+} from "../contracts/requests/transaction.ts";
+import type { Wait, Waiting } from "../contracts/requests/wait.ts";
 import { mayWrite } from "../engine/operations/table.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import { INCOMPLETE } from "../entries/chunks.ts";

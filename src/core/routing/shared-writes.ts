@@ -2,16 +2,16 @@
 
 import { minOf } from "#base/arrays.ts";
 import { refusal } from "#base/errors.ts";
-import type { Sender } from "../contracts/forward-port.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { Operation } from "../contracts/operations.ts";
-import type { Timing } from "../contracts/timing.ts";
+import type { Sender } from "../contracts/interfaces/forward-port.ts";
+import type { Operation } from "../contracts/requests/operations.ts";
+import type { Timing } from "../contracts/requests/timing.ts";
 import {
   kindOf,
   mayPassAlone,
   type Transaction,
   type TransactionAnswer,
-} from "../contracts/transaction.ts";
+} from "../contracts/requests/transaction.ts";
 import { mayWrite } from "../engine/operations/table.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
 import type { Router } from "./router.ts";

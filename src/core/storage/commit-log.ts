@@ -6,7 +6,7 @@
 
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import { StorageError } from "../contracts/storage.ts";
+import { StorageError } from "../contracts/interfaces/storage.ts";
 import { logPathsOf } from "./data-directory.ts";
 import { allocateAligned, BLOCK_BYTES, DirectFile } from "./direct-file.ts";
 import { DamagedRow, RECOVERY_ADVICE } from "./disk-error.ts";

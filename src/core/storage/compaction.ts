@@ -4,7 +4,7 @@
  */
 import { statfsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { type Compacting, StorageError } from "../contracts/storage.ts";
+import { type Compacting, StorageError } from "../contracts/interfaces/storage.ts";
 import type { LoggedCommits } from "./logged-commits.ts";
 import { Rewrite } from "./rewrite.ts";
 import type { Sides } from "./sides.ts";

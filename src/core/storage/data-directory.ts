@@ -17,7 +17,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
-import { StorageError } from "../contracts/storage.ts";
+import { StorageError } from "../contracts/interfaces/storage.ts";
 import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
 import { toOpeningError } from "./disk-error.ts";
 import { syncPath } from "./drive.ts";

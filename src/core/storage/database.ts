@@ -2,7 +2,7 @@
 
 import { Database } from "bun:sqlite";
 import { dirname } from "node:path";
-import { StorageError } from "../contracts/storage.ts";
+import { StorageError } from "../contracts/interfaces/storage.ts";
 import { oneLine, toOpeningError } from "./disk-error.ts";
 import { FLUSHES_DRIVE, syncPath } from "./drive.ts";
 import { migrate, NODE_SCHEMA, readPragma, SCHEMAS, type Schema, versionOf } from "./schema.ts";

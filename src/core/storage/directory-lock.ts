@@ -6,7 +6,7 @@
 import { Database } from "bun:sqlite";
 import { dirname, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
-import { StorageError } from "../contracts/storage.ts";
+import { StorageError } from "../contracts/interfaces/storage.ts";
 import { primaryCodeOf, toOpeningError } from "./disk-error.ts";
 
 const LOCK_FILE = "kvnode.lock";

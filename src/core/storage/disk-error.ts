@@ -1,7 +1,7 @@
 /** Translates SQLite and system errors into messages that tell the operator what to do. */
 import { SQLiteError } from "bun:sqlite";
 import { dirname } from "node:path";
-import { StorageError } from "../contracts/storage.ts";
+import { StorageError } from "../contracts/interfaces/storage.ts";
 import { adviceFor } from "./refused-access.ts";
 
 /** The advice for a node's file that can't be trusted. */

@@ -3,7 +3,7 @@
 import { closeSync, mkdtempSync, openSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import type { CreateFile, DraftFile } from "../contracts/storage.ts";
+import type { CreateFile, DraftFile } from "../contracts/interfaces/storage.ts";
 import { own, syncFile, syncPath } from "./drive.ts";
 import { withAdvice } from "./refused-access.ts";
 

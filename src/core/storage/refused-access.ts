@@ -2,7 +2,7 @@
 import { accessSync, constants, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
-import { StorageError } from "../contracts/storage.ts";
+import { StorageError } from "../contracts/interfaces/storage.ts";
 
 const ELSEWHERE = "or choose another DATA_DIR";
 const GONE = `the volume mounted there is gone: mount it again, ${ELSEWHERE}`;

@@ -20,7 +20,7 @@
  * migration only keeps earlier releases from misreading the data. DESIGN.md lists the versions.
  */
 import type { Database } from "bun:sqlite";
-import { FILES_GROUP, LEVEL_GROUP } from "../contracts/storage.ts";
+import { FILES_GROUP, LEVEL_GROUP } from "../contracts/interfaces/storage.ts";
 import { RECOVERY_ADVICE } from "./disk-error.ts";
 
 /** A kind of database file: its owner, its migrations, and what to do when it is damaged. */
@@ -105,7 +105,7 @@ export const NODE_SCHEMA: Schema = {
 
 /**
  * The schema of a controller's file. `records` holds each record as JSON, keyed by kind and ID (see
- * src/core/contracts/controller-store.ts). All are read at startup, and none is queried by its
+ * interfaces/controller-store.ts). All are read at startup, and none is queried by its
  * fields.
  */
 export const CONTROLLER_SCHEMA: Schema = {

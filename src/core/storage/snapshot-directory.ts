@@ -3,7 +3,7 @@ import { closeSync, constants, existsSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { openFile } from "#base/net/open-files.ts";
-import { type Directory, StorageError } from "../contracts/storage.ts";
+import { type Directory, StorageError } from "../contracts/interfaces/storage.ts";
 import { spareDiskBytes } from "./compaction.ts";
 import { DATABASE_FILE, removeQuietly, SNAPSHOT_PREFIX, snapshotsIn } from "./data-directory.ts";
 import { RECOVERY_ADVICE, toStorageError } from "./disk-error.ts";

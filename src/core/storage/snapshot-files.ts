@@ -5,7 +5,6 @@
  * journal's does, so that it writes the same bytes to the same places.
  */
 import { crc32 } from "node:zlib";
-import { emptyRecord, type SnapshotFile } from "../contracts/group-record.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import {
   type Directory,
@@ -15,7 +14,8 @@ import {
   type SnapshotFiles,
   type Storage,
   type StoredGroup,
-} from "../contracts/storage.ts";
+} from "../contracts/interfaces/storage.ts";
+import { emptyRecord, type SnapshotFile } from "../contracts/protocol/group-record.ts";
 import type { Entry } from "../entries/entry.ts";
 import { entriesIn, toBlock } from "../entries/entry-block.ts";
 

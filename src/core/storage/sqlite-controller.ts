@@ -9,7 +9,7 @@ import type {
   RecordChange,
   RecordKind,
   StoredRecord,
-} from "../contracts/controller-store.ts";
+} from "../contracts/interfaces/controller-store.ts";
 import { DATABASE_FILE, openDataDirectory } from "./data-directory.ts";
 import { type DirectoryOptions, openDatabase } from "./database.ts";
 import { DamagedRow, toOpeningError, toStorageError } from "./disk-error.ts";

@@ -10,7 +10,7 @@ import {
   type RowStorage,
   StorageError,
   type StoredGroup,
-} from "../contracts/storage.ts";
+} from "../contracts/interfaces/storage.ts";
 import type { Entry } from "../entries/entry.ts";
 import { passesCheck } from "./check-thread.ts";
 import { Compaction, type CompactionLimits, nearlyFull, spareDiskBytes } from "./compaction.ts";

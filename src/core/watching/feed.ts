@@ -17,7 +17,7 @@
 
 import type { Scheduler } from "#base/scheduling/scheduler.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { WatchOptions } from "../contracts/watch.ts";
+import type { WatchOptions } from "../contracts/requests/watch.ts";
 import { isChunkKey, joined } from "../entries/chunks.ts";
 import { idOfMember, isMemberKey } from "../entries/collections/member-entry.ts";
 import { parseMetadata } from "../entries/collections/metadata.ts";

@@ -4,7 +4,12 @@
  */
 
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import { NOW, type Watch, type WatchEvent, type WatchOptions } from "../contracts/watch.ts";
+import {
+  NOW,
+  type Watch,
+  type WatchEvent,
+  type WatchOptions,
+} from "../contracts/requests/watch.ts";
 import { chunkedBytes } from "../entries/chunks.ts";
 import type { Entry } from "../entries/entry.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";

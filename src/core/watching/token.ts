@@ -2,7 +2,7 @@
 
 import { refusal } from "#base/errors.ts";
 import { sha256Prefix } from "#base/hash.ts";
-import type { GroupRecord } from "../contracts/group-record.ts";
+import type { GroupRecord } from "../contracts/protocol/group-record.ts";
 
 export interface Token {
   /** A prefix of the group's history ID. Sequence numbers are valid only within one history. */

@@ -2,7 +2,7 @@
  * The events of one page of a scan, until they are read. A page can name gigabytes of strings in
  * chunks, so each is joined only when its turn comes, as it was when the page was made.
  */
-import type { WatchEvent } from "../contracts/watch.ts";
+import type { WatchEvent } from "../contracts/requests/watch.ts";
 import { type ChunkSource, chunkedBytes, isChunkKey, joined } from "../entries/chunks.ts";
 import { idOfMember } from "../entries/collections/member-entry.ts";
 import { parseMetadata } from "../entries/collections/metadata.ts";

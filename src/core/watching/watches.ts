@@ -4,7 +4,7 @@
  */
 
 import { madeProgress } from "#base/progress.ts";
-import type { WatchEvent } from "../contracts/watch.ts";
+import type { WatchEvent } from "../contracts/requests/watch.ts";
 import type { Entry } from "../entries/entry.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import { type GroupWatch, sizeOfEntries } from "./group-watch.ts";

@@ -12,7 +12,7 @@ import type {
   HeartbeatAnswer,
   ListedController,
   Presence,
-} from "../contracts/heartbeat.ts";
+} from "../contracts/protocol/heartbeat.ts";
 
 export interface ControllerListOptions {
   /** At least one. */

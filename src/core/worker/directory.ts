@@ -1,5 +1,5 @@
 /** The workers of the cluster: those in the map, and those that the controller reports as spare. */
-import { replicasOf } from "../contracts/assignment.ts";
+import { replicasOf } from "../contracts/protocol/assignment.ts";
 import type { Directory } from "../routing/peers/directory.ts";
 import type { WorkerMap } from "./worker-map.ts";
 

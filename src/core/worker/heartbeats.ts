@@ -17,7 +17,7 @@ import {
   type Heartbeat,
   type HeartbeatAnswer,
   type ReplicaReport,
-} from "../contracts/heartbeat.ts";
+} from "../contracts/protocol/heartbeat.ts";
 
 /** The minimum time between two heartbeats. */
 const SPACING_MS = 50;

@@ -2,9 +2,9 @@
 
 import { poll } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
-import { FIRST_BACKUP_FORMAT } from "../contracts/backup.ts";
-import type { Held, HoldCall } from "../contracts/hold.ts";
-import type { PartitionGeneration } from "../contracts/status.ts";
+import { FIRST_BACKUP_FORMAT } from "../contracts/api/backup.ts";
+import type { Held, HoldCall } from "../contracts/api/hold.ts";
+import type { PartitionGeneration } from "../contracts/api/status.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";

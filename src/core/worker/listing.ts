@@ -5,9 +5,9 @@
 
 import { delay } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
-import type { ListedEntry } from "../contracts/prefixes.ts";
-import type { ListPage } from "../contracts/service.ts";
-import type { PartitionGeneration } from "../contracts/status.ts";
+import type { PartitionGeneration } from "../contracts/api/status.ts";
+import type { ListPage } from "../contracts/interfaces/service.ts";
+import type { ListedEntry } from "../contracts/requests/prefixes.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import type { ReadEntry } from "../entries/reading.ts";

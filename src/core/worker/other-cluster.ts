@@ -1,5 +1,5 @@
 /** Rejects a data directory whose cluster does not match the settings. */
-import type { ClusterIdentity } from "../contracts/assignment.ts";
+import type { ClusterIdentity } from "../contracts/protocol/assignment.ts";
 
 /** The message says what to do. */
 export class OtherClusterError extends Error {

@@ -2,16 +2,16 @@
 
 import { maxOf } from "#base/arrays.ts";
 import { refusal } from "#base/errors.ts";
-import type { ForwardPort } from "../contracts/forward-port.ts";
-import type { Held, HoldCall } from "../contracts/hold.ts";
-import type { UsageOptions } from "../contracts/prefixes.ts";
+import type { Held, HoldCall } from "../contracts/api/hold.ts";
+import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
+import type { UsageOptions } from "../contracts/requests/prefixes.ts";
 import type {
   Moment,
   ReplicasWatch,
   ReplicasWatchOptions,
   Watch,
   WatchOptions,
-} from "../contracts/watch.ts";
+} from "../contracts/requests/watch.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { cutOffError } from "../replication/contact.ts";

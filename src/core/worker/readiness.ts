@@ -1,7 +1,7 @@
 /** A worker is ready when a controller has accepted it and its replicas are synced. */
 
-import { replicasOf } from "../contracts/assignment.ts";
-import type { Readiness } from "../contracts/service.ts";
+import type { Readiness } from "../contracts/interfaces/service.ts";
+import { replicasOf } from "../contracts/protocol/assignment.ts";
 import type { Node } from "../replication/node.ts";
 import { notReady } from "../routing/refusals.ts";
 import type { Contact } from "./heartbeats.ts";

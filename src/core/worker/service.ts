@@ -1,6 +1,6 @@
 /** Assembles the service of a worker, which accepts requests for any key. */
-import type { ForwardPort } from "../contracts/forward-port.ts";
-import type { PartitionedService } from "../contracts/service.ts";
+import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
+import type { PartitionedService } from "../contracts/interfaces/service.ts";
 import { pull } from "../routing/pull.ts";
 import { digestOf, keysOf } from "../routing/replicas.ts";
 import { Router } from "../routing/router.ts";

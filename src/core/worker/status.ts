@@ -1,6 +1,7 @@
 /** The status of a worker and its replicas. */
-import type { Assignment } from "../contracts/assignment.ts";
-import type { ReplicaStatus, ReplicaUpkeep, WorkerStatus } from "../contracts/status.ts";
+
+import type { ReplicaStatus, ReplicaUpkeep, WorkerStatus } from "../contracts/api/status.ts";
+import type { Assignment } from "../contracts/protocol/assignment.ts";
 import type { Group } from "../replication/group.ts";
 import type { Node } from "../replication/node.ts";
 import { sumOver } from "../routing/replicas.ts";

@@ -3,7 +3,7 @@
 import { maxOf } from "#base/arrays.ts";
 import { KvError, refusal } from "#base/errors.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import { partitionIn, partitionOfPrefix } from "../contracts/placement.ts";
+import { partitionIn, partitionOfPrefix } from "../contracts/protocol/placement.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
 import type { Group } from "../replication/group.ts";
 import { overloaded } from "../replication/leader/refusals.ts";

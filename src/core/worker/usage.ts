@@ -1,6 +1,6 @@
 /** Reads the pages of a usage scan from the primaries, so that each key is counted once. */
 
-import type { UsagePage, UsageStep } from "../contracts/prefixes.ts";
+import type { UsagePage, UsageStep } from "../contracts/requests/prefixes.ts";
 import { usagePage } from "../routing/prefixes/usage-page.ts";
 import type { Router, RouterParts } from "../routing/router.ts";
 import { askPrimaries } from "./listing.ts";

@@ -5,10 +5,15 @@
  * An assignment takes effect when it arrives, before it is durable. That is safe because whatever a
  * replica does in response is stored in the same transaction.
  */
-import { type Assignment, type ClusterIdentity, isNewer } from "../contracts/assignment.ts";
-import { emptyRecord } from "../contracts/group-record.ts";
-import type { HeartbeatAnswer } from "../contracts/heartbeat.ts";
-import type { GroupChange, StoredGroup } from "../contracts/storage.ts";
+
+import type { GroupChange, StoredGroup } from "../contracts/interfaces/storage.ts";
+import {
+  type Assignment,
+  type ClusterIdentity,
+  isNewer,
+} from "../contracts/protocol/assignment.ts";
+import { emptyRecord } from "../contracts/protocol/group-record.ts";
+import type { HeartbeatAnswer } from "../contracts/protocol/heartbeat.ts";
 import type { Entry } from "../entries/entry.ts";
 import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
 import type { Journal, Participant } from "../replication/journal.ts";

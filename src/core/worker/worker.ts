@@ -7,21 +7,21 @@
 import { delay } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
 import { randomId } from "#base/random.ts";
+import type { CreateEngine } from "../contracts/interfaces/engine.ts";
+import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
 import {
   type AssignedReplica,
   type Assignment,
   type ClusterIdentity,
   replicasOf,
-} from "../contracts/assignment.ts";
-import type { CreateEngine } from "../contracts/engine.ts";
-import type { ForwardPort } from "../contracts/forward-port.ts";
+} from "../contracts/protocol/assignment.ts";
 import {
   type ControllerPort,
   type Heartbeat,
   type HeartbeatAnswer,
   keepsOtherData,
   type ReplicaReport,
-} from "../contracts/heartbeat.ts";
+} from "../contracts/protocol/heartbeat.ts";
 import { createEngine } from "../engine/engine.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { CrashProber } from "../links/crash-prober.ts";

@@ -1,7 +1,7 @@
 /** Pauses writes while a backup holds the gate. Every hold expires after a short time. */
 
 import type { Cancel, Clock } from "#base/clock.ts";
-import { HOLD_MS_MAX } from "../contracts/hold.ts";
+import { HOLD_MS_MAX } from "../contracts/api/hold.ts";
 
 export class WriteGate {
   readonly #clock: Clock;

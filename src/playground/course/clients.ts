@@ -2,8 +2,8 @@
 
 import { pushAll } from "#base/arrays.ts";
 import { type ErrorCode, KvError } from "#base/errors.ts";
-import type { KvService } from "#core/contracts/service.ts";
-import { type TransactionAnswer, transactionOf } from "#core/contracts/transaction.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
+import { type TransactionAnswer, transactionOf } from "#core/contracts/requests/transaction.ts";
 import { generationOf } from "#core/entries/epoch.ts";
 import { compareVersions } from "#core/entries/version.ts";
 import type { ClientOperation, Level } from "./history.ts";

@@ -1,5 +1,5 @@
 /** Where the keys of a partitioned cluster are, according to its controller and its workers. */
-import { partitionOf } from "#core/contracts/placement.ts";
+import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import { laneOf } from "./cluster.ts";
 import { LETTERS } from "./member.ts";
 import { POPULATION } from "./population.ts";

@@ -1,9 +1,9 @@
 /** The controller and the workers of a steered cluster. */
 
 import { silentLogger } from "#base/logging/log.ts";
-import type { AssignedReplica, Assignment } from "#core/contracts/assignment.ts";
-import type { ForwardPort } from "#core/contracts/forward-port.ts";
-import type { HeartbeatAnswer } from "#core/contracts/heartbeat.ts";
+import type { ForwardPort } from "#core/contracts/interfaces/forward-port.ts";
+import type { AssignedReplica, Assignment } from "#core/contracts/protocol/assignment.ts";
+import type { HeartbeatAnswer } from "#core/contracts/protocol/heartbeat.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";
 import {
   ClusterMachine,

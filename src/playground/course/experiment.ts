@@ -2,8 +2,8 @@
 
 import { readMs } from "#base/duration.ts";
 import { meanOfKth } from "#base/order-statistic.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
-import { type SeenWrite, toSeenWrite, type WriteTrace } from "#core/contracts/write-trace.ts";
+import { type SeenWrite, toSeenWrite, type WriteTrace } from "#core/contracts/api/write-trace.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import { DelayLine } from "#core/replication/leader/delay-line.ts";
 import { createStream } from "../simulation/draw.ts";

@@ -1,6 +1,6 @@
 /** Says why a message is lost, or what its receiver makes of it. */
 import type { InjectedBug } from "#core/contracts/injected-bug.ts";
-import type { GroupMessage } from "#core/contracts/messages.ts";
+import type { GroupMessage } from "#core/contracts/protocol/messages.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { generationOf } from "#core/entries/epoch.ts";
 import { compareVersions } from "#core/entries/version.ts";

@@ -1,6 +1,10 @@
 /** Names each message between nodes by what it says. */
 
-import type { AcknowledgeMessage, PeerMessage, StateMessage } from "#core/contracts/messages.ts";
+import type {
+  AcknowledgeMessage,
+  PeerMessage,
+  StateMessage,
+} from "#core/contracts/protocol/messages.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { generationOf } from "#core/entries/epoch.ts";
 import { votersOf } from "#core/entries/membership.ts";

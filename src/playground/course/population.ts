@@ -1,9 +1,9 @@
 /** The keys that a partitioned cluster starts with, and the crowds that write them. */
 
 import { KvError } from "#base/errors.ts";
-import type { Proposer } from "#core/contracts/proposer.ts";
-import type { KvService } from "#core/contracts/service.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
+import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import type { Machine } from "../simulation/machine.ts";
 import { LETTERS } from "./member.ts";
 import type { Lane } from "./timeline.ts";

@@ -1,9 +1,9 @@
 /** A simulated group or cluster in which time passes, and messages arrive, only on request. */
 
 import type { InjectedBug } from "#core/contracts/injected-bug.ts";
-import { partitionIn } from "#core/contracts/placement.ts";
-import type { Proposer } from "#core/contracts/proposer.ts";
-import type { KvService } from "#core/contracts/service.ts";
+import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
+import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import type { Group } from "#core/replication/group.ts";
 import type { Machine, NodeMachine, Process } from "../simulation/machine.ts";

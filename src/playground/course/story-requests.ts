@@ -1,8 +1,8 @@
 /** The clients' requests that only stories make. The history has them as reads and writes. */
 
 import { KvError } from "#base/errors.ts";
-import type { KvService } from "#core/contracts/service.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { okOf, type Part, type Reply, send, type Target } from "./clients.ts";
 import { APPENDED } from "./history.ts";
 import { need } from "./move-parts.ts";

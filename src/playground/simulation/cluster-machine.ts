@@ -1,5 +1,9 @@
 /** A machine that runs a worker of a cluster, and the port through which it sends heartbeats. */
-import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "#core/contracts/heartbeat.ts";
+import type {
+  ControllerPort,
+  Heartbeat,
+  HeartbeatAnswer,
+} from "#core/contracts/protocol/heartbeat.ts";
 import type { Callee } from "#core/routing/calls/callee.ts";
 import { Worker, type WorkerParts } from "#core/worker/worker.ts";
 import type { ControllerProcess } from "./controller-machine.ts";

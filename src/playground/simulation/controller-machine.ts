@@ -1,7 +1,7 @@
 /** The controller's machine. It always has a disk. */
 
-import type { ControllerStore, RecordChange } from "#core/contracts/controller-store.ts";
-import { StorageError } from "#core/contracts/storage.ts";
+import type { ControllerStore, RecordChange } from "#core/contracts/interfaces/controller-store.ts";
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { Controller, type ControllerOptions } from "#core/controller/controller.ts";
 import { commitUnder, type DiskConditions, type DiskUser, diskUserOf } from "./disk.ts";
 import type { ReliableCalls } from "./http-calls.ts";

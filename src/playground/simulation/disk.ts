@@ -4,14 +4,14 @@
  * commit (which loses the transaction), or just after it.
  */
 
-import type { GroupRecord } from "#core/contracts/group-record.ts";
 import {
   type CreateFile,
   type GroupChange,
   type Storage,
   StorageError,
   type StoredGroup,
-} from "#core/contracts/storage.ts";
+} from "#core/contracts/interfaces/storage.ts";
+import type { GroupRecord } from "#core/contracts/protocol/group-record.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { compareVersions } from "#core/entries/version.ts";
 import { type ProcessGate, ProcessKilled } from "./process-gate.ts";

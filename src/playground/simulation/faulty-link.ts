@@ -3,7 +3,7 @@
  * direction. Messages go through the real encoder and decoder.
  */
 
-import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { Link, LinkEvents } from "#core/links/network.ts";
 import { decodeFrame, type FrameEncoder } from "#server/transport/frames.ts";
 import type { ProcessGate } from "./process-gate.ts";

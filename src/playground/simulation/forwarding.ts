@@ -1,8 +1,8 @@
 /** Forwarding between the members of a simulated group, over real call links. */
 
 import { type Logger, silentLogger } from "#base/logging/log.ts";
-import type { LeaderForward } from "#core/contracts/forward-port.ts";
-import type { KvService } from "#core/contracts/service.ts";
+import type { LeaderForward } from "#core/contracts/interfaces/forward-port.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
 import type { Network } from "#core/links/network.ts";
 import type { Node } from "#core/replication/node.ts";
 import { Callee, type CalleeOptions } from "#core/routing/calls/callee.ts";

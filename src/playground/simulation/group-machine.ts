@@ -1,6 +1,6 @@
 /** A machine that runs a member of a group. */
 
-import type { KvService } from "#core/contracts/service.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { Node, type NodeParts } from "#core/replication/node.ts";
 import { startForwarding } from "./forwarding.ts";
 import { type GroupService, groupServiceOf } from "./group-service.ts";

@@ -5,7 +5,7 @@
 
 import type { Random } from "#base/random.ts";
 import { type ProcessClock, withScheduling } from "#base/scheduling/process-clock.ts";
-import type { Storage } from "#core/contracts/storage.ts";
+import type { Storage } from "#core/contracts/interfaces/storage.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { FrameEncoder } from "#server/transport/frames.ts";
 import { Disk, diskUserOf } from "./disk.ts";

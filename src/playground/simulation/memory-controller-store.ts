@@ -3,7 +3,7 @@ import type {
   ControllerStore,
   RecordChange,
   StoredRecord,
-} from "#core/contracts/controller-store.ts";
+} from "#core/contracts/interfaces/controller-store.ts";
 
 export class MemoryControllerStore implements ControllerStore {
   readonly #records = new Map<string, StoredRecord>();

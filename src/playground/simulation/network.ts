@@ -4,8 +4,8 @@
  * When a process dies, its links are reset. When a machine dies, its peers are not notified.
  */
 
-import type { PeerMessage } from "#core/contracts/messages.ts";
-import { REFUSED } from "#core/contracts/protocol.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
+import { REFUSED } from "#core/contracts/protocol/protocol.ts";
 import type { AcceptLink, Network } from "#core/links/network.ts";
 import { Cuts } from "./cuts.ts";
 import { type Carrier, type Host, LinkEnd, type Packet, type Wire } from "./faulty-link.ts";

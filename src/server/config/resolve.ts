@@ -3,7 +3,10 @@
 import { join, resolve } from "node:path";
 import { formatDuration } from "#base/duration.ts";
 import { isLoopback, isSamePlace } from "#base/loopback.ts";
-import { DEFAULT_WRITE_QUORUM, defaultWriteQuorum } from "#core/contracts/default-quorum.ts";
+import {
+  DEFAULT_WRITE_QUORUM,
+  defaultWriteQuorum,
+} from "#core/contracts/protocol/default-quorum.ts";
 import { defaultAddress } from "./address.ts";
 import { resolveEtcd } from "./controller-store.ts";
 import { resolveMemory } from "./max-memory.ts";

@@ -3,7 +3,7 @@
 import { formatBytes, readBytes } from "#base/bytes.ts";
 import { LAST_DATABASE, parseDatabase } from "#base/databases.ts";
 import { durationMs, formatDuration, readDuration } from "#base/duration.ts";
-import { EVENT_FLAGS, parseEventFlags } from "#core/contracts/event-flags.ts";
+import { EVENT_FLAGS, parseEventFlags } from "#core/contracts/requests/event-flags.ts";
 
 /** An invalid setting. The one-line message names the variable, its value and what was expected. */
 export class SettingError extends Error {

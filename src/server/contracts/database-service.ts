@@ -1,7 +1,7 @@
 /** One database as a store of its own: callers pass and get the names that clients know. */
 import { KvError } from "#base/errors.ts";
-import type { KeyService, ListPage, Writes } from "#core/contracts/service.ts";
-import type { Watch, WatchEvent } from "#core/contracts/watch.ts";
+import type { KeyService, ListPage, Writes } from "#core/contracts/interfaces/service.ts";
+import type { Watch, WatchEvent } from "#core/contracts/requests/watch.ts";
 import { clientKey, storedKey } from "#core/entries/databases.ts";
 import { storedPrefix } from "#core/entries/internal-keys.ts";
 

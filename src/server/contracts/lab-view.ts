@@ -1,6 +1,6 @@
 /** The state of a local cluster, as the Lab view receives it from src/tools/lab. */
 
-import type { ReplicaStatus } from "#core/contracts/status.ts";
+import type { ReplicaStatus } from "#core/contracts/api/status.ts";
 import type { LinkFaultRule } from "./link-rules.ts";
 
 export interface SeenNode {

@@ -1,5 +1,5 @@
 /** How the write quorum affects recovery from a lost leader, for the page and `kvnode status`. */
-import { defaultWriteQuorum } from "#core/contracts/default-quorum.ts";
+import { defaultWriteQuorum } from "#core/contracts/protocol/default-quorum.ts";
 
 export interface QuorumSetup {
   /** All members, including the leader. */

@@ -2,7 +2,7 @@
 
 import { maxOf } from "#base/arrays.ts";
 import { count, list, nodeInSentence, progressInWords } from "#base/words.ts";
-import type { CatchUp, ReplicaStatus } from "#core/contracts/status.ts";
+import type { CatchUp, ReplicaStatus } from "#core/contracts/api/status.ts";
 import type { Group } from "./group.ts";
 import type { WorkerReports } from "./survey.ts";
 

@@ -1,8 +1,8 @@
 /** What needs attention in a partitioned cluster. */
 
 import { list } from "#base/words.ts";
-import type { Note } from "#core/contracts/overview.ts";
-import type { ControllerStatus, StatusAnswer, WorkerStatus } from "#core/contracts/status.ts";
+import type { Note } from "#core/contracts/api/overview.ts";
+import type { ControllerStatus, StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
 import { clusterWait } from "./catch-up.ts";
 import { waitForLoading } from "./group-advice.ts";
 import { note, notReady, repairs, reportsOf } from "./note.ts";

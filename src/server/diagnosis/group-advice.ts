@@ -2,8 +2,8 @@
 
 import { maxOf } from "#base/arrays.ts";
 import { anyOf, list, nodeAsSubject, nodeInSentence } from "#base/words.ts";
-import type { Note } from "#core/contracts/overview.ts";
-import type { LevelStatus } from "#core/contracts/status.ts";
+import type { Note } from "#core/contracts/api/overview.ts";
+import type { LevelStatus } from "#core/contracts/api/status.ts";
 import {
   quorumRisk,
   quorumWeakness,

@@ -1,7 +1,7 @@
 /** A group as seen from outside: the status of each node, or the lack of one. */
 
 import { isLoopback } from "#base/loopback.ts";
-import type { FollowerStatus, StatusAnswer } from "#core/contracts/status.ts";
+import type { FollowerStatus, StatusAnswer } from "#core/contracts/api/status.ts";
 
 /** A node of the group, with its own status and the leader's view of it. */
 export interface Member {

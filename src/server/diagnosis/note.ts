@@ -1,8 +1,8 @@
 /** Notes on what needs attention, and the commands that they suggest. */
 
 import { count, nodeInSentence, shellWord } from "#base/words.ts";
-import type { Note } from "#core/contracts/overview.ts";
-import type { StatusAnswer } from "#core/contracts/status.ts";
+import type { Note } from "#core/contracts/api/overview.ts";
+import type { StatusAnswer } from "#core/contracts/api/status.ts";
 
 export function note(message: string, ...commands: string[]): Note {
   return { message, commands };

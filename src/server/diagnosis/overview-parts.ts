@@ -1,6 +1,6 @@
 /** What the overviews of a group and of a partitioned cluster have in common. */
-import type { Note, OverviewNode } from "#core/contracts/overview.ts";
-import type { StatusAnswer } from "#core/contracts/status.ts";
+import type { Note, OverviewNode } from "#core/contracts/api/overview.ts";
+import type { StatusAnswer } from "#core/contracts/api/status.ts";
 
 /** The figures that members and workers both report. Earlier releases lack most. */
 export function figuresOf(

@@ -4,7 +4,7 @@
  */
 
 import { minOf } from "#base/arrays.ts";
-import type { StatusAnswer } from "#core/contracts/status.ts";
+import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { votingFollowers } from "../contracts/quorum-risk.ts";
 import type { Member } from "./group.ts";
 

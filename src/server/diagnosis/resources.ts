@@ -2,9 +2,9 @@
 
 import { maxOf } from "#base/arrays.ts";
 import { list, nodeInSentence } from "#base/words.ts";
-import type { MemoryStatus } from "#core/contracts/memory.ts";
-import type { Note } from "#core/contracts/overview.ts";
-import type { StatusAnswer } from "#core/contracts/status.ts";
+import type { MemoryStatus } from "#core/contracts/api/memory.ts";
+import type { Note } from "#core/contracts/api/overview.ts";
+import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { note, reportsOf } from "./note.ts";
 
 /** The fields that group members and workers have in common. Earlier releases lack most. */

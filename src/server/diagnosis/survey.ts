@@ -1,5 +1,5 @@
 /** Collects the status of all nodes. The caller supplies the function that makes a request. */
-import type { StatusAnswer, WorkerStatus } from "#core/contracts/status.ts";
+import type { StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
 import { addressesOf, type Member } from "./group.ts";
 
 /** The most nodes to query. No group is larger, and a foreign server could list nodes endlessly. */

@@ -1,8 +1,8 @@
 /** Records slow HTTP requests in the slow log, and keeps the list of open watches. */
 
 import { attempt } from "#base/attempt.ts";
-import { type SlowLog, timedKeys } from "#core/contracts/slow-log.ts";
-import type { Timing } from "#core/contracts/timing.ts";
+import { type SlowLog, timedKeys } from "#core/contracts/requests/slow-log.ts";
+import type { Timing } from "#core/contracts/requests/timing.ts";
 import { storedKey } from "#core/entries/databases.ts";
 import type { Excerpt, OpenWatch } from "../contracts/activity.ts";
 import { tokenOf } from "./access/caller.ts";

@@ -3,8 +3,8 @@
 import { type Budgets, createBudgets } from "#base/memory/budgets.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import type { KvService } from "#core/contracts/service.ts";
-import { DEFAULT_SLOW_MS, SlowLog } from "#core/contracts/slow-log.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
+import { DEFAULT_SLOW_MS, SlowLog } from "#core/contracts/requests/slow-log.ts";
 import { OpenWatches, SlowRequests } from "./activity.ts";
 import { activity } from "./admin/activity.ts";
 import { config } from "./admin/config.ts";

@@ -6,12 +6,12 @@
 
 import { hash } from "node:crypto";
 import { type KvError, refusal } from "#base/errors.ts";
-import type { RequestId } from "#core/contracts/idempotency-key.ts";
-import type { Grant } from "#core/contracts/operations.ts";
-import { commonPrefixOf, type Grouping, prefixEntry } from "#core/contracts/prefixes.ts";
-import type { KeyService, Writes } from "#core/contracts/service.ts";
-import { keysIn } from "#core/contracts/transaction.ts";
-import type { Watch } from "#core/contracts/watch.ts";
+import type { KeyService, Writes } from "#core/contracts/interfaces/service.ts";
+import type { RequestId } from "#core/contracts/requests/idempotency-key.ts";
+import type { Grant } from "#core/contracts/requests/operations.ts";
+import { commonPrefixOf, type Grouping, prefixEntry } from "#core/contracts/requests/prefixes.ts";
+import { keysIn } from "#core/contracts/requests/transaction.ts";
+import type { Watch } from "#core/contracts/requests/watch.ts";
 import { clientKey, databaseOf } from "#core/entries/databases.ts";
 import { storedPrefix } from "#core/entries/internal-keys.ts";
 import type { Token } from "./tokens.ts";

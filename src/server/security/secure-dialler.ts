@@ -8,7 +8,7 @@ import { hostnameOf } from "#base/loopback.ts";
 import { type Connect, DialError, type Dialer, overTls, whyClosed } from "#base/net/dial.ts";
 import { HttpConnection, headerIn, requestTo, signRequests } from "#base/net/http-connection.ts";
 import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "#base/net/tls-failure.ts";
-import { PEER_PATH } from "#core/contracts/forward-port.ts";
+import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
 import type { TlsMaterial } from "./certificates.ts";
 import { derive, HANDSHAKE_HEADER, isSameProof, mac, PROOF_HEADER } from "./peer-proof.ts";
 

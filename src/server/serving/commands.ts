@@ -6,7 +6,7 @@ import { hostAndPort } from "#base/loopback.ts";
 import { type Budgets, createBudgets } from "#base/memory/budgets.ts";
 import { CLIENT_FILES } from "#base/net/open-files.ts";
 import { size } from "#base/words.ts";
-import type { KvService } from "#core/contracts/service.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { EVENT_FLAGS_KEY } from "#core/engine/key-events.ts";
 import type { Node } from "#core/replication/node.ts";
 import { requestTimeoutOf } from "#core/replication/options.ts";

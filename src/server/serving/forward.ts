@@ -1,6 +1,6 @@
 /** Assembles the port through which a node forwards requests. */
 
-import { FORWARD_MARGIN_MS, type LeaderForward } from "#core/contracts/forward-port.ts";
+import { FORWARD_MARGIN_MS, type LeaderForward } from "#core/contracts/interfaces/forward-port.ts";
 import type { Network } from "#core/links/network.ts";
 import type { Node } from "#core/replication/node.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";

@@ -11,7 +11,7 @@ import { UnusedMemory } from "#base/memory/unused-memory.ts";
 import type { YoungGarbage } from "#base/memory/young-garbage.ts";
 import { residentBytes } from "#base/net/open-files.ts";
 import { SLICE_MS } from "#base/scheduling/time-slice.ts";
-import { StorageError } from "#core/contracts/storage.ts";
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { Node } from "#core/replication/node.ts";
 import type { NodeStorage } from "./load-storage.ts";
 

@@ -1,7 +1,7 @@
 /** Gives the HTTP API the function libraries, with its own errors instead of those of Redis. */
 import { refusal } from "#base/errors.ts";
-import type { Peers } from "#core/contracts/peers.ts";
-import { isUpgradeFirst, LEVEL_PENDING } from "#core/contracts/protocol.ts";
+import type { Peers } from "#core/contracts/interfaces/peers.ts";
+import { isUpgradeFirst, LEVEL_PENDING } from "#core/contracts/protocol/protocol.ts";
 import type { LibraryService } from "../http/kv/functions.ts";
 import type { Libraries } from "../redis/functions/libraries.ts";
 import { ReplyError } from "../redis/resp/reply.ts";

@@ -3,7 +3,7 @@
 import type { Logger } from "#base/logging/log.ts";
 import type { YoungGarbage } from "#base/memory/young-garbage.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import type { Storage, StoredGroup } from "#core/contracts/storage.ts";
+import type { Storage, StoredGroup } from "#core/contracts/interfaces/storage.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import { LoadedEntries, loadInSteps } from "#core/replication/holding.ts";
 import { snapshotsIn, storedBytes } from "#core/storage/data-directory.ts";

@@ -4,7 +4,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Logger } from "#base/logging/log.ts";
-import { StorageError } from "#core/contracts/storage.ts";
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import { DATABASE_FILE, imagePathOf } from "#core/storage/data-directory.ts";
 import { toStorageError } from "#core/storage/disk-error.ts";

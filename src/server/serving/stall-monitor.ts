@@ -8,7 +8,7 @@
 
 import type { Cancel, Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
-import type { StallStatus } from "#core/contracts/status.ts";
+import type { StallStatus } from "#core/contracts/api/status.ts";
 
 const TICK_EVERY_MS = 20;
 const STALL_MS = 100;

@@ -6,8 +6,8 @@
 import { CommandError, EXIT } from "#base/exit-code.ts";
 import { PortError } from "#base/net/listeners.ts";
 import { SocketFileError } from "#base/net/unix-socket.ts";
-import { OldReleaseError } from "#core/contracts/old-release.ts";
-import { StorageError } from "#core/contracts/storage.ts";
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
+import { OldReleaseError } from "#core/contracts/protocol/old-release.ts";
 import { ClusterSettingError } from "#core/controller/identity.ts";
 import { OtherClusterError } from "#core/worker/other-cluster.ts";
 import { CertificateDateError, CertificateError } from "../security/certificates.ts";

@@ -16,7 +16,7 @@ import {
   UINT32,
 } from "#base/codec.ts";
 import { tryParse } from "#base/json-text.ts";
-import type { DiskStatus } from "#core/contracts/disk.ts";
+import type { DiskStatus } from "#core/contracts/protocol/disk.ts";
 import type {
   EndedEpoch,
   GroupIdentity,
@@ -24,15 +24,15 @@ import type {
   KnownPositions,
   MemberPosition,
   RolledBackState,
-} from "#core/contracts/group-record.ts";
-import { STORED_KEY_UNITS_MAX } from "#core/contracts/keys.ts";
+} from "#core/contracts/protocol/group-record.ts";
 import type {
   Acknowledgement,
   Building,
   CatchUpPage,
   Provenance,
   VoteState,
-} from "#core/contracts/replica-state.ts";
+} from "#core/contracts/protocol/replica-state.ts";
+import { STORED_KEY_UNITS_MAX } from "#core/contracts/requests/keys.ts";
 import { isValidBody } from "#core/entries/body.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import type { KeyUse } from "#core/entries/key-usage.ts";

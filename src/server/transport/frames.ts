@@ -22,13 +22,13 @@ import {
   optional,
   UINT32,
 } from "#base/codec.ts";
-import type { ClockReading } from "#core/contracts/group-record.ts";
+import type { ClockReading } from "#core/contracts/protocol/group-record.ts";
 import type {
   AcknowledgeMessage,
   EntriesMessage,
   HeartbeatMessage,
   PeerMessage,
-} from "#core/contracts/messages.ts";
+} from "#core/contracts/protocol/messages.ts";
 import {
   ACK,
   BUILDING,

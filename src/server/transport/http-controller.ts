@@ -7,9 +7,13 @@ import { DialError, whyClosed } from "#base/net/dial.ts";
 import { requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import type { Heartbeat, HeartbeatAnswer, ListedController } from "#core/contracts/heartbeat.ts";
-import { CHECK_MS, type ReleaseReport } from "#core/contracts/old-release.ts";
-import type { ControllerStatus } from "#core/contracts/status.ts";
+import type { ControllerStatus } from "#core/contracts/api/status.ts";
+import type {
+  Heartbeat,
+  HeartbeatAnswer,
+  ListedController,
+} from "#core/contracts/protocol/heartbeat.ts";
+import { CHECK_MS, type ReleaseReport } from "#core/contracts/protocol/old-release.ts";
 
 /**
  * The client rejects with a KvError if the controller refuses, and with an Error if it is

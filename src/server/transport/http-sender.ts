@@ -3,7 +3,7 @@
 import { errorIn } from "#base/errors.ts";
 import { type HttpRequest, requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
-import { forwardedBy, type Sent } from "#core/contracts/forward-port.ts";
+import { forwardedBy, type Sent } from "#core/contracts/interfaces/forward-port.ts";
 
 /** Connections stay open until `close` is called. */
 export class HttpSender {

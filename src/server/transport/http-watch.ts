@@ -3,7 +3,11 @@
 import { elementTexts, memberTexts } from "#base/json-text.ts";
 import { streamFrom } from "#base/net/http-stream.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import type { ReplicaEvent, ReplicasWatch, ReplicasWatchOptions } from "#core/contracts/watch.ts";
+import type {
+  ReplicaEvent,
+  ReplicasWatch,
+  ReplicasWatchOptions,
+} from "#core/contracts/requests/watch.ts";
 import { EVERY_DATABASE } from "#core/entries/internal-keys.ts";
 import type { ReadEntry } from "#core/entries/reading.ts";
 import type { HttpSender } from "./http-sender.ts";

@@ -3,7 +3,7 @@
 import { keyIn } from "#base/binary-keys.ts";
 import type { CollectionType } from "#base/collection-types.ts";
 import { readMs } from "#base/duration.ts";
-import type { FoundEntry } from "#core/contracts/service.ts";
+import type { FoundEntry } from "#core/contracts/interfaces/service.ts";
 import { collectionId, formatMetadata } from "#core/entries/collections/metadata.ts";
 import { type Value, valueIn } from "#core/entries/value.ts";
 

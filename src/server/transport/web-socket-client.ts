@@ -11,8 +11,8 @@ import type { Socket as TcpSocket } from "node:net";
 import { readDirectly } from "#base/net/direct-socket.ts";
 import { headerIn, requestTo, writeRequest } from "#base/net/http-connection.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { PEER_PATH } from "#core/contracts/forward-port.ts";
-import { LOADING } from "#core/contracts/protocol.ts";
+import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
+import { LOADING } from "#core/contracts/protocol/protocol.ts";
 import { LARGE_FRAME_BYTES, PieceWriter } from "./piece-writer.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
 

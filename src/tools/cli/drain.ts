@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import { CommandError, UsageError } from "#base/exit-code.ts";
-import type { ControllerStatus } from "#core/contracts/status.ts";
+import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { findPartitioned, readCluster } from "./nodes/discovery.ts";
 import type { NodeClient } from "./nodes/node-client.ts";

@@ -3,7 +3,7 @@
 import { SQLiteError } from "bun:sqlite";
 import type { Command } from "commander";
 import { CommandError, UsageError } from "#base/exit-code.ts";
-import type { DatabaseList } from "#core/contracts/answers.ts";
+import type { DatabaseList } from "#core/contracts/api/answers.ts";
 import { addKeyOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { selectedDatabase } from "./database.ts";
 import { asFailure } from "./nodes/errors.ts";

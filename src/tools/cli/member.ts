@@ -1,7 +1,7 @@
 /** `kvnode member`: lists, adds, removes and replaces the members of a group. */
 import type { Command } from "commander";
 import { count, duration } from "#base/words.ts";
-import type { MemberList, MemberStatus } from "#core/contracts/members.ts";
+import type { MemberList, MemberStatus } from "#core/contracts/api/members.ts";
 import { parseAddress, parseMember } from "#server/config/address.ts";
 import {
   addClientOptions,

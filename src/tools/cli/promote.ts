@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import { CommandError, EXIT } from "#base/exit-code.ts";
-import type { StatusAnswer } from "#core/contracts/status.ts";
+import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { votingFollowers } from "#server/contracts/quorum-risk.ts";
 import { quorumCommand, type Target, type TlsFlags } from "#server/diagnosis/note.ts";
 import { addClientOptions, type ClientOptions, clientOfOneNode } from "./client-options.ts";

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
 import { size } from "#base/words.ts";
-import { type BackupEnd, isLibraryLine, isMemberLine } from "#core/contracts/backup.ts";
+import { type BackupEnd, isLibraryLine, isMemberLine } from "#core/contracts/api/backup.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { linesOf } from "./input.ts";
 import { isIndeterminate } from "./nodes/errors.ts";

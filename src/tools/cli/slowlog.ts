@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { CommandError } from "#base/exit-code.ts";
 import { clockTime, count, duration } from "#base/words.ts";
-import type { SlowLogPage, SlowRequest } from "#core/contracts/answers.ts";
+import type { SlowLogPage, SlowRequest } from "#core/contracts/api/answers.ts";
 import {
   addClientOptions,
   type ClientOptions,

@@ -3,7 +3,7 @@
 import { type Command, Option } from "commander";
 import { maxOf } from "#base/arrays.ts";
 import { count, size } from "#base/words.ts";
-import type { Usage } from "#core/contracts/answers.ts";
+import type { Usage } from "#core/contracts/api/answers.ts";
 import { pathWith, type Query } from "../client/keys.ts";
 import { addKeyOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
 import { type NodeClient, requestKeys } from "./nodes/node-client.ts";

@@ -1,7 +1,7 @@
 /** The client's public methods. HTTP details are not visible to callers. */
 
 import { LAST_DATABASE, parseDatabase } from "#base/databases.ts";
-import type { SlowLogPage } from "#core/contracts/answers.ts";
+import type { SlowLogPage } from "#core/contracts/api/answers.ts";
 import { invalid, KvnodeError, wrongType } from "./errors.ts";
 import { SILENCE_MS } from "./event-stream.ts";
 import type { Answer, NodeRequest } from "./exchange.ts";

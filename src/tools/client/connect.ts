@@ -11,7 +11,7 @@ export function connect(addresses?: string | readonly string[], options?: Connec
   return new Client(addresses, options);
 }
 
-export type { SlowLogPage, SlowRequest } from "#core/contracts/answers.ts";
+export type { SlowLogPage, SlowRequest } from "#core/contracts/api/answers.ts";
 export type { Client, ConnectOptions } from "./client.ts";
 // biome-ignore lint/performance/noBarrelFile: the entry point re-exports the public API.
 export { type ClientErrorCode, KvnodeError } from "./errors.ts";

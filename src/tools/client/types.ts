@@ -2,7 +2,7 @@
  * The client's argument and result types. Field names match the HTTP API, so the descriptions at
  * `/swagger` apply here too.
  */
-import type { CollectionInfo } from "#core/contracts/answers.ts";
+import type { CollectionInfo } from "#core/contracts/api/answers.ts";
 import type { Duration } from "./time.ts";
 
 export type {
@@ -17,7 +17,7 @@ export type {
   Settled,
   Usage,
   Written,
-} from "#core/contracts/answers.ts";
+} from "#core/contracts/api/answers.ts";
 
 /** The contents of PEM files. */
 export interface TlsOptions {

@@ -1,6 +1,6 @@
 /** Logging in to a real etcd that has authentication enabled. */
 import { describe, expect, test } from "bun:test";
-import type { Leadership } from "#core/contracts/shared-store.ts";
+import type { Leadership } from "#core/contracts/interfaces/shared-store.ts";
 import { EtcdStore } from "#core/storage/etcd/store.ts";
 import { call } from "../../support/call.ts";
 import { type EtcdServer, HAS_ETCD, startEtcdCluster } from "../../support/etcd.ts";

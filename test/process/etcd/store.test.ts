@@ -1,7 +1,7 @@
 /** The controllers' store against a real etcd: atomic commits, fencing, failover and bad input. */
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
-import type { RecordChange } from "#core/contracts/controller-store.ts";
-import type { Leadership } from "#core/contracts/shared-store.ts";
+import type { RecordChange } from "#core/contracts/interfaces/controller-store.ts";
+import type { Leadership } from "#core/contracts/interfaces/shared-store.ts";
 import { EtcdClient } from "#core/storage/etcd/client.ts";
 import { EtcdStore } from "#core/storage/etcd/store.ts";
 import { Credentials } from "../../support/credentials.ts";

@@ -1,7 +1,7 @@
 /** A group of real nodes on disk, whose members a test changes with `kvnode member`. */
 import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
-import type { MemberList } from "#core/contracts/members.ts";
+import type { MemberList } from "#core/contracts/api/members.ts";
 import { type Answer, answerOf } from "../../support/call.ts";
 import type { Credentials } from "../../support/credentials.ts";
 import { freePort, freePorts } from "../../support/free-port.ts";

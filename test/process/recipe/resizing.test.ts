@@ -1,6 +1,6 @@
 /** Runs the procedures of docs/operate/members.md. test/deploy covers the StatefulSet. */
 import { afterEach, expect, test } from "bun:test";
-import type { MemberList } from "#core/contracts/members.ts";
+import type { MemberList } from "#core/contracts/api/members.ts";
 import { call } from "../../support/call.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { untilReady } from "../../support/until-answer.ts";

@@ -1,5 +1,5 @@
 /** The snapshot files and images of a simulated disk. A power failure undoes unsynced changes. */
-import { type Directory, StorageError } from "#core/contracts/storage.ts";
+import { type Directory, StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { DiskConditions, DiskUser } from "#playground/simulation/disk.ts";
 import { ProcessKilled } from "#playground/simulation/process-gate.ts";
 

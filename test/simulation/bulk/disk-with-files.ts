@@ -8,7 +8,7 @@ import {
   type RowStorage,
   type Storage,
   StorageError,
-} from "#core/contracts/storage.ts";
+} from "#core/contracts/interfaces/storage.ts";
 import { entriesIn } from "#core/entries/entry-block.ts";
 import { unpacked } from "#core/entries/packed-entry.ts";
 import { holdingOf } from "#core/replication/holding.ts";

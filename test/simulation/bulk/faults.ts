@@ -1,5 +1,5 @@
 /** Causes large catch-ups and interrupts them, because the other faults rarely do either. */
-import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { chance, logUniform, pick } from "../draw.ts";
 import type { FaultInjector } from "../faults/injector.ts";

@@ -1,7 +1,7 @@
 /** Gives the processes their builds, counts bulk transfers, and checks the snapshot files. */
 import { crc32 } from "node:zlib";
-import type { PeerMessage } from "#core/contracts/messages.ts";
-import type { Build } from "#core/contracts/replica-state.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
+import type { Build } from "#core/contracts/protocol/replica-state.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { Process } from "#playground/simulation/machine.ts";
 import { chance } from "../draw.ts";

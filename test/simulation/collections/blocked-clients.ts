@@ -5,9 +5,9 @@
  */
 
 import type { Random } from "#base/random.ts";
-import type { RedisCall } from "#core/contracts/operations.ts";
-import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
-import type { Wait } from "#core/contracts/wait.ts";
+import type { RedisCall } from "#core/contracts/requests/operations.ts";
+import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
+import type { Wait } from "#core/contracts/requests/wait.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { between, chance, logUniform, pick, untilNextMs } from "../draw.ts";
 import { isClientError } from "../world/node-call.ts";

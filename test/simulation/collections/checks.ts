@@ -1,7 +1,7 @@
 /** Creates the engines of a run, and checks the collections that they write and nodes show. */
 
-import type { Engine } from "#core/contracts/engine.ts";
-import type { Proposer } from "#core/contracts/proposer.ts";
+import type { Engine } from "#core/contracts/interfaces/engine.ts";
+import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import type { Interpreter } from "#core/engine/view.ts";
 import { typeAt } from "#core/entries/body.ts";

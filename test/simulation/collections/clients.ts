@@ -4,7 +4,7 @@
  */
 
 import type { Random } from "#base/random.ts";
-import type { Transaction } from "#core/contracts/transaction.ts";
+import type { Transaction } from "#core/contracts/requests/transaction.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { between, untilNextMs } from "../draw.ts";
 import { isClientError } from "../world/node-call.ts";

@@ -3,7 +3,7 @@
  * pop. They also claim each other's entries, and delete an entry as they acknowledge it, so a
  * stream holds only pending and undelivered ones.
  */
-import type { RedisCall } from "#core/contracts/operations.ts";
+import type { RedisCall } from "#core/contracts/requests/operations.ts";
 import { chance, pick } from "../draw.ts";
 import { BlockedClients, type Sent } from "./blocked-clients.ts";
 import type { Site } from "./sites.ts";

@@ -4,9 +4,13 @@
  */
 
 import { KvError } from "#base/errors.ts";
-import type { Engine } from "#core/contracts/engine.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import { keysIn, type Transaction, type TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { Engine } from "#core/contracts/interfaces/engine.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import {
+  keysIn,
+  type Transaction,
+  type TransactionAnswer,
+} from "#core/contracts/requests/transaction.ts";
 import { readsKey } from "#core/engine/operations/table.ts";
 import type { ForgottenLeaders } from "../invariants/forgotten-leaders.ts";
 import { replayInOrder } from "../invariants/replay-in-order.ts";

@@ -1,7 +1,7 @@
 /** What the collection clients need of a group or a cluster. */
 
 import type { Random } from "#base/random.ts";
-import type { KvService } from "#core/contracts/service.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
 import type { Group } from "#core/replication/group.ts";
 import type { ProcessGate } from "#playground/simulation/process-gate.ts";
 import { pick } from "../draw.ts";

@@ -1,6 +1,6 @@
 /** Reads a collection from a replica's entries, without the engine, and judges its form. */
 
-import type { ReadSource } from "#core/contracts/proposer.ts";
+import type { ReadSource } from "#core/contracts/interfaces/proposer.ts";
 import { MemberOrder } from "#core/engine/collections/member-order.ts";
 import { CHUNK_BYTES, chunkKey, joined } from "#core/entries/chunks.ts";
 import {

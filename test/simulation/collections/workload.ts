@@ -1,8 +1,8 @@
 /** The requests of the collection clients. */
 
 import type { Random } from "#base/random.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import type { Transaction } from "#core/contracts/transaction.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { Transaction } from "#core/contracts/requests/transaction.ts";
 import { CHUNK_BYTES, CHUNKED_ABOVE } from "#core/entries/chunks.ts";
 import { INLINE_LENGTH } from "#core/entries/collections/member-entry.ts";
 import { createStream } from "#playground/simulation/draw.ts";

@@ -3,7 +3,7 @@
  * its client has closed it at a node that has been frozen, cut off or leaderless for a second. That
  * node must then neither forward them nor run them, unless it still leads in the same epoch.
  */
-import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { GroupLeader } from "#core/replication/leader/group-leader.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { Port } from "./port.ts";

@@ -1,8 +1,8 @@
 /** The real Redis port and Sentinel discovery of a simulated process, on simulated sockets. */
 import type { SocketHandler } from "bun";
 import { silentLogger } from "#base/logging/log.ts";
-import type { KvService } from "#core/contracts/service.ts";
-import { SlowLog } from "#core/contracts/slow-log.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
+import { SlowLog } from "#core/contracts/requests/slow-log.ts";
 import type { Node } from "#core/replication/node.ts";
 import type { Directory } from "#core/routing/peers/directory.ts";
 import { Mesh } from "#core/routing/peers/mesh.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Random } from "#base/random.ts";
-import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { routesBetween } from "#playground/simulation/cuts.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { Machine } from "#playground/simulation/machine.ts";

@@ -6,7 +6,7 @@
  */
 
 import type { Random } from "#base/random.ts";
-import { defaultWriteQuorum } from "#core/contracts/default-quorum.ts";
+import { defaultWriteQuorum } from "#core/contracts/protocol/default-quorum.ts";
 import type { Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 import { Victims } from "./victims.ts";

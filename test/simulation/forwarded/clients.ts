@@ -4,14 +4,14 @@
  */
 
 import type { Random } from "#base/random.ts";
-import type { Engine } from "#core/contracts/engine.ts";
-import type { Writes } from "#core/contracts/service.ts";
+import type { Engine } from "#core/contracts/interfaces/engine.ts";
+import type { Writes } from "#core/contracts/interfaces/service.ts";
 import {
   type Once,
   type Transaction,
   type TransactionAnswer,
   transactionOf,
-} from "#core/contracts/transaction.ts";
+} from "#core/contracts/requests/transaction.ts";
 import { bytesOf } from "#core/entries/value.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { between, chance, logUniform, pick, untilNextMs } from "../draw.ts";

@@ -2,12 +2,12 @@
  * A string to which each request appends its own name, so that it lists every application in order.
  * An append returns the new length, which tells which application a reply describes.
  */
-import type { Operation } from "#core/contracts/operations.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import {
   type Transaction,
   type TransactionAnswer,
   transactionOf,
-} from "#core/contracts/transaction.ts";
+} from "#core/contracts/requests/transaction.ts";
 import { compareVersions, formatVersion, type Version } from "#core/entries/version.ts";
 import type { CallEnd } from "../world/node-call.ts";
 

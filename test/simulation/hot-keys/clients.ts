@@ -5,8 +5,8 @@
 
 import type { KvError } from "#base/errors.ts";
 import type { Random } from "#base/random.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { mayWrite } from "#core/engine/operations/table.ts";
 import { formatVersion } from "#core/entries/version.ts";
 import { createStream } from "#playground/simulation/draw.ts";

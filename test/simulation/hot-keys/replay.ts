@@ -1,5 +1,5 @@
 /** Checks the history of the hot keys. Requests for a key run in order of arrival. */
-import type { Transaction } from "#core/contracts/transaction.ts";
+import type { Transaction } from "#core/contracts/requests/transaction.ts";
 import { readsKey } from "#core/engine/operations/table.ts";
 import { replayInOrder } from "../invariants/replay-in-order.ts";
 import { applyOperation, type Held, heldText, valueText } from "./model.ts";

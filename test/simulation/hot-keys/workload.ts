@@ -1,8 +1,8 @@
 /** The random requests of the hot-key clients. */
 
 import type { Random } from "#base/random.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import type { Transaction } from "#core/contracts/transaction.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { Transaction } from "#core/contracts/requests/transaction.ts";
 import type { PresentValue } from "#core/entries/value.ts";
 import { between, chance, pick } from "../draw.ts";
 import type { HotKeyParameters } from "../parameters.ts";

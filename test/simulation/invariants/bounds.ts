@@ -1,5 +1,5 @@
 /** Periodic checks that queues stay within their limits and counters never decrease. */
-import type { NodeStatus } from "#core/contracts/status.ts";
+import type { NodeStatus } from "#core/contracts/api/status.ts";
 import type { Parameters } from "../parameters.ts";
 import type { Rule } from "./violation.ts";
 

@@ -4,7 +4,7 @@
  * the one reply that the candidate certainly took into account.
  */
 
-import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { memberAt } from "#core/entries/membership.ts";
 import { electionInProgress } from "#core/replication/election/refusals.ts";
 import type { Node } from "#core/replication/node.ts";

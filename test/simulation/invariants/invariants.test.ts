@@ -1,7 +1,7 @@
 /** Unit tests of the invariant checkers: what they must report and what they must allow. */
 import { describe, expect, test } from "bun:test";
-import type { Operation } from "#core/contracts/operations.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import type { Process } from "#playground/simulation/machine.ts";
 import { type Arrival, replay } from "../hot-keys/replay.ts";

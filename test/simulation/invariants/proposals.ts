@@ -3,7 +3,7 @@
  * election loses one particular write, which random faults rarely achieve.
  */
 
-import type { Proposer } from "#core/contracts/proposer.ts";
+import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { isRecordKey } from "#core/engine/once/request-record.ts";
 import { recordedMs } from "#core/engine/once/retention.ts";
 import { databaseOf } from "#core/entries/databases.ts";

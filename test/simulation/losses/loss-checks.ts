@@ -1,5 +1,5 @@
 /** What the checkers know about a loss, and what they check only then. */
-import type { Proposer } from "#core/contracts/proposer.ts";
+import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { isMemberKey } from "#core/entries/collections/member-entry.ts";
 import type { Write } from "#core/entries/entry.ts";
 import type { Version } from "#core/entries/version.ts";

@@ -4,7 +4,7 @@
  *
  * A step that times out is skipped, because only the recovery at the end is guaranteed.
  */
-import type { Operation } from "#core/contracts/operations.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import { compareVersions, type Version } from "#core/entries/version.ts";
 import type { Group } from "#core/replication/group.ts";
 import type { LabSettings } from "#core/replication/options.ts";

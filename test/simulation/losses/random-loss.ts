@@ -1,7 +1,7 @@
 /** Plays a loss whose steps are all drawn from the seed. The run's random faults follow it. */
 
 import type { Random } from "#base/random.ts";
-import type { Operation } from "#core/contracts/operations.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { CollectionWorld } from "../collections/sites.ts";
 import { between, chance, logUniform, pick } from "../draw.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Random } from "#base/random.ts";
-import type { Operation } from "#core/contracts/operations.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import { CHUNKED_ABOVE } from "#core/entries/chunks.ts";
 import { parseRecord } from "#core/entries/collections/group-records.ts";
 import { INLINE_LENGTH } from "#core/entries/collections/member-entry.ts";

@@ -1,6 +1,6 @@
 /** The plain clients of a cluster. They use any worker, and also send local reads and listings. */
 
-import type { Writes } from "#core/contracts/service.ts";
+import type { Writes } from "#core/contracts/interfaces/service.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 import { Clients } from "../clients.ts";

@@ -7,7 +7,7 @@
  * for its seed.
  */
 
-import { partitionOf } from "#core/contracts/placement.ts";
+import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { Clients } from "../clients.ts";
 import { CollectionClients } from "../collections/clients.ts";

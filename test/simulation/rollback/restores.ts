@@ -5,7 +5,7 @@
  */
 
 import type { Random } from "#base/random.ts";
-import type { Writes } from "#core/contracts/service.ts";
+import type { Writes } from "#core/contracts/interfaces/service.ts";
 import type { Group } from "#core/replication/group.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { ProcessGate } from "#playground/simulation/process-gate.ts";

@@ -2,7 +2,7 @@
  * Schedules in which a follower is promoted by force in the middle of its catch-up. Each violates
  * an invariant only with the injected bug named in schedules.ts.
  */
-import type { Operation } from "#core/contracts/operations.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import { call } from "../collections/workload.ts";
 import type { Stage } from "./stage.ts";
 

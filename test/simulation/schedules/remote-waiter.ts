@@ -1,7 +1,7 @@
 /** Plays a node that forwards blocking pops to node 0, in the order that a schedule chooses. */
-import type { Engine } from "#core/contracts/engine.ts";
-import type { RedisCall } from "#core/contracts/operations.ts";
-import type { TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { Engine } from "#core/contracts/interfaces/engine.ts";
+import type { RedisCall } from "#core/contracts/requests/operations.ts";
+import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { call, requestOf } from "../collections/workload.ts";
 import type { Stage } from "./stage.ts";
 

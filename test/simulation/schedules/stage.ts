@@ -3,9 +3,9 @@
  * faults are those that the schedule injects. See play-stage.ts for steps that time out.
  */
 
-import type { MemberService } from "#core/contracts/members.ts";
-import type { PeerMessage } from "#core/contracts/messages.ts";
-import type { Operation } from "#core/contracts/operations.ts";
+import type { MemberService } from "#core/contracts/api/members.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Membership } from "#core/entries/membership.ts";
 import { routesBetween } from "#playground/simulation/cuts.ts";
 import { createStream } from "#playground/simulation/draw.ts";

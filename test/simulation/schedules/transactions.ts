@@ -2,7 +2,7 @@
  * Schedules for transactions. Each violates an invariant only with the injected bug named in
  * schedules.ts.
  */
-import type { Operation } from "#core/contracts/operations.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import { PAIR } from "../transactions/requests.ts";
 import { MIXED, PLAIN, READ_ALL, type RequestSpec } from "../transactions/workload.ts";
 import type { Stage } from "./stage.ts";

@@ -7,8 +7,8 @@
  */
 
 import type { Random } from "#base/random.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import type { Condition, Settled } from "#core/contracts/transaction.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { Condition, Settled } from "#core/contracts/requests/transaction.ts";
 import { compareVersions, formatVersion } from "#core/entries/version.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";

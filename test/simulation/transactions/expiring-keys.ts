@@ -5,7 +5,7 @@
  */
 
 import type { Random } from "#base/random.ts";
-import type { Operation, Result } from "#core/contracts/operations.ts";
+import type { Operation, Result } from "#core/contracts/requests/operations.ts";
 import { INLINE_LENGTH } from "#core/entries/collections/member-entry.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";

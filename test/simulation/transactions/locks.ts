@@ -5,8 +5,8 @@
  */
 
 import type { Random } from "#base/random.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import type { Condition, TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { Condition, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { logUniform } from "../draw.ts";
 import type { Member } from "../world/member.ts";

@@ -3,7 +3,7 @@
  * checker in test/linearizability/steps.ts. The model has no versions: values are unique, so a
  * precondition on a version is equivalent to one on its value.
  */
-import type { Operation } from "#core/contracts/operations.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Model, Step } from "../../linearizability/steps.ts";
 
 /** These keys are always written together. */

@@ -4,8 +4,8 @@
  */
 
 import { silentLogger } from "#base/logging/log.ts";
-import type { Operation, RedisCall } from "#core/contracts/operations.ts";
-import type { TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { Operation, RedisCall } from "#core/contracts/requests/operations.ts";
+import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { runOperations } from "#core/engine/operations/table.ts";
 import type { Interpreter } from "#core/engine/view.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";

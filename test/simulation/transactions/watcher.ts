@@ -7,7 +7,7 @@
 
 import { KvError } from "#base/errors.ts";
 import type { Random } from "#base/random.ts";
-import type { Watch, WatchEvent } from "#core/contracts/watch.ts";
+import type { Watch, WatchEvent } from "#core/contracts/requests/watch.ts";
 import { parseMetadata } from "#core/entries/collections/metadata.ts";
 import { type ReadEntry, readChange } from "#core/entries/reading.ts";
 import { compareVersions, formatVersion } from "#core/entries/version.ts";

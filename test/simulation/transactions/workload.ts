@@ -1,8 +1,8 @@
 /** The keys and random requests of the transaction clients. */
 
 import type { Random } from "#base/random.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import type { Condition } from "#core/contracts/transaction.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { Condition } from "#core/contracts/requests/transaction.ts";
 import { chance, pick } from "../draw.ts";
 import { type KeyValue, PAIR } from "./requests.ts";
 

@@ -1,7 +1,7 @@
 /** Tests of what the simulated disk keeps and loses. */
 import { describe, expect, test } from "bun:test";
-import { emptyRecord } from "#core/contracts/group-record.ts";
-import { StorageError } from "#core/contracts/storage.ts";
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
+import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
 import { Disk } from "#playground/simulation/disk.ts";
 import { ProcessKilled } from "#playground/simulation/process-gate.ts";
 import { describeStorage } from "../../unit/core/storage/storage-contract.ts";

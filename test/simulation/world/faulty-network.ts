@@ -12,7 +12,7 @@
  */
 
 import type { Random } from "#base/random.ts";
-import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { Route } from "#playground/simulation/cuts.ts";
 import type { Host, LinkEnd, Packet, Wire } from "#playground/simulation/faulty-link.ts";
 import {

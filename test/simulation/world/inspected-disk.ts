@@ -1,12 +1,12 @@
 /** A simulated disk that checkers can inspect, and that can be copied for a later rollback. */
 import { maxOf } from "#base/arrays.ts";
-import type { GroupRecord } from "#core/contracts/group-record.ts";
 import {
   type CreateFile,
   type GroupChange,
   LEVEL_GROUP,
   StorageError,
-} from "#core/contracts/storage.ts";
+} from "#core/contracts/interfaces/storage.ts";
+import type { GroupRecord } from "#core/contracts/protocol/group-record.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { compareVersions } from "#core/entries/version.ts";
 import { Disk } from "#playground/simulation/disk.ts";

@@ -2,7 +2,7 @@
  * The state shared by group and cluster simulations: the clock, the machines, the trace, the
  * client history and the first violation.
  */
-import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { Machine } from "#playground/simulation/machine.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { BulkTransfers } from "../bulk/transfers.ts";

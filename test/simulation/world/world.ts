@@ -4,7 +4,7 @@
  */
 
 import { KvError } from "#base/errors.ts";
-import type { Writes } from "#core/contracts/service.ts";
+import type { Writes } from "#core/contracts/interfaces/service.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";

@@ -10,8 +10,8 @@ import {
 } from "#base/binary-keys.ts";
 import { isPackedKey, packKey, readKey } from "#base/packed-keys.ts";
 import type { TextBytes } from "#base/utf8.ts";
-import { keyOfBytes } from "#core/contracts/keys.ts";
-import { partitionOf } from "#core/contracts/placement.ts";
+import { partitionOf } from "#core/contracts/protocol/placement.ts";
+import { keyOfBytes } from "#core/contracts/requests/keys.ts";
 import { databaseOf } from "#core/entries/databases.ts";
 import { isInternal } from "#core/entries/internal-keys.ts";
 import { compareKeys } from "#core/entries/key-order.ts";

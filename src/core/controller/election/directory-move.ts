@@ -3,8 +3,13 @@
  * before the copy, so that it can never decide again, and marked again afterward, so that it is
  * never copied into a store that was emptied later. A crash in between only repeats the copy.
  */
-import type { ClusterIdentity } from "../../contracts/assignment.ts";
-import type { FormerStore, Leadership, Observation } from "../../contracts/shared-store.ts";
+
+import type {
+  FormerStore,
+  Leadership,
+  Observation,
+} from "../../contracts/interfaces/shared-store.ts";
+import type { ClusterIdentity } from "../../contracts/protocol/assignment.ts";
 import { ClusterSettingError } from "../identity.ts";
 import { fromRecords, type Moved, movedRecord } from "../records.ts";
 

@@ -6,17 +6,17 @@
 
 import type { Cancel } from "#base/clock.ts";
 import { randomId } from "#base/random.ts";
-import type { ClusterIdentity } from "../../contracts/assignment.ts";
-import { ControllerCounters } from "../../contracts/controller-service.ts";
-import type { StoredRecord } from "../../contracts/controller-store.ts";
+import type { ControllerName } from "../../contracts/api/status.ts";
+import { ControllerCounters } from "../../contracts/interfaces/controller-service.ts";
+import type { StoredRecord } from "../../contracts/interfaces/controller-store.ts";
 import type {
   FormerStore,
   Leadership,
   Observation,
   SharedStore,
-} from "../../contracts/shared-store.ts";
-import type { ControllerName } from "../../contracts/status.ts";
-import { StorageError } from "../../contracts/storage.ts";
+} from "../../contracts/interfaces/shared-store.ts";
+import { StorageError } from "../../contracts/interfaces/storage.ts";
+import type { ClusterIdentity } from "../../contracts/protocol/assignment.ts";
 import type { ControllerParts } from "../controller.ts";
 import { ClusterSettingError, checkSettings } from "../identity.ts";
 import { DirectoryMove } from "./directory-move.ts";

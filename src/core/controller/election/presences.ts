@@ -2,7 +2,7 @@
  * When a standby last heard from each worker, so that after a takeover it need not wait a whole
  * HEARTBEAT_TIMEOUT for a worker that failed together with the previous leader.
  */
-import type { Presence } from "../../contracts/heartbeat.ts";
+import type { Presence } from "../../contracts/protocol/heartbeat.ts";
 import type { ClusterState } from "../cluster-state.ts";
 
 /** More than a cluster has workers, so that unknown senders can't exhaust memory. */

@@ -1,16 +1,19 @@
 /** The service of a controller that shares its store with others, and leads only at times. */
 
 import { KvError, refusal } from "#base/errors.ts";
-import type { ControllerCounters, ControllerService } from "../../contracts/controller-service.ts";
-import type { Heartbeat, HeartbeatAnswer, Presence } from "../../contracts/heartbeat.ts";
-import type { Readiness } from "../../contracts/service.ts";
 import type {
   ControllerStatus,
   ElectionStatus,
   EventView,
   PartitionView,
   WorkerView,
-} from "../../contracts/status.ts";
+} from "../../contracts/api/status.ts";
+import type {
+  ControllerCounters,
+  ControllerService,
+} from "../../contracts/interfaces/controller-service.ts";
+import type { Readiness } from "../../contracts/interfaces/service.ts";
+import type { Heartbeat, HeartbeatAnswer, Presence } from "../../contracts/protocol/heartbeat.ts";
 import { readinessAfter } from "../service.ts";
 import { Election, type ElectionParts } from "./election.ts";
 import { Presences } from "./presences.ts";

@@ -6,8 +6,8 @@
  */
 
 import type { Logger } from "#base/logging/log.ts";
-import type { RecordChange, StoredRecord } from "../../contracts/controller-store.ts";
-import type { Leadership } from "../../contracts/shared-store.ts";
+import type { RecordChange, StoredRecord } from "../../contracts/interfaces/controller-store.ts";
+import type { Leadership } from "../../contracts/interfaces/shared-store.ts";
 import { Controller, type ControllerParts } from "../controller.ts";
 import { ControllerView } from "../service.ts";
 

@@ -3,16 +3,16 @@
 import type { Cancel } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import { UncheckedKey } from "../../contracts/keys.ts";
-import type { Proposer } from "../../contracts/proposer.ts";
-import { TOUCHED_BYTES_MAX } from "../../contracts/transaction.ts";
+import type { Proposer } from "../../contracts/interfaces/proposer.ts";
+import { UncheckedKey } from "../../contracts/requests/keys.ts";
+import { TOUCHED_BYTES_MAX } from "../../contracts/requests/transaction.ts";
 import {
   type Attempt,
   WAIT_CANCELED,
   type Wait,
   type WaitAnswer,
   type Waiting,
-} from "../../contracts/wait.ts";
+} from "../../contracts/requests/wait.ts";
 import { putSlot, recordedReply, slotKeyOf, storedSerial } from "../once/slot-record.ts";
 import type { KeyFilter, Outcome, Request } from "../request.ts";
 import { absent } from "../results.ts";

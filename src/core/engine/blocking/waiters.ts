@@ -1,8 +1,8 @@
 /** The blocked requests of one leadership, in order of arrival for each key. */
 
 import type { KvError } from "#base/errors.ts";
-import type { Proposer } from "../../contracts/proposer.ts";
-import type { Wait, Waiting } from "../../contracts/wait.ts";
+import type { Proposer } from "../../contracts/interfaces/proposer.ts";
+import type { Wait, Waiting } from "../../contracts/requests/wait.ts";
 import type { Write } from "../../entries/entry.ts";
 import { isCollection } from "../../entries/value.ts";
 import type { Request } from "../request.ts";

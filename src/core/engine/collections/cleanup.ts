@@ -9,9 +9,9 @@
 
 import type { Cancel } from "#base/clock.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { Operation } from "../../contracts/operations.ts";
-import type { Proposer } from "../../contracts/proposer.ts";
-import { kindOf } from "../../contracts/transaction.ts";
+import type { Proposer } from "../../contracts/interfaces/proposer.ts";
+import type { Operation } from "../../contracts/requests/operations.ts";
+import { kindOf } from "../../contracts/requests/transaction.ts";
 import { prefixOf } from "../../entries/collections/member-entry.ts";
 import type { Write } from "../../entries/entry.ts";
 import { DEBT_GAIN, Quota, STEP_ENTRIES } from "../../entries/quota.ts";

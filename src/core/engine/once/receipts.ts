@@ -6,8 +6,8 @@
  * written. The others share one batch, for which no client waits.
  */
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { Proposer } from "../../contracts/proposer.ts";
-import type { SlotUse } from "../../contracts/retry-slot.ts";
+import type { Proposer } from "../../contracts/interfaces/proposer.ts";
+import type { SlotUse } from "../../contracts/requests/retry-slot.ts";
 import type { Write } from "../../entries/entry.ts";
 import type { StoredClock } from "../stored-clock.ts";
 import { encodeSlot, slotKeyOf, storedSerial } from "./slot-record.ts";

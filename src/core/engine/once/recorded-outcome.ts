@@ -2,9 +2,13 @@
 
 import { ByteReader, ByteWriter } from "#base/codec.ts";
 import { errorIn, KvError, refusal } from "#base/errors.ts";
-import type { Operation } from "../../contracts/operations.ts";
-import { RECORDED_BYTES_MAX, RecordedRefusal, sizeOfResults } from "../../contracts/retry-slot.ts";
-import type { Transaction } from "../../contracts/transaction.ts";
+import type { Operation } from "../../contracts/requests/operations.ts";
+import {
+  RECORDED_BYTES_MAX,
+  RecordedRefusal,
+  sizeOfResults,
+} from "../../contracts/requests/retry-slot.ts";
+import type { Transaction } from "../../contracts/requests/transaction.ts";
 import { type DraftResult, OWN_VERSION } from "../results.ts";
 import { readResult, writeResult } from "../wire.ts";
 

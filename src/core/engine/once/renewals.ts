@@ -3,7 +3,7 @@
  * would replicate the value each time, so it leaves out one that is in chunks. A retry finds it
  * under its key again.
  */
-import type { Transaction } from "../../contracts/transaction.ts";
+import type { Transaction } from "../../contracts/requests/transaction.ts";
 import { CHUNK_BYTES, joined } from "../../entries/chunks.ts";
 import type { Write } from "../../entries/entry.ts";
 import { compareVersions } from "../../entries/version.ts";

@@ -4,9 +4,9 @@
  */
 
 import { refusal } from "#base/errors.ts";
-import type { RequestId } from "../../contracts/idempotency-key.ts";
-import type { Proposer } from "../../contracts/proposer.ts";
-import { type Once, WITHOUT_RESULTS } from "../../contracts/transaction.ts";
+import type { Proposer } from "../../contracts/interfaces/proposer.ts";
+import type { RequestId } from "../../contracts/requests/idempotency-key.ts";
+import { type Once, WITHOUT_RESULTS } from "../../contracts/requests/transaction.ts";
 import { versionOf } from "../../entries/entry.ts";
 import { METADATA_KEY, metadataOf } from "../../entries/group-metadata.ts";
 import { INTERNAL_PREFIX } from "../../entries/internal-keys.ts";

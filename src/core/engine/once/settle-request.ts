@@ -3,9 +3,9 @@
  * it is recorded as void, so that it can never be applied.
  */
 
-import type { Proposer } from "../../contracts/proposer.ts";
-import type { Timing } from "../../contracts/timing.ts";
-import type { InDoubtRequest, Settled } from "../../contracts/transaction.ts";
+import type { Proposer } from "../../contracts/interfaces/proposer.ts";
+import type { Timing } from "../../contracts/requests/timing.ts";
+import type { InDoubtRequest, Settled } from "../../contracts/requests/transaction.ts";
 import type { KeyFilter, Request } from "../request.ts";
 import type { View } from "../view.ts";
 import { findRecord, mayBeForgotten, putRecord, recordKeysOf } from "./request-record.ts";

@@ -5,8 +5,8 @@
 
 import { refusal } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { Proposer } from "../../contracts/proposer.ts";
-import type { SlotAttempt, SlotUse } from "../../contracts/retry-slot.ts";
+import type { Proposer } from "../../contracts/interfaces/proposer.ts";
+import type { SlotAttempt, SlotUse } from "../../contracts/requests/retry-slot.ts";
 import { valueStartAt } from "../../entries/body.ts";
 import type { Write } from "../../entries/entry.ts";
 import { INTERNAL_PREFIX } from "../../entries/internal-keys.ts";

@@ -7,8 +7,8 @@ import { BYTE_STRING, COUNT, constant, FLAG, fields, oneOf } from "#base/codec.t
 import { type CollectionType, hasIds } from "#base/collection-types.ts";
 import { shownTtlMs } from "#base/duration.ts";
 import { refusal } from "#base/errors.ts";
-import { type Browse, GROUP_PARTS, type ReadMembers } from "../../contracts/operations.ts";
-import type { ReadSource } from "../../contracts/proposer.ts";
+import type { ReadSource } from "../../contracts/interfaces/proposer.ts";
+import { type Browse, GROUP_PARTS, type ReadMembers } from "../../contracts/requests/operations.ts";
 import { RECORDS } from "../../entries/collections/group-records.ts";
 import {
   type CollectionMember,

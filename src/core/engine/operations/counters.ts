@@ -7,7 +7,7 @@ import { checked, constant, fields, NUMBER, TEXT } from "#base/codec.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import { wholeNumberOf } from "#base/json-text.ts";
 import { addDecimals, digitsOf, isDecimal } from "#base/long-double.ts";
-import type { CounterOperation, Failure } from "../../contracts/operations.ts";
+import type { CounterOperation, Failure } from "../../contracts/requests/operations.ts";
 import { bytesOf, isCollection, type PresentValue } from "../../entries/value.ts";
 import { failed, shown } from "../results.ts";
 import { type View, wrongType } from "../view.ts";

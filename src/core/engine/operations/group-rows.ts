@@ -1,7 +1,7 @@
 /** A stream's groups, or one group's consumers or pending entries, as the rows of a page. */
 
 import { refusal } from "#base/errors.ts";
-import type { Browse } from "../../contracts/operations.ts";
+import type { Browse } from "../../contracts/requests/operations.ts";
 import { parseDelivery, RECORDS } from "../../entries/collections/group-records.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
 import { memberToJson } from "../../entries/collections/member-json.ts";

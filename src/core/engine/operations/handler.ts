@@ -3,8 +3,8 @@
 import { type Codec, FrameError, oneOf } from "#base/codec.ts";
 import { COLLECTION_TYPES } from "#base/collection-types.ts";
 import { KvError } from "#base/errors.ts";
-import { checkStoredKey } from "../../contracts/keys.ts";
-import type { Operation, TimeToLive } from "../../contracts/operations.ts";
+import { checkStoredKey } from "../../contracts/requests/keys.ts";
+import type { Operation, TimeToLive } from "../../contracts/requests/operations.ts";
 import type { PresentValue } from "../../entries/value.ts";
 import type { DraftResult } from "../results.ts";
 import type { View } from "../view.ts";

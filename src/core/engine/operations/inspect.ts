@@ -1,8 +1,13 @@
 /** Reads a fact about a string, or a part of it, without copying the rest. */
 
 import { constant, fields, NUMBER, oneOf, optional } from "#base/codec.ts";
-import { FACTS, type Inspect, type Operation, type Result } from "../../contracts/operations.ts";
-import type { ReadSource } from "../../contracts/proposer.ts";
+import type { ReadSource } from "../../contracts/interfaces/proposer.ts";
+import {
+  FACTS,
+  type Inspect,
+  type Operation,
+  type Result,
+} from "../../contracts/requests/operations.ts";
 import { bodyLength } from "../../entries/body.ts";
 import { CHUNKED_ABOVE, outlined } from "../../entries/chunks.ts";
 import { memoryOfMembers } from "../../entries/collections/metadata.ts";

@@ -2,7 +2,11 @@
 
 import { COUNT, constant, fields, oneOf } from "#base/codec.ts";
 import { refusal } from "#base/errors.ts";
-import { KEY_STATES, type KeyOperation, type KeyTest } from "../../contracts/operations.ts";
+import {
+  KEY_STATES,
+  type KeyOperation,
+  type KeyTest,
+} from "../../contracts/requests/operations.ts";
 import type { Version } from "../../entries/version.ts";
 import { absent, described, failed, OWN_VERSION, shown } from "../results.ts";
 import { putAgain } from "../types/strings.ts";

@@ -12,7 +12,7 @@ import {
 } from "#base/codec.ts";
 import { COLLECTION_TYPES, hasIds, hasPositions } from "#base/collection-types.ts";
 import { fromOldHistory } from "../../contracts/legacy/old-operations.ts";
-import type { Load } from "../../contracts/operations.ts";
+import type { Load } from "../../contracts/requests/operations.ts";
 import { type GroupRecord, parseRecord } from "../../entries/collections/group-records.ts";
 import { isRecord } from "../../entries/collections/member-json.ts";
 import { idOfName, MIN_ID, nameOfId, splitId } from "../../entries/collections/stream-entry.ts";

@@ -15,7 +15,7 @@ import {
   optional,
   TEXT,
 } from "#base/codec.ts";
-import type { CalledScript, Grant, RedisCall } from "../../contracts/operations.ts";
+import type { CalledScript, Grant, RedisCall } from "../../contracts/requests/operations.ts";
 import { DATABASES } from "../../entries/databases.ts";
 import { absent } from "../results.ts";
 import { type Handlers, KEY } from "./handler.ts";

@@ -1,8 +1,8 @@
 /** Operations on whole values: what Redis calls strings, and any JSON over HTTP. */
 
 import { BYTE_STRING, COUNT, constant, FLAG, fields } from "#base/codec.ts";
-import type { StringOperation } from "../../contracts/operations.ts";
-import { checkValueBytes } from "../../contracts/transaction.ts";
+import type { StringOperation } from "../../contracts/requests/operations.ts";
+import { checkValueBytes } from "../../contracts/requests/transaction.ts";
 import { bytesOf, isCollection, sliceOf } from "../../entries/value.ts";
 import { absent, described, failed, shown } from "../results.ts";
 import { bytesOfItem, StringValue } from "../types/strings.ts";

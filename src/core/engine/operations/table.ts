@@ -1,7 +1,7 @@
 /** Runs each operation with its handler. */
 
 import { madeProgress } from "#base/progress.ts";
-import type { Operation } from "../../contracts/operations.ts";
+import type { Operation } from "../../contracts/requests/operations.ts";
 import { type DraftResult, failed } from "../results.ts";
 import type { View } from "../view.ts";
 import { PAGE_HANDLERS } from "./collection-page.ts";

@@ -5,8 +5,8 @@
  */
 
 import { refusal } from "#base/errors.ts";
-import type { ClockReading } from "../../contracts/group-record.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { ClockReading } from "../../contracts/protocol/group-record.ts";
 import { GroupClock } from "../../entries/group-clock.ts";
 import { type GroupMetadata, METADATA_KEY, metadataOf } from "../../entries/group-metadata.ts";
 import type { ClockHost } from "./host.ts";

@@ -1,6 +1,6 @@
 /** What the clock needs from the group that hosts it. GroupState provides it. */
 
-import type { GroupRecord } from "../../contracts/group-record.ts";
+import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { GroupOptions } from "../options.ts";
 

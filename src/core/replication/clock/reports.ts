@@ -4,8 +4,8 @@
  */
 
 import { maxOf, minOf } from "#base/arrays.ts";
-import type { ClockReading } from "../../contracts/group-record.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { ClockReading } from "../../contracts/protocol/group-record.ts";
 import type { GroupMetadata } from "../../entries/group-metadata.ts";
 
 /** How far two correct wall clocks may appear to differ, including the delay of a report. */

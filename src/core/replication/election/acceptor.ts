@@ -4,8 +4,8 @@
  * fences epochs below its vote. Every reply is sent only after the state it reports is stored.
  */
 
-import type { GroupIdentity } from "../../contracts/group-record.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { GroupIdentity } from "../../contracts/protocol/group-record.ts";
 import type {
   AnnounceMessage,
   BarrierMessage,
@@ -17,7 +17,7 @@ import type {
   RecordIncarnationMessage,
   RequestVoteMessage,
   UsageMessage,
-} from "../../contracts/messages.ts";
+} from "../../contracts/protocol/messages.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { isRemoved } from "../../entries/membership.ts";
 import type { Link } from "../../links/network.ts";

@@ -4,8 +4,8 @@
  */
 
 import { randomId } from "#base/random.ts";
-import type { GroupRecord } from "../../contracts/group-record.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
 import { epochWithin, firstEpoch, firstSequence } from "../../entries/epoch.ts";
 import { isVoter } from "../../entries/membership.ts";
 import type { Member } from "../../links/peer-link.ts";

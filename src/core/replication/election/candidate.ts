@@ -20,8 +20,8 @@ import type {
   FetchedMessage,
   StateMessage,
   VoteMessage,
-} from "../../contracts/messages.ts";
-import { withKeptData } from "../../contracts/replica-state.ts";
+} from "../../contracts/protocol/messages.ts";
+import { withKeptData } from "../../contracts/protocol/replica-state.ts";
 import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/epoch.ts";
 import type { Member } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";

@@ -3,9 +3,10 @@
  * other nodes, only a candidate that has won replaces the entries, and only the leader role sets
  * the leader.
  */
-import type { Assignment, ClusterIdentity } from "../../contracts/assignment.ts";
-import type { GroupRecord } from "../../contracts/group-record.ts";
-import type { Change } from "../../contracts/storage.ts";
+
+import type { Change } from "../../contracts/interfaces/storage.ts";
+import type { Assignment, ClusterIdentity } from "../../contracts/protocol/assignment.ts";
+import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
 import type { IncarnationRecord } from "../../entries/membership.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import type { ClockKeeper } from "../clock/clock-keeper.ts";

@@ -1,8 +1,8 @@
 /** A node's time as leader: it starts a GroupLeader after an election, and steps down again. */
 
-import type { Assignment } from "../../contracts/assignment.ts";
-import type { GroupIdentity } from "../../contracts/group-record.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { Assignment } from "../../contracts/protocol/assignment.ts";
+import type { GroupIdentity } from "../../contracts/protocol/group-record.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { hasNeverVoted } from "../../entries/membership.ts";
 import type { Member } from "../../links/peer-link.ts";

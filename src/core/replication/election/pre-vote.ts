@@ -6,10 +6,10 @@
 
 import { maxOf } from "#base/arrays.ts";
 import type { KvError } from "#base/errors.ts";
-import type { GroupIdentity } from "../../contracts/group-record.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { StateMessage } from "../../contracts/messages.ts";
-import { hasData } from "../../contracts/replica-state.ts";
+import type { GroupIdentity } from "../../contracts/protocol/group-record.ts";
+import type { StateMessage } from "../../contracts/protocol/messages.ts";
+import { hasData } from "../../contracts/protocol/replica-state.ts";
 import { isVoter } from "../../entries/membership.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import { givesWay } from "../founding.ts";

@@ -4,8 +4,8 @@
  * up every write. This file is pure; deferral.ts acts on the result.
  */
 
-import { type DiskStatus, isMuchFaster } from "../../contracts/disk.ts";
-import type { VoteState } from "../../contracts/replica-state.ts";
+import { type DiskStatus, isMuchFaster } from "../../contracts/protocol/disk.ts";
+import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 
 /**
  * A candidate may lack this many sequence numbers and still count as up to date. The limit is low

@@ -6,10 +6,14 @@
 
 import { maxOf } from "#base/arrays.ts";
 import { refusal } from "#base/errors.ts";
-import { type Assignment, type ClusterIdentity, isNewer } from "../../contracts/assignment.ts";
-import type { GroupIdentity } from "../../contracts/group-record.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { AnswerMessage, GroupMessage } from "../../contracts/messages.ts";
+import {
+  type Assignment,
+  type ClusterIdentity,
+  isNewer,
+} from "../../contracts/protocol/assignment.ts";
+import type { GroupIdentity } from "../../contracts/protocol/group-record.ts";
+import type { AnswerMessage, GroupMessage } from "../../contracts/protocol/messages.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { Link } from "../../links/network.ts";
 import type { Member } from "../../links/peer-link.ts";

@@ -3,7 +3,7 @@
  * follows, the members prefer an up-to-date node with a fast disk (preference.ts).
  */
 
-import { isMuchFaster } from "../../contracts/disk.ts";
+import { isMuchFaster } from "../../contracts/protocol/disk.ts";
 import type { PeerLink } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import type { GroupLeader } from "../leader/group-leader.ts";

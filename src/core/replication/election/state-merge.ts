@@ -13,10 +13,10 @@
  */
 
 import { maxOf, pushAll } from "#base/arrays.ts";
-import type { EndedEpoch, GroupRecord } from "../../contracts/group-record.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { FetchedPage, VoteState } from "../../contracts/replica-state.ts";
-import type { GroupChange } from "../../contracts/storage.ts";
+import type { GroupChange } from "../../contracts/interfaces/storage.ts";
+import type { EndedEpoch, GroupRecord } from "../../contracts/protocol/group-record.ts";
+import type { FetchedPage, VoteState } from "../../contracts/protocol/replica-state.ts";
 import { type Entry, toEntry, versionOf } from "../../entries/entry.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import { isInternal } from "../../entries/internal-keys.ts";

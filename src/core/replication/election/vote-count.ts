@@ -28,9 +28,9 @@
  */
 
 import { maxOf, minOf } from "#base/arrays.ts";
-import type { IncarnationRecord } from "../../contracts/group-record.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import { type VoteState, withKeptData } from "../../contracts/replica-state.ts";
+import type { IncarnationRecord } from "../../contracts/protocol/group-record.ts";
+import { type VoteState, withKeptData } from "../../contracts/protocol/replica-state.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { type Membership, votersOf } from "../../entries/membership.ts";
 import { type QuorumState, stableQuorum } from "../../entries/quorum-entry.ts";

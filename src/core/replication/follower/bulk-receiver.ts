@@ -1,5 +1,5 @@
 /** A follower's decisions about offers and images; see BULK.md. This file is pure. */
-import type { ImagePiece, SnapshotOffer } from "../../contracts/replica-state.ts";
+import type { ImagePiece, SnapshotOffer } from "../../contracts/protocol/replica-state.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { checksumOf, IncomingImage } from "./incoming-image.ts";
 import { Overlay } from "./overlay.ts";

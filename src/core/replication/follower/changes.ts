@@ -1,5 +1,5 @@
 /** Collects a follower's changes for the next storage transaction. */
-import type { Change } from "../../contracts/storage.ts";
+import type { Change } from "../../contracts/interfaces/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { toBlock } from "../../entries/entry-block.ts";
 

@@ -5,7 +5,7 @@
  * Below feature level 5 it goes into rows, in key order. In the order of the pages, each entry
  * would rewrite an index page of its own, at five times the CPU time and thirty times the I/O.
  */
-import type { Storing } from "../../contracts/replica-state.ts";
+import type { Storing } from "../../contracts/protocol/replica-state.ts";
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import { sizeOf } from "../../entries/packed-entry.ts";
 import type { Replica } from "../../entries/replica.ts";

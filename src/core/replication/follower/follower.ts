@@ -19,7 +19,8 @@
  */
 
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { HeartbeatMessage } from "../../contracts/messages.ts";
+import type { Change } from "../../contracts/interfaces/storage.ts";
+import type { HeartbeatMessage } from "../../contracts/protocol/messages.ts";
 import type {
   Acknowledgement,
   Building,
@@ -27,8 +28,7 @@ import type {
   Compared,
   Comparison,
   Storing,
-} from "../../contracts/replica-state.ts";
-import type { Change } from "../../contracts/storage.ts";
+} from "../../contracts/protocol/replica-state.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { assertRule } from "../assert-rule.ts";

@@ -3,7 +3,7 @@
  * one acknowledgement for the whole turn of the event loop.
  */
 
-import type { IncarnationRecord } from "../../contracts/group-record.ts";
+import type { IncarnationRecord } from "../../contracts/protocol/group-record.ts";
 import type {
   ComparedMessage,
   EntriesMessage,
@@ -11,7 +11,7 @@ import type {
   ImageMessage,
   OfferSnapshotMessage,
   PageMessage,
-} from "../../contracts/messages.ts";
+} from "../../contracts/protocol/messages.ts";
 import { Replica } from "../../entries/replica.ts";
 import type { Link } from "../../links/network.ts";
 import type { Holding } from "../holding.ts";

@@ -1,5 +1,5 @@
 /** Restores the leader's image while its pieces arrive; see BULK.md. This file is pure. */
-import type { Build, ImagePiece } from "../../contracts/replica-state.ts";
+import type { Build, ImagePiece } from "../../contracts/protocol/replica-state.ts";
 import { PieceReader } from "../../entries/image.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Medium } from "./changes.ts";

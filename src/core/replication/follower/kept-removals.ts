@@ -7,7 +7,7 @@
  * Like the uncommitted tail, they are neither stored nor acknowledged. This file is pure.
  */
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { CatchUpPage } from "../../contracts/replica-state.ts";
+import type { CatchUpPage } from "../../contracts/protocol/replica-state.ts";
 import { chunkOf, chunkSize } from "../../entries/collections/member-chunks.ts";
 import { idOfMember, isMemberKey } from "../../entries/collections/member-entry.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";

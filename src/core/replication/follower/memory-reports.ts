@@ -4,7 +4,7 @@
  */
 
 import { roundBytes } from "#base/bytes.ts";
-import type { PauseMessage } from "../../contracts/messages.ts";
+import type { PauseMessage } from "../../contracts/protocol/messages.ts";
 import type { Link } from "../../links/network.ts";
 import { marginOf } from "../memory.ts";
 import type { Leadership } from "./group-follower.ts";

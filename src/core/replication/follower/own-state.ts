@@ -3,7 +3,7 @@
  * a catch-up. Every change to it is also collected for the disk. This file is pure.
  */
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { CatchUpPage } from "../../contracts/replica-state.ts";
+import type { CatchUpPage } from "../../contracts/protocol/replica-state.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";

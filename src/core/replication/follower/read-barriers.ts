@@ -9,8 +9,8 @@
  */
 
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { BarrierMessage } from "../../contracts/messages.ts";
-import type { BarrierReader, Freshness } from "../../contracts/service.ts";
+import type { BarrierReader, Freshness } from "../../contracts/interfaces/service.ts";
+import type { BarrierMessage } from "../../contracts/protocol/messages.ts";
 import type { Link } from "../../links/network.ts";
 import { assertRule } from "../assert-rule.ts";
 import type { Leadership } from "./group-follower.ts";

@@ -1,6 +1,7 @@
 /** How much a follower may keep in memory next to its replica while it catches up. */
-import type { Build } from "../../contracts/replica-state.ts";
-import type { Storage } from "../../contracts/storage.ts";
+
+import type { Storage } from "../../contracts/interfaces/storage.ts";
+import type { Build } from "../../contracts/protocol/replica-state.ts";
 import type { Medium } from "./changes.ts";
 
 export interface Room {

@@ -5,7 +5,7 @@
  * The node can neither vote nor report its state in the meantime, so such requests wait.
  */
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import { StorageError } from "../../contracts/storage.ts";
+import { StorageError } from "../../contracts/interfaces/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Link } from "../../links/network.ts";
 import type { FollowerHost } from "./host.ts";

@@ -3,7 +3,7 @@
  * This file is pure.
  */
 
-import type { Storing } from "../../contracts/replica-state.ts";
+import type { Storing } from "../../contracts/protocol/replica-state.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Changes, Medium } from "./changes.ts";

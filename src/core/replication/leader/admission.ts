@@ -26,8 +26,9 @@
  * Admissions last as long as their leader. Until then, only the number of incarnations and records
  * grows.
  */
-import type { IncarnationRecord } from "../../contracts/group-record.ts";
+
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { IncarnationRecord } from "../../contracts/protocol/group-record.ts";
 import type { Electorate } from "../../entries/membership.ts";
 
 /** A node that may now catch up and then acknowledge writes. */

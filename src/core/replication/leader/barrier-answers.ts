@@ -3,7 +3,7 @@
  * entries that it names, so the follower can usually serve its reads as soon as it arrives.
  */
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { RequestBarrierMessage } from "../../contracts/messages.ts";
+import type { RequestBarrierMessage } from "../../contracts/protocol/messages.ts";
 import type { SendingParts } from "./sender.ts";
 
 export class BarrierAnswers {

@@ -5,7 +5,7 @@
  * what the leader holds now. That way its own deletes count at once, and it evicts nothing twice.
  */
 
-import type { MemoryMessage } from "../../contracts/messages.ts";
+import type { MemoryMessage } from "../../contracts/protocol/messages.ts";
 import { dataLimitOf, marginOf, overdraftOf } from "../memory.ts";
 
 export type Report = Pick<MemoryMessage, "limitBytes" | "dataBytes" | "replicaBytes">;

@@ -4,8 +4,8 @@
  * quorum tolerates.
  */
 
-import type { IncarnationRecordedMessage } from "../../contracts/messages.ts";
-import type { VoteState } from "../../contracts/replica-state.ts";
+import type { IncarnationRecordedMessage } from "../../contracts/protocol/messages.ts";
+import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 import { votersOf } from "../../entries/membership.ts";
 import { isUnused } from "../founding.ts";
 import { Admissions } from "./admission.ts";

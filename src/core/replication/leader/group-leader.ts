@@ -6,18 +6,18 @@
  */
 
 import type { KvError } from "#base/errors.ts";
-import type { AssignedReplica } from "../../contracts/assignment.ts";
-import type { Engine } from "../../contracts/engine.ts";
+import type { CatchUp, FollowerStatus } from "../../contracts/api/status.ts";
+import type { WriteTrace } from "../../contracts/api/write-trace.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { Engine } from "../../contracts/interfaces/engine.ts";
+import type { Proposer, Waiter } from "../../contracts/interfaces/proposer.ts";
+import type { GroupChange } from "../../contracts/interfaces/storage.ts";
+import type { AssignedReplica } from "../../contracts/protocol/assignment.ts";
 import type {
   AcknowledgeMessage,
   AnswerMessage,
   CompareMessage,
-} from "../../contracts/messages.ts";
-import type { Proposer, Waiter } from "../../contracts/proposer.ts";
-import type { CatchUp, FollowerStatus } from "../../contracts/status.ts";
-import type { GroupChange } from "../../contracts/storage.ts";
-import type { WriteTrace } from "../../contracts/write-trace.ts";
+} from "../../contracts/protocol/messages.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Holding } from "../holding.ts";

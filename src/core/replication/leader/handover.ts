@@ -4,7 +4,7 @@
  */
 
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { DiskStatus } from "../../contracts/disk.ts";
+import type { DiskStatus } from "../../contracts/protocol/disk.ts";
 
 /** How long a leader waits for its pending writes to commit. */
 export const HANDOVER_MS = 750;

@@ -4,10 +4,11 @@
  * wait until other members have recorded its new incarnation (group-admission.ts). Learners join
  * the same way, and catch up in order to become members later.
  */
-import type { AssignedReplica } from "../../contracts/assignment.ts";
+
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { StateMessage } from "../../contracts/messages.ts";
-import { hasData } from "../../contracts/replica-state.ts";
+import type { AssignedReplica } from "../../contracts/protocol/assignment.ts";
+import type { StateMessage } from "../../contracts/protocol/messages.ts";
+import { hasData } from "../../contracts/protocol/replica-state.ts";
 import type { Member } from "../../links/peer-link.ts";
 import { givesWay } from "../founding.ts";
 import { GroupAdmission } from "./group-admission.ts";

@@ -23,7 +23,7 @@ import type {
   CatchUpPage,
   Compared,
   Comparison,
-} from "../../contracts/replica-state.ts";
+} from "../../contracts/protocol/replica-state.ts";
 import { type Entry, toEntry, type Write } from "../../entries/entry.ts";
 import {
   isStable,

@@ -1,14 +1,14 @@
 /** A leader's inputs: its initial state, the group that hosts it, and its settings. */
 
+import type { Waiter } from "../../contracts/interfaces/proposer.ts";
 import type {
   GroupIdentity,
   GroupRecord,
   IncarnationRecord,
   KnownPositions,
-} from "../../contracts/group-record.ts";
-import type { ReportUsageMessage } from "../../contracts/messages.ts";
-import type { Waiter } from "../../contracts/proposer.ts";
-import type { VoteState } from "../../contracts/replica-state.ts";
+} from "../../contracts/protocol/group-record.ts";
+import type { ReportUsageMessage } from "../../contracts/protocol/messages.ts";
+import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 import type { GroupMember } from "../../entries/membership.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";

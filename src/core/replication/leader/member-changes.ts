@@ -1,7 +1,7 @@
 /** Accepts requests to change the members at a leader, and takes the steps of steps.ts. */
 
-import { defaultWriteQuorum } from "../../contracts/default-quorum.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import { defaultWriteQuorum } from "../../contracts/protocol/default-quorum.ts";
 import {
   changingMember,
   type GroupMember,

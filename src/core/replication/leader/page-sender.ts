@@ -2,8 +2,9 @@
  * Sends catch-up pages, with at most two in flight to each follower. Pages to learners share the
  * node's rate limit.
  */
-import type { CatchUpPage, Storing } from "../../contracts/replica-state.ts";
-import type { CatchUp } from "../../contracts/status.ts";
+
+import type { CatchUp } from "../../contracts/api/status.ts";
+import type { CatchUpPage, Storing } from "../../contracts/protocol/replica-state.ts";
 import { withExtents } from "../../entries/extents.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import { BulkSender } from "./bulk-sender.ts";

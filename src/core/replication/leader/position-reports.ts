@@ -3,8 +3,8 @@
  * still detected after this leader is gone (../rollback/DESIGN.md). It costs nothing per write,
  * because it samples the followers' progress periodically.
  */
-import type { MemberPosition } from "../../contracts/group-record.ts";
-import type { StateMessage } from "../../contracts/messages.ts";
+import type { MemberPosition } from "../../contracts/protocol/group-record.ts";
+import type { StateMessage } from "../../contracts/protocol/messages.ts";
 import type { LeaderParts } from "./leadership.ts";
 
 export class PositionReports {

@@ -13,7 +13,7 @@
  * Within one incarnation, the watermark and `pagedTo` never decrease.
  */
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { Acknowledgement } from "../../contracts/replica-state.ts";
+import type { Acknowledgement } from "../../contracts/protocol/replica-state.ts";
 import { Quota } from "../../entries/quota.ts";
 
 /** What a follower has of this leader's epoch when it connects. */

@@ -7,10 +7,15 @@
 import type { Cancel } from "#base/clock.ts";
 import type { KvError } from "#base/errors.ts";
 import type { LongWork } from "#base/scheduling/long-work.ts";
-import type { CommitTimes } from "../../contracts/disk.ts";
-import type { Engine } from "../../contracts/engine.ts";
-import type { ChangeObserver, Downtime, Proposer, Waiter } from "../../contracts/proposer.ts";
-import { LEVEL_PENDING } from "../../contracts/protocol.ts";
+import type { Engine } from "../../contracts/interfaces/engine.ts";
+import type {
+  ChangeObserver,
+  Downtime,
+  Proposer,
+  Waiter,
+} from "../../contracts/interfaces/proposer.ts";
+import type { CommitTimes } from "../../contracts/protocol/disk.ts";
+import { LEVEL_PENDING } from "../../contracts/protocol/protocol.ts";
 import type { Entry, Write } from "../../entries/entry.ts";
 import { isStable } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";

@@ -14,8 +14,8 @@
 import { pushAll } from "#base/arrays.ts";
 import type { Cancel } from "#base/clock.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { EntriesMessage, HeartbeatMessage } from "../../contracts/messages.ts";
-import type { GroupChange } from "../../contracts/storage.ts";
+import type { GroupChange } from "../../contracts/interfaces/storage.ts";
+import type { EntriesMessage, HeartbeatMessage } from "../../contracts/protocol/messages.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import { assertRule } from "../assert-rule.ts";

@@ -10,8 +10,8 @@
  * it applies the write, stores it, and ends its turn.
  */
 
-import type { Acknowledgement } from "../../contracts/replica-state.ts";
-import type { ReplicaTrace, WriteTrace } from "../../contracts/write-trace.ts";
+import type { ReplicaTrace, WriteTrace } from "../../contracts/api/write-trace.ts";
+import type { Acknowledgement } from "../../contracts/protocol/replica-state.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { PendingWrite } from "./pending-writes.ts";
 

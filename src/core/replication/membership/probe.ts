@@ -1,8 +1,8 @@
 /** Checks that the node at an address can join a group, without changing anything there. */
 
 import type { Clock } from "#base/clock.ts";
-import type { HelloMessage, StateMessage } from "../../contracts/messages.ts";
-import { hasData } from "../../contracts/replica-state.ts";
+import type { HelloMessage, StateMessage } from "../../contracts/protocol/messages.ts";
+import { hasData } from "../../contracts/protocol/replica-state.ts";
 import { type Builds, levelMaxOf } from "../../links/builds.ts";
 import { dial } from "../../links/handshake.ts";
 import type { Network } from "../../links/network.ts";

@@ -5,9 +5,9 @@
 
 import type { Logger } from "#base/logging/log.ts";
 import { isLoopback, isSamePlace } from "#base/loopback.ts";
-import type { GroupRecord, KnownPositions } from "../../contracts/group-record.ts";
-import type { AnnounceMessage } from "../../contracts/messages.ts";
-import type { VoteState } from "../../contracts/replica-state.ts";
+import type { GroupRecord, KnownPositions } from "../../contracts/protocol/group-record.ts";
+import type { AnnounceMessage } from "../../contracts/protocol/messages.ts";
+import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 import {
   type GroupMember,
   isRemoved,

@@ -5,7 +5,7 @@
  * this class, and the pre-vote consults it. This file is pure.
  */
 
-import type { VoteState } from "../../contracts/replica-state.ts";
+import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 import { MEMBERS_MAX } from "../../entries/membership.ts";
 
 export class Sightings {

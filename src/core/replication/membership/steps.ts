@@ -4,8 +4,9 @@
  * A request only records what is wanted. Every leader then takes the remaining steps, each after
  * the previous one has committed. DESIGN.md explains why they are safe.
  */
-import type { IncarnationRecord } from "../../contracts/group-record.ts";
+
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { IncarnationRecord } from "../../contracts/protocol/group-record.ts";
 import {
   changingMember,
   type GroupMember,

@@ -4,8 +4,8 @@
  */
 
 import { maxOf, minOf } from "#base/arrays.ts";
-import type { EndedEpoch } from "../../contracts/group-record.ts";
-import type { VoteState } from "../../contracts/replica-state.ts";
+import type { EndedEpoch } from "../../contracts/protocol/group-record.ts";
+import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 
 /** The history is stored with every group record, so it is kept short. */
 const EPOCHS_KEPT = 16;

@@ -4,7 +4,7 @@
  */
 
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import { type DraftFile, StorageError } from "../../contracts/storage.ts";
+import { type DraftFile, StorageError } from "../../contracts/interfaces/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { hasMetadata } from "../../entries/value.ts";

@@ -6,7 +6,7 @@
  * backward, so a known position stays true however late it arrives, and a crash cannot put a member
  * behind it.
  */
-import type { MemberPosition } from "../../contracts/group-record.ts";
+import type { MemberPosition } from "../../contracts/protocol/group-record.ts";
 
 type Progress = Pick<MemberPosition, "syncedEpoch" | "sequence">;
 

@@ -2,10 +2,15 @@
  * Passes the members' positions on, and checks this node against its own. A node judges only
  * itself, because only it knows its current state; the others have reports that may be outdated.
  */
-import type { GroupRecord, KnownPositions, MemberPosition } from "../../contracts/group-record.ts";
+
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { GroupMessage } from "../../contracts/messages.ts";
-import type { VoteState } from "../../contracts/replica-state.ts";
+import type {
+  GroupRecord,
+  KnownPositions,
+  MemberPosition,
+} from "../../contracts/protocol/group-record.ts";
+import type { GroupMessage } from "../../contracts/protocol/messages.ts";
+import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 import type { Holding } from "../holding.ts";
 import { compareProgress, isRolledBack } from "./positions.ts";
 

@@ -4,9 +4,14 @@
  */
 
 import { KvError } from "#base/errors.ts";
-import type { SentWait } from "../../contracts/forward-port.ts";
-import type { SlotUse } from "../../contracts/retry-slot.ts";
-import { WAIT_CANCELED, type Wait, type WaitAnswer, type Waiting } from "../../contracts/wait.ts";
+import type { SentWait } from "../../contracts/interfaces/forward-port.ts";
+import type { SlotUse } from "../../contracts/requests/retry-slot.ts";
+import {
+  WAIT_CANCELED,
+  type Wait,
+  type WaitAnswer,
+  type Waiting,
+} from "../../contracts/requests/wait.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import { requestTimeoutOf } from "../../replication/options.ts";
 import { PAUSED } from "../refusals.ts";

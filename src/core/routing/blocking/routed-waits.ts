@@ -1,7 +1,7 @@
 /** The blocking commands of this node's clients. It moves them between leaders. */
 
 import type { Cancel } from "#base/clock.ts";
-import type { Wait, Waiting } from "../../contracts/wait.ts";
+import type { Wait, Waiting } from "../../contracts/requests/wait.ts";
 import { RetrySlots } from "../retry-slots.ts";
 import type { Router, Target } from "../router.ts";
 import { RoutedWait, type WaitRoom } from "./routed-wait.ts";

@@ -8,7 +8,7 @@
 
 import type { Clock } from "#base/clock.ts";
 import { ByteReader, ByteWriter, FrameError } from "#base/codec.ts";
-import type { CallsMessage } from "../../contracts/messages.ts";
+import type { CallsMessage } from "../../contracts/protocol/messages.ts";
 import type { Link } from "../../links/network.ts";
 
 /** A batch takes no more records once it has this size. */

@@ -4,7 +4,7 @@
  */
 
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { KeyForward, Sender, Sent } from "../../contracts/forward-port.ts";
+import type { KeyForward, Sender, Sent } from "../../contracts/interfaces/forward-port.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";

@@ -6,9 +6,9 @@
 import { type KvError, refusal } from "#base/errors.ts";
 import { isJson } from "#base/json-syntax.ts";
 import { findUnkeepable } from "#base/json-text.ts";
-import { checkLoad } from "../../contracts/check-load.ts";
-import { parseRequestId, type RequestId } from "../../contracts/idempotency-key.ts";
-import { checkValueSize, type Transaction } from "../../contracts/transaction.ts";
+import { checkLoad } from "../../contracts/requests/check-load.ts";
+import { parseRequestId, type RequestId } from "../../contracts/requests/idempotency-key.ts";
+import { checkValueSize, type Transaction } from "../../contracts/requests/transaction.ts";
 import { isCollection } from "../../entries/value.ts";
 
 /** The quoted spelling of the longest idempotency key, with every character escaped. */

@@ -3,9 +3,9 @@
 import type { Cancel } from "#base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "#base/codec.ts";
 import type { KvError } from "#base/errors.ts";
-import type { HelloMessage, PeerMessage } from "../../contracts/messages.ts";
-import { type SlowLog, timedKeys } from "../../contracts/slow-log.ts";
-import type { Timing } from "../../contracts/timing.ts";
+import type { HelloMessage, PeerMessage } from "../../contracts/protocol/messages.ts";
+import { type SlowLog, timedKeys } from "../../contracts/requests/slow-log.ts";
+import type { Timing } from "../../contracts/requests/timing.ts";
 import type { LinkEvents } from "../../links/network.ts";
 import { BatchStream } from "./batch-stream.ts";
 import { IncomingWaits, type IncomingWaitsOptions } from "./incoming-waits.ts";

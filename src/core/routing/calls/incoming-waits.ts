@@ -3,8 +3,8 @@
 import type { Cancel, Clock } from "#base/clock.ts";
 import { FrameError } from "#base/codec.ts";
 import type { KvError } from "#base/errors.ts";
-import type { Receipt } from "../../contracts/retry-slot.ts";
-import type { Wait, Waiting } from "../../contracts/wait.ts";
+import type { Receipt } from "../../contracts/requests/retry-slot.ts";
+import type { Wait, Waiting } from "../../contracts/requests/wait.ts";
 import type { Link } from "../../links/network.ts";
 import { stopping } from "../refusals.ts";
 import { PINGS_MISSED_MAX, WAITS_MAX, type WaitRecord, type WaitReply } from "./records.ts";

@@ -1,14 +1,14 @@
 /** The kinds of calls: how each is encoded, and how the callee runs it. */
 
 import { type Codec, fields, NAME, NUMBER, oneOf, optional } from "#base/codec.ts";
-import type { FoundEntry, KvService, ReadLevel } from "../../contracts/service.ts";
-import type { Timing } from "../../contracts/timing.ts";
+import type { FoundEntry, KvService, ReadLevel } from "../../contracts/interfaces/service.ts";
+import type { Timing } from "../../contracts/requests/timing.ts";
 import type {
   InDoubtRequest,
   Settled,
   Transaction,
   TransactionAnswer,
-} from "../../contracts/transaction.ts";
+} from "../../contracts/requests/transaction.ts";
 import { KEY, VALUE } from "../../engine/operations/handler.ts";
 import { ANSWER, OPTIONAL_VERSION, TRANSACTION, VERSION } from "../../engine/wire.ts";
 import { checkRequestId, checkTransaction } from "./checks.ts";

@@ -6,8 +6,8 @@
 import type { Cancel } from "#base/clock.ts";
 import type { ByteWriter } from "#base/codec.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { ForwardedWait, SentWait } from "../../contracts/forward-port.ts";
-import type { Wait } from "../../contracts/wait.ts";
+import type { ForwardedWait, SentWait } from "../../contracts/interfaces/forward-port.ts";
+import type { Wait } from "../../contracts/requests/wait.ts";
 import type { Link } from "../../links/network.ts";
 import { PINGS_MISSED_MAX, WAITS_MAX, type WaitReply, writeCancel, writeWait } from "./records.ts";
 

@@ -6,8 +6,8 @@
 import { refusal } from "#base/errors.ts";
 import type { Budget } from "#base/memory/budget.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { Timing } from "../../contracts/timing.ts";
-import { kindOf, runsScript, type Transaction } from "../../contracts/transaction.ts";
+import type { Timing } from "../../contracts/requests/timing.ts";
+import { kindOf, runsScript, type Transaction } from "../../contracts/requests/transaction.ts";
 
 /** Smaller calls need no room, because a link has at most 1,024 in progress. */
 const SMALL_BYTES = 16 * 1024;

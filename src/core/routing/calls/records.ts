@@ -15,9 +15,9 @@ import {
 } from "#base/codec.ts";
 import { errorIn, type KvError } from "#base/errors.ts";
 import { tryParse } from "#base/json-text.ts";
-import { type Receipt, RecordedRefusal } from "../../contracts/retry-slot.ts";
-import type { TransactionAnswer } from "../../contracts/transaction.ts";
-import type { Wait, WaitAnswer } from "../../contracts/wait.ts";
+import { type Receipt, RecordedRefusal } from "../../contracts/requests/retry-slot.ts";
+import type { TransactionAnswer } from "../../contracts/requests/transaction.ts";
+import type { Wait, WaitAnswer } from "../../contracts/requests/wait.ts";
 import { ANSWER, WAIT } from "../../engine/wire.ts";
 import { EXECUTE, METHODS, type Method } from "./methods.ts";
 

@@ -1,7 +1,7 @@
 /** The requests about a group member itself. */
 
 import { refusal } from "#base/errors.ts";
-import type { KvService } from "../../contracts/service.ts";
+import type { KvService } from "../../contracts/interfaces/service.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { Node } from "../../replication/node.ts";
 import { changedDelays } from "../lab-config.ts";

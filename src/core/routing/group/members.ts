@@ -8,7 +8,7 @@ import type {
   MemberList,
   MemberService,
   MemberStatus,
-} from "../../contracts/members.ts";
+} from "../../contracts/api/members.ts";
 import { changingMember, type GroupMember, isVoter } from "../../entries/membership.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";

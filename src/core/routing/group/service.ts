@@ -1,10 +1,10 @@
 /** Assembles the service of a group member. */
 
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { LeaderForward } from "../../contracts/forward-port.ts";
-import type { UsageStep } from "../../contracts/prefixes.ts";
-import type { KvService, ListPage } from "../../contracts/service.ts";
-import type { WatchOptions } from "../../contracts/watch.ts";
+import type { LeaderForward } from "../../contracts/interfaces/forward-port.ts";
+import type { KvService, ListPage } from "../../contracts/interfaces/service.ts";
+import type { UsageStep } from "../../contracts/requests/prefixes.ts";
+import type { WatchOptions } from "../../contracts/requests/watch.ts";
 import { INCOMPLETE } from "../../entries/chunks.ts";
 import { EVERY_DATABASE } from "../../entries/internal-keys.ts";
 import { isLeaving } from "../../entries/membership.ts";

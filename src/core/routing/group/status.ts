@@ -1,7 +1,7 @@
 /** The status and readiness of a group member. */
 
-import type { Readiness } from "../../contracts/service.ts";
-import type { NodeStatus } from "../../contracts/status.ts";
+import type { NodeStatus } from "../../contracts/api/status.ts";
+import type { Readiness } from "../../contracts/interfaces/service.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { type GroupMember, isVoter } from "../../entries/membership.ts";
 import { whyLeaderless } from "../../replication/leaderless.ts";

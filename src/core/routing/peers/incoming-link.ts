@@ -3,7 +3,7 @@
 import type { Cancel } from "#base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "#base/codec.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import type { PeerMessage } from "../../contracts/messages.ts";
+import type { PeerMessage } from "../../contracts/protocol/messages.ts";
 import type { Link, LinkEvents } from "../../links/network.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
 import { SILENCE_MS } from "../calls/incoming-calls.ts";

@@ -5,8 +5,14 @@ import { InvariantError } from "#base/invariant.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { peerBytesOf } from "#base/memory/shares.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { HelloMessage } from "../../contracts/messages.ts";
-import type { AskOptions, Isolation, Peers, Topic, TopicHandler } from "../../contracts/peers.ts";
+import type {
+  AskOptions,
+  Isolation,
+  Peers,
+  Topic,
+  TopicHandler,
+} from "../../contracts/interfaces/peers.ts";
+import type { HelloMessage } from "../../contracts/protocol/messages.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";

@@ -7,7 +7,7 @@ import type { Cancel } from "#base/clock.ts";
 import type { ByteReader, ByteWriter } from "#base/codec.ts";
 import type { LongWork } from "#base/scheduling/long-work.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { HelloMessage } from "../../contracts/messages.ts";
+import type { HelloMessage } from "../../contracts/protocol/messages.ts";
 import { dial, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { BatchStream } from "../calls/batch-stream.ts";

@@ -4,7 +4,7 @@
  */
 
 import { BYTE_STRING, COUNT, fields, list, NAME, oneOf, optional, UINT32 } from "#base/codec.ts";
-import { TOPICS, type Topic } from "../../contracts/peers.ts";
+import { TOPICS, type Topic } from "../../contracts/interfaces/peers.ts";
 import type { Identity } from "./directory.ts";
 
 export interface Message {

@@ -4,7 +4,7 @@
  * The leader picks the keys from its own replica and deletes them with an ordinary transaction. The
  * commit proves that it was still the leader when it picked them, so it missed no acknowledged key.
  */
-import type { DeleteCursor, DeletedBatch, DeleteStep } from "../../contracts/prefixes.ts";
+import type { DeleteCursor, DeletedBatch, DeleteStep } from "../../contracts/requests/prefixes.ts";
 import { covers } from "../../entries/internal-keys.ts";
 import { compareKeys } from "../../entries/key-order.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";

@@ -3,7 +3,11 @@
 import { KvError, refusal } from "#base/errors.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { count } from "#base/words.ts";
-import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../../contracts/prefixes.ts";
+import type {
+  DeletedBatch,
+  DeletePrefixOptions,
+  DeleteStep,
+} from "../../contracts/requests/prefixes.ts";
 
 /** How many partitions have a batch in progress at a time. */
 const PARTITIONS_AT_ONCE = 8;

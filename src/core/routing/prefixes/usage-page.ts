@@ -7,7 +7,11 @@
 
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import { commonPrefixOf, type UsagePage, type UsageStep } from "../../contracts/prefixes.ts";
+import {
+  commonPrefixOf,
+  type UsagePage,
+  type UsageStep,
+} from "../../contracts/requests/prefixes.ts";
 import { compareKeys } from "../../entries/key-order.ts";
 import type { Sum } from "../../entries/store/key-run.ts";
 import type { GroupReads } from "../../replication/group-reads.ts";

@@ -7,8 +7,8 @@
  */
 
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { PrefixUsage, Usage } from "../../contracts/answers.ts";
-import type { UsageOptions, UsagePage, UsageStep } from "../../contracts/prefixes.ts";
+import type { PrefixUsage, Usage } from "../../contracts/api/answers.ts";
+import type { UsageOptions, UsagePage, UsageStep } from "../../contracts/requests/prefixes.ts";
 import { compareKeys } from "../../entries/key-order.ts";
 import { PAGE_PREFIXES_MAX } from "./usage-page.ts";
 

@@ -14,7 +14,7 @@ import { connectTo } from "#base/net/dial.ts";
 import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
 import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "#base/net/tls-failure.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { StorageError } from "../../contracts/storage.ts";
+import { StorageError } from "../../contracts/interfaces/storage.ts";
 
 /** Longer than an election in etcd, and short enough to try two endpoints within one lease. */
 const TIMEOUT_MS = 2_000;

@@ -1,6 +1,7 @@
 /** The keys and values that a cluster has in etcd; see ../DESIGN.md. */
-import type { ClusterIdentity } from "../../contracts/assignment.ts";
-import { StorageError } from "../../contracts/storage.ts";
+
+import { StorageError } from "../../contracts/interfaces/storage.ts";
+import type { ClusterIdentity } from "../../contracts/protocol/assignment.ts";
 
 /** A controller refuses a store with a higher format. */
 export const FORMAT = 1;

@@ -7,10 +7,10 @@
  * leader. The second catches an etcd that was restored, together with the leader key.
  */
 import { crc32 } from "node:zlib";
-import type { ClusterIdentity } from "../../contracts/assignment.ts";
-import type { RecordChange, StoredRecord } from "../../contracts/controller-store.ts";
-import type { Leadership } from "../../contracts/shared-store.ts";
-import { StorageError } from "../../contracts/storage.ts";
+import type { RecordChange, StoredRecord } from "../../contracts/interfaces/controller-store.ts";
+import type { Leadership } from "../../contracts/interfaces/shared-store.ts";
+import { StorageError } from "../../contracts/interfaces/storage.ts";
+import type { ClusterIdentity } from "../../contracts/protocol/assignment.ts";
 import type { EtcdClient } from "./client.ts";
 import { FORMAT, type Head, type Layout } from "./layout.ts";
 import {

@@ -1,12 +1,13 @@
 /** The store that several controllers share in etcd: who leads, and how to take the lead. */
+
+import type { ControllerName } from "../../contracts/api/status.ts";
 import type {
   LeaderRecord,
   Leadership,
   Observation,
   SharedStore,
-} from "../../contracts/shared-store.ts";
-import type { ControllerName } from "../../contracts/status.ts";
-import { StorageError } from "../../contracts/storage.ts";
+} from "../../contracts/interfaces/shared-store.ts";
+import { StorageError } from "../../contracts/interfaces/storage.ts";
 import { EtcdClient, type EtcdOptions, hostOf } from "./client.ts";
 import { Layout } from "./layout.ts";
 import { EtcdLeadership } from "./leadership.ts";

@@ -9,8 +9,8 @@
 
 import { pushAll } from "#base/arrays.ts";
 import { type Clock, delay } from "#base/clock.ts";
-import type { Held, HoldCall } from "../../contracts/hold.ts";
-import type { Watch, WatchEvent } from "../../contracts/watch.ts";
+import type { Held, HoldCall } from "../../contracts/api/hold.ts";
+import type { Watch, WatchEvent } from "../../contracts/requests/watch.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 
 const ATTEMPTS_MAX = 20;

@@ -17,7 +17,7 @@ import {
   type Watch,
   type WatchEvent,
   type WatchOptions,
-} from "../../contracts/watch.ts";
+} from "../../contracts/requests/watch.ts";
 import { EventWaiter } from "../../watching/event-waiter.ts";
 import { checkOf, formatClusterToken, NOWHERE, readClusterToken } from "./cluster-token.ts";
 import { Lagging } from "./lagging.ts";

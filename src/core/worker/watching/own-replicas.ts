@@ -11,7 +11,7 @@ import {
   type ReplicasWatch,
   type ReplicasWatchOptions,
   type WatchEvent,
-} from "../../contracts/watch.ts";
+} from "../../contracts/requests/watch.ts";
 import type { Group } from "../../replication/group.ts";
 import { EventWaiter } from "../../watching/event-waiter.ts";
 import type { GroupWatch } from "../../watching/group-watch.ts";

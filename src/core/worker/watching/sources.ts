@@ -10,7 +10,7 @@ import type {
   ReplicaStart,
   ReplicasWatch,
   ReplicasWatchOptions,
-} from "../../contracts/watch.ts";
+} from "../../contracts/requests/watch.ts";
 
 export interface SourcesOptions extends Omit<ReplicasWatchOptions, "after"> {
   readonly clock: ProcessClock;

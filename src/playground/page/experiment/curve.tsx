@@ -1,7 +1,7 @@
 /** Mean latency against the write quorum. It is styled by attributes, which the PNG keeps. */
 
 import { minOf } from "#base/arrays.ts";
-import type { SeenWrite } from "#core/contracts/write-trace.ts";
+import type { SeenWrite } from "#core/contracts/api/write-trace.ts";
 import { axisLabel } from "#server/console/lab/quorum/latency-chart.ts";
 import { axisTop } from "#server/console/parts/scale.ts";
 import { type Experiment, ROUNDS, SLOW } from "../../course/experiment.ts";

@@ -2,7 +2,7 @@
 
 import { Fragment } from "preact";
 import { clockTime, nodeAsSubject } from "#base/words.ts";
-import type { Finding, OverviewNode } from "#core/contracts/overview.ts";
+import type { Finding, OverviewNode } from "#core/contracts/api/overview.ts";
 import type { RecentEvent } from "../../contracts/activity.ts";
 import { usePoll } from "../net/use-poll.ts";
 import { Denied, Select } from "../parts/controls.tsx";

@@ -1,5 +1,5 @@
 /** Which node the Activity view shows, and how to reach it. */
-import type { Overview } from "#core/contracts/overview.ts";
+import type { Overview } from "#core/contracts/api/overview.ts";
 import type { Session } from "../../contracts/session.ts";
 import { viaNode } from "../net/requests.ts";
 

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { exactKey } from "#base/binary-keys.ts";
 import { clockTime, count, duration } from "#base/words.ts";
-import type { SlowLogPage, SlowRequest } from "#core/contracts/answers.ts";
+import type { SlowLogPage, SlowRequest } from "#core/contracts/api/answers.ts";
 import { ask } from "../net/browser.ts";
 import { failureNote, type Note } from "../net/requests.ts";
 import { usePoll } from "../net/use-poll.ts";

@@ -1,7 +1,7 @@
 /** Where the time of slow requests went, in words and shares. */
 
 import { duration } from "#base/words.ts";
-import type { TimeSplit } from "#core/contracts/answers.ts";
+import type { TimeSplit } from "#core/contracts/api/answers.ts";
 
 export interface Part {
   readonly field: keyof TimeSplit;

@@ -4,7 +4,7 @@
  */
 
 import { exactKey } from "#base/binary-keys.ts";
-import type { KeyInfo, Usage as LevelUsage } from "#core/contracts/answers.ts";
+import type { KeyInfo, Usage as LevelUsage } from "#core/contracts/api/answers.ts";
 import { type Ask, failureNote, type Note, type Reply } from "../net/requests.ts";
 import { expiryOf } from "./entry.ts";
 import { levelQuery, prefixQuery } from "./paths.ts";

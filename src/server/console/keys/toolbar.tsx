@@ -3,8 +3,8 @@ import { useCallback, useEffect, useLayoutEffect, useRef, useState } from "preac
 import { DESCRIPTORS, KEY_TYPES } from "#base/collection-types.ts";
 import { LAST_DATABASE } from "#base/databases.ts";
 import { count } from "#base/words.ts";
-import type { DatabaseList } from "#core/contracts/answers.ts";
-import type { Overview } from "#core/contracts/overview.ts";
+import type { DatabaseList } from "#core/contracts/api/answers.ts";
+import type { Overview } from "#core/contracts/api/overview.ts";
 import { Button, Form, Select } from "../parts/controls.tsx";
 import { navigate, useOverview, useSession } from "../shell/contexts.ts";
 import type { RouteParameters } from "../shell/route.ts";

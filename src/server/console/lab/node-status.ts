@@ -1,6 +1,6 @@
 /** Parses the `/status` of a group member or a worker for the page. */
 
-import type { StatusAnswer, WorkerStatus } from "#core/contracts/status.ts";
+import type { StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
 import { quorumRisk } from "../../contracts/quorum-risk.ts";
 
 /** What the page reads of both kinds of node. */

@@ -1,7 +1,7 @@
 /** The members of a group, with the controls to add, remove and promote one. */
 import { useState } from "preact/hooks";
 import { nodeAsSubject, nodeInSentence, roleBeside, size } from "#base/words.ts";
-import type { Overview, OverviewNode } from "#core/contracts/overview.ts";
+import type { Overview, OverviewNode } from "#core/contracts/api/overview.ts";
 import { viaNode } from "../net/requests.ts";
 import { Button, Denied, Field, Form } from "../parts/controls.tsx";
 import { Card, Table } from "../parts/layout.tsx";

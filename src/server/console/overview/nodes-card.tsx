@@ -1,7 +1,7 @@
 /** The live picture of the nodes. */
 
 import { count, progressInWords, roleBeside, size } from "#base/words.ts";
-import type { Overview, OverviewNode } from "#core/contracts/overview.ts";
+import type { Overview, OverviewNode } from "#core/contracts/api/overview.ts";
 import { Card } from "../parts/layout.tsx";
 import type { Tone } from "../parts/note.tsx";
 import { Picture, type PictureLink } from "../picture/picture.tsx";

@@ -1,5 +1,5 @@
 /** The Overview: what needs attention, the nodes, their traffic, and the members or partitions. */
-import type { Note } from "#core/contracts/overview.ts";
+import type { Note } from "#core/contracts/api/overview.ts";
 import { usePoll } from "../net/use-poll.ts";
 import { Card } from "../parts/layout.tsx";
 import { Banner } from "../parts/note.tsx";

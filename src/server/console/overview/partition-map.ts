@@ -7,8 +7,8 @@
  */
 
 import { count } from "#base/words.ts";
-import type { Overview } from "#core/contracts/overview.ts";
-import type { MemberView, PartitionView } from "#core/contracts/status.ts";
+import type { Overview } from "#core/contracts/api/overview.ts";
+import type { MemberView, PartitionView } from "#core/contracts/api/status.ts";
 import { tenth } from "../parts/scale.ts";
 
 /** The kinds of replicas that the map distinguishes, in the order of the legend. */

@@ -1,7 +1,7 @@
 /** Feedback on an action, and statements about health. */
 
 import type { ComponentChildren } from "preact";
-import type { Finding } from "#core/contracts/overview.ts";
+import type { Finding } from "#core/contracts/api/overview.ts";
 import type { Note } from "../net/requests.ts";
 
 /** The result of an action. Render it even without a note, so that screen readers announce one. */

@@ -2,7 +2,7 @@
 import { createContext } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import { nodeInSentence, roleBeside } from "#base/words.ts";
-import type { Overview } from "#core/contracts/overview.ts";
+import type { Overview } from "#core/contracts/api/overview.ts";
 import type { Session } from "../../contracts/session.ts";
 import { denialOf, type Permission } from "./permissions.ts";
 import type { Rate } from "./traffic.ts";

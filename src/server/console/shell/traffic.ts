@@ -1,5 +1,5 @@
 /** Turns the nodes' counters into throughput and latency over time. */
-import type { OverviewNode } from "#core/contracts/overview.ts";
+import type { OverviewNode } from "#core/contracts/api/overview.ts";
 
 const WINDOW_MS = 120_000;
 /** Readings that are closer together would give erratic rates. */

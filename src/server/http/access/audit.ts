@@ -4,7 +4,7 @@
  */
 
 import type { LogFields, Logger } from "#base/logging/log.ts";
-import { FORWARDED_HEADER } from "#core/contracts/forward-port.ts";
+import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import type { Connections } from "../connections.ts";
 import { type Fetch, pathOf } from "../request/path.ts";
 import { errorCodeOf } from "../response/answers.ts";

@@ -2,7 +2,7 @@
 
 import { KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { FORWARDED_HEADER } from "#core/contracts/forward-port.ts";
+import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import type { Access } from "../../security/access.ts";
 import { HANDSHAKE_HEADER, PROOF_HEADER } from "../../security/peer-proof.ts";
 import { notProved } from "../../security/peer-sessions.ts";

@@ -2,7 +2,8 @@
 
 import { isBinaryKey, keyToBase64, printableKey } from "#base/binary-keys.ts";
 import { EVENTS_KEPT } from "#base/logging/recent-events.ts";
-import type { SlowLogPage, SlowRequest } from "#core/contracts/answers.ts";
+import type { SlowLogPage, SlowRequest } from "#core/contracts/api/answers.ts";
+import { SLOW_KEYS_KEPT, SLOW_REQUESTS_KEPT } from "#core/contracts/requests/slow-log.ts";
 import {
   choice,
   list,
@@ -15,7 +16,6 @@ import {
   time,
   whole,
 } from "#core/contracts/schema.ts";
-import { SLOW_KEYS_KEPT, SLOW_REQUESTS_KEPT } from "#core/contracts/slow-log.ts";
 import {
   CLIENT_LIST,
   type ClientList,

@@ -2,8 +2,8 @@
 
 import { Type } from "@sinclair/typebox";
 import { formatDuration, readMs } from "#base/duration.ts";
+import type { CurrentConfig, LabConfig } from "#core/contracts/interfaces/service.ts";
 import { closed, flag, optional, rare, whole } from "#core/contracts/schema.ts";
-import type { CurrentConfig, LabConfig } from "#core/contracts/service.ts";
 import { CONFIG, type ConfigAnswer } from "../../contracts/config.ts";
 import { noteAudited } from "../access/audit.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";

@@ -4,8 +4,8 @@
  */
 
 import type { ErrorCode } from "#base/errors.ts";
-import type { KvService } from "#core/contracts/service.ts";
-import type { ElectionStatus } from "#core/contracts/status.ts";
+import type { ElectionStatus } from "#core/contracts/api/status.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { ERROR, exampleError } from "../openapi/error-docs.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
 import type { ControllerParts, HttpParts } from "../parts.ts";

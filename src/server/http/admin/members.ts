@@ -4,7 +4,7 @@ import {
   MEMBER_LIST,
   type MemberChange,
   type MemberService,
-} from "#core/contracts/members.ts";
+} from "#core/contracts/api/members.ts";
 import {
   choice,
   closed,

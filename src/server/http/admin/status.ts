@@ -2,15 +2,15 @@
 
 import type { TProperties } from "@sinclair/typebox";
 import { formatDuration } from "#base/duration.ts";
-import { flag, object, text, whole } from "#core/contracts/schema.ts";
-import type { PartitionedService, Readiness } from "#core/contracts/service.ts";
 import {
   MEMBER_STATUS,
   type NodeStatus,
   SERVER_STATUS,
   type StatusAnswer,
   WORKER_STATUS,
-} from "#core/contracts/status.ts";
+} from "#core/contracts/api/status.ts";
+import type { PartitionedService, Readiness } from "#core/contracts/interfaces/service.ts";
+import { flag, object, text, whole } from "#core/contracts/schema.ts";
 import { generationOf } from "#core/entries/epoch.ts";
 import { inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";

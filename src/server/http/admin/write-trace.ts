@@ -1,8 +1,8 @@
 /** `GET /lab/write`: the trace of one write on the leader. */
 
 import { KvError } from "#base/errors.ts";
+import { SEEN_WRITE, toSeenWrite, type WriteTrace } from "#core/contracts/api/write-trace.ts";
 import { object, orNull, text } from "#core/contracts/schema.ts";
-import { SEEN_WRITE, toSeenWrite, type WriteTrace } from "#core/contracts/write-trace.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { jsonOf } from "../response/answers.ts";

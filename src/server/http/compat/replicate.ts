@@ -6,9 +6,9 @@
 
 import { printableKey } from "#base/binary-keys.ts";
 import { wholeNumberOf } from "#base/json-text.ts";
-import { checkKey } from "#core/contracts/keys.ts";
+import type { PartitionedService } from "#core/contracts/interfaces/service.ts";
+import { checkKey } from "#core/contracts/requests/keys.ts";
 import { optional, rare, text, texts, whole } from "#core/contracts/schema.ts";
-import type { PartitionedService } from "#core/contracts/service.ts";
 import { clientGone } from "../connections.ts";
 import { ANY_VALUE, answerLike, KEY_IN_PATH } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";

@@ -6,8 +6,8 @@
 
 import { printableKey } from "#base/binary-keys.ts";
 import { KvError } from "#base/errors.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { anyObject, flag, optional, text, whole } from "#core/contracts/schema.ts";
-import type { KvService } from "#core/contracts/service.ts";
 import { CHUNKED_ABOVE } from "#core/entries/chunks.ts";
 import { toJson } from "#core/entries/value.ts";
 import { formatVersion } from "#core/entries/version.ts";

@@ -6,7 +6,7 @@
 
 import type { TProperties } from "@sinclair/typebox";
 import { type ErrorCode, KvError } from "#base/errors.ts";
-import { checkKey } from "#core/contracts/keys.ts";
+import { checkKey } from "#core/contracts/requests/keys.ts";
 import { object, text } from "#core/contracts/schema.ts";
 import { exampleError } from "../openapi/error-docs.ts";
 import { ANY_VALUE, answerLike, inQuery, type RouteDoc } from "../openapi/openapi.ts";

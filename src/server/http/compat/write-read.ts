@@ -3,7 +3,7 @@
  * /read?key=`. Their `version` is an integer: the sequence number.
  */
 
-import { checkKey } from "#core/contracts/keys.ts";
+import { checkKey } from "#core/contracts/requests/keys.ts";
 import { text } from "#core/contracts/schema.ts";
 import { writeItem } from "../kv/transactions.ts";
 import { answerLike, inQuery } from "../openapi/openapi.ts";

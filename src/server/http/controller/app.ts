@@ -2,7 +2,7 @@
 
 import { createBudgets } from "#base/memory/budgets.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import type { ControllerService } from "#core/contracts/controller-service.ts";
+import type { ControllerService } from "#core/contracts/interfaces/controller-service.ts";
 import { controllerHealth } from "../admin/health.ts";
 import { MEMBERS_ELSEWHERE } from "../admin/members.ts";
 import { controllerMetricsRoute } from "../admin/metrics.ts";

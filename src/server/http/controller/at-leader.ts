@@ -7,9 +7,9 @@ import { KvError, refusal } from "#base/errors.ts";
 import { requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import type { ControllerService } from "#core/contracts/controller-service.ts";
-import { FORWARDED_HEADER } from "#core/contracts/forward-port.ts";
-import type { ControllerName } from "#core/contracts/status.ts";
+import type { ControllerName } from "#core/contracts/api/status.ts";
+import type { ControllerService } from "#core/contracts/interfaces/controller-service.ts";
+import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import type { AtLeader } from "../parts.ts";
 import { jsonText } from "../response/answers.ts";
 

@@ -7,7 +7,7 @@ import {
   HEARTBEAT_ANSWER,
   HEARTBEAT_PROTOCOL,
   type Heartbeat,
-} from "#core/contracts/heartbeat.ts";
+} from "#core/contracts/protocol/heartbeat.ts";
 import { choice, object, text } from "#core/contracts/schema.ts";
 import { noteAudited } from "../access/audit.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";

@@ -1,7 +1,17 @@
 /** What operators ask of a controller. Workers get what they need in heartbeat responses. */
 
 import { keyFields } from "#base/binary-keys.ts";
-import type { ControllerService } from "#core/contracts/controller-service.ts";
+import {
+  CLUSTER_EVENT,
+  CONTROLLER_STATUS,
+  type ControllerStatus,
+  PARTITION_STATES,
+  type PartitionView,
+  PLACED_REPLICA,
+  WORKER_VIEW,
+  type WorkerView,
+} from "#core/contracts/api/status.ts";
+import type { ControllerService } from "#core/contracts/interfaces/controller-service.ts";
 import {
   choice,
   closed,
@@ -16,16 +26,6 @@ import {
   texts,
   whole,
 } from "#core/contracts/schema.ts";
-import {
-  CLUSTER_EVENT,
-  CONTROLLER_STATUS,
-  type ControllerStatus,
-  PARTITION_STATES,
-  type PartitionView,
-  PLACED_REPLICA,
-  WORKER_VIEW,
-  type WorkerView,
-} from "#core/contracts/status.ts";
 import { generationOf } from "#core/entries/epoch.ts";
 import { noteAudited } from "../access/audit.ts";
 import { AFTER_IN_QUERY } from "../admin/activity.ts";

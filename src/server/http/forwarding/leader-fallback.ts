@@ -1,7 +1,7 @@
 /** Lets a follower serve leader-only requests, for clients that can reach only one address. */
 
 import { KvError } from "#base/errors.ts";
-import type { KvService } from "#core/contracts/service.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { pathOf } from "../request/path.ts";
 import { leaderAt, PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
 

@@ -6,7 +6,7 @@
 import { delay } from "#base/clock.ts";
 import { errorIn, KvError } from "#base/errors.ts";
 import { onBehalfOf } from "#base/net/http-relay.ts";
-import type { MemberChange, MemberList } from "#core/contracts/members.ts";
+import type { MemberChange, MemberList } from "#core/contracts/api/members.ts";
 import type { HttpParts } from "../parts.ts";
 import { pathOf } from "../request/path.ts";
 import { jsonOf } from "../response/answers.ts";

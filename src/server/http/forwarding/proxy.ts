@@ -4,7 +4,7 @@ import { KvError, refusal } from "#base/errors.ts";
 import { DialBackoff, tlsFor } from "#base/net/dial.ts";
 import { relay } from "#base/net/http-relay.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { FORMAT_HEADER, PARTIAL_HEADER } from "#core/contracts/backup.ts";
+import { FORMAT_HEADER, PARTIAL_HEADER } from "#core/contracts/api/backup.ts";
 import { holding, NO_STORE, READS } from "../response/answers.ts";
 
 const CONNECT_MS_MAX = 1_000;

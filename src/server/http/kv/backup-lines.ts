@@ -1,4 +1,4 @@
-/** Formats entries as the lines that src/core/contracts/backup.ts describes. */
+/** Formats entries as the lines that src/core/contracts/api/backup.ts describes. */
 
 import { isBinaryKey, keyToBase64 } from "#base/binary-keys.ts";
 import type { CollectionType } from "#base/collection-types.ts";

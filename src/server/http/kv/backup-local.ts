@@ -11,9 +11,9 @@ import {
   isLibraryLine,
   isMemberLine,
   PARTIAL_HEADER,
-} from "#core/contracts/backup.ts";
-import type { KvService, PartitionedService } from "#core/contracts/service.ts";
-import type { WatchEvent } from "#core/contracts/watch.ts";
+} from "#core/contracts/api/backup.ts";
+import type { KvService, PartitionedService } from "#core/contracts/interfaces/service.ts";
+import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 import type { ReadEntry } from "#core/entries/reading.ts";
 import type { ProxyRequest } from "../forwarding/proxy.ts";
 

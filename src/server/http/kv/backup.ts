@@ -18,10 +18,10 @@ import {
   isMemberLine,
   isReplacingLine,
   PARTIAL_HEADER,
-} from "#core/contracts/backup.ts";
-import { HELD, HOLD_CALL, HOLD_MS_MAX } from "#core/contracts/hold.ts";
+} from "#core/contracts/api/backup.ts";
+import { HELD, HOLD_CALL, HOLD_MS_MAX } from "#core/contracts/api/hold.ts";
+import type { PartitionedService } from "#core/contracts/interfaces/service.ts";
 import { choice } from "#core/contracts/schema.ts";
-import type { PartitionedService } from "#core/contracts/service.ts";
 import { RECORDS } from "#core/entries/collections/group-records.ts";
 import { isGroupRecord, isMemberKey, shortNameIn } from "#core/entries/collections/member-entry.ts";
 import { clientKey, databaseOf } from "#core/entries/databases.ts";
@@ -144,7 +144,7 @@ interface BackupParts extends HttpParts {
   pauseAfter(pageMs: number): number;
 }
 
-/** Writes the lines that src/core/contracts/backup.ts describes. */
+/** Writes the lines that src/core/contracts/api/backup.ts describes. */
 class BackupText {
   readonly #moment: Source["watch"];
   readonly #checksum = createHash("sha256");

@@ -1,9 +1,9 @@
 /** The page of members that `GET /kv/{key}` returns for a collection. */
 
 import { KvError } from "#base/errors.ts";
-import { GROUP_PARTS } from "#core/contracts/operations.ts";
-import type { FoundEntry, KeyService } from "#core/contracts/service.ts";
-import type { Timing } from "#core/contracts/timing.ts";
+import type { FoundEntry, KeyService } from "#core/contracts/interfaces/service.ts";
+import { GROUP_PARTS } from "#core/contracts/requests/operations.ts";
+import type { Timing } from "#core/contracts/requests/timing.ts";
 import { type PageRead, pageAt, parseCursor } from "#core/engine/operations/collection-page.ts";
 import { bytesFromJson } from "#core/entries/collections/member-json.ts";
 import { storedKey } from "#core/entries/databases.ts";

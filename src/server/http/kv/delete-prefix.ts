@@ -1,6 +1,6 @@
 /** `DELETE /kv?prefix=`, and the steps of that and of `/usage` that one node asks of another. */
 
-import { DELETE_STEP, USAGE_STEP } from "#core/contracts/prefixes.ts";
+import { DELETE_STEP, USAGE_STEP } from "#core/contracts/requests/prefixes.ts";
 import type { Schema } from "#core/contracts/schema.ts";
 import { noteAudited } from "../access/audit.ts";
 import { clientGone } from "../connections.ts";

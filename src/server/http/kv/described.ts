@@ -1,9 +1,9 @@
 /** Finds what HEAD and a 304 say about a large value, without reading it. */
 
 import { KvError } from "#base/errors.ts";
-import type { Inspect, Result } from "#core/contracts/operations.ts";
-import type { FoundEntry, KeyService } from "#core/contracts/service.ts";
-import type { Timing } from "#core/contracts/timing.ts";
+import type { FoundEntry, KeyService } from "#core/contracts/interfaces/service.ts";
+import type { Inspect, Result } from "#core/contracts/requests/operations.ts";
+import type { Timing } from "#core/contracts/requests/timing.ts";
 import { inspectAt } from "#core/engine/operations/inspect.ts";
 import { storedKey } from "#core/entries/databases.ts";
 import { isCollection } from "#core/entries/value.ts";

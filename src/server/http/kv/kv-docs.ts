@@ -2,8 +2,8 @@
 
 import { Type } from "@sinclair/typebox";
 import { COLLECTION_TYPES } from "#base/collection-types.ts";
-import type { Deleted, Written } from "#core/contracts/answers.ts";
-import { GROUP_PARTS } from "#core/contracts/operations.ts";
+import type { Deleted, Written } from "#core/contracts/api/answers.ts";
+import { GROUP_PARTS } from "#core/contracts/requests/operations.ts";
 import {
   choice,
   closed,

@@ -2,7 +2,7 @@
 
 import { KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
-import type { FoundEntry, KeyService, ReadLevel } from "#core/contracts/service.ts";
+import type { FoundEntry, KeyService, ReadLevel } from "#core/contracts/interfaces/service.ts";
 import { wholeBytesIn } from "#core/entries/body.ts";
 import { CHUNKED_ABOVE } from "#core/entries/chunks.ts";
 import { isCollection } from "#core/entries/value.ts";

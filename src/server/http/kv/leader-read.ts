@@ -5,7 +5,7 @@ import { KvError, refusal } from "#base/errors.ts";
 import { memberTexts } from "#base/json-text.ts";
 import { requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
-import { FORWARDED_HEADER, forwardedBy } from "#core/contracts/forward-port.ts";
+import { FORWARDED_HEADER, forwardedBy } from "#core/contracts/interfaces/forward-port.ts";
 import { valueIn } from "#core/entries/value.ts";
 import type { HttpParts } from "../parts.ts";
 import { pathOfKey } from "../request/path.ts";

@@ -1,8 +1,8 @@
 /** The OpenAPI descriptions of the calls on all keys with a prefix. */
 
 import { KEY_TYPES } from "#base/collection-types.ts";
-import type { Usage } from "#core/contracts/answers.ts";
-import { DELETE_STEP, DELETED_BATCH, USAGE_STEP } from "#core/contracts/prefixes.ts";
+import type { Usage } from "#core/contracts/api/answers.ts";
+import { DELETE_STEP, DELETED_BATCH, USAGE_STEP } from "#core/contracts/requests/prefixes.ts";
 import {
   choice,
   flag,

@@ -2,7 +2,7 @@
 
 import { Type } from "@sinclair/typebox";
 import { COLLECTION_TYPES } from "#base/collection-types.ts";
-import type { BatchAnswer, Settled } from "#core/contracts/answers.ts";
+import type { BatchAnswer, Settled } from "#core/contracts/api/answers.ts";
 import {
   about,
   anyObject,

@@ -3,14 +3,14 @@
 import { KvError } from "#base/errors.ts";
 import { invariant } from "#base/invariant.ts";
 import { sharesOf } from "#base/memory/shares.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import type { Writes } from "#core/contracts/service.ts";
+import type { Writes } from "#core/contracts/interfaces/service.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import {
   BATCH_BYTES_MAX,
   BATCH_TOUCHED_BYTES_MAX,
   type TransactionAnswer,
   WITHOUT_RESULTS,
-} from "#core/contracts/transaction.ts";
+} from "#core/contracts/requests/transaction.ts";
 import { storedJson } from "#core/entries/value.ts";
 import { clientGone } from "../connections.ts";
 import { countWrites, type HttpParts, keysFor, partsFor } from "../parts.ts";

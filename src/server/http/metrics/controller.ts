@@ -2,13 +2,16 @@
 
 import type { EventCounts } from "#base/logging/log.ts";
 import { CLUSTER_EVENTS } from "#base/logging/log-events.ts";
-import { type ControllerService, HEARTBEAT_OUTCOMES } from "#core/contracts/controller-service.ts";
 import {
   type ControllerStatus,
   PARTITION_STATES,
   type PartitionView,
   type StallStatus,
-} from "#core/contracts/status.ts";
+} from "#core/contracts/api/status.ts";
+import {
+  type ControllerService,
+  HEARTBEAT_OUTCOMES,
+} from "#core/contracts/interfaces/controller-service.ts";
 import { processMetrics } from "./process.ts";
 import { RequestCounts } from "./requests.ts";
 import { type MetricTable, renderTable } from "./table.ts";

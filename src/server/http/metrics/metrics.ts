@@ -2,8 +2,8 @@
 
 import { KvError } from "#base/errors.ts";
 import type { EventCounts } from "#base/logging/log.ts";
-import type { Traffic } from "#core/contracts/overview.ts";
-import type { RedisCounts, WriteMeter } from "#core/contracts/service.ts";
+import type { Traffic } from "#core/contracts/api/overview.ts";
+import type { RedisCounts, WriteMeter } from "#core/contracts/interfaces/service.ts";
 import { DurationHistogram } from "./duration-histogram.ts";
 import { type NodeState, nodeMetrics, redisMetrics } from "./node.ts";
 import { processMetrics } from "./process.ts";

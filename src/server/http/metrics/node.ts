@@ -1,7 +1,7 @@
 /** The metrics that are read from the state of a group member or a worker. */
 
-import type { NodeCounters, RedisCounts } from "#core/contracts/service.ts";
-import type { FollowerStatus, NodeStatus, StallStatus } from "#core/contracts/status.ts";
+import type { FollowerStatus, NodeStatus, StallStatus } from "#core/contracts/api/status.ts";
+import type { NodeCounters, RedisCounts } from "#core/contracts/interfaces/service.ts";
 import { generationOf } from "#core/entries/epoch.ts";
 import type { ConnectionCounts } from "../connections.ts";
 import type { Metric, MetricTable } from "./table.ts";

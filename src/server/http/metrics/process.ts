@@ -3,7 +3,7 @@
 import type { EventCounts } from "#base/logging/log.ts";
 import { type EventSource, eventsOf } from "#base/logging/log-events.ts";
 import { heapBytes, residentBytes } from "#base/net/open-files.ts";
-import type { StallStatus } from "#core/contracts/status.ts";
+import type { StallStatus } from "#core/contracts/api/status.ts";
 import type { RequestCounts } from "./requests.ts";
 import type { MetricTable } from "./table.ts";
 

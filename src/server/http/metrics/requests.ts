@@ -1,6 +1,6 @@
 /** Middleware that applies to every request, regardless of its route. */
 
-import type { KvService } from "#core/contracts/service.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
 import type { Fetch } from "../request/path.ts";
 
 /** The route classes that read and write keys. */

@@ -1,7 +1,7 @@
 /**
  * Disk metrics. A wrapper around the storage measures each commit, so the node needs no metrics.
  */
-import type { Storage } from "#core/contracts/storage.ts";
+import type { Storage } from "#core/contracts/interfaces/storage.ts";
 import { DurationHistogram } from "./duration-histogram.ts";
 import { renderTable } from "./table.ts";
 

@@ -1,9 +1,9 @@
 /** How each kind of server finds the other nodes, for `/overview` and `/via/{node}`. */
 
 import { KvError, refusal } from "#base/errors.ts";
-import type { ControllerService } from "#core/contracts/controller-service.ts";
-import { OVERVIEW, type Overview } from "#core/contracts/overview.ts";
-import type { PartitionedService } from "#core/contracts/service.ts";
+import { OVERVIEW, type Overview } from "#core/contracts/api/overview.ts";
+import type { ControllerService } from "#core/contracts/interfaces/controller-service.ts";
+import type { PartitionedService } from "#core/contracts/interfaces/service.ts";
 import { ownStatus } from "../admin/status.ts";
 import { leaderAt, nodeAt, noLeader, PROXIED_HEADER } from "../forwarding/proxy.ts";
 import type { Destination, ViaTargets } from "../forwarding/via.ts";

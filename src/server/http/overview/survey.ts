@@ -3,13 +3,13 @@
 import { timeoutSignal } from "#base/clock.ts";
 import { onBehalfOf } from "#base/net/http-relay.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import type { Overview } from "#core/contracts/overview.ts";
+import type { Overview } from "#core/contracts/api/overview.ts";
 import type {
   ControllerName,
   ControllerStatus,
   StatusAnswer,
   WorkerStatus,
-} from "#core/contracts/status.ts";
+} from "#core/contracts/api/status.ts";
 import { clusterOverview } from "../../diagnosis/cluster-overview.ts";
 import { groupOf, type Member } from "../../diagnosis/group.ts";
 import { groupOverview } from "../../diagnosis/group-overview.ts";

@@ -1,7 +1,7 @@
 /** `GET /`: the console for browsers, and a short text summary for other clients. */
 
-import type { ControllerService } from "#core/contracts/controller-service.ts";
-import type { KvService } from "#core/contracts/service.ts";
+import type { ControllerService } from "#core/contracts/interfaces/controller-service.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { tokenOf } from "../access/caller.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
 import { NO_STORE } from "../response/answers.ts";

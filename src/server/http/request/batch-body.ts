@@ -4,15 +4,15 @@ import { COLLECTION_TYPES } from "#base/collection-types.ts";
 import { eachElement, memberTexts, wholeNumberOf } from "#base/json-text.ts";
 import { madeProgress } from "#base/progress.ts";
 import { unquoted } from "#base/value-bytes.ts";
-import { checkLoad } from "#core/contracts/check-load.ts";
-import { checkKey } from "#core/contracts/keys.ts";
-import type { Operation } from "#core/contracts/operations.ts";
+import { checkLoad } from "#core/contracts/requests/check-load.ts";
+import { checkKey } from "#core/contracts/requests/keys.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import {
   BATCH_BYTES_MAX,
   type Condition,
   checkValueBytes,
   type Transaction,
-} from "#core/contracts/transaction.ts";
+} from "#core/contracts/requests/transaction.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import { exampleFor, memberFromJson } from "#core/entries/collections/member-json.ts";
 import {

@@ -5,7 +5,7 @@ import { isJson, PARSED_LENGTH_MAX } from "#base/json-syntax.ts";
 import { findUnkeepable, isObject, memberTexts } from "#base/json-text.ts";
 import type { Budget } from "#base/memory/budget.ts";
 import { jsonBytesMax } from "#base/value-bytes.ts";
-import { checkValueBytes, checkValueSize } from "#core/contracts/transaction.ts";
+import { checkValueBytes, checkValueSize } from "#core/contracts/requests/transaction.ts";
 import { BodyRoom, SMALL_BODY_BYTES } from "./body-memory.ts";
 import { decompress, KNOWN_ENCODINGS } from "./content-encoding.ts";
 

@@ -2,7 +2,7 @@
 
 import { afterInput, delay } from "#base/clock.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import type { Origin } from "#core/contracts/origin.ts";
+import type { Origin } from "#core/contracts/requests/origin.ts";
 
 export class RequestOrigin implements Origin {
   readonly waitsSinceMs = systemClock.nowMs();

@@ -1,9 +1,9 @@
 /** Entity tags, the headers that compare them (RFC 9110, 13.1), and idempotency keys. */
 
 import { sha256Prefix } from "#base/hash.ts";
-import { parseRequestId, type RequestId } from "#core/contracts/idempotency-key.ts";
 import { toOldOperation } from "#core/contracts/legacy/old-operations.ts";
-import type { Condition, Transaction } from "#core/contracts/transaction.ts";
+import { parseRequestId, type RequestId } from "#core/contracts/requests/idempotency-key.ts";
+import type { Condition, Transaction } from "#core/contracts/requests/transaction.ts";
 import { errorAnswer, READS } from "../response/answers.ts";
 import { invalidField, invalidRequest } from "./body.ts";
 import { type Fetch, isKeyUrl } from "./path.ts";

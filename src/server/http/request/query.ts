@@ -5,7 +5,7 @@
 import { LAST_DATABASE, parseDatabase } from "#base/databases.ts";
 import { wholeNumberOf } from "#base/json-text.ts";
 import { toByteString } from "#base/utf8.ts";
-import { DELIMITERS_MAX } from "#core/contracts/prefixes.ts";
+import { DELIMITERS_MAX } from "#core/contracts/requests/prefixes.ts";
 import { invalidField } from "./body.ts";
 
 export type Query = ReadonlyMap<string, string>;

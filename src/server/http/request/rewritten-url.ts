@@ -6,7 +6,7 @@
  * The runtime's router still sees the original path. We therefore register a route for each path
  * shape, and compare the matched segments with the normalized URL.
  */
-import { FORWARDED_HEADER } from "#core/contracts/forward-port.ts";
+import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import { errorAnswer } from "../response/answers.ts";
 import { invalidRequest } from "./body.ts";
 

@@ -1,7 +1,7 @@
 /** Parses the TTLs in requests. */
 
 import { readMs } from "#base/duration.ts";
-import { TTL_MS_MAX, TTL_YEARS_MAX } from "#core/contracts/transaction.ts";
+import { TTL_MS_MAX, TTL_YEARS_MAX } from "#core/contracts/requests/transaction.ts";
 import { invalidField } from "./body.ts";
 
 /** Parses a TTL from JSON text: `"30s"`, or null for none. */

@@ -7,7 +7,7 @@ import { keyFields, TEXT_KEY_BYTES_MAX } from "#base/binary-keys.ts";
 import { KvError, withOutcome } from "#base/errors.ts";
 import { InvariantError } from "#base/invariant.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { FORWARDED_HEADER } from "#core/contracts/forward-port.ts";
+import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 
 const JSON_TYPE = "application/json";
 

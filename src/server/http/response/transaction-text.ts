@@ -1,7 +1,7 @@
 /** Formats transaction results as JSON text, keeping values exactly as they were sent. */
 
 import { formatDuration, shownTtlMs } from "#base/duration.ts";
-import type { Result } from "#core/contracts/operations.ts";
+import type { Result } from "#core/contracts/requests/operations.ts";
 import type { ReadEntry } from "#core/entries/reading.ts";
 import { isCollection, toJson, type Value } from "#core/entries/value.ts";
 import { formatVersion, type Version } from "#core/entries/version.ts";

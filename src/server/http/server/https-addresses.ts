@@ -5,7 +5,7 @@
 
 import { memberTexts } from "#base/json-text.ts";
 import { withHttps } from "#base/loopback.ts";
-import { FORWARDED_HEADER } from "#core/contracts/forward-port.ts";
+import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import { ruleOf } from "../access/rules.ts";
 import { type Fetch, pathOf } from "../request/path.ts";
 

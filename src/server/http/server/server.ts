@@ -3,7 +3,7 @@
 import type { BunRequest, Server, WebSocketHandler } from "bun";
 import { Listeners, PortError } from "#base/net/listeners.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { PEER_PATH, PROGRESS_HEADER } from "#core/contracts/forward-port.ts";
+import { PEER_PATH, PROGRESS_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import type { Access } from "../../security/access.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import { refuseBrowserLink } from "../access/cross-site.ts";

@@ -4,7 +4,7 @@
  */
 
 import { printableKey } from "#base/binary-keys.ts";
-import type { FoundEntry } from "#core/contracts/service.ts";
+import type { FoundEntry } from "#core/contracts/interfaces/service.ts";
 import { formatVersion, type Version } from "#core/entries/version.ts";
 import type { KeyParts } from "../parts.ts";
 import { invalidField } from "../request/body.ts";

@@ -3,9 +3,14 @@
  * serving a watch. One stream carries all requested partitions, with one event per line.
  */
 
+import type { PartitionedService } from "#core/contracts/interfaces/service.ts";
+import {
+  ALL,
+  NOW,
+  type ReplicaEvent,
+  type ReplicasWatchOptions,
+} from "#core/contracts/requests/watch.ts";
 import { anyObject, closed, flag, optional, rare, text } from "#core/contracts/schema.ts";
-import type { PartitionedService } from "#core/contracts/service.ts";
-import { ALL, NOW, type ReplicaEvent, type ReplicasWatchOptions } from "#core/contracts/watch.ts";
 import { EVERY_DATABASE } from "#core/entries/internal-keys.ts";
 import { isCollection } from "#core/entries/value.ts";
 import { inQuery, type RouteDoc } from "../openapi/openapi.ts";

@@ -2,7 +2,7 @@
 
 import type { Cancel } from "#base/clock.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { ReplicaEvent, Watch, WatchEvent } from "#core/contracts/watch.ts";
+import type { ReplicaEvent, Watch, WatchEvent } from "#core/contracts/requests/watch.ts";
 import { SMALL_RESPONSE_BYTES } from "../response/answers.ts";
 import type { ResponseMemory } from "../response/response-memory.ts";
 

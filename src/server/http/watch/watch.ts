@@ -1,8 +1,8 @@
 /** `GET /watch`: committed changes as server-sent events, which an EventSource can resume. */
 
 import { printableKey } from "#base/binary-keys.ts";
+import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 import { text } from "#core/contracts/schema.ts";
-import type { WatchEvent } from "#core/contracts/watch.ts";
 import type { ReadEntry } from "#core/entries/reading.ts";
 import { formatVersion } from "#core/entries/version.ts";
 import { inQuery, KEY_OPTIONS, type RouteDoc } from "../openapi/openapi.ts";

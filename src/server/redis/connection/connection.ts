@@ -7,7 +7,7 @@ import type { Socket } from "bun";
 import { Owner } from "#base/scheduling/owner.ts";
 import type { Scheduler } from "#base/scheduling/scheduler.ts";
 import type { TextBytes } from "#base/utf8.ts";
-import { hasGivenUp, LEFTOVER_MS } from "#core/contracts/origin.ts";
+import { hasGivenUp, LEFTOVER_MS } from "#core/contracts/requests/origin.ts";
 import { Mailbox } from "../pubsub/mailbox.ts";
 import { Outbox, type Output } from "../resp/outbox.ts";
 import { Parser } from "../resp/parser.ts";

@@ -6,7 +6,7 @@ import { Listeners, PortError } from "#base/net/listeners.ts";
 import { FIRST_RESERVED } from "#base/net/open-files.ts";
 import { freezeReceiveBuffer } from "#base/net/shared-port.ts";
 import { listenWithMode } from "#base/net/unix-socket.ts";
-import type { RedisCounts } from "#core/contracts/service.ts";
+import type { RedisCounts } from "#core/contracts/interfaces/service.ts";
 import type { Excerpt, RedisClient } from "../../contracts/activity.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import type { Server } from "../session/client.ts";

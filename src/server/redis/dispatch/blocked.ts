@@ -1,7 +1,7 @@
 /** Runs a blocking command outside MULTI and scripts, where it waits. */
 
 import { KvError } from "#base/errors.ts";
-import type { Wait } from "#core/contracts/wait.ts";
+import type { Wait } from "#core/contracts/requests/wait.ts";
 import { callOf } from "../commands/toolkit/plans.ts";
 import { errorReply, isUnavailable } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";

@@ -1,5 +1,5 @@
 /** Times one connection's commands, one at a time, for the slow log and the statistics. */
-import { timedKeys } from "#core/contracts/slow-log.ts";
+import { timedKeys } from "#core/contracts/requests/slow-log.ts";
 import { lookUp } from "../commands/table/table.ts";
 import { toKey } from "../commands/toolkit/arguments.ts";
 import { keysOf, type Part } from "../commands/toolkit/plans.ts";

@@ -3,7 +3,7 @@
  * effect in order.
  */
 
-import { isTouchesTooMuch } from "#core/contracts/transaction.ts";
+import { isTouchesTooMuch } from "#core/contracts/requests/transaction.ts";
 import { enqueue, QUEUED } from "../commands/clients/multi.ts";
 import { commandOf } from "../commands/table/table.ts";
 import { callOf, type Part, planOfCall, replyTo } from "../commands/toolkit/plans.ts";

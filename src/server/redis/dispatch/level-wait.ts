@@ -4,8 +4,8 @@
  */
 
 import { poll } from "#base/clock.ts";
-import { JOINING } from "#core/contracts/peers.ts";
-import { isUpgradeFirst, LEVEL_PENDING } from "#core/contracts/protocol.ts";
+import { JOINING } from "#core/contracts/interfaces/peers.ts";
+import { isUpgradeFirst, LEVEL_PENDING } from "#core/contracts/protocol/protocol.ts";
 import { errorReply } from "../resp/errors.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import { type Reply, ReplyError } from "../resp/reply.ts";

@@ -4,8 +4,8 @@
  */
 
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import { isTouchesTooMuch, mayPassAlone } from "#core/contracts/transaction.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import { isTouchesTooMuch, mayPassAlone } from "#core/contracts/requests/transaction.ts";
 import { mayWrite } from "#core/engine/operations/table.ts";
 import { commandOf } from "../commands/table/table.ts";
 import { bytesOf, type Part, sharesOf } from "../commands/toolkit/plans.ts";

@@ -1,9 +1,9 @@
 /** Takes a change of the libraries from the client's node to every partition; see DESIGN.md. */
 import { KvError, refusal } from "#base/errors.ts";
-import type { RedisCall } from "#core/contracts/operations.ts";
-import type { Peers } from "#core/contracts/peers.ts";
-import type { KvService } from "#core/contracts/service.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
+import type { Peers } from "#core/contracts/interfaces/peers.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
+import type { RedisCall } from "#core/contracts/requests/operations.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { ReplyError } from "../resp/reply.ts";
 import type { ResultOf, Step } from "./leader-steps.ts";
 import { checkLibraryBytes, type Library } from "./library.ts";

@@ -3,8 +3,8 @@
 import { refusal } from "#base/errors.ts";
 import { ANYONE } from "#base/scheduling/scheduler.ts";
 import { SLICE_MS } from "#base/scheduling/time-slice.ts";
-import type { CalledScript, RedisCall } from "#core/contracts/operations.ts";
-import { kindOf, runsScript } from "#core/contracts/transaction.ts";
+import type { CalledScript, RedisCall } from "#core/contracts/requests/operations.ts";
+import { kindOf, runsScript } from "#core/contracts/requests/transaction.ts";
 import type { Interpreted, Interpreter, View } from "#core/engine/view.ts";
 import { CALL_MARKS } from "../commands/scripting/functions.ts";
 import { REMOVALS } from "../commands/table/removals.ts";

@@ -1,6 +1,6 @@
 /** What a running script can do: its `redis.call`s, with its caller's permissions. */
 
-import type { Grant, RedisCall } from "#core/contracts/operations.ts";
+import type { Grant, RedisCall } from "#core/contracts/requests/operations.ts";
 import { runOperations } from "#core/engine/operations/table.ts";
 import type { View } from "#core/engine/view.ts";
 import { checkRole } from "../../security/scope.ts";

@@ -3,7 +3,7 @@
 import type { StopSignal } from "#base/clock.ts";
 import type { Scheduler } from "#base/scheduling/scheduler.ts";
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
-import type { Peers } from "#core/contracts/peers.ts";
+import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import type { ChannelKind, Kind } from "./envelope.ts";
 
 /** The subscribers of each name at this node. */

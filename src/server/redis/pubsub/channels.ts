@@ -10,7 +10,7 @@ import type { Budget } from "#base/memory/budget.ts";
 import type { Budgets } from "#base/memory/budgets.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { toByteString } from "#base/utf8.ts";
-import { checkJoined, type Isolation, type Peers } from "#core/contracts/peers.ts";
+import { checkJoined, type Isolation, type Peers } from "#core/contracts/interfaces/peers.ts";
 import { checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
 import { fail, type Protocol } from "../resp/reply.ts";

@@ -5,7 +5,7 @@ import type { Cancel } from "#base/clock.ts";
 import type { Budgets } from "#base/memory/budgets.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import type { Peers } from "#core/contracts/peers.ts";
+import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import {
   EVENT_STATES,
   type EventPosition,

@@ -1,6 +1,6 @@
 /** Maps the store's errors to Redis error codes. */
 import { type ErrorCode, KvError } from "#base/errors.ts";
-import { UncheckedKey } from "#core/contracts/keys.ts";
+import { UncheckedKey } from "#core/contracts/requests/keys.ts";
 import { type Reply, ReplyError } from "./reply.ts";
 
 /** Libraries retry after NOREPLICAS and TRYAGAIN, so only refused commands may use them. */

@@ -1,7 +1,7 @@
 /** Gives a script what its leader found missing, so that its client never sees that refusal. */
 
 import { KvError } from "#base/errors.ts";
-import { keysIn, type Transaction } from "#core/contracts/transaction.ts";
+import { keysIn, type Transaction } from "#core/contracts/requests/transaction.ts";
 
 /** Returns the transaction to send instead. Rethrows the error if there is none. */
 export function amended(transaction: Transaction, error: unknown): Transaction {

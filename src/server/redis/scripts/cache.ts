@@ -4,7 +4,7 @@
  */
 
 import { hash } from "node:crypto";
-import type { Peers } from "#core/contracts/peers.ts";
+import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import type { Script } from "../lua/run.ts";
 import { ScriptShelf } from "./shelf.ts";
 

@@ -2,7 +2,7 @@
 
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { INJECTED_BUG } from "#core/contracts/injected-bug.ts";
-import type { Isolation, Peers } from "#core/contracts/peers.ts";
+import type { Isolation, Peers } from "#core/contracts/interfaces/peers.ts";
 import { type Channels, SWITCH_MASTER } from "../pubsub/channels.ts";
 import { chooserOf, type Endpoint, textOf } from "./endpoint.ts";
 import { type Description, type Health, Surveys } from "./surveys.ts";

@@ -1,7 +1,7 @@
 /** What a node knows about the Redis ports and the health of the others; see DESIGN.md. */
 
 import { type Clock, delay } from "#base/clock.ts";
-import type { Peers } from "#core/contracts/peers.ts";
+import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import type { Endpoint } from "./endpoint.ts";
 
 /** How long a command waits for other nodes. Predis gives up on a sentinel after 100 ms. */

@@ -8,7 +8,7 @@
 import { randomInt } from "node:crypto";
 import { TEXT_KEY_BYTES_MAX } from "#base/binary-keys.ts";
 import { fromByteString, toByteString } from "#base/utf8.ts";
-import type { Peers } from "#core/contracts/peers.ts";
+import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import { fail } from "../resp/reply.ts";
 
 const CURSORS_MAX = 16_384;

@@ -6,7 +6,7 @@
  * answers barriers, reads only reflect what the connection itself has written or watched.
  */
 
-import type { Freshness, KvService } from "#core/contracts/service.ts";
+import type { Freshness, KvService } from "#core/contracts/interfaces/service.ts";
 import { generationOf } from "#core/entries/epoch.ts";
 import type { Version } from "#core/entries/version.ts";
 

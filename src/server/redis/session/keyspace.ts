@@ -7,10 +7,10 @@ import { minOf } from "#base/arrays.ts";
 import { KvError, refusal, withOutcome } from "#base/errors.ts";
 import type { Account } from "#base/scheduling/scheduler.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import type { Operation, Result } from "#core/contracts/operations.ts";
-import type { Origin } from "#core/contracts/origin.ts";
-import type { KeyService, ListPage } from "#core/contracts/service.ts";
-import { Timing } from "#core/contracts/timing.ts";
+import type { KeyService, ListPage } from "#core/contracts/interfaces/service.ts";
+import type { Operation, Result } from "#core/contracts/requests/operations.ts";
+import type { Origin } from "#core/contracts/requests/origin.ts";
+import { Timing } from "#core/contracts/requests/timing.ts";
 import {
   type Condition,
   isTouchesTooMuch,
@@ -20,7 +20,7 @@ import {
   type Transaction,
   type TransactionAnswer,
   touchesTooMuch,
-} from "#core/contracts/transaction.ts";
+} from "#core/contracts/requests/transaction.ts";
 import { narrowed } from "#core/engine/operations/inspect.ts";
 import { mayWrite, runRequest } from "#core/engine/operations/table.ts";
 import { View } from "#core/engine/view.ts";

@@ -1,7 +1,7 @@
 /** Lets routing find out whether the client of a write is still there. */
 
 import { afterInput, type Clock, delay } from "#base/clock.ts";
-import type { Origin } from "#core/contracts/origin.ts";
+import type { Origin } from "#core/contracts/requests/origin.ts";
 
 /** A TCP sender with a backlog sends more than this in each round trip. */
 const QUIET_BYTES = 8 * 1024;

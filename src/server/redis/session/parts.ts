@@ -3,10 +3,10 @@
 import type { Logger } from "#base/logging/log.ts";
 import type { Budgets } from "#base/memory/budgets.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { Peers } from "#core/contracts/peers.ts";
-import type { KvService, WriteMeter } from "#core/contracts/service.ts";
-import type { SlowLog } from "#core/contracts/slow-log.ts";
-import type { ReadStalls } from "#core/contracts/status.ts";
+import type { ReadStalls } from "#core/contracts/api/status.ts";
+import type { Peers } from "#core/contracts/interfaces/peers.ts";
+import type { KvService, WriteMeter } from "#core/contracts/interfaces/service.ts";
+import type { SlowLog } from "#core/contracts/requests/slow-log.ts";
 import type { Access } from "../../security/access.ts";
 import type { Libraries } from "../functions/libraries.ts";
 import type { Channels } from "../pubsub/channels.ts";

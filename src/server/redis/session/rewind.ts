@@ -5,8 +5,8 @@
  */
 
 import { BlockList } from "#base/block-list.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import { keysIn } from "#core/contracts/transaction.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import { keysIn } from "#core/contracts/requests/transaction.ts";
 import { mayWrite } from "#core/engine/operations/table.ts";
 import { clientKey, databaseOf } from "#core/entries/databases.ts";
 import { compareKeys } from "#core/entries/key-order.ts";

@@ -4,7 +4,7 @@
  * decision in each rule here, and a row in test/redis/shortcuts.test.ts.
  */
 
-import type { SlowLog } from "#core/contracts/slow-log.ts";
+import type { SlowLog } from "#core/contracts/requests/slow-log.ts";
 import type { Tracker } from "../tracking/tracker.ts";
 import type { FreshReads } from "./fresh-reads.ts";
 

@@ -2,8 +2,8 @@
 
 import { bytesOfKey } from "#base/binary-keys.ts";
 import type { Cancel, Clock } from "#base/clock.ts";
-import type { Peers } from "#core/contracts/peers.ts";
-import type { ChangeObserver, Proposer } from "#core/contracts/proposer.ts";
+import type { Peers } from "#core/contracts/interfaces/peers.ts";
+import type { ChangeObserver, Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { clientKey } from "#core/entries/databases.ts";
 import type { Write } from "#core/entries/entry.ts";
 import { isInternal } from "#core/entries/internal-keys.ts";

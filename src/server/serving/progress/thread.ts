@@ -4,7 +4,7 @@ import { silentLogger } from "#base/logging/log.ts";
 import { dialDirectly, useDialer } from "#base/net/dial.ts";
 import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
 import { REPORT_EVERY_MS } from "#base/scheduling/long-work.ts";
-import { PEER_PATH, PROGRESS_HEADER } from "#core/contracts/forward-port.ts";
+import { PEER_PATH, PROGRESS_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import { type DialCredentials, SecureDialler } from "../../security/secure-dialler.ts";
 import { ProgressCheck } from "./progress-check.ts";
 

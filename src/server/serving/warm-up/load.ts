@@ -5,8 +5,8 @@ import { delay } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
 import { requestTo } from "#base/net/http-connection.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import type { Writes } from "#core/contracts/service.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
+import type { Writes } from "#core/contracts/interfaces/service.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 
 const KEYS = 6_000;
 /** One in this many requests is a read. */

@@ -1,7 +1,7 @@
 /** `kvnode check` for a partitioned cluster: compares the replicas of each partition. */
 
 import { CommandError } from "#base/exit-code.ts";
-import type { ControllerStatus, PartitionView, WorkerView } from "#core/contracts/status.ts";
+import type { ControllerStatus, PartitionView, WorkerView } from "#core/contracts/api/status.ts";
 import { type PartitionedCluster, reachWorkers, readCluster } from "../nodes/discovery.ts";
 import { asFailure } from "../nodes/errors.ts";
 import { pollUntil } from "../nodes/retry.ts";

@@ -2,7 +2,7 @@
  * Compares replicas while clients write. Their digests then differ, because each describes another
  * moment. The replicas are equal nevertheless if all pass through one state during the comparison.
  */
-import type { KeysDigest } from "#core/contracts/service.ts";
+import type { KeysDigest } from "#core/contracts/interfaces/service.ts";
 import { areEqual, type Replica } from "./compare.ts";
 
 const POLL_MS = 20;

@@ -5,7 +5,7 @@
 
 import { inDatabase } from "#base/databases.ts";
 import { CommandError, EXIT } from "#base/exit-code.ts";
-import type { KeysDigest } from "#core/contracts/service.ts";
+import type { KeysDigest } from "#core/contracts/interfaces/service.ts";
 import type { Reply } from "../../client/exchange.ts";
 import { pathWith, type Query } from "../../client/keys.ts";
 import { asFailure } from "../nodes/errors.ts";

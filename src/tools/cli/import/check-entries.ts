@@ -4,8 +4,8 @@ import { succeeds } from "#base/attempt.ts";
 import { KEY_BYTES_MAX, printableKey, TEXT_KEY_BYTES_MAX } from "#base/binary-keys.ts";
 import { readDuration, readMs } from "#base/duration.ts";
 import { findUnkeepable, tryParse } from "#base/json-text.ts";
-import { checkKey } from "#core/contracts/keys.ts";
-import { TTL_MS_MAX, TTL_YEARS_MAX } from "#core/contracts/transaction.ts";
+import { checkKey } from "#core/contracts/requests/keys.ts";
+import { TTL_MS_MAX, TTL_YEARS_MAX } from "#core/contracts/requests/transaction.ts";
 import { selectedDatabase } from "../database.ts";
 import { type FileEntry, quote, WrongFile } from "./input-file.ts";
 

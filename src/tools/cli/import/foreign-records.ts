@@ -2,7 +2,7 @@
 
 import { isBinaryKey } from "#base/binary-keys.ts";
 import { fromBytes } from "#base/value-bytes.ts";
-import { keyOfBytes } from "#core/contracts/keys.ts";
+import { keyOfBytes } from "#core/contracts/requests/keys.ts";
 import { decodeBase64, keyBytesProblem } from "./check-entries.ts";
 import {
   type FileEntry,

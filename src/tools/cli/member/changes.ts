@@ -4,7 +4,7 @@ import { CommandError, EXIT } from "#base/exit-code.ts";
 import { isSamePlace, withoutHttps } from "#base/loopback.ts";
 import { codeOfSignal, stopSignals } from "#base/stop-signals.ts";
 import { count, duration, list } from "#base/words.ts";
-import type { MemberChange, MemberList, MemberStatus } from "#core/contracts/members.ts";
+import type { MemberChange, MemberList, MemberStatus } from "#core/contracts/api/members.ts";
 import { memberCommand } from "#server/diagnosis/note.ts";
 import type { ClientOptions } from "../client-options.ts";
 import { asFailure } from "../nodes/errors.ts";

@@ -4,7 +4,7 @@
  */
 
 import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
-import type { MemberChange, MemberList } from "#core/contracts/members.ts";
+import type { MemberChange, MemberList } from "#core/contracts/api/members.ts";
 import type { NodeRequest, Reply } from "../../client/exchange.ts";
 import { type ClientOptions, clientOf } from "../client-options.ts";
 import { asFailure, isAccessError } from "../nodes/errors.ts";

@@ -1,7 +1,7 @@
 /** Discovers all nodes of a group or cluster from any one of them, with or without a leader. */
 
 import { CommandError, EXIT } from "#base/exit-code.ts";
-import type { ControllerStatus, StatusAnswer, WorkerStatus } from "#core/contracts/status.ts";
+import type { ControllerStatus, StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
 import { addressesOf, type Group, groupOf, type Member, nameOf } from "#server/diagnosis/group.ts";
 import { surveyGroup, surveyWorkers, type WorkerReports } from "#server/diagnosis/survey.ts";
 import type { Answer } from "../../client/exchange.ts";

@@ -5,7 +5,7 @@
 
 import { inDatabase } from "#base/databases.ts";
 import { type CommandError, EXIT, UsageError } from "#base/exit-code.ts";
-import type { StatusAnswer } from "#core/contracts/status.ts";
+import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import {
   type Answer,
   exchange,

@@ -1,8 +1,8 @@
 /** What `kvnode status` shows for groups and clusters alike: the table of resources, and notes. */
 
 import { duration, size } from "#base/words.ts";
-import type { MemoryStatus } from "#core/contracts/memory.ts";
-import type { Note } from "#core/contracts/overview.ts";
+import type { MemoryStatus } from "#core/contracts/api/memory.ts";
+import type { Note } from "#core/contracts/api/overview.ts";
 import {
   hasManyTombstones,
   isHigh,

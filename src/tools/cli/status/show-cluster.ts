@@ -1,13 +1,13 @@
 /** The output of `kvnode status` for a partitioned cluster. */
 import { progressInWords } from "#base/words.ts";
-import type { Note } from "#core/contracts/overview.ts";
+import type { Note } from "#core/contracts/api/overview.ts";
 import type {
   CatchUp,
   ControllerStatus,
   MemberView,
   PartitionView,
   WorkerView,
-} from "#core/contracts/status.ts";
+} from "#core/contracts/api/status.ts";
 import { workerCatchUps } from "#server/diagnosis/catch-up.ts";
 import { adviceOf, warningsOf } from "#server/diagnosis/cluster-notes.ts";
 import { incompleteUpgrade } from "#server/diagnosis/group-advice.ts";

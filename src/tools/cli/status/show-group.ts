@@ -1,8 +1,8 @@
 /** The output of `kvnode status` for a group. */
 
 import { duration, progressInWords } from "#base/words.ts";
-import type { Note } from "#core/contracts/overview.ts";
-import type { FollowerStatus, StatusAnswer } from "#core/contracts/status.ts";
+import type { Note } from "#core/contracts/api/overview.ts";
+import type { FollowerStatus, StatusAnswer } from "#core/contracts/api/status.ts";
 import { votingFollowers } from "#server/contracts/quorum-risk.ts";
 import { type Group, type Member, nameOf } from "#server/diagnosis/group.ts";
 import { notesOf } from "#server/diagnosis/group-advice.ts";

@@ -4,7 +4,7 @@
  * each collection, and the members that were removed or expired while the backup was made.
  */
 
-import { isMemberLine } from "#core/contracts/backup.ts";
+import { isMemberLine } from "#core/contracts/api/backup.ts";
 import { parentOf } from "#core/entries/collections/group-records.ts";
 import { shortName } from "#core/entries/collections/member-entry.ts";
 import { isRecord, memberFromJson } from "#core/entries/collections/member-json.ts";

@@ -9,9 +9,9 @@
 import { randomUUID } from "node:crypto";
 import { isBinaryKey, keyToBase64 } from "#base/binary-keys.ts";
 import { CommandError, EXIT } from "#base/exit-code.ts";
-import { partitionIn } from "#core/contracts/placement.ts";
-import type { WorkerStatus } from "#core/contracts/status.ts";
-import { BATCH_BYTES_MAX } from "#core/contracts/transaction.ts";
+import type { WorkerStatus } from "#core/contracts/api/status.ts";
+import { partitionIn } from "#core/contracts/protocol/placement.ts";
+import { BATCH_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
 import type { Reply } from "../../client/exchange.ts";
 import { NodeOrder } from "../../client/rounds.ts";
 import { selectedDatabase } from "../database.ts";

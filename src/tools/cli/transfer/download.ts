@@ -14,7 +14,7 @@ import { Progress, printNote } from "../output.ts";
 import type { BackupCheck } from "./backup-format.ts";
 
 /**
- * The lines described in src/core/contracts/backup.ts, as bytes; throws unless all of them arrive.
+ * The lines described in contracts/api/backup.ts, as bytes; throws unless all of them arrive.
  */
 export async function* downloadBackup(
   client: NodeClient,

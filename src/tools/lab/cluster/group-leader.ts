@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { isSamePlace } from "#base/loopback.ts";
 import { nodeAsSubject } from "#base/words.ts";
-import type { StatusAnswer } from "#core/contracts/status.ts";
+import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { leaderAmong } from "#server/diagnosis/group.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";
 import { NodeClient } from "../../cli/nodes/node-client.ts";

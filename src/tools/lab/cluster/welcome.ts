@@ -2,7 +2,7 @@
 
 import { formatDuration } from "#base/duration.ts";
 import { shellWord } from "#base/words.ts";
-import type { ControllerStatus } from "#core/contracts/status.ts";
+import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { redisUrlOf } from "#server/config/read-settings.ts";
 import type { CommonSettings } from "#server/config/settings.ts";
 import { colors, count, printLine, printTable } from "../../cli/output.ts";

@@ -2,9 +2,9 @@
 
 import { UsageError } from "#base/exit-code.ts";
 import { nodeAsSubject } from "#base/words.ts";
-import { FORWARDED_HEADER } from "#core/contracts/forward-port.ts";
-import { partitionIn } from "#core/contracts/placement.ts";
-import type { WorkerStatus } from "#core/contracts/status.ts";
+import type { WorkerStatus } from "#core/contracts/api/status.ts";
+import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
+import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import type { LabView, SeenNode } from "#server/contracts/lab-view.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";
 import { NodeClient } from "../../cli/nodes/node-client.ts";

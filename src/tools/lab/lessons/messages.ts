@@ -1,6 +1,6 @@
 /** Derives the messages of a step from its response, its write trace and the nodes' states. */
 
-import type { SeenWrite } from "#core/contracts/write-trace.ts";
+import type { SeenWrite } from "#core/contracts/api/write-trace.ts";
 import type { SceneMessage, SceneNode, SceneState } from "#server/contracts/lessons.ts";
 import type { Answer } from "./requests.ts";
 

@@ -1,6 +1,6 @@
 /** Records the scene of a step: it looks at every node before and after, and traces writes. */
 
-import type { SeenWrite } from "#core/contracts/write-trace.ts";
+import type { SeenWrite } from "#core/contracts/api/write-trace.ts";
 import type { LessonScene, SceneNode, SceneState } from "#server/contracts/lessons.ts";
 import { keyPath } from "../../cli/nodes/node-client.ts";
 import type { LabNode, LocalLab } from "../faults/local-lab.ts";

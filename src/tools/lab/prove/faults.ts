@@ -7,7 +7,7 @@
 import { CommandError } from "#base/exit-code.ts";
 import { systemRandom } from "#base/random.ts";
 import { list } from "#base/words.ts";
-import type { StatusAnswer, WorkerStatus } from "#core/contracts/status.ts";
+import type { StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
 import { votingFollowers } from "#server/contracts/quorum-risk.ts";
 import { type FoundNodes, type ReachedMember, readCluster } from "../../cli/nodes/discovery.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";

@@ -4,8 +4,8 @@
  * of a partition must never share a version, and only one worker may execute writes in a
  * generation. Another one may replay an answer from its record, with the original version.
  */
-import type { Written } from "#core/contracts/answers.ts";
-import { partitionOf } from "#core/contracts/placement.ts";
+import type { Written } from "#core/contracts/api/answers.ts";
+import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import type { Answered } from "../../../linearizability/recorder.ts";
 
 export class Acknowledgers {

@@ -1,7 +1,7 @@
 /** Checks the guarantees after a round, once all replicas are placed. */
 
-import { partitionOf } from "#core/contracts/placement.ts";
-import type { PartitionView } from "#core/contracts/status.ts";
+import type { PartitionView } from "#core/contracts/api/status.ts";
+import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import type { Operation } from "#tools/lab/linearizability/history.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import {

@@ -4,7 +4,7 @@
  */
 
 import { join } from "node:path";
-import type { ControllerStatus } from "#core/contracts/status.ts";
+import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { freePorts } from "../../../support/free-port.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import { onLoopback, type Place } from "../members.ts";

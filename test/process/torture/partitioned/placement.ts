@@ -1,7 +1,7 @@
 /** Checks the placement of replicas, independently of the controller's own plan. */
 
-import { partitionSeed, scoreOf, workerSeed } from "#core/contracts/placement.ts";
-import type { PartitionView } from "#core/contracts/status.ts";
+import type { PartitionView } from "#core/contracts/api/status.ts";
+import { partitionSeed, scoreOf, workerSeed } from "#core/contracts/protocol/placement.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import type { RestartableNode } from "../restartable-node.ts";
 import type { ClusterNodes, ClusterStatus } from "./cluster-nodes.ts";

@@ -5,7 +5,7 @@
  */
 
 import type { Random } from "#base/random.ts";
-import type { Assignment } from "#core/contracts/assignment.ts";
+import type { Assignment } from "#core/contracts/protocol/assignment.ts";
 import { Victims } from "../../faults/victims.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
 import type { WorkerMachine } from "../world/worker-machine.ts";

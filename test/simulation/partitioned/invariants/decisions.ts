@@ -4,9 +4,9 @@
  * is stored.
  */
 
-import type { Assignment } from "#core/contracts/assignment.ts";
-import type { RecordChange } from "#core/contracts/controller-store.ts";
-import type { HeartbeatAnswer } from "#core/contracts/heartbeat.ts";
+import type { RecordChange } from "#core/contracts/interfaces/controller-store.ts";
+import type { Assignment } from "#core/contracts/protocol/assignment.ts";
+import type { HeartbeatAnswer } from "#core/contracts/protocol/heartbeat.ts";
 import type { Rule } from "../../invariants/violation.ts";
 
 export class Decisions {

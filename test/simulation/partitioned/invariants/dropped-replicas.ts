@@ -3,7 +3,7 @@
  * transaction. If a crash left the data behind, the worker could mistake it for a valid replica
  * when it is assigned the partition again. If it deleted the data first, it would forget its vote.
  */
-import { type Assignment, replicasOf } from "#core/contracts/assignment.ts";
+import { type Assignment, replicasOf } from "#core/contracts/protocol/assignment.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { MAP_GROUP } from "#core/worker/worker-map.ts";
 import type { InspectedDisk } from "../../world/inspected-disk.ts";

@@ -1,7 +1,7 @@
 /** Unit tests of the cluster's invariant checkers: what they must report and must allow. */
 import { describe, expect, test } from "bun:test";
-import type { AssignedReplica, Assignment } from "#core/contracts/assignment.ts";
-import type { HeartbeatAnswer } from "#core/contracts/heartbeat.ts";
+import type { AssignedReplica, Assignment } from "#core/contracts/protocol/assignment.ts";
+import type { HeartbeatAnswer } from "#core/contracts/protocol/heartbeat.ts";
 import type { Rule } from "../../invariants/violation.ts";
 import { Decisions } from "./decisions.ts";
 import { Leaderships } from "./leaderships.ts";

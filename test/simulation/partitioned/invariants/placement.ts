@@ -4,8 +4,8 @@
  */
 
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
-import type { Assignment } from "#core/contracts/assignment.ts";
-import { Candidates } from "#core/contracts/placement.ts";
+import type { Assignment } from "#core/contracts/protocol/assignment.ts";
+import { Candidates } from "#core/contracts/protocol/placement.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
 
 /** Describes the first placement problem, or returns undefined if there is none. */

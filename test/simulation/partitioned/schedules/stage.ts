@@ -5,8 +5,8 @@
  * step times out, the schedule is abandoned and the run continues normally.
  */
 
-import type { Assignment } from "#core/contracts/assignment.ts";
-import { Candidates } from "#core/contracts/placement.ts";
+import type { Assignment } from "#core/contracts/protocol/assignment.ts";
+import { Candidates } from "#core/contracts/protocol/placement.ts";
 import type { Group } from "#core/replication/group.ts";
 import { routesBetween } from "#playground/simulation/cuts.ts";
 import type { Machine } from "#playground/simulation/machine.ts";

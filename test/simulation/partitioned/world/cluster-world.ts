@@ -3,12 +3,12 @@
  * the client history, and a set of invariant checkers for each partition.
  */
 
-import type { RecordChange } from "#core/contracts/controller-store.ts";
-import type { HeartbeatAnswer } from "#core/contracts/heartbeat.ts";
-import { partitionOf } from "#core/contracts/placement.ts";
-import type { Proposer } from "#core/contracts/proposer.ts";
-import type { Writes } from "#core/contracts/service.ts";
-import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { RecordChange } from "#core/contracts/interfaces/controller-store.ts";
+import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
+import type { Writes } from "#core/contracts/interfaces/service.ts";
+import type { HeartbeatAnswer } from "#core/contracts/protocol/heartbeat.ts";
+import { partitionOf } from "#core/contracts/protocol/placement.ts";
+import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { isSlotKey } from "#core/engine/once/slot-record.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { ControllerMachine } from "#playground/simulation/controller-machine.ts";

@@ -1,8 +1,8 @@
 /** Request forwarding between simulated workers: real calls for keys, and simulated HTTP. */
 
 import { silentLogger } from "#base/logging/log.ts";
-import type { ForwardPort, Sent } from "#core/contracts/forward-port.ts";
-import type { KvService } from "#core/contracts/service.ts";
+import type { ForwardPort, Sent } from "#core/contracts/interfaces/forward-port.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
 import type { Version } from "#core/entries/version.ts";
 import type { Node } from "#core/replication/node.ts";
 import { Callee } from "#core/routing/calls/callee.ts";

@@ -1,5 +1,5 @@
 /** The keys of a run. Each partition has client keys and one probe key for the progress check. */
-import { partitionOf } from "#core/contracts/placement.ts";
+import { partitionOf } from "#core/contracts/protocol/placement.ts";
 
 export interface KeySpace {
   /** The keys that clients use; at least one per partition. */

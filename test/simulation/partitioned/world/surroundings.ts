@@ -1,8 +1,8 @@
 /** The interfaces through which the parts of a cluster simulation use each other. */
 
-import type { Proposer } from "#core/contracts/proposer.ts";
-import type { Writes } from "#core/contracts/service.ts";
-import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
+import type { Writes } from "#core/contracts/interfaces/service.ts";
+import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import type { ClusterProcess, WorkerWorld } from "#playground/simulation/cluster-machine.ts";
 import type { BulkTransfers } from "../../bulk/transfers.ts";
 import type { CollectionChecks } from "../../collections/checks.ts";

@@ -5,7 +5,7 @@ import { countingLogger, silentLogger } from "#base/logging/log.ts";
 import { CLUSTER_EVENTS, eventsOf } from "#base/logging/log-events.ts";
 import { systemRandom } from "#base/random.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import type { NodeStatus } from "#core/contracts/status.ts";
+import type { NodeStatus } from "#core/contracts/api/status.ts";
 import { Controller } from "#core/controller/controller.ts";
 import { ControllerView } from "#core/controller/service.ts";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";

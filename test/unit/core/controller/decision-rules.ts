@@ -1,7 +1,11 @@
 /** The invariants for every assignment that replaces another, whatever happened before. */
 import { expect } from "bun:test";
-import type { AssignedReplica, Assignment, Configuration } from "#core/contracts/assignment.ts";
-import { replicasOf } from "#core/contracts/assignment.ts";
+import type {
+  AssignedReplica,
+  Assignment,
+  Configuration,
+} from "#core/contracts/protocol/assignment.ts";
+import { replicasOf } from "#core/contracts/protocol/assignment.ts";
 import type { ModelWorkers } from "./model-workers.ts";
 
 export class DecisionRules {

@@ -1,6 +1,6 @@
 /** Reports that are no longer true change nothing: late heartbeats, and withdrawn warnings. */
 import { describe, expect, test } from "bun:test";
-import type { Heartbeat } from "#core/contracts/heartbeat.ts";
+import type { Heartbeat } from "#core/contracts/protocol/heartbeat.ts";
 import { Disk } from "#playground/simulation/disk.ts";
 import { MemoryPartitioned, type WorkerPlace } from "../../../support/memory-partitioned.ts";
 

@@ -5,10 +5,14 @@
  * same rules: an election needs votes from the current members and from each earlier member set,
  * and a write needs enough members to hold it.
  */
-import type { AssignedReplica, Assignment } from "#core/contracts/assignment.ts";
-import type { DiskStatus } from "#core/contracts/disk.ts";
-import type { FollowerReport, Heartbeat, ReplicaReport } from "#core/contracts/heartbeat.ts";
-import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol.ts";
+import type { AssignedReplica, Assignment } from "#core/contracts/protocol/assignment.ts";
+import type { DiskStatus } from "#core/contracts/protocol/disk.ts";
+import type {
+  FollowerReport,
+  Heartbeat,
+  ReplicaReport,
+} from "#core/contracts/protocol/heartbeat.ts";
+import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
 
 export interface ModelCopy {
   copy: number;

@@ -1,7 +1,7 @@
 /** A controller's plan, model workers, and the faults that can occur between them. */
 import { expect } from "bun:test";
-import type { ClusterIdentity } from "#core/contracts/assignment.ts";
-import type { Heartbeat } from "#core/contracts/heartbeat.ts";
+import type { ClusterIdentity } from "#core/contracts/protocol/assignment.ts";
+import type { Heartbeat } from "#core/contracts/protocol/heartbeat.ts";
 import type {
   ClusterState,
   PlanSettings,

@@ -1,7 +1,7 @@
 /** One example for each rule of the plan, with well-behaved workers. */
 import { describe, expect, test } from "bun:test";
-import type { AssignedReplica } from "#core/contracts/assignment.ts";
-import type { LeadReport } from "#core/contracts/heartbeat.ts";
+import type { AssignedReplica } from "#core/contracts/protocol/assignment.ts";
+import type { LeadReport } from "#core/contracts/protocol/heartbeat.ts";
 import { hasSuccessors } from "#core/controller/heartbeat-answer.ts";
 import { receiveHeartbeat } from "#core/controller/receive-heartbeat.ts";
 import { ModelWorld, type WorldStep } from "./model-world.ts";

@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import { refusal } from "#base/errors.ts";
-import type { RedisCall } from "#core/contracts/operations.ts";
-import type { Attempt, Wait } from "#core/contracts/wait.ts";
+import type { RedisCall } from "#core/contracts/requests/operations.ts";
+import type { Attempt, Wait } from "#core/contracts/requests/wait.ts";
 import { REMEMBERED_MS, REMEMBERED_MS_MIN } from "#core/engine/once/retention.ts";
 import type { Interpreter } from "#core/engine/view.ts";
 import type { Replica } from "#core/entries/replica.ts";

@@ -1,7 +1,7 @@
 /** A view refuses the client keys that its running command has neither declared nor discovered. */
 import { expect, test } from "bun:test";
-import { UncheckedKey } from "#core/contracts/keys.ts";
-import type { RedisCall } from "#core/contracts/operations.ts";
+import { UncheckedKey } from "#core/contracts/requests/keys.ts";
+import type { RedisCall } from "#core/contracts/requests/operations.ts";
 import { createDraft } from "#core/engine/draft.ts";
 import { runOperations } from "#core/engine/operations/table.ts";
 import { Hash } from "#core/engine/types/hashes.ts";

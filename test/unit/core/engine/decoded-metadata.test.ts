@@ -1,7 +1,7 @@
 /** Keeping metadata decoded within a batch changes no entry, reply or count of bytes. */
 import { expect, spyOn, test } from "bun:test";
 import type { KvError } from "#base/errors.ts";
-import type { Operation } from "#core/contracts/operations.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import { type Interpreter, View } from "#core/engine/view.ts";
 import * as metadata from "#core/entries/collections/metadata.ts";
 import { toEntry } from "#core/entries/entry.ts";

@@ -1,9 +1,9 @@
 /** What a leader does with the attempts of a forwarded write. */
 import { expect, test } from "bun:test";
 import { ByteWriter } from "#base/codec.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import { RECORDED_BYTES_MAX, RecordedRefusal } from "#core/contracts/retry-slot.ts";
-import type { Transaction } from "#core/contracts/transaction.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import { RECORDED_BYTES_MAX, RecordedRefusal } from "#core/contracts/requests/retry-slot.ts";
+import type { Transaction } from "#core/contracts/requests/transaction.ts";
 import { decodeOutcome } from "#core/engine/once/recorded-outcome.ts";
 import { REMEMBERED_MS } from "#core/engine/once/retention.ts";
 import { slotKeyOf } from "#core/engine/once/slot-record.ts";

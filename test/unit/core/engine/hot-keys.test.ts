@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import { refusal } from "#base/errors.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import type { TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { ManualLeader, written } from "./manual-leader.ts";
 
 const increment = (key = "n"): Operation => ({ do: "increment", key, by: "1" });

@@ -1,11 +1,11 @@
 /** The real engine and leader, with a follower whose acknowledgements the test sends. */
 
 import { KvError, refusal } from "#base/errors.ts";
-import type { Engine } from "#core/contracts/engine.ts";
-import type { MemoryPressure } from "#core/contracts/memory.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import type { Proposer, Waiter } from "#core/contracts/proposer.ts";
-import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { MemoryPressure } from "#core/contracts/api/memory.ts";
+import type { Engine } from "#core/contracts/interfaces/engine.ts";
+import type { Proposer, Waiter } from "#core/contracts/interfaces/proposer.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import type { Interpreter } from "#core/engine/view.ts";
 import { ALL_DATABASES } from "#core/entries/databases.ts";

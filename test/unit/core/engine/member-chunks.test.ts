@@ -1,7 +1,7 @@
 /** Lists and streams in chunks. The comparison with Redis covers their commands. */
 import { expect, test } from "bun:test";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
-import { isReplacingLine } from "#core/contracts/backup.ts";
+import { isReplacingLine } from "#core/contracts/api/backup.ts";
 import { List } from "#core/engine/types/lists.ts";
 import { Stream } from "#core/engine/types/streams.ts";
 import { walkForBackup } from "#core/entries/backup-walk.ts";

@@ -1,8 +1,8 @@
 /** What the engine accepts, refuses and evicts while its group is full. */
 
 import { describe, expect, test } from "bun:test";
-import type { Eviction } from "#core/contracts/memory.ts";
-import type { Operation } from "#core/contracts/operations.ts";
+import type { Eviction } from "#core/contracts/api/memory.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import { ALL_DATABASES, storedKey } from "#core/entries/databases.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import { ManualLeader } from "./manual-leader.ts";

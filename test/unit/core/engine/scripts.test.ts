@@ -1,7 +1,7 @@
 /** A script may use keys that it did not declare, and still depends on no uncommitted write. */
 
 import { expect, test } from "bun:test";
-import type { Operation } from "#core/contracts/operations.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import {
   asScript,
   SCRIPT_INTERPRETER,

@@ -2,12 +2,12 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { ByteReader, ByteWriter, type Codec, FrameError } from "#base/codec.ts";
 import { toOldOperation } from "#core/contracts/legacy/old-operations.ts";
-import type { Operation } from "#core/contracts/operations.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import {
   type Transaction,
   type TransactionAnswer,
   transactionOf,
-} from "#core/contracts/transaction.ts";
+} from "#core/contracts/requests/transaction.ts";
 import { OPERATION_NAMES } from "#core/engine/operations/table.ts";
 import { ANSWER, TRANSACTION } from "#core/engine/wire.ts";
 import { cases } from "../../../support/tier.ts";

@@ -1,8 +1,8 @@
 /** Databases as ranges of one replica. */
 import { expect, test } from "bun:test";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
-import { checkKey, checkStoredKey } from "#core/contracts/keys.ts";
-import { partitionIn } from "#core/contracts/placement.ts";
+import { partitionIn } from "#core/contracts/protocol/placement.ts";
+import { checkKey, checkStoredKey } from "#core/contracts/requests/keys.ts";
 import { ALL_DATABASES, clientKey, storedKey } from "#core/entries/databases.ts";
 import { INTERNAL_PREFIX, storedPrefix } from "#core/entries/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";

@@ -1,7 +1,7 @@
 /** The links that all groups of a node share, and how each group sees them. */
 import { beforeEach, describe, expect, test } from "bun:test";
 import { type Logger, silentLogger } from "#base/logging/log.ts";
-import type { GroupMessage, HelloMessage, PeerMessage } from "#core/contracts/messages.ts";
+import type { GroupMessage, HelloMessage, PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { Builds, instanceOf } from "#core/links/builds.ts";
 import { LinkPool } from "#core/links/link-pool.ts";
 import { answerToProbe, isProbe } from "#core/links/mtu-probe.ts";

@@ -1,7 +1,7 @@
 /** A node that is about to break a rule of the protocol crashes, unless a bug is injected. */
 import { expect, onTestFinished, test } from "bun:test";
-import { emptyRecord } from "#core/contracts/group-record.ts";
 import { injectBug } from "#core/contracts/injected-bug.ts";
+import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { StateMerge } from "#core/replication/election/state-merge.ts";
 import { assertStep, founders } from "#core/replication/membership/steps.ts";

@@ -1,6 +1,6 @@
 /** Groups whose leader and members are assigned by a controller, one generation after another. */
 import { describe, expect, test } from "bun:test";
-import type { AssignedReplica } from "#core/contracts/assignment.ts";
+import type { AssignedReplica } from "#core/contracts/protocol/assignment.ts";
 import { AppointedWorkers, copies } from "../../../support/assigned-workers.ts";
 import { keptStorages } from "../../../support/kept-storages.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";

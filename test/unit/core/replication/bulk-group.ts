@@ -2,7 +2,7 @@
 import { expect } from "bun:test";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import type { GroupMessage } from "#core/contracts/messages.ts";
+import type { GroupMessage } from "#core/contracts/protocol/messages.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { snapshotsIn } from "#core/storage/data-directory.ts";
 import { filesIn } from "#core/storage/draft-file.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import type { ImageMessage } from "#core/contracts/messages.ts";
+import type { ImageMessage } from "#core/contracts/protocol/messages.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { AppointedWorkers, copies } from "../../../support/assigned-workers.ts";
 import { followWatch } from "../../../support/follow-watch.ts";

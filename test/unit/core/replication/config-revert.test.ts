@@ -1,6 +1,6 @@
 /** A temporary change of the quorum or the delays is undone by the server. */
 import { describe, expect, test } from "bun:test";
-import type { ConfigureOptions, LabConfig } from "#core/contracts/service.ts";
+import type { ConfigureOptions, LabConfig } from "#core/contracts/interfaces/service.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import { recordedLog } from "../../../support/recorded-log.ts";
 import { Changing } from "./changing-cluster.ts";

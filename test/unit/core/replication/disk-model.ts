@@ -1,10 +1,10 @@
 /**
  * A simple model of a disk's contents: two maps and a record, as described in
- * src/core/contracts/storage.ts. A replica must always equal this model.
+ * src/core/contracts/interfaces/storage.ts. A replica must always equal this model.
  */
 
-import type { GroupRecord } from "#core/contracts/group-record.ts";
-import type { GroupChange } from "#core/contracts/storage.ts";
+import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
+import type { GroupRecord } from "#core/contracts/protocol/group-record.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import { compareVersions } from "#core/entries/version.ts";

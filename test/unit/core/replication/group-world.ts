@@ -18,8 +18,8 @@
  */
 
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
-import type { HeartbeatMessage } from "#core/contracts/messages.ts";
-import type { Acknowledgement, CatchUpPage } from "#core/contracts/replica-state.ts";
+import type { HeartbeatMessage } from "#core/contracts/protocol/messages.ts";
+import type { Acknowledgement, CatchUpPage } from "#core/contracts/protocol/replica-state.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { stableQuorum } from "#core/entries/quorum-entry.ts";
 import { Replica } from "#core/entries/replica.ts";

@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { KvError } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
-import type { Writes } from "#core/contracts/service.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
+import type { Writes } from "#core/contracts/interfaces/service.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { limitFor, type MemorySettings } from "#core/replication/memory.ts";
 import { type KeptStorages, keptStorages } from "../../../support/kept-storages.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";

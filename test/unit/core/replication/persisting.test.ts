@@ -1,8 +1,12 @@
 /** A turn persists first and acknowledges second. No node acknowledges what it has not stored. */
 
 import { describe, expect, test } from "bun:test";
-import type { PeerMessage } from "#core/contracts/messages.ts";
-import { type GroupChange, type Storage, StorageError } from "#core/contracts/storage.ts";
+import {
+  type GroupChange,
+  type Storage,
+  StorageError,
+} from "#core/contracts/interfaces/storage.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { instanceOf } from "#core/links/builds.ts";
 import type { Link } from "#core/links/network.ts";
 import { createGroupService } from "#core/routing/group/service.ts";

@@ -1,6 +1,6 @@
 /** What a node without a stored level finds out before it joins. test/upgrade has real releases. */
 import { expect, test } from "bun:test";
-import { CHECK_MS } from "#core/contracts/old-release.ts";
+import { CHECK_MS } from "#core/contracts/protocol/old-release.ts";
 import { ReleaseCheck } from "#core/replication/release-check.ts";
 import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
 

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import type { Link } from "#core/links/network.ts";
 import { readBatch } from "#server/http/request/batch-body.ts";
 import { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";

@@ -6,7 +6,11 @@
 import fc from "fast-check";
 import { FrameError } from "#base/codec.ts";
 import type { Random } from "#base/random.ts";
-import { type GroupMessage, isAnswer, type PeerMessage } from "#core/contracts/messages.ts";
+import {
+  type GroupMessage,
+  isAnswer,
+  type PeerMessage,
+} from "#core/contracts/protocol/messages.ts";
 import { PackedEntry, unpacked } from "#core/entries/packed-entry.ts";
 import type { Link } from "#core/links/network.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";

@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { KvError } from "#base/errors.ts";
 import type { Random } from "#base/random.ts";
-import type { GroupMessage } from "#core/contracts/messages.ts";
-import type { VoteState } from "#core/contracts/replica-state.ts";
+import type { GroupMessage } from "#core/contracts/protocol/messages.ts";
+import type { VoteState } from "#core/contracts/protocol/replica-state.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { QUORUM_KEY, quorumToValue, stableQuorum } from "#core/entries/quorum-entry.ts";
 import { createStream } from "#playground/simulation/draw.ts";

@@ -1,6 +1,6 @@
 /** A watcher that resumes from the last ID it read misses nothing. */
 import { describe, expect, test } from "bun:test";
-import type { Watch, WatchEvent } from "#core/contracts/watch.ts";
+import type { Watch, WatchEvent } from "#core/contracts/requests/watch.ts";
 import { heldAfter } from "../../../support/held-after.ts";
 import { type MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
 import { deleteAt } from "../../../support/writes.ts";

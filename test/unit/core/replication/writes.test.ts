@@ -1,7 +1,7 @@
 /** The three outcomes of a write: acknowledged, refused and indeterminate. */
 import { describe, expect, test } from "bun:test";
 import { list } from "#base/words.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import type { Node } from "#core/replication/node.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import { type MemoryClusterOptions, startMemoryCluster } from "../../../support/memory-cluster.ts";

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { refusal } from "#base/errors.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import type { Writes } from "#core/contracts/service.ts";
+import type { Writes } from "#core/contracts/interfaces/service.ts";
 import { limitFor } from "#core/replication/memory.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import { MemoryCluster } from "../../../support/memory-cluster.ts";

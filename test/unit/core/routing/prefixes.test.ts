@@ -5,7 +5,11 @@ import { randomBelow } from "#base/random.ts";
 import { withScheduling } from "#base/scheduling/process-clock.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import { commonPrefixOf, type Grouping, type UsageStep } from "#core/contracts/prefixes.ts";
+import {
+  commonPrefixOf,
+  type Grouping,
+  type UsageStep,
+} from "#core/contracts/requests/prefixes.ts";
 import { INTERNAL_PREFIX } from "#core/entries/internal-keys.ts";
 import { compareKeys } from "#core/entries/key-order.ts";
 import type { KeyRange } from "#core/entries/key-walk.ts";

@@ -1,10 +1,10 @@
 /** Which forwarded writes are shared, and what each client gets if their transaction fails. */
 import { expect, test } from "bun:test";
 import { type KvError, refusal } from "#base/errors.ts";
-import type { Sent } from "#core/contracts/forward-port.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import { RecordedRefusal } from "#core/contracts/retry-slot.ts";
-import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { Sent } from "#core/contracts/interfaces/forward-port.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import { RecordedRefusal } from "#core/contracts/requests/retry-slot.ts";
+import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { Router, type RouterParts } from "#core/routing/router.ts";
 import { SharedWrites } from "#core/routing/shared-writes.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";

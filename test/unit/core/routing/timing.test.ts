@@ -1,8 +1,8 @@
 /** What a request's timing records, on a virtual clock where every wait has an exact length. */
 import { expect, test } from "bun:test";
-import { SLOW_KEYS_KEPT, SLOW_REQUESTS_KEPT, SlowLog } from "#core/contracts/slow-log.ts";
-import { Timing } from "#core/contracts/timing.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
+import { SLOW_KEYS_KEPT, SLOW_REQUESTS_KEPT, SlowLog } from "#core/contracts/requests/slow-log.ts";
+import { Timing } from "#core/contracts/requests/timing.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { MemoryCluster } from "../../../support/memory-cluster.ts";
 import { startPartitioned } from "../../../support/memory-partitioned.ts";

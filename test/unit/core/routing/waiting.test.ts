@@ -1,8 +1,8 @@
 /** A write that its own node refuses or pauses waits, and then goes to whichever node leads. */
 
 import { expect, spyOn, test } from "bun:test";
-import type { LeaderForward } from "#core/contracts/forward-port.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
+import type { LeaderForward } from "#core/contracts/interfaces/forward-port.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { indeterminate } from "#core/replication/leader/indeterminate.ts";
 import { createForwardingService } from "#core/routing/group/service.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";

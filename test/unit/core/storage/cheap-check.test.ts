@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import fc from "fast-check";
-import { levelChange, StorageError } from "#core/contracts/storage.ts";
+import { levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { passesCheck } from "#core/storage/check-thread.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";

@@ -3,7 +3,7 @@ import { chmodSync, existsSync, mkdirSync, rmSync, statSync, writeFileSync } fro
 import { join } from "node:path";
 import fc from "fast-check";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
-import { levelChange, StorageError } from "#core/contracts/storage.ts";
+import { levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { storedBytes } from "#core/storage/data-directory.ts";
 import { type DiskStorage, openSqliteStorage } from "#core/storage/sqlite.ts";

@@ -1,7 +1,7 @@
 /** The tests that every store of a controller's records must pass. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import type { RecordChange, StoredRecord } from "#core/contracts/controller-store.ts";
+import type { RecordChange, StoredRecord } from "#core/contracts/interfaces/controller-store.ts";
 
 export interface TestedStore {
   commit(changes: readonly RecordChange[]): void | Promise<void>;

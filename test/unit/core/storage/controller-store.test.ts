@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { truncateSync } from "node:fs";
-import type { RecordChange, StoredRecord } from "#core/contracts/controller-store.ts";
-import { StorageError } from "#core/contracts/storage.ts";
+import type { RecordChange, StoredRecord } from "#core/contracts/interfaces/controller-store.ts";
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { openControllerStore } from "#core/storage/sqlite-controller.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";

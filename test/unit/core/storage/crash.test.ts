@@ -6,7 +6,7 @@ import { expect, test } from "bun:test";
 import { existsSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import fc from "fast-check";
-import { StorageError } from "#core/contracts/storage.ts";
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { forAll } from "../../../support/for-all.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
 import { byTier } from "../../../support/tier.ts";

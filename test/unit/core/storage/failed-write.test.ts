@@ -5,7 +5,7 @@
 import { afterEach, expect, mock, spyOn, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { StorageError } from "#core/contracts/storage.ts";
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { openDatabase } from "#core/storage/database.ts";
 import { DirectFile } from "#core/storage/direct-file.ts";
 import { Sides } from "#core/storage/sides.ts";

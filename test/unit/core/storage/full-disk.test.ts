@@ -2,7 +2,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type GroupChange, StorageError } from "#core/contracts/storage.ts";
+import { type GroupChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { has } from "../../../support/needs.ts";
 import { mountSmallDisk, type SmallDisk } from "../../../support/small-disk.ts";
 import { temporaryDirectories } from "../../../support/temporary-directory.ts";

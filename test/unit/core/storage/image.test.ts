@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { YoungGarbage } from "#base/memory/young-garbage.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
-import { levelChange } from "#core/contracts/storage.ts";
+import { levelChange } from "#core/contracts/interfaces/storage.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { holdingOf } from "#core/replication/holding.ts";
 import { own } from "#core/storage/drive.ts";

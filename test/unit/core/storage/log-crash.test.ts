@@ -5,7 +5,7 @@ import { expect, spyOn, test } from "bun:test";
 import { copyFileSync, existsSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import fc from "fast-check";
-import { levelChange, StorageError } from "#core/contracts/storage.ts";
+import { levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { BLOCK_BYTES, DirectFile } from "#core/storage/direct-file.ts";
 import { openSqliteStorageInSteps } from "#core/storage/sqlite.ts";
 import { forAll } from "../../../support/for-all.ts";

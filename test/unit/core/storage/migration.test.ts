@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { statSync } from "node:fs";
 import { createTextBytes } from "#base/utf8.ts";
-import { type GroupChange, levelChange } from "#core/contracts/storage.ts";
+import { type GroupChange, levelChange } from "#core/contracts/interfaces/storage.ts";
 import { writeBody } from "#core/entries/body.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { PackedEntry } from "#core/entries/packed-entry.ts";

@@ -3,7 +3,11 @@ import { Database } from "bun:sqlite";
 import { copyFileSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
-import { type CompactionResult, type GroupChange, StorageError } from "#core/contracts/storage.ts";
+import {
+  type CompactionResult,
+  type GroupChange,
+  StorageError,
+} from "#core/contracts/interfaces/storage.ts";
 import { type DiskStorage, openSqliteStorage } from "#core/storage/sqlite.ts";
 import { type Kept, keptBy, StorageModel } from "./storage-model.ts";
 

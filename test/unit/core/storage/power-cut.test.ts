@@ -5,8 +5,8 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { type Random, randomBelow } from "#base/random.ts";
-import type { RecordChange } from "#core/contracts/controller-store.ts";
-import { type GroupChange, levelChange, StorageError } from "#core/contracts/storage.ts";
+import type { RecordChange } from "#core/contracts/interfaces/controller-store.ts";
+import { type GroupChange, levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { own } from "#core/storage/drive.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { openControllerStore } from "#core/storage/sqlite-controller.ts";

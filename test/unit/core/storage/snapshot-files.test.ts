@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { levelChange } from "#core/contracts/storage.ts";
+import { levelChange } from "#core/contracts/interfaces/storage.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { unpacked } from "#core/entries/packed-entry.ts";
 import { Replica } from "#core/entries/replica.ts";

@@ -1,6 +1,6 @@
 /** A storage with snapshot files, together with the replicas and the row writer of a node. */
 import { randomBelow } from "#base/random.ts";
-import { type GroupChange, levelChange } from "#core/contracts/storage.ts";
+import { type GroupChange, levelChange } from "#core/contracts/interfaces/storage.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { toBlock } from "#core/entries/entry-block.ts";
 import { Replica } from "#core/entries/replica.ts";

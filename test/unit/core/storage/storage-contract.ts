@@ -1,11 +1,11 @@
 /**
- * The contract in src/core/contracts/storage.ts, as a test suite that runs against every
+ * The contract in src/core/contracts/interfaces/storage.ts, as a test suite that runs against every
  * implementation. A non-durable storage follows the same contract, but is empty when reopened.
  */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { emptyRecord } from "#core/contracts/group-record.ts";
-import type { GroupChange, Storage } from "#core/contracts/storage.ts";
+import type { GroupChange, Storage } from "#core/contracts/interfaces/storage.ts";
+import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
 import { byTier } from "../../../support/tier.ts";
 import {
   arbitraryChanges,

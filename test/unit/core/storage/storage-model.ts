@@ -2,8 +2,12 @@
  * A simple reference model of a storage, and random changes to run against it and the real ones.
  */
 import fc from "fast-check";
-import { emptyRecord, type GroupRecord } from "#core/contracts/group-record.ts";
-import { type GroupChange, levelChange, type StoredGroup } from "#core/contracts/storage.ts";
+import {
+  type GroupChange,
+  levelChange,
+  type StoredGroup,
+} from "#core/contracts/interfaces/storage.ts";
+import { emptyRecord, type GroupRecord } from "#core/contracts/protocol/group-record.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { DiskModel } from "../replication/disk-model.ts";
 

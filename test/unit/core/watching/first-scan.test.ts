@@ -1,6 +1,6 @@
 /** A new watcher receives a snapshot of several pages completely, and only once. */
 import { expect, test } from "bun:test";
-import type { WatchEvent } from "#core/contracts/watch.ts";
+import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { firstSequence } from "#core/entries/epoch.ts";
 import { Replica } from "#core/entries/replica.ts";

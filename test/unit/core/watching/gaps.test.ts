@@ -1,6 +1,6 @@
 /** Outside announced gaps, a watcher holds a state that the group had. */
 import { describe, expect, test } from "bun:test";
-import type { WatchEvent } from "#core/contracts/watch.ts";
+import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 import { ACCOUNTS, BALANCE, Ledger, TOTAL, transfer } from "../../../support/bank.ts";
 import { followWatch } from "../../../support/follow-watch.ts";
 import { heldAfter } from "../../../support/held-after.ts";

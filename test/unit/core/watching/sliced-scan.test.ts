@@ -1,7 +1,7 @@
 /** A scan pauses when its time is up, and the replica may change before it continues. */
 import { expect, test } from "bun:test";
 import { SLICE_MS } from "#base/scheduling/time-slice.ts";
-import type { WatchEvent } from "#core/contracts/watch.ts";
+import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Feed } from "#core/watching/feed.ts";

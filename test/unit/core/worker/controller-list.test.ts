@@ -1,7 +1,7 @@
 /** Which of several controllers gets a worker's heartbeats. */
 import { describe, expect, test } from "bun:test";
 import { refusal } from "#base/errors.ts";
-import type { HeartbeatAnswer } from "#core/contracts/heartbeat.ts";
+import type { HeartbeatAnswer } from "#core/contracts/protocol/heartbeat.ts";
 import { ControllerList } from "#core/worker/controller-list.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { ScriptedWorker } from "../../../support/scripted-worker.ts";

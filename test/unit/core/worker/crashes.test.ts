@@ -1,7 +1,7 @@
 /** Which failures replace a primary before HEARTBEAT_TIMEOUT. All times are virtual. */
 import { describe, expect, spyOn, test } from "bun:test";
 import { delay } from "#base/clock.ts";
-import { LOADING, REFUSED } from "#core/contracts/protocol.ts";
+import { LOADING, REFUSED } from "#core/contracts/protocol/protocol.ts";
 import {
   MemoryPartitioned,
   type MemoryPartitionedOptions,

@@ -1,8 +1,12 @@
 /** When a worker sends heartbeats to its controller, and what they contain. */
 import { describe, expect, test } from "bun:test";
 import { KvError } from "#base/errors.ts";
-import type { Assignment } from "#core/contracts/assignment.ts";
-import type { Heartbeat, HeartbeatAnswer, ReplicaReport } from "#core/contracts/heartbeat.ts";
+import type { Assignment } from "#core/contracts/protocol/assignment.ts";
+import type {
+  Heartbeat,
+  HeartbeatAnswer,
+  ReplicaReport,
+} from "#core/contracts/protocol/heartbeat.ts";
 import { Heartbeats } from "#core/worker/heartbeats.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { recordedLog } from "../../../support/recorded-log.ts";

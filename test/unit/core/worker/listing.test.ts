@@ -1,7 +1,7 @@
 /** Listing keys across all partitions, and across one worker's replicas. */
 import { describe, expect, test } from "bun:test";
 import { randomBelow } from "#base/random.ts";
-import type { KvService } from "#core/contracts/service.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { compareKeys } from "#core/entries/key-order.ts";
 import { mergeOrdered } from "#core/routing/ordered-merge.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";

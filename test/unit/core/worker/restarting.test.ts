@@ -1,7 +1,7 @@
 /** What a worker keeps across a restart, and how it shuts down. */
 import { describe, expect, test } from "bun:test";
-import type { Assignment, ClusterIdentity } from "#core/contracts/assignment.ts";
-import type { GroupChange } from "#core/contracts/storage.ts";
+import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
+import type { Assignment, ClusterIdentity } from "#core/contracts/protocol/assignment.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { generationOf } from "#core/entries/epoch.ts";
 import { MAP_GROUP, WorkerMap } from "#core/worker/worker-map.ts";

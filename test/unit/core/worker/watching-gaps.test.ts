@@ -1,6 +1,6 @@
 /** Gaps in a cluster watch, and workers that are cut off. */
 import { describe, expect, test } from "bun:test";
-import type { ReplicaEvent } from "#core/contracts/watch.ts";
+import type { ReplicaEvent } from "#core/contracts/requests/watch.ts";
 import { followWatch } from "../../../support/follow-watch.ts";
 import { heldAfter } from "../../../support/held-after.ts";
 import { startPartitioned, type WorkerPlace } from "../../../support/memory-partitioned.ts";

@@ -1,6 +1,6 @@
 /** A watcher of a cluster ends up with the cluster's state, whatever happens to the workers. */
 import { describe, expect, test } from "bun:test";
-import type { WatchEvent } from "#core/contracts/watch.ts";
+import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 import { followWatch } from "../../../support/follow-watch.ts";
 import { heldAfter } from "../../../support/held-after.ts";
 import {

@@ -1,6 +1,6 @@
 /** The Activity view's choice of node, and its words for where the time went. */
 import { expect, test } from "bun:test";
-import type { OverviewNode } from "#core/contracts/overview.ts";
+import type { OverviewNode } from "#core/contracts/api/overview.ts";
 import { selectionOf } from "#server/console/activity/selection.ts";
 import { adviceFor, describeShares, sharesOf } from "#server/console/activity/time-split.ts";
 

@@ -1,7 +1,7 @@
 /** The partition map: geometry, kinds of replicas, and screen reader labels. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import type { PartitionView } from "#core/contracts/status.ts";
+import type { PartitionView } from "#core/contracts/api/status.ts";
 import {
   describeReplicas,
   indexReplicas,

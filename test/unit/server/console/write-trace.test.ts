@@ -1,6 +1,6 @@
 /** The text and chart of a write trace, for each possible outcome. */
 import { expect, test } from "bun:test";
-import type { ObservedReplica, SeenWrite } from "#core/contracts/write-trace.ts";
+import type { ObservedReplica, SeenWrite } from "#core/contracts/api/write-trace.ts";
 import { waterfall } from "#server/console/lab/quorum/waterfall.ts";
 import { summaryOf } from "#server/console/lab/quorum/write-trace.ts";
 

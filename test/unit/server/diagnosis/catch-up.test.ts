@@ -1,8 +1,8 @@
 /** The progress of a catch-up that writes wait for, and the time that it has left. */
 import { expect, spyOn, test } from "bun:test";
 import { delay } from "#base/clock.ts";
-import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol.ts";
-import type { CatchUp } from "#core/contracts/status.ts";
+import type { CatchUp } from "#core/contracts/api/status.ts";
+import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
 import { DeferredStaging } from "#core/replication/follower/deferred-staging.ts";
 import { clusterWait, groupWait } from "#server/diagnosis/catch-up.ts";
 import type { Group } from "#server/diagnosis/group.ts";

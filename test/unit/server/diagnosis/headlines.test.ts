@@ -1,6 +1,6 @@
 /** The one-line health summary of a cluster or a group. */
 import { describe, expect, test } from "bun:test";
-import type { ControllerStatus, StatusAnswer } from "#core/contracts/status.ts";
+import type { ControllerStatus, StatusAnswer } from "#core/contracts/api/status.ts";
 import { clusterHeadline } from "#server/diagnosis/cluster-overview.ts";
 import { groupOf, type Member } from "#server/diagnosis/group.ts";
 import { groupHeadline } from "#server/diagnosis/group-overview.ts";

@@ -4,7 +4,7 @@ import { silentLogger } from "#base/logging/log.ts";
 import { createBudgets } from "#base/memory/budgets.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import type { Peers } from "#core/contracts/peers.ts";
+import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import { Channels } from "#server/redis/pubsub/channels.ts";
 import type { Kind } from "#server/redis/pubsub/envelope.ts";
 import { Mailbox } from "#server/redis/pubsub/mailbox.ts";

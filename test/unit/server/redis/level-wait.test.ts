@@ -1,7 +1,7 @@
 /** A request that needs a feature level waits while the level may be about to rise. */
 import { expect, test } from "bun:test";
 import { refusal } from "#base/errors.ts";
-import { LEVEL_PENDING } from "#core/contracts/protocol.ts";
+import { LEVEL_PENDING } from "#core/contracts/protocol/protocol.ts";
 import { hold, isEarly } from "#server/redis/dispatch/level-wait.ts";
 import { Parser } from "#server/redis/resp/parser.ts";
 import type { Client } from "#server/redis/session/client.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { createBudgets } from "#base/memory/budgets.ts";
-import type { TopicHandler } from "#core/contracts/peers.ts";
+import type { TopicHandler } from "#core/contracts/interfaces/peers.ts";
 import type { EventPosition } from "#core/engine/key-events.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { Notifier } from "#server/redis/pubsub/notifier.ts";

@@ -1,8 +1,8 @@
 /** The stream of changes between a leader's node and a tracking client's node. */
 import { expect, test } from "bun:test";
 import { Budget } from "#base/memory/budget.ts";
-import type { TopicHandler } from "#core/contracts/peers.ts";
-import type { Proposer } from "#core/contracts/proposer.ts";
+import type { TopicHandler } from "#core/contracts/interfaces/peers.ts";
+import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import type { Tracker } from "#server/redis/tracking/tracker.ts";
 import { Tracking } from "#server/redis/tracking/tracking.ts";

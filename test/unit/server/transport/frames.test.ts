@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { FrameError } from "#base/codec.ts";
-import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { storedKey } from "#core/entries/databases.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
 import { arbitraryMessage } from "../../../support/arbitrary-messages.ts";

@@ -4,7 +4,7 @@
  */
 import { afterEach, describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import type { PeerMessage } from "#core/contracts/messages.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "#core/links/network.ts";
 import { arbitraryMessage } from "../../../support/arbitrary-messages.ts";
 import { unpackedMessage } from "../../../support/unpacked-message.ts";

@@ -3,7 +3,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { connect } from "node:net";
 import type { ServerWebSocket } from "bun";
-import { PEER_PATH } from "#core/contracts/forward-port.ts";
+import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
 import type { AcceptLink } from "#core/links/network.ts";
 import { FrameEncoder } from "#server/transport/frames.ts";
 import { FRAME_BYTES_MAX } from "#server/transport/socket.ts";

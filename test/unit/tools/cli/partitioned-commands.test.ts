@@ -1,6 +1,6 @@
 /** Tests the commands for a partitioned cluster against scripted nodes. */
 import { afterEach, beforeEach, describe, expect, onTestFinished, spyOn, test } from "bun:test";
-import type { ControllerStatus } from "#core/contracts/status.ts";
+import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { checkCluster } from "#tools/cli/check/check-cluster.ts";
 import { findPartitioned } from "#tools/cli/nodes/discovery.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";

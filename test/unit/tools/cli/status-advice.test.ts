@@ -1,6 +1,6 @@
 /** The advice of `kvnode status` in words. status-recovery.test.ts follows it. */
 import { expect, test } from "bun:test";
-import type { ControllerStatus, StatusAnswer } from "#core/contracts/status.ts";
+import type { ControllerStatus, StatusAnswer } from "#core/contracts/api/status.ts";
 import { quorumRisk } from "#server/contracts/quorum-risk.ts";
 import { adviceOf } from "#server/diagnosis/cluster-notes.ts";
 import type { Member } from "#server/diagnosis/group.ts";

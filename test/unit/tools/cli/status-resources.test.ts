@@ -1,7 +1,7 @@
 /** The warnings of `kvnode status` about memory, tombstones, disks and stalls. */
 import { expect, test } from "bun:test";
 import { size } from "#base/words.ts";
-import type { MemoryStatus } from "#core/contracts/memory.ts";
+import type { MemoryStatus } from "#core/contracts/api/memory.ts";
 import { type NodeResources, resourceWarnings } from "#server/diagnosis/resources.ts";
 
 function memory(change: Partial<MemoryStatus> = {}): MemoryStatus {

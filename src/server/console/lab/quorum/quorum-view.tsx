@@ -1,6 +1,6 @@
 /** The part of the Lab view that sets the quorum and the delay, and measures their effect. */
 import { useEffect, useState } from "preact/hooks";
-import type { Finding } from "#core/contracts/overview.ts";
+import type { Finding } from "#core/contracts/api/overview.ts";
 import type { ConfigAnswer } from "../../../contracts/config.ts";
 import { failureNote, type Note, type Reply } from "../../net/requests.ts";
 import { usePoll } from "../../net/use-poll.ts";

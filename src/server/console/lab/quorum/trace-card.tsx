@@ -1,7 +1,7 @@
 /** The trace of one write, as a summary and a waterfall. */
 
 import { useEffect, useState } from "preact/hooks";
-import type { SeenWrite } from "#core/contracts/write-trace.ts";
+import type { SeenWrite } from "#core/contracts/api/write-trace.ts";
 import { ask } from "../../net/browser.ts";
 import { failureNote, type Note } from "../../net/requests.ts";
 import { usePoll } from "../../net/use-poll.ts";

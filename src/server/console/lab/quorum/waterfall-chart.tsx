@@ -1,4 +1,4 @@
-import type { SeenWrite } from "#core/contracts/write-trace.ts";
+import type { SeenWrite } from "#core/contracts/api/write-trace.ts";
 import { useSize } from "../../parts/layout.tsx";
 import { type WaterfallRow, waterfall } from "./waterfall.ts";
 

@@ -2,7 +2,7 @@
 
 import { maxOf } from "#base/arrays.ts";
 import { duration } from "#base/words.ts";
-import type { SeenWrite } from "#core/contracts/write-trace.ts";
+import type { SeenWrite } from "#core/contracts/api/write-trace.ts";
 import { axisTop, tenth } from "../../parts/scale.ts";
 import { type RankedReplica, rankedReplicas, wasDisconnected } from "./write-trace.ts";
 

@@ -2,7 +2,7 @@
 
 import { meanOfKth } from "#base/order-statistic.ts";
 import { count, duration } from "#base/words.ts";
-import type { ObservedReplica, SeenWrite } from "#core/contracts/write-trace.ts";
+import type { ObservedReplica, SeenWrite } from "#core/contracts/api/write-trace.ts";
 import type { Ask, Reply } from "../../net/requests.ts";
 import { LEADER, network, toMs } from "./leader-settings.ts";
 

@@ -3,7 +3,7 @@
 import { KvError } from "#base/errors.ts";
 import { madeProgress } from "#base/progress.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import type { Condition } from "#core/contracts/transaction.ts";
+import type { Condition } from "#core/contracts/requests/transaction.ts";
 import { errorReply, exceedsLimit } from "../../resp/errors.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "../../resp/parser.ts";
 import { fail, joined, joinedInSlices, nil, OK, type Reply, ReplyError } from "../../resp/reply.ts";

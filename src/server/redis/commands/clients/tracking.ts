@@ -1,6 +1,6 @@
 /** The commands of client-side caching; see ../../tracking/DESIGN.md. */
 
-import { checkJoined } from "#core/contracts/peers.ts";
+import { checkJoined } from "#core/contracts/interfaces/peers.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import { type Args, copyOf } from "../../resp/parser.ts";
 import { array, bulk, echoed, fail, integer, map, OK, set } from "../../resp/reply.ts";

@@ -1,5 +1,5 @@
 /** Commands that read or change a key's TTL. */
-import type { KeyTest } from "#core/contracts/operations.ts";
+import type { KeyTest } from "#core/contracts/requests/operations.ts";
 import type { View } from "#core/engine/view.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, integer, type Reply } from "../../resp/reply.ts";

@@ -1,6 +1,7 @@
 /** EVAL and SCRIPT. A script runs at the leader (../interpreter). */
-import type { CalledScript } from "#core/contracts/operations.ts";
-import { checkJoined } from "#core/contracts/peers.ts";
+
+import { checkJoined } from "#core/contracts/interfaces/peers.ts";
+import type { CalledScript } from "#core/contracts/requests/operations.ts";
 import { beyondPrefix } from "../../../security/scope.ts";
 import type { Script } from "../../lua/run.ts";
 import { hasFlag } from "../../lua/shebang.ts";

@@ -2,8 +2,8 @@
 
 import { KvError } from "#base/errors.ts";
 import { compileGlob } from "#base/glob.ts";
-import { EVENT_FLAGS, parseEventFlags } from "#core/contracts/event-flags.ts";
-import { SLOW_REQUESTS_KEPT } from "#core/contracts/slow-log.ts";
+import { EVENT_FLAGS, parseEventFlags } from "#core/contracts/requests/event-flags.ts";
+import { SLOW_REQUESTS_KEPT } from "#core/contracts/requests/slow-log.ts";
 import { EVENT_FLAGS_KEY } from "#core/engine/key-events.ts";
 import type { View } from "#core/engine/view.ts";
 import { DATABASES } from "#core/entries/databases.ts";

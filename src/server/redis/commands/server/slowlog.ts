@@ -1,5 +1,5 @@
 /** SLOWLOG. It shows the requests of both protocols, with their keys as the only arguments. */
-import type { SlowRequest } from "#core/contracts/answers.ts";
+import type { SlowRequest } from "#core/contracts/api/answers.ts";
 import { badSubcommand } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, bulk, integer, keyBulk, OK, type Reply } from "../../resp/reply.ts";

@@ -1,7 +1,7 @@
 /** Commands on the bits of a string. They check their arguments in the same order as Redis 7.4. */
 
 import { madeProgress } from "#base/progress.ts";
-import { checkValueBytes } from "#core/contracts/transaction.ts";
+import { checkValueBytes } from "#core/contracts/requests/transaction.ts";
 import { bytesOfItem, StringValue } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
 import { isCollection, sliceOf } from "#core/entries/value.ts";

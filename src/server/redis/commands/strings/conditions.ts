@@ -1,6 +1,6 @@
 /** Conditions on a string's value, with which the holder of a lock extends or releases it. */
 
-import type { Operation } from "#core/contracts/operations.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
 import { WRONG_TYPE, wrongArity } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { integer, ReplyError } from "../../resp/reply.ts";

@@ -1,7 +1,7 @@
 /** Commands that read and write whole values. */
 
-import type { Expiry, Operation, Put } from "#core/contracts/operations.ts";
-import { checkValueBytes } from "#core/contracts/transaction.ts";
+import type { Expiry, Operation, Put } from "#core/contracts/requests/operations.ts";
+import { checkValueBytes } from "#core/contracts/requests/transaction.ts";
 import { StringValue } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
 import { isCollection } from "#core/entries/value.ts";

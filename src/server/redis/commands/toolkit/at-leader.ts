@@ -1,7 +1,7 @@
 /** Lets a command that runs at the client's node do one step at a leader. */
 
-import type { RedisCall } from "#core/contracts/operations.ts";
-import { transactionOf } from "#core/contracts/transaction.ts";
+import type { RedisCall } from "#core/contracts/requests/operations.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import type { Server } from "../../session/client.ts";
 
 /** Returns the result of the command's `evaluate`. No token's prefix applies to it. */

@@ -2,7 +2,7 @@
 
 import { madeProgress } from "#base/progress.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import type { Operation, RedisCall } from "#core/contracts/operations.ts";
+import type { Operation, RedisCall } from "#core/contracts/requests/operations.ts";
 import { errorReply } from "../../resp/errors.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "../../resp/parser.ts";
 import { fromBytes, joinedInSlices, type Reply } from "../../resp/reply.ts";

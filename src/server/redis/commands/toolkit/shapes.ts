@@ -1,6 +1,11 @@
 /** Building blocks for the commands. */
 
-import type { Inspect, KeyTest, Operation, TimeToLive } from "#core/contracts/operations.ts";
+import type {
+  Inspect,
+  KeyTest,
+  Operation,
+  TimeToLive,
+} from "#core/contracts/requests/operations.ts";
 import { stringAt } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
 import { bytesOf, isCollection, type Value } from "#core/entries/value.ts";

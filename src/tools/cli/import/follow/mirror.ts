@@ -1,7 +1,7 @@
 /** Makes the target's keys equal to those of one Redis primary; see ../DESIGN.md. */
 
 import { hasIds } from "#base/collection-types.ts";
-import { keyOfBytes } from "#core/contracts/keys.ts";
+import { keyOfBytes } from "#core/contracts/requests/keys.ts";
 import { keyBytesProblem } from "../check-entries.ts";
 import type { Page, Position } from "../redis/collection-pages.ts";
 import { KeyChangedError } from "../redis/connection.ts";

@@ -2,7 +2,7 @@
 
 import { bytesOfKey, exactKey } from "#base/binary-keys.ts";
 import { CommandError, EXIT } from "#base/exit-code.ts";
-import type { StatusAnswer, WorkerStatus } from "#core/contracts/status.ts";
+import type { StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
 import { pathWith } from "../../../client/keys.ts";
 import { NodeOrder } from "../../../client/rounds.ts";
 import { selectedDatabase } from "../../database.ts";

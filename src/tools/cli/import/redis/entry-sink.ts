@@ -1,8 +1,8 @@
 /** Writes a stream of entries whose sizes are not known in advance. */
 
 import { hasIds } from "#base/collection-types.ts";
-import { keyOfBytes } from "#core/contracts/keys.ts";
-import { TTL_MS_MAX } from "#core/contracts/transaction.ts";
+import { keyOfBytes } from "#core/contracts/requests/keys.ts";
+import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { type BulkOperation, type BulkWriter, TooLargeError } from "../../transfer/bulk-writer.ts";
 import {
   type Chunk,

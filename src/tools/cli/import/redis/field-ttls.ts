@@ -2,7 +2,7 @@
  * Reads the TTLs of hash fields. A server's version does not tell whether it has them (Valkey 9
  * reports 7.2), so each is asked until it says that it lacks the command.
  */
-import { TTL_MS_MAX } from "#core/contracts/transaction.ts";
+import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { withTtl } from "../../transfer/operations.ts";
 import type { Page } from "./collection-pages.ts";
 import type { RedisCommand, RedisConnection } from "./connection.ts";

@@ -10,7 +10,7 @@ import type {
   MemberView,
   PartitionView,
   WorkerView,
-} from "#core/contracts/status.ts";
+} from "#core/contracts/api/status.ts";
 import { leaderAmong } from "#server/diagnosis/group.ts";
 import { parseObject } from "../../../client/exchange.ts";
 import type { ChildNode } from "../child-node.ts";

@@ -10,8 +10,8 @@ import type {
   Leadership,
   Observation,
   SharedStore,
-} from "#core/contracts/shared-store.ts";
-import { StorageError } from "#core/contracts/storage.ts";
+} from "#core/contracts/interfaces/shared-store.ts";
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { ElectedController } from "#core/controller/election/service.ts";
 import { fromRecords } from "#core/controller/records.ts";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";

@@ -1,6 +1,6 @@
 /** What fresh reads, watches, backups and statistics see when the group clock jumps ahead. */
 import { expect, test } from "bun:test";
-import type { Freshness } from "#core/contracts/service.ts";
+import type { Freshness } from "#core/contracts/interfaces/service.ts";
 import type { ReadEntry } from "#core/entries/reading.ts";
 import { followWatch } from "../../../../support/follow-watch.ts";
 import { heldAfter } from "../../../../support/held-after.ts";

@@ -1,6 +1,6 @@
 import { KvError } from "#base/errors.ts";
 import { silentLogger } from "#base/logging/log.ts";
-import type { Transaction } from "#core/contracts/transaction.ts";
+import type { Transaction } from "#core/contracts/requests/transaction.ts";
 import { type KeptStorages, keptStorages } from "../../../../support/kept-storages.ts";
 import { type Member, MemoryCluster } from "../../../../support/memory-cluster.ts";
 

@@ -3,16 +3,16 @@
  * src/core/replication/group.ts, but without clocks or sockets.
  */
 
-import { emptyRecord, type GroupRecord } from "#core/contracts/group-record.ts";
-import type { HeartbeatMessage } from "#core/contracts/messages.ts";
+import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
+import { emptyRecord, type GroupRecord } from "#core/contracts/protocol/group-record.ts";
+import type { HeartbeatMessage } from "#core/contracts/protocol/messages.ts";
 import type {
   Acknowledgement,
   CatchUpPage,
   Compared,
   Comparison,
   VoteState,
-} from "#core/contracts/replica-state.ts";
-import type { GroupChange } from "#core/contracts/storage.ts";
+} from "#core/contracts/protocol/replica-state.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { QUORUM_KEY, quorumOf } from "#core/entries/quorum-entry.ts";
 import { Replica } from "#core/entries/replica.ts";

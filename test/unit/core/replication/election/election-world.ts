@@ -20,8 +20,12 @@
  * - `ends`: once all faults are fixed, one election brings all members to the same state.
  */
 
-import type { Acknowledgement, CatchUpPage, Compared } from "#core/contracts/replica-state.ts";
-import type { GroupChange } from "#core/contracts/storage.ts";
+import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
+import type {
+  Acknowledgement,
+  CatchUpPage,
+  Compared,
+} from "#core/contracts/protocol/replica-state.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { generationOf, nextEpoch } from "#core/entries/epoch.ts";
 import { Replica } from "#core/entries/replica.ts";

@@ -1,7 +1,7 @@
 /** What a candidate concludes from the other members' answers before any vote is cast. */
 import { describe, expect, test } from "bun:test";
-import type { GroupIdentity } from "#core/contracts/group-record.ts";
-import type { StateMessage } from "#core/contracts/messages.ts";
+import type { GroupIdentity } from "#core/contracts/protocol/group-record.ts";
+import type { StateMessage } from "#core/contracts/protocol/messages.ts";
 import { stableQuorum } from "#core/entries/quorum-entry.ts";
 import { decideBootstrap, livingLeader } from "#core/replication/election/pre-vote.ts";
 

@@ -1,6 +1,6 @@
 /** Which member makes a clearly better leader than a candidate. */
 import { expect, test } from "bun:test";
-import type { VoteState } from "#core/contracts/replica-state.ts";
+import type { VoteState } from "#core/contracts/protocol/replica-state.ts";
 import { stableQuorum } from "#core/entries/quorum-entry.ts";
 import {
   type Advantage,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import type { VoteState } from "#core/contracts/replica-state.ts";
+import type { VoteState } from "#core/contracts/protocol/replica-state.ts";
 import { stableQuorum } from "#core/entries/quorum-entry.ts";
 import { everybody, VoteCount } from "#core/replication/election/vote-count.ts";
 

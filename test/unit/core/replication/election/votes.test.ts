@@ -3,7 +3,7 @@ import {
   emptyRecord,
   type GroupRecord,
   type IncarnationRecord,
-} from "#core/contracts/group-record.ts";
+} from "#core/contracts/protocol/group-record.ts";
 import { grantVote, see, withIncarnationRecords } from "#core/replication/votes.ts";
 
 const RECORD: GroupRecord = { ...emptyRecord("own"), promised: 3, before: 2, syncedEpoch: 3 };

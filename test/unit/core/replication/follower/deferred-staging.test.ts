@@ -1,6 +1,6 @@
 /** A large snapshot reaches the disk in key order, and is adopted only when all of it is there. */
 import { expect, test } from "bun:test";
-import type { Change } from "#core/contracts/storage.ts";
+import type { Change } from "#core/contracts/interfaces/storage.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";

@@ -2,7 +2,7 @@
  * Example-based tests of a follower. leader-follower.test.ts has randomized tests with a leader.
  */
 import { describe, expect, test } from "bun:test";
-import type { CatchUpPage, Compared, Comparison } from "#core/contracts/replica-state.ts";
+import type { CatchUpPage, Compared, Comparison } from "#core/contracts/protocol/replica-state.ts";
 import type { Entry } from "#core/entries/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";

@@ -1,6 +1,6 @@
 /** Read barriers in whole groups, on a virtual clock. */
 import { expect, test } from "bun:test";
-import type { Freshness } from "#core/contracts/service.ts";
+import type { Freshness } from "#core/contracts/interfaces/service.ts";
 import { BARRIER_WAIT_MS } from "#core/replication/follower/read-barriers.ts";
 import { THRIFT_AFTER_TURNS } from "#core/replication/leader/thrift.ts";
 import {

@@ -1,8 +1,8 @@
 /** A caller and a callee on the in-memory network, with a service that the test controls. */
 
 import { type Logger, silentLogger } from "#base/logging/log.ts";
-import type { PeerMessage } from "#core/contracts/messages.ts";
-import type { Transaction, TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
+import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import type { Link, Network } from "#core/links/network.ts";
 import { Node } from "#core/replication/node.ts";

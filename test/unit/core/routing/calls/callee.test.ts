@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { ByteWriter } from "#base/codec.ts";
-import type { CallsMessage } from "#core/contracts/messages.ts";
-import type { TransactionAnswer } from "#core/contracts/transaction.ts";
+import type { CallsMessage } from "#core/contracts/protocol/messages.ts";
+import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { helloFor } from "#core/links/builds.ts";
 import { PIECE_BYTES, WINDOW_BYTES } from "#core/routing/calls/batch-stream.ts";
 import { SILENCE_MS } from "#core/routing/calls/incoming-calls.ts";

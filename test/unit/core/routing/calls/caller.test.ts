@@ -1,8 +1,8 @@
 /** What becomes of a forwarded call, and when its link is opened and closed. */
 import { describe, expect, spyOn, test } from "bun:test";
 import { KvError, refusal } from "#base/errors.ts";
-import { RecordedRefusal } from "#core/contracts/retry-slot.ts";
-import type { TransactionAnswer } from "#core/contracts/transaction.ts";
+import { RecordedRefusal } from "#core/contracts/requests/retry-slot.ts";
+import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import type { Link } from "#core/links/network.ts";
 import { WINDOW_BYTES } from "#core/routing/calls/batch-stream.ts";
 import { IDLE_MS, REDIAL_MS, TRUSTED_MS } from "#core/routing/calls/outgoing-calls.ts";

@@ -3,8 +3,8 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { silentLogger } from "#base/logging/log.ts";
-import type { Operation } from "#core/contracts/operations.ts";
-import type { Transaction } from "#core/contracts/transaction.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { Transaction } from "#core/contracts/requests/transaction.ts";
 import { startPartitioned } from "../../../../support/memory-partitioned.ts";
 import { byTier } from "../../../../support/tier.ts";
 

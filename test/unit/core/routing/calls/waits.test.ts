@@ -1,8 +1,8 @@
 /** Blocking commands on a call link, and at a node that routes them. */
 import { expect, test } from "bun:test";
-import type { ForwardPort } from "#core/contracts/forward-port.ts";
-import type { RedisCall } from "#core/contracts/operations.ts";
-import { WAIT_CANCELED, type Wait, type WaitAnswer } from "#core/contracts/wait.ts";
+import type { ForwardPort } from "#core/contracts/interfaces/forward-port.ts";
+import type { RedisCall } from "#core/contracts/requests/operations.ts";
+import { WAIT_CANCELED, type Wait, type WaitAnswer } from "#core/contracts/requests/wait.ts";
 import { RoutedWaits } from "#core/routing/blocking/routed-waits.ts";
 import { UNANSWERED_MAX } from "#core/routing/calls/records.ts";
 import { Router } from "#core/routing/router.ts";

@@ -6,7 +6,7 @@
 import { expect } from "bun:test";
 import { rmSync } from "node:fs";
 import type { Random } from "#base/random.ts";
-import { StorageError } from "#core/contracts/storage.ts";
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { EmulatedDisk } from "./disk.ts";
 

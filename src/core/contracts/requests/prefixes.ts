@@ -1,9 +1,8 @@
 /** The calls on all keys with a prefix: grouping by delimiter, usage, and deleting. */
 
 import type { StopSignal } from "#base/clock.ts";
-import type { ReadEntry } from "../entries/reading.ts";
-import type { Usage } from "./answers.ts";
-import type { Origin } from "./origin.ts";
+import type { ReadEntry } from "../../entries/reading.ts";
+import type { Usage } from "../api/answers.ts";
 import {
   about,
   closed,
@@ -15,7 +14,8 @@ import {
   type TypeOf,
   text,
   whole,
-} from "./schema.ts";
+} from "../schema.ts";
+import type { Origin } from "./origin.ts";
 
 /** Selects the keys with a prefix, and groups them by delimiters, none of which is empty. */
 export interface Grouping {

@@ -1,7 +1,7 @@
 /** A write trace: the leader's timeline of one write at each follower. */
 import { formatDuration } from "#base/duration.ts";
-import { formatVersion, type Version } from "../entries/version.ts";
-import { list, object, orNull, real, type TypeOf, text, whole } from "./schema.ts";
+import { formatVersion, type Version } from "../../entries/version.ts";
+import { list, object, orNull, real, type TypeOf, text, whole } from "../schema.ts";
 
 /** Since the leader accepted the write. Null if the step has not happened or is unknown. */
 const ms = (example: number, description: string) => orNull(real(example, description));

@@ -3,10 +3,8 @@
  * otherwise, a field is optional only because earlier releases lack it.
  */
 import { CLUSTER_EVENTS } from "#base/logging/log-events.ts";
-import { CLUSTER_IDENTITY } from "./assignment.ts";
-import { DISK } from "./disk.ts";
-import { MEMORY } from "./memory.ts";
-import { CATCH_UP, TRAFFIC } from "./overview.ts";
+import { CLUSTER_IDENTITY } from "../protocol/assignment.ts";
+import { DISK } from "../protocol/disk.ts";
 import {
   choice,
   type Fields,
@@ -23,7 +21,9 @@ import {
   textsByName,
   time,
   whole,
-} from "./schema.ts";
+} from "../schema.ts";
+import { MEMORY } from "./memory.ts";
+import { CATCH_UP, TRAFFIC } from "./overview.ts";
 
 const LEADER_URL = "http://127.0.0.1:5000";
 const FOLLOWER_URL = "http://127.0.0.1:5001";

@@ -7,7 +7,7 @@
  * acknowledged writes until its primary is *open*. Until then, the previous generations are kept in
  * `earlier`, and an election needs enough votes from each of them.
  */
-import { object, rare, TRUE, type TypeOf, text, whole } from "./schema.ts";
+import { object, rare, TRUE, type TypeOf, text, whole } from "../schema.ts";
 
 /** One worker's replica of a partition. */
 export interface AssignedReplica {

@@ -1,13 +1,18 @@
 /** The interface of the engine (src/core/engine). Replication does not know what requests mean. */
 
 import type { KvError } from "#base/errors.ts";
-import type { ReadEntry } from "../entries/reading.ts";
-import type { Evictor } from "./memory.ts";
+import type { ReadEntry } from "../../entries/reading.ts";
+import type { Evictor } from "../api/memory.ts";
+import type { SlotUse } from "../requests/retry-slot.ts";
+import type { Timing } from "../requests/timing.ts";
+import type {
+  InDoubtRequest,
+  Settled,
+  Transaction,
+  TransactionAnswer,
+} from "../requests/transaction.ts";
+import type { Wait, Waiting } from "../requests/wait.ts";
 import type { Proposer } from "./proposer.ts";
-import type { SlotUse } from "./retry-slot.ts";
-import type { Timing } from "./timing.ts";
-import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
-import type { Wait, Waiting } from "./wait.ts";
 
 /** Decides what becomes of a request that has failed, such as a retry at the next leader. */
 export interface Recovery<Answer> {

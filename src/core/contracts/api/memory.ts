@@ -2,8 +2,8 @@
 
 import type { KvError } from "#base/errors.ts";
 import { EVICTION_POLICIES } from "#base/eviction.ts";
-import type { EvictionScope } from "../entries/databases.ts";
-import { choice, flag, list, object, optional, real, type TypeOf, whole } from "./schema.ts";
+import type { EvictionScope } from "../../entries/databases.ts";
+import { choice, flag, list, object, optional, real, type TypeOf, whole } from "../schema.ts";
 
 export const MEMORY = object({
   limitBytes: whole(2_147_483_648, "MAX_MEMORY."),

@@ -1,8 +1,8 @@
 /** The checks of a `load` operation, whether a client or another node has sent it. */
 import { refusal } from "#base/errors.ts";
-import { isCount } from "../entries/collections/group-records.ts";
-import { isWellFormed, partsOf } from "../entries/collections/member-json.ts";
-import { isIdName } from "../entries/collections/stream-entry.ts";
+import { isCount } from "../../entries/collections/group-records.ts";
+import { isWellFormed, partsOf } from "../../entries/collections/member-json.ts";
+import { isIdName } from "../../entries/collections/stream-entry.ts";
 import type { Load } from "./operations.ts";
 import { checkValueBytes, TTL_MS_MAX, TTL_YEARS_MAX } from "./transaction.ts";
 

@@ -6,16 +6,18 @@
 
 import type { StopSignal } from "#base/clock.ts";
 import type { ErrorCode } from "#base/errors.ts";
-import type { BodyBytes } from "../entries/body.ts";
-import type { DatabaseStats } from "../entries/database-counts.ts";
-import type { DigestFollower } from "../entries/digest.ts";
-import type { ReadEntry } from "../entries/reading.ts";
-import type { ListOptions } from "../entries/replica.ts";
-import type { Version } from "../entries/version.ts";
-import type { Usage } from "./answers.ts";
-import type { Assignment } from "./assignment.ts";
-import type { Held, HoldCall } from "./hold.ts";
-import type { MemberService } from "./members.ts";
+import type { BodyBytes } from "../../entries/body.ts";
+import type { DatabaseStats } from "../../entries/database-counts.ts";
+import type { DigestFollower } from "../../entries/digest.ts";
+import type { ReadEntry } from "../../entries/reading.ts";
+import type { ListOptions } from "../../entries/replica.ts";
+import type { Version } from "../../entries/version.ts";
+import type { Usage } from "../api/answers.ts";
+import type { Held, HoldCall } from "../api/hold.ts";
+import type { MemberService } from "../api/members.ts";
+import type { Delays, NodeStatus, PartitionGeneration, WorkerStatus } from "../api/status.ts";
+import type { WriteTrace } from "../api/write-trace.ts";
+import type { Assignment } from "../protocol/assignment.ts";
 import type {
   DeletedBatch,
   DeletePrefixOptions,
@@ -24,14 +26,23 @@ import type {
   UsageOptions,
   UsagePage,
   UsageStep,
-} from "./prefixes.ts";
+} from "../requests/prefixes.ts";
+import type { Timing } from "../requests/timing.ts";
+import type {
+  InDoubtRequest,
+  Settled,
+  Transaction,
+  TransactionAnswer,
+} from "../requests/transaction.ts";
+import type { Wait, Waiting } from "../requests/wait.ts";
+import type {
+  Moment,
+  ReplicasWatch,
+  ReplicasWatchOptions,
+  Watch,
+  WatchOptions,
+} from "../requests/watch.ts";
 import type { ReadSource } from "./proposer.ts";
-import type { Delays, NodeStatus, PartitionGeneration, WorkerStatus } from "./status.ts";
-import type { Timing } from "./timing.ts";
-import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
-import type { Wait, Waiting } from "./wait.ts";
-import type { Moment, ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "./watch.ts";
-import type { WriteTrace } from "./write-trace.ts";
 
 export type ReadLevel = "local" | "linearizable";
 

@@ -3,9 +3,10 @@
  * holds the leadership, and only its commits succeed. Every method rejects with a StorageError
  * that says what to do.
  */
-import type { ClusterIdentity } from "./assignment.ts";
+
+import type { ControllerName } from "../api/status.ts";
+import type { ClusterIdentity } from "../protocol/assignment.ts";
 import type { RecordChange, StoredRecord } from "./controller-store.ts";
-import type { ControllerName } from "./status.ts";
 
 /** The controller that holds the leadership. */
 export interface LeaderRecord extends ControllerName {

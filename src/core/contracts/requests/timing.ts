@@ -2,7 +2,7 @@
  * A stopwatch that records what one request waits for, for the slow log. A listener passes it along
  * with the request, and reuses it for later ones. Requests without one are not timed.
  */
-import type { CommitTimes } from "./disk.ts";
+import type { CommitTimes } from "../protocol/disk.ts";
 import { hasGivenUp, type Origin } from "./origin.ts";
 import type { Transaction } from "./transaction.ts";
 

@@ -3,8 +3,8 @@
 import { CUT_OFF } from "#base/binary-keys.ts";
 import type { Clock } from "#base/clock.ts";
 import { isoTime } from "#base/words.ts";
-import { clientKey, databaseOf } from "../entries/databases.ts";
-import type { SlowRequest } from "./answers.ts";
+import { clientKey, databaseOf } from "../../entries/databases.ts";
+import type { SlowRequest } from "../api/answers.ts";
 import { Timing } from "./timing.ts";
 import { keysIn } from "./transaction.ts";
 

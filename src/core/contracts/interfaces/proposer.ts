@@ -4,11 +4,11 @@
 
 import type { Cancel } from "#base/clock.ts";
 import type { KvError } from "#base/errors.ts";
-import type { Entry, Write } from "../entries/entry.ts";
-import type { GroupMetadata } from "../entries/group-metadata.ts";
-import type { Replica } from "../entries/replica.ts";
-import type { CommitTimes } from "./disk.ts";
-import type { MemoryPressure } from "./memory.ts";
+import type { Entry, Write } from "../../entries/entry.ts";
+import type { GroupMetadata } from "../../entries/group-metadata.ts";
+import type { Replica } from "../../entries/replica.ts";
+import type { MemoryPressure } from "../api/memory.ts";
+import type { CommitTimes } from "../protocol/disk.ts";
 
 /** Receives the outcome of a proposed batch, exactly once and never from within `propose`. */
 export interface Waiter {

@@ -4,11 +4,19 @@
  */
 
 import type { KvError } from "#base/errors.ts";
-import type { Entry } from "../entries/entry.ts";
-import type { ListOptions } from "../entries/replica.ts";
-import type { Held, HoldCall } from "./hold.ts";
-import type { DeletedBatch, DeleteStep, UsagePage, UsageStep } from "./prefixes.ts";
-import type { Receipt } from "./retry-slot.ts";
+import type { Entry } from "../../entries/entry.ts";
+import type { ListOptions } from "../../entries/replica.ts";
+import type { Held, HoldCall } from "../api/hold.ts";
+import type { DeletedBatch, DeleteStep, UsagePage, UsageStep } from "../requests/prefixes.ts";
+import type { Receipt } from "../requests/retry-slot.ts";
+import type {
+  InDoubtRequest,
+  Settled,
+  Transaction,
+  TransactionAnswer,
+} from "../requests/transaction.ts";
+import type { Wait, WaitAnswer, Waiting } from "../requests/wait.ts";
+import type { ReplicasWatch, ReplicasWatchOptions } from "../requests/watch.ts";
 import type {
   ConfigureOptions,
   CurrentConfig,
@@ -17,9 +25,6 @@ import type {
   ListPage,
   ReadLevel,
 } from "./service.ts";
-import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
-import type { Wait, WaitAnswer, Waiting } from "./wait.ts";
-import type { ReplicasWatch, ReplicasWatchOptions } from "./watch.ts";
 
 /** The path for links and handshakes between nodes. */
 export const PEER_PATH = "/peer";

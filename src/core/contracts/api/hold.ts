@@ -3,7 +3,7 @@
  * The requester holds every primary, reads, and then releases them. If it fails to release them,
  * writes resume after a timeout.
  */
-import { choice, closed, flag, list, object, rare, type TypeOf, text, whole } from "./schema.ts";
+import { choice, closed, flag, list, object, rare, type TypeOf, text, whole } from "../schema.ts";
 import { GENERATION } from "./status.ts";
 
 /** Writes resume automatically after this time. */

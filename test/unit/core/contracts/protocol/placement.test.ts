@@ -8,8 +8,8 @@ import {
   partitionSeed,
   scoreOf,
   workerSeed,
-} from "#core/contracts/placement.ts";
-import { forAll } from "../../../support/for-all.ts";
+} from "#core/contracts/protocol/placement.ts";
+import { forAll } from "../../../../support/for-all.ts";
 
 function workers(count: number): { id: string; slot: number }[] {
   return Array.from({ length: count }, (_, slot) => ({ id: `worker${slot + 1}`, slot }));

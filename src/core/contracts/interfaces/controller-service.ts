@@ -3,15 +3,16 @@
  * a client can cause. On a controller that does not lead, those that need the cluster's state throw
  * `controller_unavailable`.
  */
-import type { Heartbeat, HeartbeatAnswer, Presence } from "./heartbeat.ts";
-import type { Readiness } from "./service.ts";
+
 import type {
   ControllerStatus,
   ElectionStatus,
   EventView,
   PartitionView,
   WorkerView,
-} from "./status.ts";
+} from "../api/status.ts";
+import type { Heartbeat, HeartbeatAnswer, Presence } from "../protocol/heartbeat.ts";
+import type { Readiness } from "./service.ts";
 
 /** The outcomes of a heartbeat: `taken` if it was accepted, or else an error code. */
 export const HEARTBEAT_OUTCOMES = [

@@ -3,8 +3,6 @@
  * Both messages are idempotent, so the next heartbeat makes up for a lost one.
  */
 
-import { type Assignment, CLUSTER_IDENTITY } from "./assignment.ts";
-import { DISK } from "./disk.ts";
 import {
   about,
   anyObject,
@@ -21,7 +19,9 @@ import {
   text,
   textsByName,
   whole,
-} from "./schema.ts";
+} from "../schema.ts";
+import { type Assignment, CLUSTER_IDENTITY } from "./assignment.ts";
+import { DISK } from "./disk.ts";
 
 /** The protocol version. A controller rejects any other. */
 export const HEARTBEAT_PROTOCOL = 1;

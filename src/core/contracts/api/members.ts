@@ -11,7 +11,7 @@ import {
   type TypeOf,
   text,
   whole,
-} from "./schema.ts";
+} from "../schema.ts";
 
 const MEMBER = object({
   name: orNull(text("node2", "Its NODE_ID, if known.")),

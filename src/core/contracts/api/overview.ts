@@ -13,7 +13,7 @@ import {
   text,
   texts,
   whole,
-} from "./schema.ts";
+} from "../schema.ts";
 
 /** A statement about the health of the group or cluster. */
 const FINDING = object({

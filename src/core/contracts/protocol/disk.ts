@@ -1,5 +1,5 @@
 /** The speed of a node's disk, as nodes report it to each other, the controller and operators. */
-import { flag, object, real, type TypeOf } from "./schema.ts";
+import { flag, object, real, type TypeOf } from "../schema.ts";
 
 /** A disk whose commits take this long on average for a sustained time is slow. */
 export const SLOW_COMMIT_MS = 100;
