@@ -247,7 +247,7 @@ module.exports = {
       to: [
         inside("security", "contracts", "net", "scheduling", "logging", "utilities"),
         // A token's prefix applies to a key's name in every database.
-        "^src/core/entries/(databases|internal-keys)\\.ts$",
+        "^src/core/entries/keys/(databases|internal-keys)\\.ts$",
         ...OUTSIDE,
       ],
     }),
@@ -346,7 +346,7 @@ module.exports = {
         // The limits of keys and TTLs, which an import checks before it writes.
         "^src/core/contracts/requests/(keys|transaction|idempotency-key)\\.ts$",
         // The forms of members, which backups, exports and imports read and write.
-        "^src/core/entries/(value|collections/(member-[a-z]+|metadata|stream-[a-z]+|group-records))\\.ts$",
+        "^src/core/entries/(formats/value|collections/(member-[a-z]+|metadata|stream-[a-z]+|group-records))\\.ts$",
         // Which Redis commands a node has, which a dry run reports before any node exists.
         "^src/server/redis/commands/table/(table|refusals)\\.ts$",
         // The tokens file format, and secure connections to the nodes of `kvnode cluster`.

@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { bench, group, summary } from "mitata";
 import type { Storage } from "#core/contracts/interfaces/storage.ts";
 import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 

@@ -1,6 +1,6 @@
 /** Replica operations by key count. None of them should get much slower with more keys. */
 import { bench, do_not_optimize, group } from "mitata";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 
 const KEY_COUNTS = [1_000, 10_000, 100_000, 1_000_000];

@@ -6,7 +6,7 @@
  * stands in for it.
  */
 import { randomBelow } from "#base/random.ts";
-import { compareVersions, type Version } from "#core/entries/version.ts";
+import { compareVersions, type Version } from "#core/entries/formats/version.ts";
 import { Client } from "../load/client.ts";
 import { openAll, startSweep } from "../load/load.ts";
 import { toRequest } from "../load/request.ts";

@@ -27,7 +27,7 @@ export const COUNT: Codec<number> = {
   read: (from) => from.count(),
 };
 
-/** A non-negative number that may have a fraction (see entries/epoch.ts). */
+/** A non-negative number that may have a fraction (see entries/formats/epoch.ts). */
 export const EPOCH: Codec<number> = {
   write: (to, value) => to.epoch(value),
   read: (from) => from.epoch(),
@@ -193,7 +193,7 @@ export class ByteWriter {
     this.#length = this.#buffer.writeDoubleLE(value, this.#length);
   }
 
-  /** Writes a non-negative number that may have a fraction (see entries/epoch.ts). */
+  /** Writes a non-negative number that may have a fraction (see entries/formats/epoch.ts). */
   epoch(value: number): void {
     this.count(value);
   }
@@ -340,7 +340,7 @@ export class ByteReader {
     return value;
   }
 
-  /** Reads a non-negative number that may have a fraction (see entries/epoch.ts). */
+  /** Reads a non-negative number that may have a fraction (see entries/formats/epoch.ts). */
   epoch(): number {
     const value = this.bytes.readDoubleLE(this.skip(8));
     if (!(value >= 0 && value <= Number.MAX_SAFE_INTEGER)) {

@@ -1,4 +1,4 @@
-/** How clients name a database. src/core/entries/databases.ts says how a node stores its keys. */
+/** How clients name a database. core/entries/keys/databases.ts says how a node stores its keys. */
 
 /** Databases are numbered from 0 to this. */
 export const LAST_DATABASE = 15;

@@ -7,7 +7,7 @@
 import fc from "fast-check";
 import type { GroupIdentity } from "#core/contracts/protocol/group-record.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
-import { QUORUM_KEY } from "#core/entries/quorum-entry.ts";
+import { QUORUM_KEY } from "#core/entries/group/quorum-entry.ts";
 import { instanceOf } from "#core/links/builds.ts";
 import { FrameEncoder } from "#server/transport/frames.ts";
 import { arbitraryMessage, arbitraryMessageOf } from "../support/arbitrary-messages.ts";

@@ -1,7 +1,7 @@
 /** `?db=` in a group and in a partitioned cluster. Each test has its own databases. */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { storedKey } from "#core/entries/databases.ts";
+import { storedKey } from "#core/entries/keys/databases.ts";
 import { Digests, findDifferences } from "#tools/cli/check/compare.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
 import { BackupCheck } from "#tools/cli/transfer/backup-format.ts";

@@ -1,7 +1,7 @@
 /** The page predicts a message's fate before it arrives. This watches what the real code does. */
 import { spyOn } from "bun:test";
 import type { GroupMessage } from "#core/contracts/protocol/messages.ts";
-import { generationOf } from "#core/entries/epoch.ts";
+import { generationOf } from "#core/entries/formats/epoch.ts";
 import { Candidate } from "#core/replication/election/candidate.ts";
 import { PreVote } from "#core/replication/election/pre-vote.ts";
 import { VoteCount } from "#core/replication/election/vote-count.ts";

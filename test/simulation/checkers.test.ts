@@ -5,7 +5,7 @@ import type { Owner } from "#base/scheduling/owner.ts";
 import { levelChange } from "#core/contracts/interfaces/storage.ts";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
-import { CHUNKED_ABOVE } from "#core/entries/chunks.ts";
+import { CHUNKED_ABOVE } from "#core/entries/formats/chunks.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import type { Node } from "#core/replication/node.ts";
 import { call } from "./collections/workload.ts";

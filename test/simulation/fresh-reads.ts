@@ -8,8 +8,8 @@
 
 import type { Random } from "#base/random.ts";
 import type { Freshness } from "#core/contracts/interfaces/service.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { compareVersions, formatVersion } from "#core/entries/version.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { compareVersions, formatVersion } from "#core/entries/formats/version.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { between, chance, pick } from "./draw.ts";

@@ -9,7 +9,7 @@ import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import { type TransactionAnswer, transactionOf } from "#core/contracts/requests/transaction.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { type PoolOptions, runPool } from "./command/pool.ts";
 import { BugSearch } from "./command/table.ts";
 import { Workers } from "./command/workers.ts";

@@ -1,8 +1,8 @@
 /** Any message that one node may send to another, for property tests. */
 import fc from "fast-check";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { QUORUM_KEY, quorumToValue } from "#core/entries/quorum-entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { QUORUM_KEY, quorumToValue } from "#core/entries/group/quorum-entry.ts";
 
 const count = fc.oneof(fc.nat(1_000), fc.maxSafeNat());
 const uint32 = fc.oneof(fc.nat(9), fc.nat(2 ** 32 - 1));

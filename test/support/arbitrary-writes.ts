@@ -1,7 +1,7 @@
 /** Writes of every type, with and without the optional fields of the header. */
 import fc from "fast-check";
-import type { Write } from "#core/entries/entry.ts";
-import type { PresentValue } from "#core/entries/value.ts";
+import type { Write } from "#core/entries/formats/entry.ts";
+import type { PresentValue } from "#core/entries/formats/value.ts";
 
 const byteString = fc
   .oneof(

@@ -3,7 +3,7 @@
  */
 
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { FIRST_EPOCH_MS } from "#core/entries/epoch.ts";
+import { FIRST_EPOCH_MS } from "#core/entries/formats/epoch.ts";
 import { functionsOf } from "./wall-clock.ts";
 
 export const firstEpochClock = { ...functionsOf(systemClock), timeOfDayMs: () => FIRST_EPOCH_MS };

@@ -1,8 +1,8 @@
 /** Converts the packed entries of a decoded message to strings, for comparison. */
 
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { unpacked } from "#core/entries/packed-entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { unpacked } from "#core/entries/formats/packed-entry.ts";
 
 export function unpackedMessage(message: PeerMessage): PeerMessage {
   if ("entries" in message) {

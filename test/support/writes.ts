@@ -1,7 +1,7 @@
 /** Plain puts and deletes through a service, with answers that name the entry they wrote. */
 import type { Writes } from "#core/contracts/interfaces/service.ts";
 import { type TransactionAnswer, transactionOf } from "#core/contracts/requests/transaction.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 
 /** An acknowledged put, or a delete that wrote a tombstone. */
 export interface WriteAnswer extends Omit<TransactionAnswer, "version" | "results" | "span"> {

@@ -28,7 +28,7 @@ import {
   FEATURE_LEVEL_MIN,
   isOldLevel,
 } from "../contracts/protocol/protocol.ts";
-import { firstEpoch } from "../entries/epoch.ts";
+import { firstEpoch } from "../entries/formats/epoch.ts";
 import type { ClusterState, PlanSettings } from "./cluster-state.ts";
 import { createCluster } from "./create-cluster.ts";
 import { type ClusterEvent, EventLog } from "./events.ts";

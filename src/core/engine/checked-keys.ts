@@ -5,7 +5,7 @@
  */
 
 import { UncheckedKey } from "../contracts/requests/keys.ts";
-import { isInternal } from "../entries/internal-keys.ts";
+import { isInternal } from "../entries/keys/internal-keys.ts";
 
 /** Up to this many keys are searched in order, which is faster than creating a `Set`. */
 const SEARCHED_MAX = 8;

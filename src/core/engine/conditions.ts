@@ -3,9 +3,9 @@
 import { type KvError, refusal } from "#base/errors.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Condition } from "../contracts/requests/transaction.ts";
+import { isCollection, summaryOf, toJson } from "../entries/formats/value.ts";
+import { formatVersion } from "../entries/formats/version.ts";
 import type { Replica } from "../entries/replica.ts";
-import { isCollection, summaryOf, toJson } from "../entries/value.ts";
-import { formatVersion } from "../entries/version.ts";
 import { isSameJson } from "./same-json.ts";
 import { type Item, type View, wrongType } from "./view.ts";
 

@@ -3,7 +3,7 @@
  * bitmap as often as one does.
  */
 import { createTextBytes, type TextBytes } from "#base/utf8.ts";
-import type { Bytes } from "../entries/value.ts";
+import type { Bytes } from "../entries/formats/value.ts";
 
 export function createDraft(key: string, old: Bytes, length: number, expiresAtMs?: number) {
   // Many bitmaps grow a byte at a time.

@@ -17,8 +17,8 @@ import type {
   TransactionAnswer,
 } from "../contracts/requests/transaction.ts";
 import type { Wait, Waiting } from "../contracts/requests/wait.ts";
-import type { Entry } from "../entries/entry.ts";
-import { type ReadEntry, readAt } from "../entries/reading.ts";
+import type { Entry } from "../entries/formats/entry.ts";
+import { type ReadEntry, readAt } from "../entries/formats/reading.ts";
 import { addOrReject, Batch, type BatchParts } from "./batch.ts";
 import { Waiters } from "./blocking/waiters.ts";
 import { Cleanup } from "./collections/cleanup.ts";

@@ -10,7 +10,7 @@ import type { Evictor } from "../contracts/api/memory.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Proposer } from "../contracts/interfaces/proposer.ts";
 import { countedBytes } from "../entries/counted-bytes.ts";
-import type { Write } from "../entries/entry.ts";
+import type { Write } from "../entries/formats/entry.ts";
 import type { Waiters } from "./blocking/waiters.ts";
 import type { KeyEvents } from "./key-events.ts";
 import type { KeyQueues } from "./key-queues.ts";

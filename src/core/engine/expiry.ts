@@ -7,7 +7,7 @@
 import type { Cancel } from "#base/clock.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import { idOfMember, isMemberKey } from "../entries/collections/member-entry.ts";
-import type { Write } from "../entries/entry.ts";
+import type { Write } from "../entries/formats/entry.ts";
 import { Quota, STEP_ENTRIES } from "../entries/quota.ts";
 import type { BatchParts } from "./batch.ts";
 import { RecordExpiry } from "./once/record-expiry.ts";

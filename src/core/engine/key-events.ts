@@ -3,8 +3,8 @@
 import type { Proposer } from "../contracts/interfaces/proposer.ts";
 import { expandEventFlags } from "../contracts/requests/event-flags.ts";
 import type { Operation } from "../contracts/requests/operations.ts";
-import type { Write } from "../entries/entry.ts";
-import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
+import type { Write } from "../entries/formats/entry.ts";
+import { INTERNAL_PREFIX } from "../entries/keys/internal-keys.ts";
 import type { ByKey } from "./by-key.ts";
 
 /** Holds the value of the last CONFIG SET. */

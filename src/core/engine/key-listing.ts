@@ -9,10 +9,10 @@ import { PAST_ALL_KEYS } from "#base/binary-keys.ts";
 import { madeProgress } from "#base/progress.ts";
 import type { ReadSource } from "../contracts/interfaces/proposer.ts";
 import { isMemberKey, PREFIX_LENGTH } from "../entries/collections/member-entry.ts";
-import { databaseOf, storedKey } from "../entries/databases.ts";
-import type { Write } from "../entries/entry.ts";
-import { covers, isInternal } from "../entries/internal-keys.ts";
-import { compareKeys } from "../entries/key-order.ts";
+import type { Write } from "../entries/formats/entry.ts";
+import { databaseOf, storedKey } from "../entries/keys/databases.ts";
+import { covers, isInternal } from "../entries/keys/internal-keys.ts";
+import { compareKeys } from "../entries/keys/key-order.ts";
 import { OrderedKeys } from "./collections/ordered-keys.ts";
 
 interface Lister {

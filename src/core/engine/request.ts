@@ -5,7 +5,7 @@ import { InvariantError } from "#base/invariant.ts";
 import type { Proposer } from "../contracts/interfaces/proposer.ts";
 import type { Operation } from "../contracts/requests/operations.ts";
 import type { Timing } from "../contracts/requests/timing.ts";
-import type { Version } from "../entries/version.ts";
+import type { Version } from "../entries/formats/version.ts";
 import type { View } from "./view.ts";
 
 /** How a request that was evaluated has ended. */

@@ -1,7 +1,7 @@
 /** Builds results. They all have the same shape, which keeps property access fast. */
 
 import type { Failure, Result } from "../contracts/requests/operations.ts";
-import type { Version } from "../entries/version.ts";
+import type { Version } from "../entries/formats/version.ts";
 import type { Item, View } from "./view.ts";
 
 export type DraftResult = { -readonly [Field in keyof Result]: Result[Field] };

@@ -11,8 +11,8 @@
 
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Proposer } from "../contracts/interfaces/proposer.ts";
-import type { Write } from "../entries/entry.ts";
-import { METADATA_KEY, metadataOf, metadataToValue } from "../entries/group-metadata.ts";
+import type { Write } from "../entries/formats/entry.ts";
+import { METADATA_KEY, metadataOf, metadataToValue } from "../entries/group/group-metadata.ts";
 
 /** How often the clock is stored. After an election, keys may expire this much too late. */
 const CLOCK_EVERY_MS = 1_000;

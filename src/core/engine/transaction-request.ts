@@ -12,8 +12,8 @@ import {
   type Transaction,
   type TransactionAnswer,
 } from "../contracts/requests/transaction.ts";
-import { type Entry, versionOf } from "../entries/entry.ts";
-import { isCollection, isText } from "../entries/value.ts";
+import { type Entry, versionOf } from "../entries/formats/entry.ts";
+import { isCollection, isText } from "../entries/formats/value.ts";
 import { checkConditions } from "./conditions.ts";
 import { decodeOutcome, encodeError, encodeResults, notKept } from "./once/recorded-outcome.ts";
 import { completeRenewals, forRecord, fromRecord } from "./once/renewals.ts";

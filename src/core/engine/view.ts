@@ -10,20 +10,20 @@ import { type TextBytes, utf8Length } from "#base/utf8.ts";
 import type { ReadSource } from "../contracts/interfaces/proposer.ts";
 import { checkWritable } from "../contracts/requests/keys.ts";
 import type { Operation, RedisCall, TimeToLive } from "../contracts/requests/operations.ts";
-import { type BodyBytes, valueBytesIn } from "../entries/body.ts";
-import { CHUNK_BYTES, type ChunkSource, joined } from "../entries/chunks.ts";
 import { chunkSize } from "../entries/collections/member-chunks.ts";
 import type { CollectionMember } from "../entries/collections/member-entry.ts";
+import { type BodyBytes, valueBytesIn } from "../entries/formats/body.ts";
+import { CHUNK_BYTES, type ChunkSource, joined } from "../entries/formats/chunks.ts";
 import {
   type Entry,
   type Outline,
   versionOf,
   type WalkedEntry,
   type Write,
-} from "../entries/entry.ts";
-import { isInternal } from "../entries/internal-keys.ts";
-import type { Piece } from "../entries/json-string.ts";
-import type { PresentValue } from "../entries/value.ts";
+} from "../entries/formats/entry.ts";
+import type { Piece } from "../entries/formats/json-string.ts";
+import type { PresentValue } from "../entries/formats/value.ts";
+import { isInternal } from "../entries/keys/internal-keys.ts";
 import { ByKey } from "./by-key.ts";
 import { CheckedKeys } from "./checked-keys.ts";
 import { DecodedMetadata } from "./collections/decoded-metadata.ts";

@@ -29,7 +29,7 @@ import type {
   TransactionAnswer,
 } from "../contracts/requests/transaction.ts";
 import type { Attempt, Wait } from "../contracts/requests/wait.ts";
-import type { Version } from "../entries/version.ts";
+import type { Version } from "../entries/formats/version.ts";
 import { KEY, VALUE } from "./operations/handler.ts";
 import { CALL_HANDLERS, KEYS } from "./operations/redis-calls.ts";
 import { handlerOf, OPERATION_NAMES } from "./operations/table.ts";

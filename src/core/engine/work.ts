@@ -9,8 +9,8 @@ import { madeProgress, STEP_BYTES } from "#base/progress.ts";
 import { utf8Length } from "#base/utf8.ts";
 import type { ReadSource } from "../contracts/interfaces/proposer.ts";
 import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../contracts/requests/transaction.ts";
-import { bodyLength } from "../entries/body.ts";
-import type { Write } from "../entries/entry.ts";
+import { bodyLength } from "../entries/formats/body.ts";
+import type { Write } from "../entries/formats/entry.ts";
 import { SeenSet } from "./seen-set.ts";
 
 export const MEMBERS_READ_MAX = 5_000_000;

@@ -1,14 +1,14 @@
 /** Reads a replica for a backup that does not wait for a leader to say what is committed. */
 import { refusal } from "#base/errors.ts";
-import { isChunkKey } from "./chunks.ts";
 import { idOfMember, isMemberKey } from "./collections/member-entry.ts";
 import { parseMetadata } from "./collections/metadata.ts";
-import { type Entry, toEntry } from "./entry.ts";
-import { isInternal, isLibraryKey } from "./internal-keys.ts";
-import { asInitial, type ReadEntry, readChange } from "./reading.ts";
+import { isChunkKey } from "./formats/chunks.ts";
+import { type Entry, toEntry } from "./formats/entry.ts";
+import { asInitial, type ReadEntry, readChange } from "./formats/reading.ts";
+import { compareVersions } from "./formats/version.ts";
+import { isInternal, isLibraryKey } from "./keys/internal-keys.ts";
 import { planRepair } from "./repair/repair.ts";
 import type { Replica } from "./replica.ts";
-import { compareVersions } from "./version.ts";
 
 const PAGE_BUDGET = 64 * 1024;
 

@@ -1,8 +1,8 @@
 /** Builds the indexes that a load of many entries has deferred; see DESIGN.md. */
 
-import type { Entry } from "./entry.ts";
+import type { Entry } from "./formats/entry.ts";
+import { sizeOf, unpacked } from "./formats/packed-entry.ts";
 import { ENTRY_BYTES, type IndexedStore } from "./indexed-store.ts";
-import { sizeOf, unpacked } from "./packed-entry.ts";
 import { type BulkIndex, buildInBulk } from "./store/bulk-sort.ts";
 
 const HELD_AT_ONCE = 128;

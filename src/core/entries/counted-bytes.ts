@@ -1,10 +1,11 @@
 /** The memory that a key counts for when a write is admitted, and when the key is evicted. */
-import { bodyLength } from "./body.ts";
-import { outlined } from "./chunks.ts";
+
 import { memoryOfMembers } from "./collections/metadata.ts";
-import type { Outline } from "./entry.ts";
+import { bodyLength } from "./formats/body.ts";
+import { outlined } from "./formats/chunks.ts";
+import type { Outline } from "./formats/entry.ts";
+import { isCollection } from "./formats/value.ts";
 import { ENTRY_BYTES } from "./indexed-store.ts";
-import { isCollection } from "./value.ts";
 
 /** Shorter values count as this long, which is enough for any 64-bit counter. */
 const VALUE_BYTES_MIN = 24;

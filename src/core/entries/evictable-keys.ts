@@ -5,10 +5,10 @@
  */
 import { InvariantError } from "#base/invariant.ts";
 import { COUNTED_BYTES_MIN, countedBytes } from "./counted-bytes.ts";
-import { type EvictionScope, storedKey } from "./databases.ts";
-import { ExpiryIndex } from "./expiry-index.ts";
 import type { IndexedStore } from "./indexed-store.ts";
 import { KeyRanks } from "./key-ranks.ts";
+import { type EvictionScope, storedKey } from "./keys/databases.ts";
+import { ExpiryIndex } from "./store/expiry-index.ts";
 
 /** As a share of 2³². Its multiples spread evenly, and need no source of randomness. */
 const GOLDEN_RATIO = 0x9e3779b9;

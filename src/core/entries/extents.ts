@@ -9,10 +9,10 @@ import { chunkOf, membersIn } from "./collections/member-chunks.ts";
 import { idOfMember, isMemberKey, prefixOf } from "./collections/member-entry.ts";
 import { parseMetadata } from "./collections/metadata.ts";
 import { areJoinedFields, joinFields, splitFields } from "./collections/stream-entry.ts";
-import type { Entry } from "./entry.ts";
+import type { Entry } from "./formats/entry.ts";
+import { isCollection } from "./formats/value.ts";
 import type { Replica } from "./replica.ts";
 import { AFTER_ALL } from "./store/collection-index.ts";
-import { isCollection } from "./value.ts";
 
 /** Both names are empty unless it is a list or stream with members. */
 export type Extent = readonly [first: string, last: string];

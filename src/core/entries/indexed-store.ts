@@ -1,18 +1,18 @@
 /** A replica's store together with its indexes, which every write keeps in step. */
 
 import { madeProgress } from "#base/progress.ts";
-import type { DigestWalk } from "./digest.ts";
-import type { Entry } from "./entry.ts";
-import type { ImageReader, ImageWriter } from "./image.ts";
-import type { Piece } from "./json-string.ts";
-import type { KeyUsage } from "./key-usage.ts";
-import { LiveKeys } from "./live-keys.ts";
-import { unpacked } from "./packed-entry.ts";
-import type { Recent } from "./recent.ts";
+import type { Entry } from "./formats/entry.ts";
+import type { ImageReader, ImageWriter } from "./formats/image.ts";
+import type { Piece } from "./formats/json-string.ts";
+import { unpacked } from "./formats/packed-entry.ts";
+import type { DigestWalk } from "./indexes/digest.ts";
+import type { KeyUsage } from "./indexes/key-usage.ts";
+import { LiveKeys } from "./indexes/live-keys.ts";
+import type { Recent } from "./indexes/recent.ts";
+import { VersionIndex } from "./indexes/version-index.ts";
 import { CollectionIndex } from "./store/collection-index.ts";
 import { EntryStore } from "./store/entry-store.ts";
 import { NO_RECORD } from "./store/places.ts";
-import { VersionIndex } from "./version-index.ts";
 
 /** What the indexes take for each entry on average, and in addition for one with a TTL. */
 const INDEX_BYTES = 36;

@@ -3,7 +3,7 @@
 import { PAST_ALL_KEYS } from "#base/binary-keys.ts";
 import { isMemberKey, isScored } from "./collections/member-entry.ts";
 import type { IndexedStore } from "./indexed-store.ts";
-import { INTERNAL_PREFIX } from "./internal-keys.ts";
+import { INTERNAL_PREFIX } from "./keys/internal-keys.ts";
 
 export class KeyRanks {
   readonly size: number;

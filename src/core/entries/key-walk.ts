@@ -1,10 +1,10 @@
 /** Iterates over a replica's entries in key order. The replica may change between the steps. */
 
-import { databaseOf } from "./databases.ts";
-import type { Entry, WalkedEntry } from "./entry.ts";
+import type { Entry, WalkedEntry } from "./formats/entry.ts";
 import type { IndexedStore } from "./indexed-store.ts";
-import { INTERNAL_PREFIX, isInternal, LAST_INTERNAL_KEY } from "./internal-keys.ts";
-import { compareKeys } from "./key-order.ts";
+import { databaseOf } from "./keys/databases.ts";
+import { INTERNAL_PREFIX, isInternal, LAST_INTERNAL_KEY } from "./keys/internal-keys.ts";
+import { compareKeys } from "./keys/key-order.ts";
 import type { EntryStore } from "./store/entry-store.ts";
 import { NO_RECORD } from "./store/places.ts";
 

@@ -5,9 +5,9 @@
  * turn's entries are stored together, after its messages are sent and before the next read. That
  * keeps the store off the latency path, and loads its code and data into the cache only once.
  */
-import type { Entry } from "./entry.ts";
+import type { Entry } from "./formats/entry.ts";
+import { sizeOf } from "./formats/packed-entry.ts";
 import { IndexedStore } from "./indexed-store.ts";
-import { sizeOf } from "./packed-entry.ts";
 
 /** About 500 entries of 100 bytes. A turn with more flushes whenever the buffer fills. */
 const FULL_BYTES = 256 * 1024;

@@ -10,7 +10,7 @@
 
 import type { Evictor } from "../contracts/api/memory.ts";
 import type { ReportUsageMessage, UsageMessage } from "../contracts/protocol/messages.ts";
-import type { KeyUsage, KeyUse } from "../entries/key-usage.ts";
+import type { KeyUsage, KeyUse } from "../entries/indexes/key-usage.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
 import type { Leadership } from "./follower/group-follower.ts";
 import type { GroupState } from "./group-state.ts";

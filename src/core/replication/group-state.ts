@@ -17,8 +17,13 @@ import {
 } from "../contracts/protocol/group-record.ts";
 import type { ReportUsageMessage } from "../contracts/protocol/messages.ts";
 import type { VoteState } from "../contracts/protocol/replica-state.ts";
-import { clientKey, databaseOf } from "../entries/databases.ts";
-import { QUORUM_KEY, type QuorumState, quorumOf, stableQuorum } from "../entries/quorum-entry.ts";
+import {
+  QUORUM_KEY,
+  type QuorumState,
+  quorumOf,
+  stableQuorum,
+} from "../entries/group/quorum-entry.ts";
+import { clientKey, databaseOf } from "../entries/keys/databases.ts";
 import type { Replica } from "../entries/replica.ts";
 import { assertRule } from "./assert-rule.ts";
 import { ClockKeeper } from "./clock/clock-keeper.ts";

@@ -2,9 +2,9 @@
 
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { WatchOptions } from "../contracts/requests/watch.ts";
-import { generationOf } from "../entries/epoch.ts";
-import { readChange } from "../entries/reading.ts";
-import type { Version } from "../entries/version.ts";
+import { generationOf } from "../entries/formats/epoch.ts";
+import { readChange } from "../entries/formats/reading.ts";
+import type { Version } from "../entries/formats/version.ts";
 import { Feed, type FeedSource } from "../watching/feed.ts";
 import type { GroupWatch } from "../watching/group-watch.ts";
 import { historyIdOf } from "../watching/token.ts";

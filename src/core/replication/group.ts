@@ -12,7 +12,7 @@ import type { Assignment, ClusterIdentity } from "../contracts/protocol/assignme
 import type { GroupRecord } from "../contracts/protocol/group-record.ts";
 import type { ReplicaReport } from "../contracts/protocol/heartbeat.ts";
 import type { DialerMessage, StateMessage } from "../contracts/protocol/messages.ts";
-import type { QuorumState } from "../entries/quorum-entry.ts";
+import type { QuorumState } from "../entries/group/quorum-entry.ts";
 import type { Replica } from "../entries/replica.ts";
 import type { Link } from "../links/network.ts";
 import type { PeerLinks } from "../links/peer-links.ts";

@@ -5,8 +5,8 @@
 
 import { invariant } from "#base/invariant.ts";
 import type { StoredGroup } from "../contracts/interfaces/storage.ts";
-import type { Entry } from "../entries/entry.ts";
-import { sizeOf } from "../entries/packed-entry.ts";
+import type { Entry } from "../entries/formats/entry.ts";
+import { sizeOf } from "../entries/formats/packed-entry.ts";
 import { Replica } from "../entries/replica.ts";
 
 /** A step takes about a millisecond. */

@@ -12,7 +12,7 @@ import { type Cancel, type Clock, poll } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { isLoopback, isSamePlace, withHttps } from "#base/loopback.ts";
 import type { StateMessage } from "../contracts/protocol/messages.ts";
-import { memberAt } from "../entries/membership.ts";
+import { memberAt } from "../entries/group/membership.ts";
 import { dial } from "../links/handshake.ts";
 import type { Link, Network } from "../links/network.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";

@@ -11,7 +11,7 @@ import type { Assignment } from "../contracts/protocol/assignment.ts";
 import type { DiskStatus } from "../contracts/protocol/disk.ts";
 import type { HelloMessage } from "../contracts/protocol/messages.ts";
 import type { Build } from "../contracts/protocol/replica-state.ts";
-import type { Entry } from "../entries/entry.ts";
+import type { Entry } from "../entries/formats/entry.ts";
 import type { Builds } from "../links/builds.ts";
 import type { LinkPool } from "../links/link-pool.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";

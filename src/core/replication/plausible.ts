@@ -4,7 +4,7 @@
  */
 import type { GroupMessage } from "../contracts/protocol/messages.ts";
 import { type VoteState, withKeptData } from "../contracts/protocol/replica-state.ts";
-import type { Entry } from "../entries/entry.ts";
+import type { Entry } from "../entries/formats/entry.ts";
 
 /** Leaves a new leader room for trillions of writes before adding 1 has no effect on a double. */
 const SEQUENCE_MAX = 2 ** 53 - 2 ** 46;

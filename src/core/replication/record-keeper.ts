@@ -9,7 +9,7 @@ import type { Clock } from "#base/clock.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Change, GroupChange } from "../contracts/interfaces/storage.ts";
 import type { ClockReading, GroupRecord } from "../contracts/protocol/group-record.ts";
-import { isMetadata } from "../entries/group-metadata.ts";
+import { isMetadata } from "../entries/group/group-metadata.ts";
 import { assertRule } from "./assert-rule.ts";
 import type { Holding } from "./holding.ts";
 import type { Lineage } from "./rollback/history.ts";

@@ -3,9 +3,9 @@
  * the file; see follower/BULK.md. After each step it rests as long as it has worked.
  */
 import { type SnapshotFiles, StorageError } from "../contracts/interfaces/storage.ts";
-import type { Entry } from "../entries/entry.ts";
+import type { Entry } from "../entries/formats/entry.ts";
+import { sizeOf } from "../entries/formats/packed-entry.ts";
 import { ENTRY_BYTES } from "../entries/indexed-store.ts";
-import { sizeOf } from "../entries/packed-entry.ts";
 import type { Group } from "./group.ts";
 import type { Environment, GroupSettings } from "./options.ts";
 

@@ -2,8 +2,8 @@
  * Joins the chunks of large strings for reads of one replica. A follower applies batches in any
  * order, so above its watermark it may have a change without the one before it.
  */
-import { INCOMPLETE, joined, outlined } from "../entries/chunks.ts";
-import type { Entry } from "../entries/entry.ts";
+import { INCOMPLETE, joined, outlined } from "../entries/formats/chunks.ts";
+import type { Entry } from "../entries/formats/entry.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
 import type { Shown } from "./follower/read-view.ts";
 import type { GroupState } from "./group-state.ts";

@@ -12,7 +12,7 @@
  * one of those voters had stored its record.
  */
 import type { GroupRecord, IncarnationRecord } from "../contracts/protocol/group-record.ts";
-import { compareVersions } from "../entries/version.ts";
+import { compareVersions } from "../entries/formats/version.ts";
 
 export interface VoteRequest {
   readonly epoch: number;

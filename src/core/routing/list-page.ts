@@ -5,8 +5,8 @@ import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { type TimeSlice, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { ListPage } from "../contracts/interfaces/service.ts";
 import { commonPrefixOf, type ListedEntry, prefixEntry } from "../contracts/requests/prefixes.ts";
+import type { ReadEntry } from "../entries/formats/reading.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
-import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { mergeOrdered } from "./ordered-merge.ts";
 

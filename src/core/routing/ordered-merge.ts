@@ -1,5 +1,5 @@
 /** Merges sorted sequences lazily, comparing only the items that are consumed. */
-import { compareKeys } from "../entries/key-order.ts";
+import { compareKeys } from "../entries/keys/key-order.ts";
 
 interface Keyed {
   readonly key: string;

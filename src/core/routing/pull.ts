@@ -14,10 +14,10 @@ import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { ForwardPort, Sent } from "../contracts/interfaces/forward-port.ts";
 import type { PullRequest } from "../contracts/interfaces/service.ts";
 import { partitionIn } from "../contracts/protocol/placement.ts";
-import type { Entry } from "../entries/entry.ts";
-import { generationOf } from "../entries/epoch.ts";
-import { toJson } from "../entries/value.ts";
-import type { Version } from "../entries/version.ts";
+import type { Entry } from "../entries/formats/entry.ts";
+import { generationOf } from "../entries/formats/epoch.ts";
+import { toJson } from "../entries/formats/value.ts";
+import type { Version } from "../entries/formats/version.ts";
 import type { Node } from "../replication/node.ts";
 
 const POLL_INTERVAL_MS = 20;

@@ -3,8 +3,8 @@
 import { printableKey } from "#base/binary-keys.ts";
 import { type ErrorCode, KvError, refusal } from "#base/errors.ts";
 import type { Readiness } from "../contracts/interfaces/service.ts";
-import { clientKey } from "../entries/databases.ts";
-import { formatVersion, type Version } from "../entries/version.ts";
+import { formatVersion, type Version } from "../entries/formats/version.ts";
+import { clientKey } from "../entries/keys/databases.ts";
 
 export const PAUSED = refusal("recovering", "Writes are paused for a backup; try again.");
 

@@ -7,10 +7,10 @@ import {
   FIRST_BACKUP_FORMAT,
 } from "../contracts/api/backup.ts";
 import type { KeysDigest, ListPage, NodeCounters } from "../contracts/interfaces/service.ts";
-import { ALL_DATABASES } from "../entries/databases.ts";
-import { Digest, type DigestFollower } from "../entries/digest.ts";
-import { LIBRARY_PREFIX } from "../entries/internal-keys.ts";
-import type { ReadEntry } from "../entries/reading.ts";
+import type { ReadEntry } from "../entries/formats/reading.ts";
+import { Digest, type DigestFollower } from "../entries/indexes/digest.ts";
+import { ALL_DATABASES } from "../entries/keys/databases.ts";
+import { LIBRARY_PREFIX } from "../entries/keys/internal-keys.ts";
 import type { Replica } from "../entries/replica.ts";
 import type { Group } from "../replication/group.ts";
 import type { Node } from "../replication/node.ts";

@@ -3,7 +3,7 @@
 import type { KvError } from "#base/errors.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
-import { generationOf } from "../entries/epoch.ts";
+import { generationOf } from "../entries/formats/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
 import { InFlight } from "./in-flight.ts";

@@ -27,11 +27,11 @@ import {
 } from "../contracts/requests/transaction.ts";
 import type { Wait, Waiting } from "../contracts/requests/wait.ts";
 import { mayWrite } from "../engine/operations/table.ts";
-import type { BodyBytes } from "../entries/body.ts";
-import { INCOMPLETE } from "../entries/chunks.ts";
-import type { DatabaseStats } from "../entries/database-counts.ts";
-import type { ReadEntry } from "../entries/reading.ts";
-import type { Version } from "../entries/version.ts";
+import type { BodyBytes } from "../entries/formats/body.ts";
+import { INCOMPLETE } from "../entries/formats/chunks.ts";
+import type { ReadEntry } from "../entries/formats/reading.ts";
+import type { Version } from "../entries/formats/version.ts";
+import type { DatabaseStats } from "../entries/indexes/database-counts.ts";
 import type { Node } from "../replication/node.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
 import { blockHere } from "./blocking/routed-wait.ts";

@@ -1,14 +1,14 @@
 /**
- * The rows of node file 4, which hold each entry's body (see src/core/entries/body.ts). The
+ * The rows of node file 4, which hold each entry's body (see src/core/entries/formats/body.ts). The
  * checksum covers side, epoch and sequence as three little-endian doubles, the packed key, and the
  * body.
  */
 import { crc32 } from "node:zlib";
 import { writeKey } from "#base/packed-keys.ts";
 import type { TextBytes } from "#base/utf8.ts";
-import { readBody } from "../entries/body.ts";
-import { bodyLengthMaxOf, writeBodyOf } from "../entries/packed-entry.ts";
-import type { Version } from "../entries/version.ts";
+import { readBody } from "../entries/formats/body.ts";
+import { bodyLengthMaxOf, writeBodyOf } from "../entries/formats/packed-entry.ts";
+import type { Version } from "../entries/formats/version.ts";
 import type { RowFormat } from "./entry-table.ts";
 
 const KEY_START = 24;

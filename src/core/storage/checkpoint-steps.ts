@@ -5,8 +5,8 @@
  * write in sorted order as in arrival order.
  */
 
-import type { Entry } from "../entries/entry.ts";
-import { sizeOf } from "../entries/packed-entry.ts";
+import type { Entry } from "../entries/formats/entry.ts";
+import { sizeOf } from "../entries/formats/packed-entry.ts";
 import type { LoggedChange } from "./log-record.ts";
 
 /** Entries by key. Undefined means that the key was removed. */

@@ -3,9 +3,9 @@ import type { Database, Statement } from "bun:sqlite";
 import { packKey, readKey } from "#base/packed-keys.ts";
 import { madeProgress } from "#base/progress.ts";
 import type { TextBytes } from "#base/utf8.ts";
-import type { Entry } from "../entries/entry.ts";
-import { compareKeys } from "../entries/key-order.ts";
-import { sizeOf } from "../entries/packed-entry.ts";
+import type { Entry } from "../entries/formats/entry.ts";
+import { sizeOf } from "../entries/formats/packed-entry.ts";
+import { compareKeys } from "../entries/keys/key-order.ts";
 import { DamagedRow } from "./disk-error.ts";
 
 /** How much is read at once: few queries, but no second copy of everything in memory. */

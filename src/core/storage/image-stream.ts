@@ -3,7 +3,7 @@
  * which is verified before any of its bytes is used, so damage can't cause a huge allocation.
  */
 import { readSync } from "node:fs";
-import type { ImageReader, ImageWriter } from "../entries/image.ts";
+import type { ImageReader, ImageWriter } from "../entries/formats/image.ts";
 import { own } from "./drive.ts";
 
 /** A frame stays in the CPU cache between being copied and hashed. */

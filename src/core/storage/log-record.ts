@@ -13,9 +13,9 @@ import { ByteReader } from "#base/codec.ts";
 import { readKey, writeKey } from "#base/packed-keys.ts";
 import { madeProgress } from "#base/progress.ts";
 import type { TextBytes } from "#base/utf8.ts";
-import type { Entry } from "../entries/entry.ts";
+import type { Entry } from "../entries/formats/entry.ts";
+import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../entries/formats/packed-entry.ts";
 import { fromSealed } from "../entries/legacy/sealed-value.ts";
-import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../entries/packed-entry.ts";
 import { allocateAligned, BLOCK_BYTES } from "./direct-file.ts";
 
 /** What a commit changes on one group's current side. The fields apply in this order. */

@@ -11,7 +11,7 @@
  * an append never has to do more of a checkpoint than its own size warrants.
  */
 import { randomBytes } from "node:crypto";
-import type { Entry } from "../entries/entry.ts";
+import type { Entry } from "../entries/formats/entry.ts";
 import {
   CheckpointBacklog,
   type CheckpointStep,

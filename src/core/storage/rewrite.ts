@@ -8,9 +8,9 @@
 
 import { Database } from "bun:sqlite";
 import { chmodSync, statSync } from "node:fs";
-import type { Entry } from "../entries/entry.ts";
-import { compareKeys } from "../entries/key-order.ts";
-import { sizeOf } from "../entries/packed-entry.ts";
+import type { Entry } from "../entries/formats/entry.ts";
+import { sizeOf } from "../entries/formats/packed-entry.ts";
+import { compareKeys } from "../entries/keys/key-order.ts";
 import { removeUnfinished, unfinishedPathOf } from "./data-directory.ts";
 import { syncPath } from "./drive.ts";
 import { type EntryRows, ROW_BYTES } from "./entry-table.ts";

@@ -85,7 +85,7 @@ const MIGRATIONS: readonly string[] = [
 
 /**
  * The first version of a node's file whose log and table hold bodies (see
- * src/core/entries/body.ts).
+ * src/core/entries/formats/body.ts).
  */
 export const BODY_VERSION = 4;
 

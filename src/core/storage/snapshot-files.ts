@@ -16,8 +16,8 @@ import {
   type StoredGroup,
 } from "../contracts/interfaces/storage.ts";
 import { emptyRecord, type SnapshotFile } from "../contracts/protocol/group-record.ts";
-import type { Entry } from "../entries/entry.ts";
-import { entriesIn, toBlock } from "../entries/entry-block.ts";
+import type { Entry } from "../entries/formats/entry.ts";
+import { entriesIn, toBlock } from "../entries/formats/entry-block.ts";
 
 const HEADER_BYTES = 8;
 /** An append touches no sector that an earlier one has synced. */

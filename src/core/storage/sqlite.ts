@@ -11,7 +11,7 @@ import {
   StorageError,
   type StoredGroup,
 } from "../contracts/interfaces/storage.ts";
-import type { Entry } from "../entries/entry.ts";
+import type { Entry } from "../entries/formats/entry.ts";
 import { passesCheck } from "./check-thread.ts";
 import { Compaction, type CompactionLimits, nearlyFull, spareDiskBytes } from "./compaction.ts";
 import { openDataDirectory, removeImage, replaceDatabase } from "./data-directory.ts";

@@ -5,7 +5,7 @@
  * They are sent with the next page, ahead of their turn. That is safe because the replica no longer
  * has an earlier entry of such a key, and a later one is sent afterward.
  */
-import type { Entry } from "../entries/entry.ts";
+import type { Entry } from "../entries/formats/entry.ts";
 
 /** A reader that lets more than this pile up has stalled, and starts again. */
 const KEPT_MAX = 200_000;

@@ -10,11 +10,11 @@ import {
   type WatchEvent,
   type WatchOptions,
 } from "../contracts/requests/watch.ts";
-import { chunkedBytes } from "../entries/chunks.ts";
-import type { Entry } from "../entries/entry.ts";
-import { EVERY_DATABASE } from "../entries/internal-keys.ts";
+import { chunkedBytes } from "../entries/formats/chunks.ts";
+import type { Entry } from "../entries/formats/entry.ts";
+import { asInitial, type ReadEntry } from "../entries/formats/reading.ts";
+import { EVERY_DATABASE } from "../entries/keys/internal-keys.ts";
 import { Quota } from "../entries/quota.ts";
-import { asInitial, type ReadEntry } from "../entries/reading.ts";
 import type { Replica } from "../entries/replica.ts";
 import { DroppedDeletes } from "./dropped-deletes.ts";
 import { EventWaiter } from "./event-waiter.ts";

@@ -3,10 +3,10 @@
  * chunks, so each is joined only when its turn comes, as it was when the page was made.
  */
 import type { WatchEvent } from "../contracts/requests/watch.ts";
-import { type ChunkSource, chunkedBytes, isChunkKey, joined } from "../entries/chunks.ts";
 import { idOfMember } from "../entries/collections/member-entry.ts";
 import { parseMetadata } from "../entries/collections/metadata.ts";
-import type { Entry } from "../entries/entry.ts";
+import { type ChunkSource, chunkedBytes, isChunkKey, joined } from "../entries/formats/chunks.ts";
+import type { Entry } from "../entries/formats/entry.ts";
 
 const JOINED_AT_ONCE = 1024 * 1024;
 

@@ -5,8 +5,8 @@
 
 import { madeProgress } from "#base/progress.ts";
 import type { WatchEvent } from "../contracts/requests/watch.ts";
-import type { Entry } from "../entries/entry.ts";
-import { EVERY_DATABASE } from "../entries/internal-keys.ts";
+import type { Entry } from "../entries/formats/entry.ts";
+import { EVERY_DATABASE } from "../entries/keys/internal-keys.ts";
 import { type GroupWatch, sizeOfEntries } from "./group-watch.ts";
 
 /** Stands for the length of EVERY_DATABASE, which no key starts with. */

@@ -5,7 +5,7 @@ import { KvError } from "#base/errors.ts";
 import { FIRST_BACKUP_FORMAT } from "../contracts/api/backup.ts";
 import type { Held, HoldCall } from "../contracts/api/hold.ts";
 import type { PartitionGeneration } from "../contracts/api/status.ts";
-import { generationOf } from "../entries/epoch.ts";
+import { generationOf } from "../entries/formats/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
 import { backupFormatOf } from "../routing/replicas.ts";

@@ -12,7 +12,7 @@ import type {
   Watch,
   WatchOptions,
 } from "../contracts/requests/watch.ts";
-import { EVERY_DATABASE } from "../entries/internal-keys.ts";
+import { EVERY_DATABASE } from "../entries/keys/internal-keys.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { cutOffError } from "../replication/contact.ts";
 import { measureUsage } from "../routing/prefixes/usage.ts";

@@ -14,8 +14,8 @@ import {
 } from "../contracts/protocol/assignment.ts";
 import { emptyRecord } from "../contracts/protocol/group-record.ts";
 import type { HeartbeatAnswer } from "../contracts/protocol/heartbeat.ts";
-import type { Entry } from "../entries/entry.ts";
-import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
+import type { Entry } from "../entries/formats/entry.ts";
+import { INTERNAL_PREFIX } from "../entries/keys/internal-keys.ts";
 import type { Journal, Participant } from "../replication/journal.ts";
 
 /** The map is stored in the replicas' file, as a group whose number no partition can have. */

@@ -23,7 +23,7 @@ import {
   type ReplicaReport,
 } from "../contracts/protocol/heartbeat.ts";
 import { createEngine } from "../engine/engine.ts";
-import { generationOf } from "../entries/epoch.ts";
+import { generationOf } from "../entries/formats/epoch.ts";
 import { CrashProber } from "../links/crash-prober.ts";
 import type { Group } from "../replication/group.ts";
 import { Node, type NodeParts } from "../replication/node.ts";

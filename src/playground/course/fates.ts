@@ -1,9 +1,9 @@
 /** Says why a message is lost, or what its receiver makes of it. */
 import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 import type { GroupMessage } from "#core/contracts/protocol/messages.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { generationOf } from "#core/entries/epoch.ts";
-import { compareVersions } from "#core/entries/version.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { generationOf } from "#core/entries/formats/epoch.ts";
+import { compareVersions } from "#core/entries/formats/version.ts";
 import { NO_GROUP } from "#core/links/mtu-probe.ts";
 import type { Group } from "#core/replication/group.ts";
 import type { NodeState } from "./node-state.ts";

@@ -1,6 +1,6 @@
 /** What the clients asked and saw, and the order that leaders gave their writes. */
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
-import { compareVersions, type Version } from "#core/entries/version.ts";
+import { compareVersions, type Version } from "#core/entries/formats/version.ts";
 import type { OperationOutcome } from "#tools/lab/linearizability/history.ts";
 import { isClientKey } from "./phrasebook.ts";
 import type { Lane } from "./timeline.ts";

@@ -2,7 +2,7 @@
  * The guarantees that the playground checks. A value that several writes could explain, such as an
  * absent key, gets the most favorable explanation, so a broken light is always a proof.
  */
-import { compareVersions, type Version } from "#core/entries/version.ts";
+import { compareVersions, type Version } from "#core/entries/formats/version.ts";
 import { checkLinearizable } from "#tools/lab/linearizability/check.ts";
 import { APPENDED, type Applied, type ClientOperation, type History } from "./history.ts";
 import { describeValue } from "./phrasebook.ts";

@@ -1,8 +1,8 @@
 /** What the page shows of a node. All of it is read from the node's groups. */
 import { KvError } from "#base/errors.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { generationOf } from "#core/entries/epoch.ts";
-import { compareVersions } from "#core/entries/version.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { generationOf } from "#core/entries/formats/epoch.ts";
+import { compareVersions } from "#core/entries/formats/version.ts";
 import type { Group } from "#core/replication/group.ts";
 import type { History } from "./history.ts";
 import { describeValue } from "./phrasebook.ts";

@@ -5,10 +5,10 @@ import type {
   PeerMessage,
   StateMessage,
 } from "#core/contracts/protocol/messages.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { generationOf } from "#core/entries/epoch.ts";
-import { votersOf } from "#core/entries/membership.ts";
-import { QUORUM_KEY, quorumOf } from "#core/entries/quorum-entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { generationOf } from "#core/entries/formats/epoch.ts";
+import { votersOf } from "#core/entries/group/membership.ts";
+import { QUORUM_KEY, quorumOf } from "#core/entries/group/quorum-entry.ts";
 import { LETTERS } from "./member.ts";
 import type { Lane, Tone, Words } from "./timeline.ts";
 

@@ -1,5 +1,5 @@
 /** The numbers that the page states about writes and elections. */
-import { votersOf } from "#core/entries/membership.ts";
+import { votersOf } from "#core/entries/group/membership.ts";
 import type { SteeredWorld } from "./steered-world.ts";
 
 /** Without a leader, any node that has data knows it. */

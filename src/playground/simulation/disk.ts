@@ -12,8 +12,8 @@ import {
   type StoredGroup,
 } from "#core/contracts/interfaces/storage.ts";
 import type { GroupRecord } from "#core/contracts/protocol/group-record.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { compareVersions } from "#core/entries/version.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { compareVersions } from "#core/entries/formats/version.ts";
 import { type ProcessGate, ProcessKilled } from "./process-gate.ts";
 
 /** Whether the process crashes before or after its next commit takes effect. */

@@ -1,5 +1,5 @@
 /** The service of a simulated group member. */
-import type { ReadEntry } from "#core/entries/reading.ts";
+import type { ReadEntry } from "#core/entries/formats/reading.ts";
 import type { Node } from "#core/replication/node.ts";
 import { createGroupService } from "#core/routing/group/service.ts";
 

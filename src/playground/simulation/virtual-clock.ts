@@ -13,7 +13,7 @@ import type { Cancel } from "#base/clock.ts";
 import { LongWork } from "#base/scheduling/long-work.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { Scheduler } from "#base/scheduling/scheduler.ts";
-import { FIRST_EPOCH_MS } from "#core/entries/epoch.ts";
+import { FIRST_EPOCH_MS } from "#core/entries/formats/epoch.ts";
 import { type Due, DueQueue } from "./due-queue.ts";
 
 /** More steps than this indicate an endless loop. */

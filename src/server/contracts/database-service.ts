@@ -2,8 +2,8 @@
 import { KvError } from "#base/errors.ts";
 import type { KeyService, ListPage, Writes } from "#core/contracts/interfaces/service.ts";
 import type { Watch, WatchEvent } from "#core/contracts/requests/watch.ts";
-import { clientKey, storedKey } from "#core/entries/databases.ts";
-import { storedPrefix } from "#core/entries/internal-keys.ts";
+import { clientKey, storedKey } from "#core/entries/keys/databases.ts";
+import { storedPrefix } from "#core/entries/keys/internal-keys.ts";
 
 type Ranges = Pick<KeyService, "list" | "usage" | "deletePrefix" | "watch">;
 

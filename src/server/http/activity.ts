@@ -3,7 +3,7 @@
 import { attempt } from "#base/attempt.ts";
 import { type SlowLog, timedKeys } from "#core/contracts/requests/slow-log.ts";
 import type { Timing } from "#core/contracts/requests/timing.ts";
-import { storedKey } from "#core/entries/databases.ts";
+import { storedKey } from "#core/entries/keys/databases.ts";
 import type { Excerpt, OpenWatch } from "../contracts/activity.ts";
 import { tokenOf } from "./access/caller.ts";
 import type { Connections } from "./connections.ts";

@@ -12,8 +12,8 @@ import type { Grant } from "#core/contracts/requests/operations.ts";
 import { commonPrefixOf, type Grouping, prefixEntry } from "#core/contracts/requests/prefixes.ts";
 import { keysIn } from "#core/contracts/requests/transaction.ts";
 import type { Watch } from "#core/contracts/requests/watch.ts";
-import { clientKey, databaseOf } from "#core/entries/databases.ts";
-import { storedPrefix } from "#core/entries/internal-keys.ts";
+import { clientKey, databaseOf } from "#core/entries/keys/databases.ts";
+import { storedPrefix } from "#core/entries/keys/internal-keys.ts";
 import type { Token } from "./tokens.ts";
 import { includesRole, type TokenRole } from "./tokens-file.ts";
 

@@ -1,5 +1,5 @@
 /** Connects Sentinel discovery to a node. */
-import { votersOf } from "#core/entries/membership.ts";
+import { votersOf } from "#core/entries/group/membership.ts";
 import type { Group } from "#core/replication/group.ts";
 import type { Node } from "#core/replication/node.ts";
 import { Discovery, type DiscoveryOptions, type Standing } from "../redis/sentinel/discovery.ts";

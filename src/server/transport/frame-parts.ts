@@ -33,12 +33,16 @@ import type {
   VoteState,
 } from "#core/contracts/protocol/replica-state.ts";
 import { STORED_KEY_UNITS_MAX } from "#core/contracts/requests/keys.ts";
-import { isValidBody } from "#core/entries/body.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import type { KeyUse } from "#core/entries/key-usage.ts";
-import { isMembership, type Membership } from "#core/entries/membership.ts";
-import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "#core/entries/packed-entry.ts";
-import { QUORUM_KEY, type QuorumState, type QuorumTerms } from "#core/entries/quorum-entry.ts";
+import { isValidBody } from "#core/entries/formats/body.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "#core/entries/formats/packed-entry.ts";
+import { isMembership, type Membership } from "#core/entries/group/membership.ts";
+import {
+  QUORUM_KEY,
+  type QuorumState,
+  type QuorumTerms,
+} from "#core/entries/group/quorum-entry.ts";
+import type { KeyUse } from "#core/entries/indexes/key-usage.ts";
 
 const KEY_TOO_LONG = "a key is too long";
 
@@ -115,7 +119,7 @@ export const MEMBERSHIP = optional<Membership>({
 
 export const ENTRIES = list(ENTRY, SMALLEST_ENTRY_BYTES);
 
-/** The empty key is the quorum entry's; see entries/quorum-entry.ts. */
+/** The empty key is the quorum entry's; see entries/group/quorum-entry.ts. */
 const KEY = checked(PACKED_KEY, (key) => key.length <= STORED_KEY_UNITS_MAX, KEY_TOO_LONG);
 
 /** A list of keys or other short strings. */

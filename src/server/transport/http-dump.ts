@@ -4,7 +4,7 @@ import { keyIn } from "#base/binary-keys.ts";
 import { endOfCompleteMembers, memberTexts } from "#base/json-text.ts";
 import { streamFrom } from "#base/net/http-stream.ts";
 import type { Sent } from "#core/contracts/interfaces/forward-port.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import type { HttpSender } from "./http-sender.ts";
 import { within } from "./http-watch.ts";
 

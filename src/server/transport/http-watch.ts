@@ -8,8 +8,8 @@ import type {
   ReplicasWatch,
   ReplicasWatchOptions,
 } from "#core/contracts/requests/watch.ts";
-import { EVERY_DATABASE } from "#core/entries/internal-keys.ts";
-import type { ReadEntry } from "#core/entries/reading.ts";
+import type { ReadEntry } from "#core/entries/formats/reading.ts";
+import { EVERY_DATABASE } from "#core/entries/keys/internal-keys.ts";
 import type { HttpSender } from "./http-sender.ts";
 import { readEntry } from "./read-entry.ts";
 

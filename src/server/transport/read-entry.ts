@@ -5,7 +5,7 @@ import type { CollectionType } from "#base/collection-types.ts";
 import { readMs } from "#base/duration.ts";
 import type { FoundEntry } from "#core/contracts/interfaces/service.ts";
 import { collectionId, formatMetadata } from "#core/entries/collections/metadata.ts";
-import { type Value, valueIn } from "#core/entries/value.ts";
+import { type Value, valueIn } from "#core/entries/formats/value.ts";
 
 export function readEntry(members: ReadonlyMap<string, string>): FoundEntry {
   const text = (name: string): string => JSON.parse(members.get(name) ?? "");

@@ -9,8 +9,8 @@ import {
   type Storage,
   StorageError,
 } from "#core/contracts/interfaces/storage.ts";
-import { entriesIn } from "#core/entries/entry-block.ts";
-import { unpacked } from "#core/entries/packed-entry.ts";
+import { entriesIn } from "#core/entries/formats/entry-block.ts";
+import { unpacked } from "#core/entries/formats/packed-entry.ts";
 import { holdingOf } from "#core/replication/holding.ts";
 import { StorageWithFiles } from "#core/storage/snapshot-files.ts";
 import { commitUnder, type DiskUser } from "#playground/simulation/disk.ts";

@@ -2,7 +2,6 @@
 
 import type { ReadSource } from "#core/contracts/interfaces/proposer.ts";
 import { MemberOrder } from "#core/engine/collections/member-order.ts";
-import { CHUNK_BYTES, chunkKey, joined } from "#core/entries/chunks.ts";
 import {
   GROUP_MARK,
   parentOf,
@@ -18,7 +17,8 @@ import {
   TTL_MARK,
 } from "#core/entries/collections/metadata.ts";
 import { nameOfId, parseHistory, splitId } from "#core/entries/collections/stream-entry.ts";
-import { hasMetadata } from "#core/entries/value.ts";
+import { CHUNK_BYTES, chunkKey, joined } from "#core/entries/formats/chunks.ts";
+import { hasMetadata } from "#core/entries/formats/value.ts";
 
 export type Replica = ReadSource["replica"];
 type Members = readonly CollectionMember[];

@@ -3,8 +3,8 @@
 import type { Random } from "#base/random.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Transaction } from "#core/contracts/requests/transaction.ts";
-import { CHUNK_BYTES, CHUNKED_ABOVE } from "#core/entries/chunks.ts";
 import { INLINE_LENGTH } from "#core/entries/collections/member-entry.ts";
+import { CHUNK_BYTES, CHUNKED_ABOVE } from "#core/entries/formats/chunks.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { commandOf } from "#server/redis/commands/table/table.ts";
 import { between, chance, logUniform, pick } from "../draw.ts";

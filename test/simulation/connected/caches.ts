@@ -2,7 +2,7 @@
  * Connections that cache what they read, with CLIENT TRACKING, and the checks of their caches. None
  * is ever cut off from its node. Their writes are part of the run's history.
  */
-import { bytesOf } from "#core/entries/value.ts";
+import { bytesOf } from "#core/entries/formats/value.ts";
 import type { NodeMachine } from "../world/node-machine.ts";
 import type { ClientParts } from "./client.ts";
 import type { Port } from "./port.ts";

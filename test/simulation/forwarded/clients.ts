@@ -12,7 +12,7 @@ import {
   type TransactionAnswer,
   transactionOf,
 } from "#core/contracts/requests/transaction.ts";
-import { bytesOf } from "#core/entries/value.ts";
+import { bytesOf } from "#core/entries/formats/value.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { between, chance, logUniform, pick, untilNextMs } from "../draw.ts";
 import { type CallEnd, callNode } from "../world/node-call.ts";

@@ -8,7 +8,7 @@ import {
   type TransactionAnswer,
   transactionOf,
 } from "#core/contracts/requests/transaction.ts";
-import { compareVersions, formatVersion, type Version } from "#core/entries/version.ts";
+import { compareVersions, formatVersion, type Version } from "#core/entries/formats/version.ts";
 import type { CallEnd } from "../world/node-call.ts";
 
 /**

@@ -8,7 +8,7 @@ import type { Random } from "#base/random.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { mayWrite } from "#core/engine/operations/table.ts";
-import { formatVersion } from "#core/entries/version.ts";
+import { formatVersion } from "#core/entries/formats/version.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { between, pick, untilNextMs } from "../draw.ts";

@@ -1,6 +1,6 @@
 /** What the operations of the hot-key clients do to one key. Counters are exact `bigint`s. */
 import type { Operation, Result } from "#core/contracts/requests/operations.ts";
-import { bytesOf, type PresentValue, toJson, type Value } from "#core/entries/value.ts";
+import { bytesOf, type PresentValue, toJson, type Value } from "#core/entries/formats/value.ts";
 
 /** Undefined if the key is absent. */
 export type Held = (PresentValue & { readonly hasTtl: boolean }) | undefined;

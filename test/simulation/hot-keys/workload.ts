@@ -3,7 +3,7 @@
 import type { Random } from "#base/random.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Transaction } from "#core/contracts/requests/transaction.ts";
-import type { PresentValue } from "#core/entries/value.ts";
+import type { PresentValue } from "#core/entries/formats/value.ts";
 import { between, chance, pick } from "../draw.ts";
 import type { HotKeyParameters } from "../parameters.ts";
 

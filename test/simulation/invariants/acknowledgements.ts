@@ -1,7 +1,7 @@
 /** The invariants that must hold at the moment a write is acknowledged to its client. */
 
-import type { Entry } from "#core/entries/entry.ts";
-import { compareVersions } from "#core/entries/version.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { compareVersions } from "#core/entries/formats/version.ts";
 import type { WriteAnswer } from "../../support/writes.ts";
 import { type LoggedOperation, nameOf } from "./operation-log.ts";
 import type { Rule } from "./violation.ts";

@@ -5,7 +5,7 @@
  */
 
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
-import { memberAt } from "#core/entries/membership.ts";
+import { memberAt } from "#core/entries/group/membership.ts";
 import { electionInProgress } from "#core/replication/election/refusals.ts";
 import type { Node } from "#core/replication/node.ts";
 import type { Rule } from "./violation.ts";

@@ -1,4 +1,4 @@
-import { type Entry, versionOf } from "#core/entries/entry.ts";
+import { type Entry, versionOf } from "#core/entries/formats/entry.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import type { InspectedDisk } from "../world/inspected-disk.ts";
 

@@ -3,7 +3,7 @@
  * time and gives a readable explanation. The linearizability checker then examines the whole
  * history and catches anything that this check misses.
  */
-import { compareVersions } from "#core/entries/version.ts";
+import { compareVersions } from "#core/entries/formats/version.ts";
 import { type LoggedOperation, nameOf } from "./operation-log.ts";
 
 /** Describes what was lost at this key, if anything. `final` is the key's final value. */

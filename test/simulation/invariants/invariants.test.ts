@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import type { Process } from "#playground/simulation/machine.ts";
 import { type Arrival, replay } from "../hot-keys/replay.ts";
 import { InspectedDisk } from "../world/inspected-disk.ts";

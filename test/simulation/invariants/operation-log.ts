@@ -2,7 +2,7 @@
  * The clients' requests and their outcomes, which form the history for the linearizability checker.
  * Values are unique, so each value identifies the operation that wrote it.
  */
-import type { Version } from "#core/entries/version.ts";
+import type { Version } from "#core/entries/formats/version.ts";
 import type { Operation, OperationOutcome } from "#tools/lab/linearizability/history.ts";
 
 export interface LoggedOperation {

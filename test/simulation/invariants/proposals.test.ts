@@ -1,7 +1,7 @@
 /** Which removals the check of proposals allows a leader to make by itself. */
 import { expect, test } from "bun:test";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
-import { storedKey } from "#core/entries/databases.ts";
+import { storedKey } from "#core/entries/keys/databases.ts";
 import { Replica } from "#core/entries/replica.ts";
 import type { MemorySettings } from "#core/replication/memory.ts";
 import { Proposals } from "./proposals.ts";

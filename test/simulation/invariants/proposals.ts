@@ -6,11 +6,11 @@
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { isRecordKey } from "#core/engine/once/request-record.ts";
 import { recordedMs } from "#core/engine/once/retention.ts";
-import { databaseOf } from "#core/entries/databases.ts";
-import type { Entry, Write } from "#core/entries/entry.ts";
-import { METADATA_KEY, metadataOf } from "#core/entries/group-metadata.ts";
-import { isInternal } from "#core/entries/internal-keys.ts";
-import { formatVersion, type Version } from "#core/entries/version.ts";
+import type { Entry, Write } from "#core/entries/formats/entry.ts";
+import { formatVersion, type Version } from "#core/entries/formats/version.ts";
+import { METADATA_KEY, metadataOf } from "#core/entries/group/group-metadata.ts";
+import { databaseOf } from "#core/entries/keys/databases.ts";
+import { isInternal } from "#core/entries/keys/internal-keys.ts";
 import type { MemorySettings } from "#core/replication/memory.ts";
 import type { Rule } from "./violation.ts";
 

@@ -8,8 +8,8 @@
  * another leader's state or restarts, and only from a write that was never acknowledged. The
  * restart case exists because a leader shows its own writes before they are on its disk.
  */
-import { type Entry, versionOf } from "#core/entries/entry.ts";
-import { compareVersions, type Version } from "#core/entries/version.ts";
+import { type Entry, versionOf } from "#core/entries/formats/entry.ts";
+import { compareVersions, type Version } from "#core/entries/formats/version.ts";
 import { type LoggedOperation, nameOf, type OperationLog } from "./operation-log.ts";
 import type { Rule } from "./violation.ts";
 

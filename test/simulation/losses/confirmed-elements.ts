@@ -9,8 +9,8 @@ import {
   memberOf,
   prefixOf,
 } from "#core/entries/collections/member-entry.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { compareVersions, type Version } from "#core/entries/version.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { compareVersions, type Version } from "#core/entries/formats/version.ts";
 import { primaryOf, type Stored } from "../collections/stored.ts";
 
 /** What each end of a list or stream may lose. */

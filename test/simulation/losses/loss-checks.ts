@@ -1,8 +1,8 @@
 /** What the checkers know about a loss, and what they check only then. */
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { isMemberKey } from "#core/entries/collections/member-entry.ts";
-import type { Write } from "#core/entries/entry.ts";
-import type { Version } from "#core/entries/version.ts";
+import type { Write } from "#core/entries/formats/entry.ts";
+import type { Version } from "#core/entries/formats/version.ts";
 import type { Group } from "#core/replication/group.ts";
 import type { Process } from "#playground/simulation/machine.ts";
 import type { Stored } from "../collections/stored.ts";

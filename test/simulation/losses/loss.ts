@@ -5,7 +5,7 @@
  * A step that times out is skipped, because only the recovery at the end is guaranteed.
  */
 import type { Operation } from "#core/contracts/requests/operations.ts";
-import { compareVersions, type Version } from "#core/entries/version.ts";
+import { compareVersions, type Version } from "#core/entries/formats/version.ts";
 import type { Group } from "#core/replication/group.ts";
 import type { LabSettings } from "#core/replication/options.ts";
 import { routesBetween } from "#playground/simulation/cuts.ts";

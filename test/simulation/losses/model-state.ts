@@ -1,10 +1,11 @@
 /** Converts what a new leader has into the state from which the model of collections restarts. */
-import { joined } from "#core/entries/chunks.ts";
+
 import { parseRecord } from "#core/entries/collections/group-records.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import { fromSortable } from "#core/entries/collections/sortable.ts";
 import { formatId, idOfName, splitFields } from "#core/entries/collections/stream-entry.ts";
-import { bytesOf } from "#core/entries/value.ts";
+import { joined } from "#core/entries/formats/chunks.ts";
+import { bytesOf } from "#core/entries/formats/value.ts";
 import type { Held, Keys } from "../collections/model.ts";
 import { primaryOf, type Replica, readStored, type Stored } from "../collections/stored.ts";
 import type { ModelGroup } from "../collections/stream-model.ts";

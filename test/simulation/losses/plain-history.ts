@@ -3,7 +3,7 @@
  * acknowledged write that the survivors had not confirmed counts as indeterminate. Afterward, those
  * that were lost count as refused, so they must never be seen again.
  */
-import { compareVersions, type Version } from "#core/entries/version.ts";
+import { compareVersions, type Version } from "#core/entries/formats/version.ts";
 import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 

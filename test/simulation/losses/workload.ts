@@ -5,10 +5,10 @@
 
 import type { Random } from "#base/random.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
-import { CHUNKED_ABOVE } from "#core/entries/chunks.ts";
 import { parseRecord } from "#core/entries/collections/group-records.ts";
 import { INLINE_LENGTH } from "#core/entries/collections/member-entry.ts";
 import { formatId, idOfName } from "#core/entries/collections/stream-entry.ts";
+import { CHUNKED_ABOVE } from "#core/entries/formats/chunks.ts";
 import { primaryOf, type Replica, readStored, type Stored } from "../collections/stored.ts";
 import { COUNTERS, call, LASTING_MS, readAll } from "../collections/workload.ts";
 import { between, chance, pick } from "../draw.ts";

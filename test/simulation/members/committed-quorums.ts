@@ -2,8 +2,8 @@
  * Checks that an acknowledged write has a quorum among the voters that its leader has committed.
  * A candidate may know nothing newer, so only such a write is safe from every election.
  */
-import { votersOf } from "#core/entries/membership.ts";
-import { QUORUM_KEY } from "#core/entries/quorum-entry.ts";
+import { votersOf } from "#core/entries/group/membership.ts";
+import { QUORUM_KEY } from "#core/entries/group/quorum-entry.ts";
 import { nameOf } from "../invariants/operation-log.ts";
 import type { World } from "../world/world.ts";
 

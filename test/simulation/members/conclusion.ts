@@ -2,7 +2,7 @@
  * The liveness check of membership changes. After the faults heal, every change that was started
  * must complete, all members must agree, and removed nodes must know that they were.
  */
-import { isRemoved, type Membership } from "#core/entries/membership.ts";
+import { isRemoved, type Membership } from "#core/entries/group/membership.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import type { Recovery } from "../recovery.ts";
 import type { World } from "../world/world.ts";

@@ -2,7 +2,7 @@
  * Injects a fault just as a leader takes a step of a membership change. A step lasts one round
  * trip, so faults at random times would rarely hit it.
  */
-import { changingMember, type Membership } from "#core/entries/membership.ts";
+import { changingMember, type Membership } from "#core/entries/group/membership.ts";
 import { routesBetween } from "#playground/simulation/cuts.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { chance, logUniform, pick } from "../draw.ts";

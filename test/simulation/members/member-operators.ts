@@ -2,7 +2,7 @@
  * Simulated operators, who add, remove, replace and move members during faults. They do not wait
  * for each other, and they leave a removed node running until they need its machine again.
  */
-import { type GroupMember, isVoter } from "#core/entries/membership.ts";
+import { type GroupMember, isVoter } from "#core/entries/group/membership.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { chance, logUniform, pick } from "../draw.ts";
 import type { ScenarioParts } from "../faults/scenarios.ts";

@@ -1,7 +1,7 @@
 /** The plain clients of a cluster. They use any worker, and also send local reads and listings. */
 
 import type { Writes } from "#core/contracts/interfaces/service.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 import { Clients } from "../clients.ts";
 import { chance, pick } from "../draw.ts";

@@ -2,7 +2,7 @@
  * Schedules in which the members change. src/core/replication/membership/DESIGN.md has their
  * traces.
  */
-import { memberAt } from "#core/entries/membership.ts";
+import { memberAt } from "#core/entries/group/membership.ts";
 import type { Stage } from "./stage.ts";
 
 /** Long enough for several round trips. */

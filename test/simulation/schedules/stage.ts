@@ -6,7 +6,7 @@
 import type { MemberService } from "#core/contracts/api/members.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
-import type { Membership } from "#core/entries/membership.ts";
+import type { Membership } from "#core/entries/group/membership.ts";
 import { routesBetween } from "#playground/simulation/cuts.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { Clients } from "../clients.ts";

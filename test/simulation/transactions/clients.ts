@@ -9,7 +9,7 @@
 import type { Random } from "#base/random.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Condition, Settled } from "#core/contracts/requests/transaction.ts";
-import { compareVersions, formatVersion } from "#core/entries/version.ts";
+import { compareVersions, formatVersion } from "#core/entries/formats/version.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";

@@ -3,7 +3,7 @@
  * received must never change, even across elections. Versions also tell the checker which order to
  * try first.
  */
-import { formatVersion, type Version } from "#core/entries/version.ts";
+import { formatVersion, type Version } from "#core/entries/formats/version.ts";
 import { searchSteps } from "../../linearizability/steps.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import {

@@ -7,8 +7,8 @@ import {
   StorageError,
 } from "#core/contracts/interfaces/storage.ts";
 import type { GroupRecord } from "#core/contracts/protocol/group-record.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { compareVersions } from "#core/entries/version.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { compareVersions } from "#core/entries/formats/version.ts";
 import { Disk } from "#playground/simulation/disk.ts";
 
 export class InspectedDisk extends Disk {

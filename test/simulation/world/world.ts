@@ -5,7 +5,7 @@
 
 import { KvError } from "#base/errors.ts";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import type { GroupService } from "#playground/simulation/group-service.ts";

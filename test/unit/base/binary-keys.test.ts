@@ -12,9 +12,9 @@ import { isPackedKey, packKey, readKey } from "#base/packed-keys.ts";
 import type { TextBytes } from "#base/utf8.ts";
 import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import { keyOfBytes } from "#core/contracts/requests/keys.ts";
-import { databaseOf } from "#core/entries/databases.ts";
-import { isInternal } from "#core/entries/internal-keys.ts";
-import { compareKeys } from "#core/entries/key-order.ts";
+import { databaseOf } from "#core/entries/keys/databases.ts";
+import { isInternal } from "#core/entries/keys/internal-keys.ts";
+import { compareKeys } from "#core/entries/keys/key-order.ts";
 
 /** Among them are the characters whose second UTF-16 unit looks like an escape. */
 const TEXTS = [

@@ -2,7 +2,7 @@
 
 import type { KvError } from "#base/errors.ts";
 import { EVICTION_POLICIES } from "#base/eviction.ts";
-import type { EvictionScope } from "../../entries/databases.ts";
+import type { EvictionScope } from "../../entries/keys/databases.ts";
 import { choice, flag, list, object, optional, real, type TypeOf, whole } from "../schema.ts";
 
 export const MEMORY = object({

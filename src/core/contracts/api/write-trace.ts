@@ -1,6 +1,6 @@
 /** A write trace: the leader's timeline of one write at each follower. */
 import { formatDuration } from "#base/duration.ts";
-import { formatVersion, type Version } from "../../entries/version.ts";
+import { formatVersion, type Version } from "../../entries/formats/version.ts";
 import { list, object, orNull, real, type TypeOf, text, whole } from "../schema.ts";
 
 /** Since the leader accepted the write. Null if the step has not happened or is unknown. */

@@ -1,7 +1,7 @@
 /** The interface of the engine (src/core/engine). Replication does not know what requests mean. */
 
 import type { KvError } from "#base/errors.ts";
-import type { ReadEntry } from "../../entries/reading.ts";
+import type { ReadEntry } from "../../entries/formats/reading.ts";
 import type { Evictor } from "../api/memory.ts";
 import type { SlotUse } from "../requests/retry-slot.ts";
 import type { Timing } from "../requests/timing.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { KvError } from "#base/errors.ts";
-import type { Entry } from "../../entries/entry.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import type { Held, HoldCall } from "../api/hold.ts";
 import type { DeletedBatch, DeleteStep, UsagePage, UsageStep } from "../requests/prefixes.ts";

@@ -4,8 +4,8 @@
 
 import type { Cancel } from "#base/clock.ts";
 import type { KvError } from "#base/errors.ts";
-import type { Entry, Write } from "../../entries/entry.ts";
-import type { GroupMetadata } from "../../entries/group-metadata.ts";
+import type { Entry, Write } from "../../entries/formats/entry.ts";
+import type { GroupMetadata } from "../../entries/group/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { MemoryPressure } from "../api/memory.ts";
 import type { CommitTimes } from "../protocol/disk.ts";

@@ -1,17 +1,17 @@
 /**
  * The interface between a node and its HTTP and Redis listeners. Methods throw, or reject with, a
  * KvError for any failure that a client can cause. Those that take a `timing` record their waits
- * in it. Keys and prefixes have their stored names (src/core/entries/databases.ts).
+ * in it. Keys and prefixes have their stored names (src/core/entries/keys/databases.ts).
  */
 
 import type { StopSignal } from "#base/clock.ts";
 import type { ErrorCode } from "#base/errors.ts";
-import type { BodyBytes } from "../../entries/body.ts";
-import type { DatabaseStats } from "../../entries/database-counts.ts";
-import type { DigestFollower } from "../../entries/digest.ts";
-import type { ReadEntry } from "../../entries/reading.ts";
+import type { BodyBytes } from "../../entries/formats/body.ts";
+import type { ReadEntry } from "../../entries/formats/reading.ts";
+import type { Version } from "../../entries/formats/version.ts";
+import type { DatabaseStats } from "../../entries/indexes/database-counts.ts";
+import type { DigestFollower } from "../../entries/indexes/digest.ts";
 import type { ListOptions } from "../../entries/replica.ts";
-import type { Version } from "../../entries/version.ts";
 import type { Usage } from "../api/answers.ts";
 import type { Held, HoldCall } from "../api/hold.ts";
 import type { MemberService } from "../api/members.ts";

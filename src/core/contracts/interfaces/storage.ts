@@ -7,7 +7,7 @@
  * replaces the live state with it, in the same transaction as the rest of that change. A staging
  * state that was never adopted is dropped when the storage is opened.
  */
-import type { Entry } from "../../entries/entry.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
 import { emptyRecord, type GroupRecord, type SnapshotFile } from "../protocol/group-record.ts";
 
 /** One group's changes in one event loop turn. The fields are applied in the order listed. */

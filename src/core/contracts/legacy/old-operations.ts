@@ -5,7 +5,7 @@
 
 import type { JsonValue } from "#base/value-bytes.ts";
 import type { LoadedHistory } from "../../entries/collections/stream-history.ts";
-import { toJson } from "../../entries/value.ts";
+import { toJson } from "../../entries/formats/value.ts";
 import type { Operation } from "../requests/operations.ts";
 
 type WithJson<T> = T extends { readonly value: string } ? Omit<T, "type"> & JsonValue : T;

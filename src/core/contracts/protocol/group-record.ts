@@ -5,7 +5,7 @@
  * Within one incarnation, `promised`, `led` and `syncedEpoch` only increase. So do the watermarks,
  * except when the replica adopts another leader's state.
  */
-import type { IncarnationRecord } from "../../entries/membership.ts";
+import type { IncarnationRecord } from "../../entries/group/membership.ts";
 
 export type { IncarnationRecord };
 

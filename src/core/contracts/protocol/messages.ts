@@ -6,9 +6,9 @@
  * `AnswerMessage`s.
  */
 
-import type { Entry } from "../../entries/entry.ts";
-import type { KeyUse } from "../../entries/key-usage.ts";
-import type { Membership } from "../../entries/membership.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
+import type { Membership } from "../../entries/group/membership.ts";
+import type { KeyUse } from "../../entries/indexes/key-usage.ts";
 import type { DiskStatus } from "./disk.ts";
 import type {
   ClockReading,

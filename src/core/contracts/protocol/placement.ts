@@ -13,7 +13,7 @@
 
 import { bytesOfKey } from "#base/binary-keys.ts";
 import { mixBits, sha256Prefix } from "#base/hash.ts";
-import { clientKey } from "../../entries/databases.ts";
+import { clientKey } from "../../entries/keys/databases.ts";
 import type { ClusterIdentity } from "./assignment.ts";
 
 /** Returns a number from 0 to partitions − 1. This mapping must never change. */

@@ -1,7 +1,7 @@
 /** What replicas report about their state, and the pages of entries that they exchange. */
 
-import type { Entry } from "../../entries/entry.ts";
-import type { QuorumState } from "../../entries/quorum-entry.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
+import type { QuorumState } from "../../entries/group/quorum-entry.ts";
 import type { EndedEpoch, GroupRecord, MemberPosition, RolledBackState } from "./group-record.ts";
 
 type Epochs = Pick<GroupRecord, "before" | "led" | "syncedEpoch" | "forcedEpoch">;

@@ -9,8 +9,8 @@ import {
 } from "#base/binary-keys.ts";
 import { KvError, refusal } from "#base/errors.ts";
 import { fromByteString, utf8Length } from "#base/utf8.ts";
-import { clientKey } from "../../entries/databases.ts";
-import { isReserved } from "../../entries/internal-keys.ts";
+import { clientKey } from "../../entries/keys/databases.ts";
+import { isReserved } from "../../entries/keys/internal-keys.ts";
 
 /** No stored key is longer, even with the prefix of its database and the size of a cut-off key. */
 export const STORED_KEY_UNITS_MAX = KEY_BYTES_MAX + 32;

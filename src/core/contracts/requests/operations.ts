@@ -5,8 +5,8 @@
 import type { CollectionType } from "#base/collection-types.ts";
 import type { TimedMember } from "../../entries/collections/member-json.ts";
 import type { LoadedHistory } from "../../entries/collections/stream-history.ts";
-import type { PresentValue, Value } from "../../entries/value.ts";
-import type { Version } from "../../entries/version.ts";
+import type { PresentValue, Value } from "../../entries/formats/value.ts";
+import type { Version } from "../../entries/formats/version.ts";
 
 /** One step of a transaction. Steps apply in order, and a key may occur more than once. */
 export type Operation =

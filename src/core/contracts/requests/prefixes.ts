@@ -1,7 +1,7 @@
 /** The calls on all keys with a prefix: grouping by delimiter, usage, and deleting. */
 
 import type { StopSignal } from "#base/clock.ts";
-import type { ReadEntry } from "../../entries/reading.ts";
+import type { ReadEntry } from "../../entries/formats/reading.ts";
 import type { Usage } from "../api/answers.ts";
 import {
   about,

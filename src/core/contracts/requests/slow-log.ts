@@ -3,7 +3,7 @@
 import { CUT_OFF } from "#base/binary-keys.ts";
 import type { Clock } from "#base/clock.ts";
 import { isoTime } from "#base/words.ts";
-import { clientKey, databaseOf } from "../../entries/databases.ts";
+import { clientKey, databaseOf } from "../../entries/keys/databases.ts";
 import type { SlowRequest } from "../api/answers.ts";
 import { Timing } from "./timing.ts";
 import { keysIn } from "./transaction.ts";

@@ -4,8 +4,8 @@
  */
 
 import { KvError, refusal } from "#base/errors.ts";
-import { type PresentValue, sizeOf } from "../../entries/value.ts";
-import type { Version } from "../../entries/version.ts";
+import { type PresentValue, sizeOf } from "../../entries/formats/value.ts";
+import type { Version } from "../../entries/formats/version.ts";
 import type { RequestId } from "./idempotency-key.ts";
 import type { Operation, Result } from "./operations.ts";
 import type { SlotAttempt } from "./retry-slot.ts";

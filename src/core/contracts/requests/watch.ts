@@ -1,5 +1,5 @@
 /** The events and options of watches. */
-import type { ReadEntry } from "../../entries/reading.ts";
+import type { ReadEntry } from "../../entries/formats/reading.ts";
 
 /**
  * A watch starts in a gap, and `catching-up` opens each later one. Outside gaps, a watcher that has

@@ -3,8 +3,8 @@
 import type { KvError } from "#base/errors.ts";
 import type { Proposer } from "../../contracts/interfaces/proposer.ts";
 import type { Wait, Waiting } from "../../contracts/requests/wait.ts";
-import type { Write } from "../../entries/entry.ts";
-import { isCollection } from "../../entries/value.ts";
+import type { Write } from "../../entries/formats/entry.ts";
+import { isCollection } from "../../entries/formats/value.ts";
 import type { Request } from "../request.ts";
 import { type WaitLists, WaitRequest } from "./wait-request.ts";
 

@@ -13,7 +13,7 @@ import type { Proposer } from "../../contracts/interfaces/proposer.ts";
 import type { Operation } from "../../contracts/requests/operations.ts";
 import { kindOf } from "../../contracts/requests/transaction.ts";
 import { prefixOf } from "../../entries/collections/member-entry.ts";
-import type { Write } from "../../entries/entry.ts";
+import type { Write } from "../../entries/formats/entry.ts";
 import { DEBT_GAIN, Quota, STEP_ENTRIES } from "../../entries/quota.ts";
 import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 

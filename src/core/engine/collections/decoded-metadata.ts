@@ -10,7 +10,7 @@ import {
   metadataLength,
   parseMetadata,
 } from "../../entries/collections/metadata.ts";
-import type { Write } from "../../entries/entry.ts";
+import type { Write } from "../../entries/formats/entry.ts";
 
 export class DecodedMetadata implements Write {
   readonly key: string;

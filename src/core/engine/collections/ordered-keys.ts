@@ -1,7 +1,7 @@
 /** The keys of one database or collection in key order, as a request sees them. */
 
-import { compareKeys } from "../../entries/key-order.ts";
 import type { KeyRanks } from "../../entries/key-ranks.ts";
+import { compareKeys } from "../../entries/keys/key-order.ts";
 import { PendingOrder } from "./pending-order.ts";
 
 export class OrderedKeys extends PendingOrder<string> {

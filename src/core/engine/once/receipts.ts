@@ -8,7 +8,7 @@
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Proposer } from "../../contracts/interfaces/proposer.ts";
 import type { SlotUse } from "../../contracts/requests/retry-slot.ts";
-import type { Write } from "../../entries/entry.ts";
+import type { Write } from "../../entries/formats/entry.ts";
 import type { StoredClock } from "../stored-clock.ts";
 import { encodeSlot, slotKeyOf, storedSerial } from "./slot-record.ts";
 

@@ -1,7 +1,7 @@
 /** Deletes old records of both kinds, in one batch with the cutoffs that tell of their deletion. */
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Proposer } from "../../contracts/interfaces/proposer.ts";
-import type { Entry, Write } from "../../entries/entry.ts";
+import type { Entry, Write } from "../../entries/formats/entry.ts";
 import type { StoredClock } from "../stored-clock.ts";
 import type { Receipts } from "./receipts.ts";
 import { isRecordKey } from "./request-record.ts";

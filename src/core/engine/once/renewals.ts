@@ -4,9 +4,9 @@
  * under its key again.
  */
 import type { Transaction } from "../../contracts/requests/transaction.ts";
-import { CHUNK_BYTES, joined } from "../../entries/chunks.ts";
-import type { Write } from "../../entries/entry.ts";
-import { compareVersions } from "../../entries/version.ts";
+import { CHUNK_BYTES, joined } from "../../entries/formats/chunks.ts";
+import type { Write } from "../../entries/formats/entry.ts";
+import { compareVersions } from "../../entries/formats/version.ts";
 import type { DraftResult } from "../results.ts";
 import type { View } from "../view.ts";
 

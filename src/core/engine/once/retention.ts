@@ -3,7 +3,7 @@
 import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Downtime } from "../../contracts/interfaces/proposer.ts";
-import type { Entry } from "../../entries/entry.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
 
 /** How long a record is kept if memory allows. */
 export const REMEMBERED_MS = 600_000;

@@ -8,7 +8,7 @@ import { type KvError, refusal } from "#base/errors.ts";
 import { wholeNumberOf } from "#base/json-text.ts";
 import { addDecimals, digitsOf, isDecimal } from "#base/long-double.ts";
 import type { CounterOperation, Failure } from "../../contracts/requests/operations.ts";
-import { bytesOf, isCollection, type PresentValue } from "../../entries/value.ts";
+import { bytesOf, isCollection, type PresentValue } from "../../entries/formats/value.ts";
 import { failed, shown } from "../results.ts";
 import { type View, wrongType } from "../view.ts";
 import { type Handlers, KEY, TTL } from "./handler.ts";

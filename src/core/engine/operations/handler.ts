@@ -5,7 +5,7 @@ import { COLLECTION_TYPES } from "#base/collection-types.ts";
 import { KvError } from "#base/errors.ts";
 import { checkStoredKey } from "../../contracts/requests/keys.ts";
 import type { Operation, TimeToLive } from "../../contracts/requests/operations.ts";
-import type { PresentValue } from "../../entries/value.ts";
+import type { PresentValue } from "../../entries/formats/value.ts";
 import type { DraftResult } from "../results.ts";
 import type { View } from "../view.ts";
 

@@ -8,11 +8,11 @@ import {
   type Operation,
   type Result,
 } from "../../contracts/requests/operations.ts";
-import { bodyLength } from "../../entries/body.ts";
-import { CHUNKED_ABOVE, outlined } from "../../entries/chunks.ts";
 import { memoryOfMembers } from "../../entries/collections/metadata.ts";
-import type { Outline } from "../../entries/entry.ts";
-import { type Bytes, bytesOf, isCollection, sliceOf } from "../../entries/value.ts";
+import { bodyLength } from "../../entries/formats/body.ts";
+import { CHUNKED_ABOVE, outlined } from "../../entries/formats/chunks.ts";
+import type { Outline } from "../../entries/formats/entry.ts";
+import { type Bytes, bytesOf, isCollection, sliceOf } from "../../entries/formats/value.ts";
 import { absent, shown } from "../results.ts";
 import { bytesOfItem } from "../types/strings.ts";
 import { View } from "../view.ts";

@@ -7,7 +7,7 @@ import {
   type KeyOperation,
   type KeyTest,
 } from "../../contracts/requests/operations.ts";
-import type { Version } from "../../entries/version.ts";
+import type { Version } from "../../entries/formats/version.ts";
 import { absent, described, failed, OWN_VERSION, shown } from "../results.ts";
 import { putAgain } from "../types/strings.ts";
 import type { Item, View } from "../view.ts";

@@ -16,7 +16,7 @@ import {
   TEXT,
 } from "#base/codec.ts";
 import type { CalledScript, Grant, RedisCall } from "../../contracts/requests/operations.ts";
-import { DATABASES } from "../../entries/databases.ts";
+import { DATABASES } from "../../entries/keys/databases.ts";
 import { absent } from "../results.ts";
 import { type Handlers, KEY } from "./handler.ts";
 

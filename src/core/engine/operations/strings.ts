@@ -3,7 +3,7 @@
 import { BYTE_STRING, COUNT, constant, FLAG, fields } from "#base/codec.ts";
 import type { StringOperation } from "../../contracts/requests/operations.ts";
 import { checkValueBytes } from "../../contracts/requests/transaction.ts";
-import { bytesOf, isCollection, sliceOf } from "../../entries/value.ts";
+import { bytesOf, isCollection, sliceOf } from "../../entries/formats/value.ts";
 import { absent, described, failed, shown } from "../results.ts";
 import { bytesOfItem, StringValue } from "../types/strings.ts";
 import type { Item } from "../view.ts";

@@ -10,9 +10,9 @@ import {
   Chunks,
   chunkKey,
   chunksMetadata,
-} from "../../entries/chunks.ts";
-import type { Write } from "../../entries/entry.ts";
-import { contentsOf, piecesOf } from "../../entries/json-string.ts";
+} from "../../entries/formats/chunks.ts";
+import type { Write } from "../../entries/formats/entry.ts";
+import { contentsOf, piecesOf } from "../../entries/formats/json-string.ts";
 import {
   type Bytes,
   bytesOf,
@@ -20,7 +20,7 @@ import {
   type PresentValue,
   sliceOf,
   type Value,
-} from "../../entries/value.ts";
+} from "../../entries/formats/value.ts";
 import { createDraft } from "../draft.ts";
 import { type Item, type View, wrongType } from "../view.ts";
 

@@ -16,7 +16,7 @@
 
 import { DESCRIPTORS, type Descriptor } from "#base/collection-types.ts";
 import { sha256Text } from "#base/hash.ts";
-import { INTERNAL_PREFIX } from "../internal-keys.ts";
+import { INTERNAL_PREFIX } from "../keys/internal-keys.ts";
 import { GROUP_MARK } from "./group-records.ts";
 import { ID_LENGTH, toDigits } from "./metadata.ts";
 

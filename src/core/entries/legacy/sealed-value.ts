@@ -7,9 +7,9 @@
  *
  * Converting an entry and converting it back changes nothing that a client can see.
  */
-import type { Entry } from "../entry.ts";
-import { fromJson, toJson } from "../value.ts";
-import type { Version } from "../version.ts";
+import type { Entry } from "../formats/entry.ts";
+import { fromJson, toJson } from "../formats/value.ts";
+import type { Version } from "../formats/version.ts";
 
 const SEAL = "\u0001";
 

@@ -1,7 +1,7 @@
 /** The repair of one key while it is being planned. */
 import { madeProgress } from "#base/progress.ts";
 import type { CollectionMember } from "../collections/member-entry.ts";
-import type { Entry, Write } from "../entry.ts";
+import type { Entry, Write } from "../formats/entry.ts";
 import type { Replica } from "../replica.ts";
 import { AFTER_ALL } from "../store/collection-index.ts";
 

@@ -16,8 +16,8 @@ import {
 import { type CollectionMember, memberOf } from "../collections/member-entry.ts";
 import type { Ends, Metadata } from "../collections/metadata.ts";
 import type { PackedMembers } from "../collections/packed-members.ts";
+import { compareVersions, type Version } from "../formats/version.ts";
 import { AFTER_ALL } from "../store/collection-index.ts";
-import { compareVersions, type Version } from "../version.ts";
 import { type Draft, entriesIn, put } from "./draft.ts";
 
 type Run = readonly CollectionMember[];

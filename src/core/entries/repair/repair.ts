@@ -4,13 +4,13 @@
  */
 import { type CollectionType, hasIds, hasPositions } from "#base/collection-types.ts";
 import { madeProgress } from "#base/progress.ts";
-import { Chunks, chunkKey } from "../chunks.ts";
 import { idOfMember, isMemberKey, prefixOf } from "../collections/member-entry.ts";
 import { formatMetadata, type Metadata, parseMetadata, TTL_MARK } from "../collections/metadata.ts";
-import type { Entry, Write } from "../entry.ts";
+import { Chunks, chunkKey } from "../formats/chunks.ts";
+import type { Entry, Write } from "../formats/entry.ts";
+import { hasMetadata } from "../formats/value.ts";
+import { compareVersions, type Version } from "../formats/version.ts";
 import type { Replica } from "../replica.ts";
-import { hasMetadata } from "../value.ts";
-import { compareVersions, type Version } from "../version.ts";
 import { type Draft, entriesIn, membersFrom, put } from "./draft.ts";
 import { repairOrder } from "./overlaps.ts";
 import { repairStream } from "./streams.ts";

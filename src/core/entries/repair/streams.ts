@@ -20,8 +20,8 @@ import {
   type StreamHistory,
   splitId,
 } from "../collections/stream-entry.ts";
-import type { Entry } from "../entry.ts";
-import { compareVersions } from "../version.ts";
+import type { Entry } from "../formats/entry.ts";
+import { compareVersions } from "../formats/version.ts";
 import { type Draft, membersFrom, put } from "./draft.ts";
 import { repairOrder } from "./overlaps.ts";
 

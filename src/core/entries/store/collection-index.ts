@@ -5,7 +5,6 @@
  */
 
 import { madeProgress } from "#base/progress.ts";
-import { valueIn, valueStartAt } from "../body.ts";
 import {
   type CollectionMember,
   expiring,
@@ -20,12 +19,13 @@ import {
 } from "../collections/member-entry.ts";
 import { CHUNKS_CODE, ID_LENGTH, PACKED_MARK } from "../collections/metadata.ts";
 import { sortableAt } from "../collections/sortable.ts";
-import type { Entry } from "../entry.ts";
-import type { ExpiryIndex } from "../expiry-index.ts";
-import type { ImageReader, ImageWriter } from "../image.ts";
-import { hasMetadata } from "../value.ts";
+import { valueIn, valueStartAt } from "../formats/body.ts";
+import type { Entry } from "../formats/entry.ts";
+import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import { hasMetadata } from "../formats/value.ts";
 import { type BulkIndex, WORD_BYTES } from "./bulk-sort.ts";
 import type { EntryStore } from "./entry-store.ts";
+import type { ExpiryIndex } from "./expiry-index.ts";
 import { LazyIndex } from "./lazy-index.ts";
 import { difference, RankedIndex } from "./ranked-index.ts";
 import type { Records } from "./records.ts";

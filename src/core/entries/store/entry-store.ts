@@ -8,12 +8,17 @@
 
 import { invariant } from "#base/invariant.ts";
 import { KIND_AT, SCORED_KIND } from "../collections/member-entry.ts";
-import { DATABASE_PREFIX, databaseOf } from "../databases.ts";
-import type { Entry, WalkedEntry } from "../entry.ts";
-import type { ImageReader, ImageWriter } from "../image.ts";
-import { INTERNAL_PREFIX, isInternal, isReserved, LAST_INTERNAL_KEY } from "../internal-keys.ts";
-import { compareKeys } from "../key-order.ts";
-import { isTombstone } from "../packed-entry.ts";
+import type { Entry, WalkedEntry } from "../formats/entry.ts";
+import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import { isTombstone } from "../formats/packed-entry.ts";
+import { DATABASE_PREFIX, databaseOf } from "../keys/databases.ts";
+import {
+  INTERNAL_PREFIX,
+  isInternal,
+  isReserved,
+  LAST_INTERNAL_KEY,
+} from "../keys/internal-keys.ts";
+import { compareKeys } from "../keys/key-order.ts";
 import { type BulkIndex, WORD_BYTES } from "./bulk-sort.ts";
 import { KeyProbe, LONGEST_KEY_BYTES, TOO_LONG } from "./key-probe.ts";
 import { KeyRun } from "./key-run.ts";

@@ -5,8 +5,8 @@
 import { HASH_FACTOR, HASH_SEED, mixBits } from "#base/hash.ts";
 import { writeKey } from "#base/packed-keys.ts";
 import { createTextBytes, utf8Length } from "#base/utf8.ts";
-import type { Entry } from "../entry.ts";
-import { PackedEntry } from "../packed-entry.ts";
+import type { Entry } from "../formats/entry.ts";
+import { PackedEntry } from "../formats/packed-entry.ts";
 
 /** The longest key in bytes. The keys that a frame allows take less than 50,000. */
 export const LONGEST_KEY_BYTES = 65_535;

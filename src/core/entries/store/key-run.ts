@@ -4,7 +4,7 @@
  */
 
 import { countWhile } from "#base/arrays.ts";
-import { isInternal } from "../internal-keys.ts";
+import { isInternal } from "../keys/internal-keys.ts";
 import { KeyProbe } from "./key-probe.ts";
 import type { Records } from "./records.ts";
 

@@ -7,7 +7,7 @@
  * its offset combined with the key's length. They are stored in chunks, so that growth never copies
  * a large array.
  */
-import type { ImageReader, ImageWriter } from "../image.ts";
+import type { ImageReader, ImageWriter } from "../formats/image.ts";
 
 /** The base-2 logarithm of the numbers per chunk. */
 const CHUNK_BITS = 12;

@@ -9,7 +9,7 @@
  */
 
 import { invariant } from "#base/invariant.ts";
-import type { ImageReader, ImageWriter } from "../image.ts";
+import type { ImageReader, ImageWriter } from "../formats/image.ts";
 
 const BLOCK = 512;
 const FIRST_BLOCK = 16;

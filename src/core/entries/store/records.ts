@@ -14,6 +14,9 @@
  */
 
 import { readKey } from "#base/packed-keys.ts";
+import { chunkSizeIn } from "../collections/member-chunks.ts";
+import { isMemberKind, KIND_AT, PREFIX_LENGTH } from "../collections/member-entry.ts";
+import { ID_LENGTH, PACKED_MARK, parseMetadata, TTL_MARK } from "../collections/metadata.ts";
 import {
   type BodyBytes,
   clientVersionAt,
@@ -24,13 +27,10 @@ import {
   typeAt,
   valueIn,
   valueStartAt,
-} from "../body.ts";
-import { chunkSizeIn } from "../collections/member-chunks.ts";
-import { isMemberKind, KIND_AT, PREFIX_LENGTH } from "../collections/member-entry.ts";
-import { ID_LENGTH, PACKED_MARK, parseMetadata, TTL_MARK } from "../collections/metadata.ts";
-import type { Entry, WalkedEntry } from "../entry.ts";
-import { INTERNAL_PREFIX } from "../internal-keys.ts";
-import { bodyLengthOf, PackedEntry, writeBodyOf } from "../packed-entry.ts";
+} from "../formats/body.ts";
+import type { Entry, WalkedEntry } from "../formats/entry.ts";
+import { bodyLengthOf, PackedEntry, writeBodyOf } from "../formats/packed-entry.ts";
+import { INTERNAL_PREFIX } from "../keys/internal-keys.ts";
 import { WORD_BASE, WORD_BYTES } from "./bulk-sort.ts";
 import type { KeyProbe } from "./key-probe.ts";
 import { ALIGNMENT, NO_RECORD, type Places } from "./places.ts";

@@ -2,7 +2,7 @@
  * A place in a sorted set, which stored members are compared with. It holds a sort key (see
  * `sortKeyOf`) as numbers and reads a member's from its record, so that a search uses no strings.
  */
-import { type BodyBytes, valueIn, valueStartAt } from "../body.ts";
+
 import {
   DIGEST_LENGTH,
   INLINE_LENGTH,
@@ -10,6 +10,7 @@ import {
   SCORE_LENGTH,
   SLOT_LENGTH,
 } from "../collections/member-entry.ts";
+import { type BodyBytes, valueIn, valueStartAt } from "../formats/body.ts";
 import { WORD_BASE, WORD_BYTES } from "./bulk-sort.ts";
 import { difference } from "./ranked-index.ts";
 

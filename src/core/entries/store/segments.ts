@@ -7,7 +7,7 @@
  */
 
 import { createTextBytes, type TextBytes } from "#base/utf8.ts";
-import type { ImageReader, ImageWriter } from "../image.ts";
+import type { ImageReader, ImageWriter } from "../formats/image.ts";
 import { releaseLargeBuffer, takeLargeBuffer } from "./large-buffers.ts";
 import { ALIGNMENT } from "./places.ts";
 

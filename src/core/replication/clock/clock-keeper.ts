@@ -7,8 +7,12 @@
 import { refusal } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { ClockReading } from "../../contracts/protocol/group-record.ts";
-import { GroupClock } from "../../entries/group-clock.ts";
-import { type GroupMetadata, METADATA_KEY, metadataOf } from "../../entries/group-metadata.ts";
+import { GroupClock } from "../../entries/group/group-clock.ts";
+import {
+  type GroupMetadata,
+  METADATA_KEY,
+  metadataOf,
+} from "../../entries/group/group-metadata.ts";
 import type { ClockHost } from "./host.ts";
 import { later } from "./reports.ts";
 

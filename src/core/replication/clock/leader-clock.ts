@@ -8,7 +8,7 @@ import { maxOf } from "#base/arrays.ts";
 import type { Downtime } from "../../contracts/interfaces/proposer.ts";
 import type { ClockReading } from "../../contracts/protocol/group-record.ts";
 import type { AnswerMessage } from "../../contracts/protocol/messages.ts";
-import type { GroupMetadata } from "../../entries/group-metadata.ts";
+import type { GroupMetadata } from "../../entries/group/group-metadata.ts";
 import { assertRule } from "../assert-rule.ts";
 import type { ClockKeeper } from "./clock-keeper.ts";
 import type { ClockHost } from "./host.ts";

@@ -6,7 +6,7 @@
 import { maxOf, minOf } from "#base/arrays.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { ClockReading } from "../../contracts/protocol/group-record.ts";
-import type { GroupMetadata } from "../../entries/group-metadata.ts";
+import type { GroupMetadata } from "../../entries/group/group-metadata.ts";
 
 /** How far two correct wall clocks may appear to differ, including the delay of a report. */
 const SKEW_MS = 1_000;

@@ -18,8 +18,8 @@ import type {
   RequestVoteMessage,
   UsageMessage,
 } from "../../contracts/protocol/messages.ts";
-import { generationOf } from "../../entries/epoch.ts";
-import { isRemoved } from "../../entries/membership.ts";
+import { generationOf } from "../../entries/formats/epoch.ts";
+import { isRemoved } from "../../entries/group/membership.ts";
 import type { Link } from "../../links/network.ts";
 import { assertRule } from "../assert-rule.ts";
 import type { FlowMessage } from "../follower/group-follower.ts";

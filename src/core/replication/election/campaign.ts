@@ -6,8 +6,8 @@
 import { randomId } from "#base/random.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
-import { epochWithin, firstEpoch, firstSequence } from "../../entries/epoch.ts";
-import { isVoter } from "../../entries/membership.ts";
+import { epochWithin, firstEpoch, firstSequence } from "../../entries/formats/epoch.ts";
+import { isVoter } from "../../entries/group/membership.ts";
 import type { Member } from "../../links/peer-link.ts";
 import { configuredMembers, inPlace } from "../members.ts";
 import type { GroupView } from "./hosts.ts";

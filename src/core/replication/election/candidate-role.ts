@@ -5,7 +5,7 @@
 
 import { refusal } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import { generationOf } from "../../entries/epoch.ts";
+import { generationOf } from "../../entries/formats/epoch.ts";
 import { assertRule } from "../assert-rule.ts";
 import { LeaderClock } from "../clock/leader-clock.ts";
 import { REMOVED } from "../membership/roster.ts";

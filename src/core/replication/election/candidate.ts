@@ -22,7 +22,7 @@ import type {
   VoteMessage,
 } from "../../contracts/protocol/messages.ts";
 import { withKeptData } from "../../contracts/protocol/replica-state.ts";
-import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/epoch.ts";
+import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/formats/epoch.ts";
 import type { Member } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import { assertRule } from "../assert-rule.ts";

@@ -7,7 +7,7 @@
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { StateMessage } from "../../contracts/protocol/messages.ts";
 import type { VoteState } from "../../contracts/protocol/replica-state.ts";
-import { memberAt } from "../../entries/membership.ts";
+import { memberAt } from "../../entries/group/membership.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import type { GroupView } from "./hosts.ts";
 import { advantageOf, type Contender } from "./preference.ts";

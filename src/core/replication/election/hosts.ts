@@ -7,8 +7,8 @@
 import type { Change } from "../../contracts/interfaces/storage.ts";
 import type { Assignment, ClusterIdentity } from "../../contracts/protocol/assignment.ts";
 import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
-import type { IncarnationRecord } from "../../entries/membership.ts";
-import type { QuorumState } from "../../entries/quorum-entry.ts";
+import type { IncarnationRecord } from "../../entries/group/membership.ts";
+import type { QuorumState } from "../../entries/group/quorum-entry.ts";
 import type { ClockKeeper } from "../clock/clock-keeper.ts";
 import type { ClockHost } from "../clock/host.ts";
 import type { GroupFollower } from "../follower/group-follower.ts";

@@ -3,8 +3,8 @@
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Assignment } from "../../contracts/protocol/assignment.ts";
 import type { GroupIdentity } from "../../contracts/protocol/group-record.ts";
-import { generationOf } from "../../entries/epoch.ts";
-import { hasNeverVoted } from "../../entries/membership.ts";
+import { generationOf } from "../../entries/formats/epoch.ts";
+import { hasNeverVoted } from "../../entries/group/membership.ts";
 import type { Member } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";

@@ -10,7 +10,7 @@ import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { GroupIdentity } from "../../contracts/protocol/group-record.ts";
 import type { StateMessage } from "../../contracts/protocol/messages.ts";
 import { hasData } from "../../contracts/protocol/replica-state.ts";
-import { isVoter } from "../../entries/membership.ts";
+import { isVoter } from "../../entries/group/membership.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import { givesWay } from "../founding.ts";
 import { HANDOVER_MS, slowDiskAllowanceMs } from "../leader/handover.ts";

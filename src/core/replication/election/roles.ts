@@ -14,7 +14,7 @@ import {
 } from "../../contracts/protocol/assignment.ts";
 import type { GroupIdentity } from "../../contracts/protocol/group-record.ts";
 import type { AnswerMessage, GroupMessage } from "../../contracts/protocol/messages.ts";
-import { generationOf } from "../../entries/epoch.ts";
+import { generationOf } from "../../entries/formats/epoch.ts";
 import type { Link } from "../../links/network.ts";
 import type { Member } from "../../links/peer-link.ts";
 import { PeerLinks } from "../../links/peer-links.ts";

@@ -1,7 +1,7 @@
 /** Collects a follower's changes for the next storage transaction. */
 import type { Change } from "../../contracts/interfaces/storage.ts";
-import type { Entry } from "../../entries/entry.ts";
-import { toBlock } from "../../entries/entry-block.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
+import { toBlock } from "../../entries/formats/entry-block.ts";
 
 export type Medium = "none" | "rows" | "file";
 

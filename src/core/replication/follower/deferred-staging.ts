@@ -6,8 +6,8 @@
  * would rewrite an index page of its own, at five times the CPU time and thirty times the I/O.
  */
 import type { Storing } from "../../contracts/protocol/replica-state.ts";
+import { sizeOf } from "../../entries/formats/packed-entry.ts";
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
-import { sizeOf } from "../../entries/packed-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Changes, Medium } from "./changes.ts";
 

@@ -29,7 +29,7 @@ import type {
   Comparison,
   Storing,
 } from "../../contracts/protocol/replica-state.ts";
-import type { Entry } from "../../entries/entry.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { assertRule } from "../assert-rule.ts";
 import type { Holding } from "../holding.ts";

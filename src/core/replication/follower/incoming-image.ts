@@ -1,6 +1,6 @@
 /** Restores the leader's image while its pieces arrive; see BULK.md. This file is pure. */
 import type { Build, ImagePiece } from "../../contracts/protocol/replica-state.ts";
-import { PieceReader } from "../../entries/image.ts";
+import { PieceReader } from "../../entries/formats/image.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Medium } from "./changes.ts";
 import { BLOCK_COST, INDEXING_STEP_BYTES } from "./deferred-staging.ts";

@@ -11,12 +11,12 @@ import type { CatchUpPage } from "../../contracts/protocol/replica-state.ts";
 import { chunkOf, chunkSize } from "../../entries/collections/member-chunks.ts";
 import { idOfMember, isMemberKey } from "../../entries/collections/member-entry.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
-import type { Entry } from "../../entries/entry.ts";
 import { type Extent, extentsIn } from "../../entries/extents.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
+import { isTombstone, sizeOf, unpacked } from "../../entries/formats/packed-entry.ts";
+import { hasMetadata } from "../../entries/formats/value.ts";
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
-import { isTombstone, sizeOf, unpacked } from "../../entries/packed-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
-import { hasMetadata } from "../../entries/value.ts";
 
 /** About 80,000 tombstones, which the jump applies in one turn. */
 const KEPT_BYTES_MAX = 8 * 1024 * 1024;

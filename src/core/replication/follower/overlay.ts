@@ -12,7 +12,7 @@
 
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Compared, Comparison } from "../../contracts/protocol/replica-state.ts";
-import type { Entry } from "../../entries/entry.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Holding } from "../holding.ts";
 import type { Room } from "./room.ts";

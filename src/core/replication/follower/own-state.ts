@@ -4,9 +4,9 @@
  */
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { CatchUpPage } from "../../contracts/protocol/replica-state.ts";
-import type { Entry } from "../../entries/entry.ts";
-import { METADATA_KEY } from "../../entries/group-metadata.ts";
-import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
+import { METADATA_KEY } from "../../entries/group/group-metadata.ts";
+import { QUORUM_KEY } from "../../entries/group/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { assertRule } from "../assert-rule.ts";
 import type { Holding } from "../holding.ts";

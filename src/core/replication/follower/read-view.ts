@@ -7,15 +7,15 @@
  * costs nothing, because its sequence number shows that it is new. Listings follow the replica's
  * keys and those that were deleted since.
  */
-import type { Entry } from "../../entries/entry.ts";
-import { isInternal } from "../../entries/internal-keys.ts";
-import { compareKeys } from "../../entries/key-order.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
+import { isTombstone } from "../../entries/formats/packed-entry.ts";
+import { compareVersions } from "../../entries/formats/version.ts";
 import { type KeyRange, walkRange } from "../../entries/key-walk.ts";
-import { isTombstone } from "../../entries/packed-entry.ts";
+import { isInternal } from "../../entries/keys/internal-keys.ts";
+import { compareKeys } from "../../entries/keys/key-order.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { EntryStore } from "../../entries/store/entry-store.ts";
 import { NO_RECORD } from "../../entries/store/places.ts";
-import { compareVersions } from "../../entries/version.ts";
 
 /** The part of a replica that reads use. */
 export type Shown = Pick<Replica, "get" | "walk"> & Partial<Pick<Replica, "peek">>;

@@ -6,7 +6,7 @@
  */
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
-import type { Entry } from "../../entries/entry.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
 import type { Link } from "../../links/network.ts";
 import type { FollowerHost } from "./host.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import type { Storing } from "../../contracts/protocol/replica-state.ts";
-import type { Entry } from "../../entries/entry.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Changes, Medium } from "./changes.ts";
 import { DeferredStaging } from "./deferred-staging.ts";

@@ -6,9 +6,9 @@
  * The tail is at most as large as the leader's pending writes. It is neither stored nor
  * acknowledged, so after a restart the pages simply bring it again. This file is pure.
  */
-import type { Entry } from "../../entries/entry.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
+import { sizeOf, unpacked } from "../../entries/formats/packed-entry.ts";
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
-import { sizeOf, unpacked } from "../../entries/packed-entry.ts";
 import { assertRule } from "../assert-rule.ts";
 
 export class UncommittedTail {

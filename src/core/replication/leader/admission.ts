@@ -29,7 +29,7 @@
 
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { IncarnationRecord } from "../../contracts/protocol/group-record.ts";
-import type { Electorate } from "../../entries/membership.ts";
+import type { Electorate } from "../../entries/group/membership.ts";
 
 /** A node that may now catch up and then acknowledge writes. */
 export interface Admitted {

@@ -6,7 +6,7 @@
 
 import type { IncarnationRecordedMessage } from "../../contracts/protocol/messages.ts";
 import type { VoteState } from "../../contracts/protocol/replica-state.ts";
-import { votersOf } from "../../entries/membership.ts";
+import { votersOf } from "../../entries/group/membership.ts";
 import { isUnused } from "../founding.ts";
 import { Admissions } from "./admission.ts";
 import type { PagingParts } from "./page-sender.ts";

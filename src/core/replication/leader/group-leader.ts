@@ -18,7 +18,7 @@ import type {
   AnswerMessage,
   CompareMessage,
 } from "../../contracts/protocol/messages.ts";
-import type { QuorumState } from "../../entries/quorum-entry.ts";
+import type { QuorumState } from "../../entries/group/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Holding } from "../holding.ts";
 import { memberIsChanging } from "../membership/refusals.ts";

@@ -1,6 +1,6 @@
 /** The error for a write that was accepted but not confirmed. It may or may not survive. */
 import { type ErrorCode, KvError } from "#base/errors.ts";
-import { formatVersion, type Version } from "../../entries/version.ts";
+import { formatVersion, type Version } from "../../entries/formats/version.ts";
 
 /** Why the outcome of a write is unknown. */
 export type IndeterminateReason = keyof typeof CODES;

@@ -24,7 +24,7 @@ import type {
   Compared,
   Comparison,
 } from "../../contracts/protocol/replica-state.ts";
-import { type Entry, toEntry, type Write } from "../../entries/entry.ts";
+import { type Entry, toEntry, type Write } from "../../entries/formats/entry.ts";
 import {
   isStable,
   jointQuorum,
@@ -33,7 +33,7 @@ import {
   type QuorumTerms,
   quorumToValue,
   stableQuorum,
-} from "../../entries/quorum-entry.ts";
+} from "../../entries/group/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { assertRule } from "../assert-rule.ts";
 import {

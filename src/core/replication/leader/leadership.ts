@@ -9,7 +9,7 @@ import type {
 } from "../../contracts/protocol/group-record.ts";
 import type { ReportUsageMessage } from "../../contracts/protocol/messages.ts";
 import type { VoteState } from "../../contracts/protocol/replica-state.ts";
-import type { GroupMember } from "../../entries/membership.ts";
+import type { GroupMember } from "../../entries/group/membership.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
 import type { GroupOptions } from "../options.ts";

@@ -1,5 +1,5 @@
 /** Makes a leader's links, followers and quorums match the group's members. */
-import { type GroupMember, hasNeverVoted, isVoter } from "../../entries/membership.ts";
+import { type GroupMember, hasNeverVoted, isVoter } from "../../entries/group/membership.ts";
 import type { Joining } from "./joining.ts";
 import type { LeaderParts } from "./leadership.ts";
 

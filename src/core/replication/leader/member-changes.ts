@@ -9,8 +9,8 @@ import {
   MEMBERS_MAX,
   memberAt,
   votersOf,
-} from "../../entries/membership.ts";
-import { isStable } from "../../entries/quorum-entry.ts";
+} from "../../entries/group/membership.ts";
+import { isStable } from "../../entries/group/quorum-entry.ts";
 import { assertRule } from "../assert-rule.ts";
 import * as refusals from "../membership/refusals.ts";
 import {

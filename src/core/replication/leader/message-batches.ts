@@ -1,5 +1,5 @@
 /** Groups entries into messages. */
-import type { Entry } from "../../entries/entry.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
 
 /** Approximate size limit of one message in UTF-16 code units. A single write may exceed it. */
 export const MESSAGE_UNITS_MAX = 4 * 1024 * 1024;

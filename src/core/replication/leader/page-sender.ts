@@ -6,7 +6,7 @@
 import type { CatchUp } from "../../contracts/api/status.ts";
 import type { CatchUpPage, Storing } from "../../contracts/protocol/replica-state.ts";
 import { withExtents } from "../../entries/extents.ts";
-import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
+import { QUORUM_KEY } from "../../entries/group/quorum-entry.ts";
 import { BulkSender } from "./bulk-sender.ts";
 import { MESSAGE_UNITS_MAX } from "./message-batches.ts";
 import type { Held } from "./progress.ts";

@@ -16,8 +16,8 @@ import type {
 } from "../../contracts/interfaces/proposer.ts";
 import type { CommitTimes } from "../../contracts/protocol/disk.ts";
 import { LEVEL_PENDING } from "../../contracts/protocol/protocol.ts";
-import type { Entry, Write } from "../../entries/entry.ts";
-import { isStable } from "../../entries/quorum-entry.ts";
+import type { Entry, Write } from "../../entries/formats/entry.ts";
+import { isStable } from "../../entries/group/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { hasDisk } from "../../links/builds.ts";
 import { assertRule } from "../assert-rule.ts";

@@ -6,8 +6,8 @@
 
 import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import { joined } from "../../entries/chunks.ts";
-import type { Entry } from "../../entries/entry.ts";
+import { joined } from "../../entries/formats/chunks.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
 import { assertRule } from "../assert-rule.ts";
 import { tooFewCanConfirm } from "./refusals.ts";
 import type { SendingParts } from "./sender.ts";

@@ -5,7 +5,7 @@
  */
 import { maxOf, pushAll } from "#base/arrays.ts";
 import { LargestItem } from "#base/memory/largest-item.ts";
-import type { Entry } from "../../entries/entry.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
 import type { DelayedWrite } from "../options.ts";
 import { DelayLine } from "./delay-line.ts";
 import type { LeaderParts } from "./leadership.ts";

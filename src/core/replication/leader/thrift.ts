@@ -8,7 +8,7 @@
  * stalls therefore delays writes for one window. This file is pure; the timer is in sender.ts.
  */
 import { pushAll } from "#base/arrays.ts";
-import type { Entry } from "../../entries/entry.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
 import type { Progress } from "./progress.ts";
 
 /** The interval between messages to all followers. */

@@ -14,8 +14,8 @@ import {
   isVoter,
   type Membership,
   memberAt,
-} from "../../entries/membership.ts";
-import type { QuorumState } from "../../entries/quorum-entry.ts";
+} from "../../entries/group/membership.ts";
+import type { QuorumState } from "../../entries/group/quorum-entry.ts";
 import type { Member } from "../../links/peer-link.ts";
 import { founders } from "./steps.ts";
 

@@ -6,7 +6,7 @@
  */
 
 import type { VoteState } from "../../contracts/protocol/replica-state.ts";
-import { MEMBERS_MAX } from "../../entries/membership.ts";
+import { MEMBERS_MAX } from "../../entries/group/membership.ts";
 
 export class Sightings {
   /**

@@ -12,8 +12,8 @@ import {
   type GroupMember,
   type Membership,
   votersOf,
-} from "../../entries/membership.ts";
-import { type QuorumState, stableQuorum } from "../../entries/quorum-entry.ts";
+} from "../../entries/group/membership.ts";
+import { type QuorumState, stableQuorum } from "../../entries/group/quorum-entry.ts";
 import { assertRule } from "../assert-rule.ts";
 import { newestIncarnationRecords } from "../votes.ts";
 

@@ -5,9 +5,9 @@
 
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import { type DraftFile, StorageError } from "../../contracts/interfaces/storage.ts";
-import type { Entry } from "../../entries/entry.ts";
-import { generationOf } from "../../entries/epoch.ts";
-import { hasMetadata } from "../../entries/value.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
+import { generationOf } from "../../entries/formats/epoch.ts";
+import { hasMetadata } from "../../entries/formats/value.ts";
 import type { Holding } from "../holding.ts";
 import type { GroupOptions } from "../options.ts";
 import { type Fork, forkOf, type Lineage } from "./history.ts";

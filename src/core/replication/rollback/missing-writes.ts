@@ -1,7 +1,6 @@
 /** Decides which writes of an old state a newer one lacks, and formats them. This file is pure. */
 
 import { keyFields } from "#base/binary-keys.ts";
-import { joined } from "../../entries/chunks.ts";
 import { RECORDS } from "../../entries/collections/group-records.ts";
 import { chunkOf, membersIn } from "../../entries/collections/member-chunks.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
@@ -15,13 +14,14 @@ import { isRecord, memberToJson } from "../../entries/collections/member-json.ts
 import { type Ends, parseMetadata, typeOfId } from "../../entries/collections/metadata.ts";
 import { PackedMembers } from "../../entries/collections/packed-members.ts";
 import { typeFields } from "../../entries/collections/stream-history.ts";
-import { clientKey, databaseOf } from "../../entries/databases.ts";
-import { type Entry, versionOf } from "../../entries/entry.ts";
-import { isInternal } from "../../entries/internal-keys.ts";
+import { joined } from "../../entries/formats/chunks.ts";
+import { type Entry, versionOf } from "../../entries/formats/entry.ts";
+import { isCollection, toJson } from "../../entries/formats/value.ts";
+import { compareVersions } from "../../entries/formats/version.ts";
+import { clientKey, databaseOf } from "../../entries/keys/databases.ts";
+import { isInternal } from "../../entries/keys/internal-keys.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { AFTER_ALL } from "../../entries/store/collection-index.ts";
-import { isCollection, toJson } from "../../entries/value.ts";
-import { compareVersions } from "../../entries/version.ts";
 import type { Fork } from "./history.ts";
 
 /** Returns the newer state's entry for a key that the old state wrote after the fork. */

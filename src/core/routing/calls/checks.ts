@@ -9,7 +9,7 @@ import { findUnkeepable } from "#base/json-text.ts";
 import { checkLoad } from "../../contracts/requests/check-load.ts";
 import { parseRequestId, type RequestId } from "../../contracts/requests/idempotency-key.ts";
 import { checkValueSize, type Transaction } from "../../contracts/requests/transaction.ts";
-import { isCollection } from "../../entries/value.ts";
+import { isCollection } from "../../entries/formats/value.ts";
 
 /** The quoted spelling of the longest idempotency key, with every character escaped. */
 const ALIAS_LENGTH_MAX = 2 + 2 * 64;

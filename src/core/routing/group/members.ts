@@ -9,8 +9,8 @@ import type {
   MemberService,
   MemberStatus,
 } from "../../contracts/api/members.ts";
-import { changingMember, type GroupMember, isVoter } from "../../entries/membership.ts";
-import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
+import { changingMember, type GroupMember, isVoter } from "../../entries/group/membership.ts";
+import { QUORUM_KEY } from "../../entries/group/quorum-entry.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import { obstacleOf } from "../../replication/membership/probe.ts";
 import * as refusals from "../../replication/membership/refusals.ts";

@@ -2,8 +2,8 @@
 
 import type { NodeStatus } from "../../contracts/api/status.ts";
 import type { Readiness } from "../../contracts/interfaces/service.ts";
-import { generationOf } from "../../entries/epoch.ts";
-import { type GroupMember, isVoter } from "../../entries/membership.ts";
+import { generationOf } from "../../entries/formats/epoch.ts";
+import { type GroupMember, isVoter } from "../../entries/group/membership.ts";
 import { whyLeaderless } from "../../replication/leaderless.ts";
 import { REMOVED } from "../../replication/membership/roster.ts";
 import type { Node } from "../../replication/node.ts";

@@ -1,6 +1,6 @@
 /** Which nodes exchange messages with this one. */
 import { hostnameOf, isLoopback, seenFrom } from "#base/loopback.ts";
-import { isRemoved } from "../../entries/membership.ts";
+import { isRemoved } from "../../entries/group/membership.ts";
 import type { Node } from "../../replication/node.ts";
 
 /** What each end of a link says about itself. */

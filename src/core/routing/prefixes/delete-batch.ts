@@ -5,8 +5,8 @@
  * commit proves that it was still the leader when it picked them, so it missed no acknowledged key.
  */
 import type { DeleteCursor, DeletedBatch, DeleteStep } from "../../contracts/requests/prefixes.ts";
-import { covers } from "../../entries/internal-keys.ts";
-import { compareKeys } from "../../entries/key-order.ts";
+import { covers } from "../../entries/keys/internal-keys.ts";
+import { compareKeys } from "../../entries/keys/key-order.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import { mergeOrdered } from "../ordered-merge.ts";
 

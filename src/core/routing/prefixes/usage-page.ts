@@ -12,7 +12,7 @@ import {
   type UsagePage,
   type UsageStep,
 } from "../../contracts/requests/prefixes.ts";
-import { compareKeys } from "../../entries/key-order.ts";
+import { compareKeys } from "../../entries/keys/key-order.ts";
 import type { Sum } from "../../entries/store/key-run.ts";
 import type { GroupReads } from "../../replication/group-reads.ts";
 

@@ -9,7 +9,7 @@
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { PrefixUsage, Usage } from "../../contracts/api/answers.ts";
 import type { UsageOptions, UsagePage, UsageStep } from "../../contracts/requests/prefixes.ts";
-import { compareKeys } from "../../entries/key-order.ts";
+import { compareKeys } from "../../entries/keys/key-order.ts";
 import { PAGE_PREFIXES_MAX } from "./usage-page.ts";
 
 export interface UsageSource {

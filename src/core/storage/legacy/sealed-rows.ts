@@ -6,10 +6,10 @@
  */
 import type { Database, Statement } from "bun:sqlite";
 import { crc32 } from "node:zlib";
-import type { Entry } from "../../entries/entry.ts";
-import { compareKeys } from "../../entries/key-order.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
+import { compareVersions, type Version } from "../../entries/formats/version.ts";
+import { compareKeys } from "../../entries/keys/key-order.ts";
 import { fromSealed, type SealedEntry, sealedValueOf } from "../../entries/legacy/sealed-value.ts";
-import { compareVersions, type Version } from "../../entries/version.ts";
 import { type EntryRows, EntryTable } from "../entry-table.ts";
 
 /** Whether a version 4 file has rows from an earlier version. */

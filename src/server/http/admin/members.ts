@@ -16,7 +16,7 @@ import {
   text,
   whole,
 } from "#core/contracts/schema.ts";
-import { generationOf } from "#core/entries/epoch.ts";
+import { generationOf } from "#core/entries/formats/epoch.ts";
 import { parseAddress, parseMember } from "../../config/address.ts";
 import { NotAllowed } from "../../config/setting.ts";
 import { noteAudited } from "../access/audit.ts";

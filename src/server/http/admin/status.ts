@@ -11,7 +11,7 @@ import {
 } from "#core/contracts/api/status.ts";
 import type { PartitionedService, Readiness } from "#core/contracts/interfaces/service.ts";
 import { flag, object, text, whole } from "#core/contracts/schema.ts";
-import { generationOf } from "#core/entries/epoch.ts";
+import { generationOf } from "#core/entries/formats/epoch.ts";
 import { inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { flagOf } from "../request/query.ts";

@@ -5,9 +5,9 @@
 
 import { printableKey } from "#base/binary-keys.ts";
 import { whole } from "#core/contracts/schema.ts";
-import type { ReadEntry } from "#core/entries/reading.ts";
-import { toJson } from "#core/entries/value.ts";
-import { formatVersion } from "#core/entries/version.ts";
+import type { ReadEntry } from "#core/entries/formats/reading.ts";
+import { toJson } from "#core/entries/formats/value.ts";
+import { formatVersion } from "#core/entries/formats/version.ts";
 import { noteAudited } from "../access/audit.ts";
 import { clientGone } from "../connections.ts";
 import { writeItem } from "../kv/transactions.ts";

@@ -26,7 +26,7 @@ import {
   texts,
   whole,
 } from "#core/contracts/schema.ts";
-import { generationOf } from "#core/entries/epoch.ts";
+import { generationOf } from "#core/entries/formats/epoch.ts";
 import { noteAudited } from "../access/audit.ts";
 import { AFTER_IN_QUERY } from "../admin/activity.ts";
 import { IGNORED_DATA } from "../admin/status.ts";

@@ -15,10 +15,10 @@ import { memberToJson } from "#core/entries/collections/member-json.ts";
 import { parseMetadata, typeOfId } from "#core/entries/collections/metadata.ts";
 import { PackedMembers } from "#core/entries/collections/packed-members.ts";
 import { typeFields } from "#core/entries/collections/stream-history.ts";
-import { clientKey, databaseOf } from "#core/entries/databases.ts";
-import { LIBRARY_PREFIX } from "#core/entries/internal-keys.ts";
-import type { ReadEntry } from "#core/entries/reading.ts";
-import { bytesOf, isCollection } from "#core/entries/value.ts";
+import type { ReadEntry } from "#core/entries/formats/reading.ts";
+import { bytesOf, isCollection } from "#core/entries/formats/value.ts";
+import { clientKey, databaseOf } from "#core/entries/keys/databases.ts";
+import { LIBRARY_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { quote } from "../response/answers.ts";
 import { valueField } from "../response/transaction-text.ts";
 

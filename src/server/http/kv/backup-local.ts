@@ -14,7 +14,7 @@ import {
 } from "#core/contracts/api/backup.ts";
 import type { KvService, PartitionedService } from "#core/contracts/interfaces/service.ts";
 import type { WatchEvent } from "#core/contracts/requests/watch.ts";
-import type { ReadEntry } from "#core/entries/reading.ts";
+import type { ReadEntry } from "#core/entries/formats/reading.ts";
 import type { ProxyRequest } from "../forwarding/proxy.ts";
 
 /** Approximate size of one page, in UTF-16 units. */

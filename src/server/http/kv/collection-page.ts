@@ -6,7 +6,7 @@ import { GROUP_PARTS } from "#core/contracts/requests/operations.ts";
 import type { Timing } from "#core/contracts/requests/timing.ts";
 import { type PageRead, pageAt, parseCursor } from "#core/engine/operations/collection-page.ts";
 import { bytesFromJson } from "#core/entries/collections/member-json.ts";
-import { storedKey } from "#core/entries/databases.ts";
+import { storedKey } from "#core/entries/keys/databases.ts";
 import { invalidField } from "../request/body.ts";
 import {
   choiceOf,

@@ -3,10 +3,10 @@
 import { keyFields } from "#base/binary-keys.ts";
 import type { ErrorCode } from "#base/errors.ts";
 import { exampleOf, flag, object, whole } from "#core/contracts/schema.ts";
-import { clientKey } from "#core/entries/databases.ts";
-import type { DigestFollower } from "#core/entries/digest.ts";
-import { generationOf } from "#core/entries/epoch.ts";
-import type { ReadEntry } from "#core/entries/reading.ts";
+import { generationOf } from "#core/entries/formats/epoch.ts";
+import type { ReadEntry } from "#core/entries/formats/reading.ts";
+import type { DigestFollower } from "#core/entries/indexes/digest.ts";
+import { clientKey } from "#core/entries/keys/databases.ts";
 import { clientGone } from "../connections.ts";
 import { answerLike, DATABASE_IN_QUERY, inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";

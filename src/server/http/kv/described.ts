@@ -5,8 +5,8 @@ import type { FoundEntry, KeyService } from "#core/contracts/interfaces/service.
 import type { Inspect, Result } from "#core/contracts/requests/operations.ts";
 import type { Timing } from "#core/contracts/requests/timing.ts";
 import { inspectAt } from "#core/engine/operations/inspect.ts";
-import { storedKey } from "#core/entries/databases.ts";
-import { isCollection } from "#core/entries/value.ts";
+import { isCollection } from "#core/entries/formats/value.ts";
+import { storedKey } from "#core/entries/keys/databases.ts";
 import { databaseIn } from "../request/query.ts";
 import { failAsRead } from "./collection-page.ts";
 import { isRaw } from "./raw.ts";

@@ -3,10 +3,10 @@
 import { KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import type { FoundEntry, KeyService, ReadLevel } from "#core/contracts/interfaces/service.ts";
-import { wholeBytesIn } from "#core/entries/body.ts";
-import { CHUNKED_ABOVE } from "#core/entries/chunks.ts";
-import { isCollection } from "#core/entries/value.ts";
-import { formatVersion } from "#core/entries/version.ts";
+import { wholeBytesIn } from "#core/entries/formats/body.ts";
+import { CHUNKED_ABOVE } from "#core/entries/formats/chunks.ts";
+import { isCollection } from "#core/entries/formats/value.ts";
+import { formatVersion } from "#core/entries/formats/version.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { invalidField } from "../request/body.ts";
 import { type Fetch, failWithoutKey, isKeyUrl, keyOfPath } from "../request/path.ts";

@@ -6,7 +6,7 @@ import { memberTexts } from "#base/json-text.ts";
 import { requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
 import { FORWARDED_HEADER, forwardedBy } from "#core/contracts/interfaces/forward-port.ts";
-import { valueIn } from "#core/entries/value.ts";
+import { valueIn } from "#core/entries/formats/value.ts";
 import type { HttpParts } from "../parts.ts";
 import { pathOfKey } from "../request/path.ts";
 import { databaseIn, queryOf } from "../request/query.ts";

@@ -3,7 +3,7 @@
 import { type KvError, refusal } from "#base/errors.ts";
 import { unquoted } from "#base/value-bytes.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
-import { isText, type Value } from "#core/entries/value.ts";
+import { isText, type Value } from "#core/entries/formats/value.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidField, readRawBody } from "../request/body.ts";
 import { keyOfPath } from "../request/path.ts";

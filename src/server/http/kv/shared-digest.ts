@@ -12,7 +12,7 @@ import type { Cancel } from "#base/clock.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { runInSlices } from "#base/scheduling/time-slice.ts";
 import type { KeysDigest } from "#core/contracts/interfaces/service.ts";
-import type { Digest, DigestFollower } from "#core/entries/digest.ts";
+import type { Digest, DigestFollower } from "#core/entries/indexes/digest.ts";
 
 const SAMPLE_EVERY_MS = 100;
 

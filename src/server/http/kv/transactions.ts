@@ -11,7 +11,7 @@ import {
   type TransactionAnswer,
   WITHOUT_RESULTS,
 } from "#core/contracts/requests/transaction.ts";
-import { storedJson } from "#core/entries/value.ts";
+import { storedJson } from "#core/entries/formats/value.ts";
 import { clientGone } from "../connections.ts";
 import { countWrites, type HttpParts, keysFor, partsFor } from "../parts.ts";
 import { batchLimits, readBatch, wholeNumber } from "../request/batch-body.ts";

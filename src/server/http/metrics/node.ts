@@ -2,7 +2,7 @@
 
 import type { FollowerStatus, NodeStatus, StallStatus } from "#core/contracts/api/status.ts";
 import type { NodeCounters, RedisCounts } from "#core/contracts/interfaces/service.ts";
-import { generationOf } from "#core/entries/epoch.ts";
+import { generationOf } from "#core/entries/formats/epoch.ts";
 import type { ConnectionCounts } from "../connections.ts";
 import type { Metric, MetricTable } from "./table.ts";
 

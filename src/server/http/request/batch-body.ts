@@ -21,7 +21,7 @@ import {
   historyFromJson,
   readHistory,
 } from "#core/entries/collections/stream-history.ts";
-import { storedJson } from "#core/entries/value.ts";
+import { storedJson } from "#core/entries/formats/value.ts";
 import { type BodyLimits, checkValue, invalidField, onlyFields, parseFields } from "./body.ts";
 import type { KeyReader } from "./key-encoding.ts";
 import { VERSION_FORM } from "./preconditions.ts";

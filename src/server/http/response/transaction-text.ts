@@ -2,9 +2,9 @@
 
 import { formatDuration, shownTtlMs } from "#base/duration.ts";
 import type { Result } from "#core/contracts/requests/operations.ts";
-import type { ReadEntry } from "#core/entries/reading.ts";
-import { isCollection, toJson, type Value } from "#core/entries/value.ts";
-import { formatVersion, type Version } from "#core/entries/version.ts";
+import type { ReadEntry } from "#core/entries/formats/reading.ts";
+import { isCollection, toJson, type Value } from "#core/entries/formats/value.ts";
+import { formatVersion, type Version } from "#core/entries/formats/version.ts";
 import { keyField } from "./answers.ts";
 
 /** Returns the field `value`, `base64` for bytes that are not text, or `type` and `size`. */

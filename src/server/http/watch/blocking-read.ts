@@ -5,7 +5,7 @@
 
 import { printableKey } from "#base/binary-keys.ts";
 import type { FoundEntry } from "#core/contracts/interfaces/service.ts";
-import { formatVersion, type Version } from "#core/entries/version.ts";
+import { formatVersion, type Version } from "#core/entries/formats/version.ts";
 import type { KeyParts } from "../parts.ts";
 import { invalidField } from "../request/body.ts";
 import { namesTag } from "../request/preconditions.ts";

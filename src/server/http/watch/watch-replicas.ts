@@ -11,8 +11,8 @@ import {
   type ReplicasWatchOptions,
 } from "#core/contracts/requests/watch.ts";
 import { anyObject, closed, flag, optional, rare, text } from "#core/contracts/schema.ts";
-import { EVERY_DATABASE } from "#core/entries/internal-keys.ts";
-import { isCollection } from "#core/entries/value.ts";
+import { isCollection } from "#core/entries/formats/value.ts";
+import { EVERY_DATABASE } from "#core/entries/keys/internal-keys.ts";
 import { inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidField, readBody } from "../request/body.ts";

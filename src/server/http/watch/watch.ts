@@ -3,8 +3,8 @@
 import { printableKey } from "#base/binary-keys.ts";
 import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 import { text } from "#core/contracts/schema.ts";
-import type { ReadEntry } from "#core/entries/reading.ts";
-import { formatVersion } from "#core/entries/version.ts";
+import type { ReadEntry } from "#core/entries/formats/reading.ts";
+import { formatVersion } from "#core/entries/formats/version.ts";
 import { inQuery, KEY_OPTIONS, type RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
 import { boundOf } from "../request/key-encoding.ts";

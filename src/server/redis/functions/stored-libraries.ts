@@ -1,6 +1,6 @@
 /** The libraries of one group or partition, as internal keys; see DESIGN.md. */
 import type { View } from "#core/engine/view.ts";
-import { FUNCTIONS_PREFIX, LIBRARY_PREFIX } from "#core/entries/internal-keys.ts";
+import { FUNCTIONS_PREFIX, LIBRARY_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { fail } from "../resp/reply.ts";
 import { checkLibraryBytes, type Library, NAME_LENGTH_MAX } from "./library.ts";
 

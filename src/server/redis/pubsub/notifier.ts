@@ -14,7 +14,7 @@ import {
   type KeyEvent,
   REQUEST_EVENTS_MAX,
 } from "#core/engine/key-events.ts";
-import { clientKey, databaseOf } from "#core/entries/databases.ts";
+import { clientKey, databaseOf } from "#core/entries/keys/databases.ts";
 import type { Channels } from "./channels.ts";
 import { Gaps, type GapsParts, type Report } from "./gaps.ts";
 

@@ -7,8 +7,8 @@
  */
 
 import type { Freshness, KvService } from "#core/contracts/interfaces/service.ts";
-import { generationOf } from "#core/entries/epoch.ts";
-import type { Version } from "#core/entries/version.ts";
+import { generationOf } from "#core/entries/formats/epoch.ts";
+import type { Version } from "#core/entries/formats/version.ts";
 
 /** How far a connection's input has been processed, in bytes since it was opened. */
 export interface Input {

@@ -24,9 +24,9 @@ import {
 import { narrowed } from "#core/engine/operations/inspect.ts";
 import { mayWrite, runRequest } from "#core/engine/operations/table.ts";
 import { View } from "#core/engine/view.ts";
-import type { BodyBytes } from "#core/entries/body.ts";
+import type { BodyBytes } from "#core/entries/formats/body.ts";
+import { formatVersion, type Version } from "#core/entries/formats/version.ts";
 import type { ListOptions } from "#core/entries/replica.ts";
-import { formatVersion, type Version } from "#core/entries/version.ts";
 import { databaseService } from "../../contracts/database-service.ts";
 import { isUnavailable } from "../resp/errors.ts";
 import { ARG_OVERHEAD_BYTES } from "../resp/parser.ts";

@@ -8,9 +8,9 @@ import { BlockList } from "#base/block-list.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import { keysIn } from "#core/contracts/requests/transaction.ts";
 import { mayWrite } from "#core/engine/operations/table.ts";
-import { clientKey, databaseOf } from "#core/entries/databases.ts";
-import { compareKeys } from "#core/entries/key-order.ts";
 import type { KeyRange } from "#core/entries/key-walk.ts";
+import { clientKey, databaseOf } from "#core/entries/keys/databases.ts";
+import { compareKeys } from "#core/entries/keys/key-order.ts";
 import type { Found } from "./keyspace.ts";
 
 export interface Change {

@@ -4,9 +4,9 @@ import { bytesOfKey } from "#base/binary-keys.ts";
 import type { Cancel, Clock } from "#base/clock.ts";
 import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import type { ChangeObserver, Proposer } from "#core/contracts/interfaces/proposer.ts";
-import { clientKey } from "#core/entries/databases.ts";
-import type { Write } from "#core/entries/entry.ts";
-import { isInternal } from "#core/entries/internal-keys.ts";
+import type { Write } from "#core/entries/formats/entry.ts";
+import { clientKey } from "#core/entries/keys/databases.ts";
+import { isInternal } from "#core/entries/keys/internal-keys.ts";
 
 export const REPORT_EVERY_MS = 500;
 /** It stops this long after a node last asked for changes. */

@@ -1,6 +1,6 @@
 /** Strings as arrays of bits. Bit 0 is the highest of the first byte; those past the end are 0. */
 import type { Work } from "#core/engine/work.ts";
-import type { Bytes } from "#core/entries/value.ts";
+import type { Bytes } from "#core/entries/formats/value.ts";
 
 /** In bits, excluding the end. */
 export type BitRange = readonly [start: number, end: number];

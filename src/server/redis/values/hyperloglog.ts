@@ -13,7 +13,7 @@ import { HASH_SEED as PROCESS_SEED } from "#base/hash.ts";
 import { madeProgress } from "#base/progress.ts";
 import type { TextBytes } from "#base/utf8.ts";
 import type { Work } from "#core/engine/work.ts";
-import type { Bytes } from "#core/entries/value.ts";
+import type { Bytes } from "#core/entries/formats/value.ts";
 import { ReplyError } from "../resp/reply.ts";
 import { byteAt } from "./bitmap.ts";
 

@@ -4,7 +4,7 @@ import type { CollectionType } from "#base/collection-types.ts";
 import { readMs } from "#base/duration.ts";
 import { memberFromJson, partsOf } from "#core/entries/collections/member-json.ts";
 import { type HistoryJson, historyIn } from "#core/entries/collections/stream-history.ts";
-import { sizeOf } from "#core/entries/value.ts";
+import { sizeOf } from "#core/entries/formats/value.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
 
 export interface Contents extends HistoryJson {

@@ -6,7 +6,7 @@ import type { CollectionMember } from "#core/entries/collections/member-entry.ts
 import { isRecord, memberToJson, type TimedMember } from "#core/entries/collections/member-json.ts";
 import { formatId, idOfName, splitFields } from "#core/entries/collections/stream-entry.ts";
 import type { HistoryJson } from "#core/entries/collections/stream-history.ts";
-import { bytesOf, fromJson } from "#core/entries/value.ts";
+import { bytesOf, fromJson } from "#core/entries/formats/value.ts";
 import { ForbiddenError } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { printNote } from "../output.ts";

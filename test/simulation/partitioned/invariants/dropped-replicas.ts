@@ -4,7 +4,7 @@
  * when it is assigned the partition again. If it deleted the data first, it would forget its vote.
  */
 import { type Assignment, replicasOf } from "#core/contracts/protocol/assignment.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { MAP_GROUP } from "#core/worker/worker-map.ts";
 import type { InspectedDisk } from "../../world/inspected-disk.ts";
 

@@ -3,7 +3,7 @@
  * enough replicas for each acknowledged write.
  */
 
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import type { WriteAnswer } from "../../../support/writes.ts";
 import { Acknowledgements, type HeldAt } from "../../invariants/acknowledgements.ts";
 import type { Rule } from "../../invariants/violation.ts";

@@ -10,7 +10,7 @@ import type { HeartbeatAnswer } from "#core/contracts/protocol/heartbeat.ts";
 import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { isSlotKey } from "#core/engine/once/slot-record.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { ControllerMachine } from "#playground/simulation/controller-machine.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { Machine, Process } from "#playground/simulation/machine.ts";

@@ -6,7 +6,7 @@ import { createDraft } from "#core/engine/draft.ts";
 import { runOperations } from "#core/engine/operations/table.ts";
 import { Hash } from "#core/engine/types/hashes.ts";
 import type { View } from "#core/engine/view.ts";
-import { storedKey } from "#core/entries/databases.ts";
+import { storedKey } from "#core/entries/keys/databases.ts";
 import { times } from "../../../redis/wire.ts";
 import { written } from "./manual-leader.ts";
 import { ViewLeader, viewOf } from "./view-leader.ts";

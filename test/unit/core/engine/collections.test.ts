@@ -7,7 +7,7 @@ import { List } from "#core/engine/types/lists.ts";
 import { MemberSet } from "#core/engine/types/sets.ts";
 import type { View } from "#core/engine/view.ts";
 import { toSortable } from "#core/entries/collections/sortable.ts";
-import { Recent } from "#core/entries/recent.ts";
+import { Recent } from "#core/entries/indexes/recent.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { SEED } from "../../../support/seed.ts";
 import { putUnpacked, unpackedSet, ViewLeader } from "./view-leader.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { bytesOf, toJson } from "#core/entries/value.ts";
+import { bytesOf, toJson } from "#core/entries/formats/value.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 const EDGES = [0n, 2n ** 53n, -(2n ** 53n), 10n ** 15n, 2n ** 63n - 4n, -(2n ** 63n) + 3n];

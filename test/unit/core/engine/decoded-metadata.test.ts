@@ -4,7 +4,7 @@ import type { KvError } from "#base/errors.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import { type Interpreter, View } from "#core/engine/view.ts";
 import * as metadata from "#core/entries/collections/metadata.ts";
-import { toEntry } from "#core/entries/entry.ts";
+import { toEntry } from "#core/entries/formats/entry.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
 import type { InterpreterParts } from "#server/redis/interpreter/script-session.ts";

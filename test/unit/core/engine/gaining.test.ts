@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { recordKeyOf } from "#core/engine/once/request-record.ts";
 import { REMEMBERED_MS } from "#core/engine/once/retention.ts";
 import { slotKeyOf } from "#core/engine/once/slot-record.ts";
-import { stableQuorum } from "#core/entries/quorum-entry.ts";
+import { stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import { Quota, STEP_ENTRIES } from "#core/entries/quota.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";

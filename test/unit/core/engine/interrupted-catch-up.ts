@@ -1,6 +1,7 @@
 /** A follower whose catch-up ends halfway, and the store that it becomes if it is then elected. */
-import type { Entry } from "#core/entries/entry.ts";
+
 import { withExtents } from "#core/entries/extents.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { StateMerge } from "#core/replication/election/state-merge.ts";
 import { Follower } from "#core/replication/follower/follower.ts";

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { storedKey } from "#core/entries/databases.ts";
-import { covers, INTERNAL_PREFIX } from "#core/entries/internal-keys.ts";
-import { compareKeys } from "#core/entries/key-order.ts";
+import { storedKey } from "#core/entries/keys/databases.ts";
+import { covers, INTERNAL_PREFIX } from "#core/entries/keys/internal-keys.ts";
+import { compareKeys } from "#core/entries/keys/key-order.ts";
 import { ViewLeader } from "./view-leader.ts";
 
 const NAMES = ["\0", "\0z", "a", "ab", "b", "\uffff", "\u{10000}", "\udc01"];

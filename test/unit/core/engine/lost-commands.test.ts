@@ -1,7 +1,7 @@
 /** After an election that lost writes, a replica may hold any subset of the leader's batches. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";

@@ -8,10 +8,10 @@ import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import type { Interpreter } from "#core/engine/view.ts";
-import { ALL_DATABASES } from "#core/entries/databases.ts";
-import type { Entry, Write } from "#core/entries/entry.ts";
-import { isInternal } from "#core/entries/internal-keys.ts";
-import { stableQuorum } from "#core/entries/quorum-entry.ts";
+import type { Entry, Write } from "#core/entries/formats/entry.ts";
+import { stableQuorum } from "#core/entries/group/quorum-entry.ts";
+import { ALL_DATABASES } from "#core/entries/keys/databases.ts";
+import { isInternal } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Leader } from "#core/replication/leader/leader.ts";
 

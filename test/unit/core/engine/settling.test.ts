@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from "bun:test";
 import type { InDoubtRequest } from "#core/contracts/requests/transaction.ts";
-import { METADATA_KEY, metadataToValue } from "#core/entries/group-metadata.ts";
+import { METADATA_KEY, metadataToValue } from "#core/entries/group/group-metadata.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { ManualLeader } from "./manual-leader.ts";
 

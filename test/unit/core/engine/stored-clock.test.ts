@@ -1,6 +1,6 @@
 /** A TTL rests on a clock of this leader that is committed or in the same batch. */
 import { expect, test } from "bun:test";
-import { METADATA_KEY, metadataOf, metadataToValue } from "#core/entries/group-metadata.ts";
+import { METADATA_KEY, metadataOf, metadataToValue } from "#core/entries/group/group-metadata.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { ManualLeader } from "./manual-leader.ts";
 

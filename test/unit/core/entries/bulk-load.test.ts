@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { randomBelow } from "#base/random.ts";
 import { memberKey, prefixOf, storedValue } from "#core/entries/collections/member-entry.ts";
 import { collectionId } from "#core/entries/collections/metadata.ts";
-import type { Entry, Write } from "#core/entries/entry.ts";
+import type { Entry, Write } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { buildInBulk } from "#core/entries/store/bulk-sort.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";

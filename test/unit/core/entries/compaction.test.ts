@@ -2,10 +2,10 @@
 import { expect, test } from "bun:test";
 import { randomBelow } from "#base/random.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
-import { ChunkedArray } from "#core/entries/chunked-array.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { INTERNAL_PREFIX } from "#core/entries/internal-keys.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { INTERNAL_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
+import { ChunkedArray } from "#core/entries/store/chunked-array.ts";
 import { EntryStore } from "#core/entries/store/entry-store.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { FULL_SUITE } from "../../../support/tier.ts";

@@ -9,7 +9,7 @@ import {
   quorumOf,
   quorumToValue,
   stableQuorum,
-} from "#core/entries/quorum-entry.ts";
+} from "#core/entries/group/quorum-entry.ts";
 import { forAll } from "../../../support/for-all.ts";
 
 const state = (writes: number, elections: number, target: number): QuorumState => ({

@@ -2,10 +2,10 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { QUORUM_KEY } from "#core/entries/quorum-entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { compareVersions } from "#core/entries/formats/version.ts";
+import { QUORUM_KEY } from "#core/entries/group/quorum-entry.ts";
 import { DROPPED_AT_ONCE, Replica } from "#core/entries/replica.ts";
-import { compareVersions } from "#core/entries/version.ts";
 import { forAll } from "../../../support/for-all.ts";
 import { liveOf } from "../../../support/live-entries.ts";
 import { cases } from "../../../support/tier.ts";

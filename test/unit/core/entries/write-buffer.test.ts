@@ -1,10 +1,10 @@
 /** No reader of a replica can tell whether an entry is in its buffer or in its store. */
 import { expect, spyOn, test } from "bun:test";
 import fc from "fast-check";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { IndexedStore } from "#core/entries/indexed-store.ts";
-import { INTERNAL_PREFIX } from "#core/entries/internal-keys.ts";
-import { Recent } from "#core/entries/recent.ts";
+import { Recent } from "#core/entries/indexes/recent.ts";
+import { INTERNAL_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { forAll } from "../../../support/for-all.ts";
 

@@ -1,7 +1,7 @@
 /** Eviction by use in groups and clusters whose nodes hold a few hundred keys. */
 import { describe, expect, test } from "bun:test";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
-import { storedKey } from "#core/entries/databases.ts";
+import { storedKey } from "#core/entries/keys/databases.ts";
 import { limitFor } from "#core/replication/memory.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";

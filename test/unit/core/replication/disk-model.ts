@@ -5,9 +5,9 @@
 
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
 import type { GroupRecord } from "#core/contracts/protocol/group-record.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { compareVersions } from "#core/entries/formats/version.ts";
 import type { Replica } from "#core/entries/replica.ts";
-import { compareVersions } from "#core/entries/version.ts";
 
 export class DiskModel {
   current = new Map<string, Entry>();

@@ -20,8 +20,8 @@
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import type { HeartbeatMessage } from "#core/contracts/protocol/messages.ts";
 import type { Acknowledgement, CatchUpPage } from "#core/contracts/protocol/replica-state.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { stableQuorum } from "#core/entries/quorum-entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
 import { Leader } from "#core/replication/leader/leader.ts";

@@ -11,7 +11,7 @@ import {
   isAnswer,
   type PeerMessage,
 } from "#core/contracts/protocol/messages.ts";
-import { PackedEntry, unpacked } from "#core/entries/packed-entry.ts";
+import { PackedEntry, unpacked } from "#core/entries/formats/packed-entry.ts";
 import type { Link } from "#core/links/network.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
 import { between, chance, pick } from "../../../simulation/draw.ts";

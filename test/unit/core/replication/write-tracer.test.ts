@@ -1,7 +1,7 @@
 /** A leader's trace of one write. The virtual clock makes every time exact. */
 import { expect, test } from "bun:test";
 import type { ReplicaTrace, WriteTrace } from "#core/contracts/api/write-trace.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { WriteTracer } from "#core/replication/leader/write-tracer.ts";
 import { type MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
 import { deleteAt } from "../../../support/writes.ts";

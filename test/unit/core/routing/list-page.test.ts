@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { INTERNAL_PREFIX } from "#core/entries/internal-keys.ts";
+import { INTERNAL_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { listPage } from "#core/routing/list-page.ts";
 import { TurnClock } from "../../../support/turn-clock.ts";

@@ -10,10 +10,10 @@ import {
   type Grouping,
   type UsageStep,
 } from "#core/contracts/requests/prefixes.ts";
-import { INTERNAL_PREFIX } from "#core/entries/internal-keys.ts";
-import { compareKeys } from "#core/entries/key-order.ts";
+import { readAll } from "#core/entries/formats/reading.ts";
 import type { KeyRange } from "#core/entries/key-walk.ts";
-import { readAll } from "#core/entries/reading.ts";
+import { INTERNAL_PREFIX } from "#core/entries/keys/internal-keys.ts";
+import { compareKeys } from "#core/entries/keys/key-order.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { listPage, type Walk } from "#core/routing/list-page.ts";
 import { measureUsage } from "#core/routing/prefixes/usage.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import fc from "fast-check";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { storedBytes } from "#core/storage/data-directory.ts";
 import { type DiskStorage, openSqliteStorage } from "#core/storage/sqlite.ts";
 import { canMount, mountSmallDisk } from "../../../support/small-disk.ts";

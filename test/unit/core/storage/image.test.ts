@@ -6,7 +6,7 @@ import { YoungGarbage } from "#base/memory/young-garbage.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { levelChange } from "#core/contracts/interfaces/storage.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { holdingOf } from "#core/replication/holding.ts";
 import { own } from "#core/storage/drive.ts";
 import { writeImage } from "#core/storage/image-file.ts";

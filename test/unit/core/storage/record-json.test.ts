@@ -1,8 +1,8 @@
 /** The stored field names are part of the file format, whatever the code calls the fields. */
 import { expect, test } from "bun:test";
 import { emptyRecord, type GroupRecord } from "#core/contracts/protocol/group-record.ts";
+import { jointQuorum, quorumToValue, stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import { sealedValueOf } from "#core/entries/legacy/sealed-value.ts";
-import { jointQuorum, quorumToValue, stableQuorum } from "#core/entries/quorum-entry.ts";
 import { recordFromJson, recordToJson } from "#core/storage/record-json.ts";
 
 /** A record with every field, as release 0.6 stores it. */

@@ -1,8 +1,8 @@
 /** A storage with snapshot files, together with the replicas and the row writer of a node. */
 import { randomBelow } from "#base/random.ts";
 import { type GroupChange, levelChange } from "#core/contracts/interfaces/storage.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { toBlock } from "#core/entries/entry-block.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { toBlock } from "#core/entries/formats/entry-block.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { holdingOf } from "#core/replication/holding.ts";
 import { RowWriter } from "#core/replication/row-writer.ts";

@@ -8,7 +8,7 @@ import {
   type StoredGroup,
 } from "#core/contracts/interfaces/storage.ts";
 import { emptyRecord, type GroupRecord } from "#core/contracts/protocol/group-record.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { DiskModel } from "../replication/disk-model.ts";
 
 /** A storage's contents in comparable form: entries sorted by key, and groups by number. */

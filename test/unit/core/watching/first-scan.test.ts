@@ -1,8 +1,8 @@
 /** A new watcher receives a snapshot of several pages completely, and only once. */
 import { expect, test } from "bun:test";
 import type { WatchEvent } from "#core/contracts/requests/watch.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { firstSequence } from "#core/entries/epoch.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { firstSequence } from "#core/entries/formats/epoch.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Feed } from "#core/watching/feed.ts";
 import { TurnClock } from "../../../support/turn-clock.ts";

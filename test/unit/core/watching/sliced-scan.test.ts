@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { SLICE_MS } from "#base/scheduling/time-slice.ts";
 import type { WatchEvent } from "#core/contracts/requests/watch.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Feed } from "#core/watching/feed.ts";
 import { TurnClock } from "../../../support/turn-clock.ts";

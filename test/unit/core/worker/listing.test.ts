@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { randomBelow } from "#base/random.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
-import { compareKeys } from "#core/entries/key-order.ts";
+import { compareKeys } from "#core/entries/keys/key-order.ts";
 import { mergeOrdered } from "#core/routing/ordered-merge.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";

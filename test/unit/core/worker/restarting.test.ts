@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
 import type { Assignment, ClusterIdentity } from "#core/contracts/protocol/assignment.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { generationOf } from "#core/entries/epoch.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { generationOf } from "#core/entries/formats/epoch.ts";
 import { MAP_GROUP, WorkerMap } from "#core/worker/worker-map.ts";
 import { keptStorages } from "../../../support/kept-storages.ts";
 import {

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { fromKeyCursor, toKeyCursor } from "#base/binary-keys.ts";
 import { randomId } from "#base/random.ts";
-import { compareKeys } from "#core/entries/key-order.ts";
+import { compareKeys } from "#core/entries/keys/key-order.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { pickKey, type Seek } from "#server/redis/commands/keys/random-key.ts";
 import { times } from "../../../redis/wire.ts";

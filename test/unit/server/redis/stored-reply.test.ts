@@ -1,9 +1,9 @@
 /** Compares the fast path for GET replies with the general path. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { toEntry, type Write } from "#core/entries/entry.ts";
+import { toEntry, type Write } from "#core/entries/formats/entry.ts";
+import { bytesOf } from "#core/entries/formats/value.ts";
 import { Replica } from "#core/entries/replica.ts";
-import { bytesOf } from "#core/entries/value.ts";
 import { storedBulk } from "#server/redis/commands/strings/stored-reply.ts";
 import { echoed } from "#server/redis/resp/reply.ts";
 import { arbitraryBody } from "../../../support/arbitrary-writes.ts";

@@ -6,7 +6,7 @@ import { Hash } from "#core/engine/types/hashes.ts";
 import { List } from "#core/engine/types/lists.ts";
 import { bytesOfItem } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
-import { isCollection, sliceOf } from "#core/entries/value.ts";
+import { isCollection, sliceOf } from "#core/entries/formats/value.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import { type Args, copyOf } from "../../resp/parser.ts";
 import { bulkBytes, fail, integer, nil, type Reply, toBytes } from "../../resp/reply.ts";

@@ -6,8 +6,8 @@
 import { KvError } from "#base/errors.ts";
 import { fromByteString } from "#base/utf8.ts";
 import type { View } from "#core/engine/view.ts";
-import { ALL_DATABASES } from "#core/entries/databases.ts";
-import { storedPrefix } from "#core/entries/internal-keys.ts";
+import { ALL_DATABASES } from "#core/entries/keys/databases.ts";
+import { storedPrefix } from "#core/entries/keys/internal-keys.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, OK, type Reply } from "../../resp/reply.ts";

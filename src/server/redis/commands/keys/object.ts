@@ -3,7 +3,7 @@
 import { Collection } from "#core/engine/types/collection.ts";
 import { bytesOfItem } from "#core/engine/types/strings.ts";
 import type { Item, View } from "#core/engine/view.ts";
-import { isCollection, sliceOf } from "#core/entries/value.ts";
+import { isCollection, sliceOf } from "#core/entries/formats/value.ts";
 import { bulk, integer, nil, type Reply } from "../../resp/reply.ts";
 import type { Command, Commands } from "../../session/client.ts";
 import { isInteger, toKey } from "../toolkit/arguments.ts";

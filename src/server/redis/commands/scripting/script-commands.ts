@@ -2,8 +2,8 @@
 
 import { compileGlob, compileKeyGlob, prefixOfGlob } from "#base/glob.ts";
 import type { View } from "#core/engine/view.ts";
-import { clientKey, storedKey } from "#core/entries/databases.ts";
-import { storedPrefix } from "#core/entries/internal-keys.ts";
+import { clientKey, storedKey } from "#core/entries/keys/databases.ts";
+import { storedPrefix } from "#core/entries/keys/internal-keys.ts";
 import { beyondPrefix } from "../../../security/scope.ts";
 import { prefixOf } from "../../pubsub/channels.ts";
 import type { ChannelKind, Kind } from "../../pubsub/envelope.ts";

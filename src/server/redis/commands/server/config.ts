@@ -6,7 +6,7 @@ import { EVENT_FLAGS, parseEventFlags } from "#core/contracts/requests/event-fla
 import { SLOW_REQUESTS_KEPT } from "#core/contracts/requests/slow-log.ts";
 import { EVENT_FLAGS_KEY } from "#core/engine/key-events.ts";
 import type { View } from "#core/engine/view.ts";
-import { DATABASES } from "#core/entries/databases.ts";
+import { DATABASES } from "#core/entries/keys/databases.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { bulk, fail, map, OK, type Reply } from "../../resp/reply.ts";

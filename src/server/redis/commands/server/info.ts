@@ -10,7 +10,7 @@ import { residentBytes } from "#base/net/open-files.ts";
 import { REDIS_VERSION } from "#base/redis-version.ts";
 import type { MemoryStatus } from "#core/contracts/api/memory.ts";
 import type { NodeStatus } from "#core/contracts/api/status.ts";
-import { ALL_DATABASES } from "#core/entries/databases.ts";
+import { ALL_DATABASES } from "#core/entries/keys/databases.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, bulk, OK, type Reply, verbatim } from "../../resp/reply.ts";
 import type { Commands, Session } from "../../session/client.ts";

@@ -4,7 +4,7 @@ import { madeProgress } from "#base/progress.ts";
 import { checkValueBytes } from "#core/contracts/requests/transaction.ts";
 import { bytesOfItem, StringValue } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
-import { isCollection, sliceOf } from "#core/entries/value.ts";
+import { isCollection, sliceOf } from "#core/entries/formats/value.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, fail, integer, nil, type Reply, ReplyError } from "../../resp/reply.ts";

@@ -1,6 +1,6 @@
 /** Commands that increment or decrement a number. */
 import { looksDecimal } from "#base/long-double.ts";
-import { bytesOf } from "#core/entries/value.ts";
+import { bytesOf } from "#core/entries/formats/value.ts";
 import { WRONG_TYPE } from "../../resp/errors.ts";
 import { fail, type Reply, ReplyError } from "../../resp/reply.ts";
 import type { Commands, Plan } from "../../session/client.ts";

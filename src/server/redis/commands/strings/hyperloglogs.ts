@@ -3,7 +3,7 @@
 import type { TextBytes } from "#base/utf8.ts";
 import { editString, stringAt } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
-import type { Bytes } from "#core/entries/value.ts";
+import type { Bytes } from "#core/entries/formats/value.ts";
 import type { Args } from "../../resp/parser.ts";
 import { integer, OK, type Reply } from "../../resp/reply.ts";
 import type { Commands, Session } from "../../session/client.ts";

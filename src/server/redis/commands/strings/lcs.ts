@@ -1,7 +1,7 @@
 /** LCS, the longest common subsequence of two strings. */
 
 import type { View } from "#core/engine/view.ts";
-import { isCollection, sliceOf } from "#core/entries/value.ts";
+import { isCollection, sliceOf } from "#core/entries/formats/value.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, echoed, fail, integer, map, type Reply } from "../../resp/reply.ts";

@@ -5,7 +5,7 @@ import {
   JSON_TYPE,
   TOMBSTONE_TYPE,
   valueStartAt,
-} from "#core/entries/body.ts";
+} from "#core/entries/formats/body.ts";
 
 /** Above this size, a call into the runtime is faster than a loop. */
 const LOOPED_BYTES_MAX = 64;

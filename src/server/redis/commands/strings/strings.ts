@@ -4,7 +4,7 @@ import type { Expiry, Operation, Put } from "#core/contracts/requests/operations
 import { checkValueBytes } from "#core/contracts/requests/transaction.ts";
 import { StringValue } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
-import { isCollection } from "#core/entries/value.ts";
+import { isCollection } from "#core/entries/formats/value.ts";
 import { syntaxError, WRONG_TYPE, wrongArity } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, echoed, fail, integer, nil, OK, type Reply, ReplyError } from "../../resp/reply.ts";

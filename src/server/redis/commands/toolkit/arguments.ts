@@ -4,7 +4,7 @@ import { madeProgress } from "#base/progress.ts";
 import { keyOfBytes } from "#core/contracts/requests/keys.ts";
 import type { Expiry } from "#core/contracts/requests/operations.ts";
 import { checkValueBytes, TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
-import { DATABASES, storedKey } from "#core/entries/databases.ts";
+import { DATABASES, storedKey } from "#core/entries/keys/databases.ts";
 import { fail, ReplyError } from "../../resp/reply.ts";
 import type { Session } from "../../session/client.ts";
 

@@ -2,7 +2,7 @@
 
 import { refusal } from "#base/errors.ts";
 import type { View } from "#core/engine/view.ts";
-import { clientKey } from "#core/entries/databases.ts";
+import { clientKey } from "#core/entries/keys/databases.ts";
 import { beyondPrefix } from "../../../security/scope.ts";
 import { ReplyError } from "../../resp/reply.ts";
 import type { Session } from "../../session/client.ts";

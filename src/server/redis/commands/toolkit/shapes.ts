@@ -8,7 +8,7 @@ import type {
 } from "#core/contracts/requests/operations.ts";
 import { stringAt } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
-import { bytesOf, isCollection, type Value } from "#core/entries/value.ts";
+import { bytesOf, isCollection, type Value } from "#core/entries/formats/value.ts";
 import { WRONG_TYPE } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { echoed, integer, nil, type Reply, ReplyError } from "../../resp/reply.ts";

@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { randomBelow } from "#base/random.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { compareKeys } from "#core/entries/key-order.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { compareKeys } from "#core/entries/keys/key-order.ts";
 import { EntryStore } from "#core/entries/store/entry-store.ts";
 import { NO_RECORD } from "#core/entries/store/places.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";

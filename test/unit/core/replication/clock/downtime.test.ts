@@ -1,6 +1,6 @@
 /** TTLs across a restart of the whole group, with correct and wrong wall clocks. */
 import { describe, expect, test } from "bun:test";
-import { METADATA_KEY } from "#core/entries/group-metadata.ts";
+import { METADATA_KEY } from "#core/entries/group/group-metadata.ts";
 import { kvErrorOf } from "../../../../support/kv-error.ts";
 import type { Member } from "../../../../support/memory-cluster.ts";
 import { FULL_SUITE } from "../../../../support/tier.ts";

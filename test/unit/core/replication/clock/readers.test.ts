@@ -1,7 +1,7 @@
 /** What fresh reads, watches, backups and statistics see when the group clock jumps ahead. */
 import { expect, test } from "bun:test";
 import type { Freshness } from "#core/contracts/interfaces/service.ts";
-import type { ReadEntry } from "#core/entries/reading.ts";
+import type { ReadEntry } from "#core/entries/formats/reading.ts";
 import { followWatch } from "../../../../support/follow-watch.ts";
 import { heldAfter } from "../../../../support/held-after.ts";
 import type { Member } from "../../../../support/memory-cluster.ts";

@@ -6,9 +6,9 @@
  * under which the write was first accepted, so that a write can be tracked across any number of
  * elections.
  */
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { compareVersions, type Version } from "#core/entries/formats/version.ts";
 import type { Replica } from "#core/entries/replica.ts";
-import { compareVersions, type Version } from "#core/entries/version.ts";
 
 interface Lineage {
   /** All entries in this leader's state, by key, oldest first. */

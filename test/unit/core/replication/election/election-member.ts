@@ -13,8 +13,8 @@ import type {
   Comparison,
   VoteState,
 } from "#core/contracts/protocol/replica-state.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { QUORUM_KEY, quorumOf } from "#core/entries/quorum-entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { QUORUM_KEY, quorumOf } from "#core/entries/group/quorum-entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import type { Inherited } from "#core/replication/election/state-merge.ts";
 import { Follower } from "#core/replication/follower/follower.ts";

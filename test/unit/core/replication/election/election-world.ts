@@ -26,10 +26,10 @@ import type {
   CatchUpPage,
   Compared,
 } from "#core/contracts/protocol/replica-state.ts";
-import type { Entry } from "#core/entries/entry.ts";
-import { generationOf, nextEpoch } from "#core/entries/epoch.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { generationOf, nextEpoch } from "#core/entries/formats/epoch.ts";
+import { compareVersions, type Version } from "#core/entries/formats/version.ts";
 import { Replica } from "#core/entries/replica.ts";
-import { compareVersions, type Version } from "#core/entries/version.ts";
 import { StateMerge } from "#core/replication/election/state-merge.ts";
 import {
   type ElectionDecision,

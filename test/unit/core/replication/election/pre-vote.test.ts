@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import type { GroupIdentity } from "#core/contracts/protocol/group-record.ts";
 import type { StateMessage } from "#core/contracts/protocol/messages.ts";
-import { stableQuorum } from "#core/entries/quorum-entry.ts";
+import { stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import { decideBootstrap, livingLeader } from "#core/replication/election/pre-vote.ts";
 
 const SELF = "http://self";

@@ -1,7 +1,7 @@
 /** Which member makes a clearly better leader than a candidate. */
 import { expect, test } from "bun:test";
 import type { VoteState } from "#core/contracts/protocol/replica-state.ts";
-import { stableQuorum } from "#core/entries/quorum-entry.ts";
+import { stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import {
   type Advantage,
   advantageOf,

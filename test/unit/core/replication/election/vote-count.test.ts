@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import type { VoteState } from "#core/contracts/protocol/replica-state.ts";
-import { stableQuorum } from "#core/entries/quorum-entry.ts";
+import { stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import { everybody, VoteCount } from "#core/replication/election/vote-count.ts";
 
 /** A member that is synced to epoch 1 and follows slot 0, with a quorum of 2. */

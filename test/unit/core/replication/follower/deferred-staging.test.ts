@@ -1,7 +1,7 @@
 /** A large snapshot reaches the disk in key order, and is adopted only when all of it is there. */
 import { expect, test } from "bun:test";
 import type { Change } from "#core/contracts/interfaces/storage.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
 import { AMPLE_ROOM, type Room } from "#core/replication/follower/room.ts";

@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from "bun:test";
 import type { CatchUpPage, Compared, Comparison } from "#core/contracts/protocol/replica-state.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
 

@@ -1,6 +1,6 @@
 /** Example-based tests of the states that a follower stages next to its live state. */
 import { describe, expect, test } from "bun:test";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Overlay } from "#core/replication/follower/overlay.ts";
 import { AMPLE_ROOM } from "#core/replication/follower/room.ts";

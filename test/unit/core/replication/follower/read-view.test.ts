@@ -1,6 +1,6 @@
 /** What clients read while a follower catches up. */
 import { expect, test } from "bun:test";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
 

@@ -1,7 +1,7 @@
 /** The state that a follower votes with never has part of an uncommitted batch. */
 import { describe, expect, test } from "bun:test";
 import type { CatchUpPage } from "#core/contracts/protocol/replica-state.ts";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
 import { AMPLE_ROOM, type Room } from "#core/replication/follower/room.ts";

@@ -1,6 +1,6 @@
 /** A follower that can't keep up with the writes still advances through consistent states. */
 import { expect, test } from "bun:test";
-import { stableQuorum } from "#core/entries/quorum-entry.ts";
+import { stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
 import { Leader } from "#core/replication/leader/leader.ts";

@@ -4,13 +4,13 @@
  */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import type { Entry } from "#core/entries/entry.ts";
+import type { Entry } from "#core/entries/formats/entry.ts";
 import {
   QUORUM_KEY,
   type QuorumState,
   quorumOf,
   stableQuorum,
-} from "#core/entries/quorum-entry.ts";
+} from "#core/entries/group/quorum-entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Leader } from "#core/replication/leader/leader.ts";
 

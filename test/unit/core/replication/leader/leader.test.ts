@@ -3,7 +3,7 @@
  * ones.
  */
 import { describe, expect, test } from "bun:test";
-import { stableQuorum } from "#core/entries/quorum-entry.ts";
+import { stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Leader } from "#core/replication/leader/leader.ts";
 import { founders } from "#core/replication/membership/steps.ts";

@@ -1,0 +1,73 @@
+/** Entries as clients read them: with the version that they know, and a TTL for the expiry time. */
+import { chunkSize } from "../collections/member-chunks.ts";
+import { formatMetadata, parseMetadata } from "../collections/metadata.ts";
+import { PackedMembers } from "../collections/packed-members.ts";
+import { isInternal } from "../keys/internal-keys.ts";
+import { type Entry, versionOf, type WalkedEntry } from "./entry.ts";
+import { isCollection, type Value } from "./value.ts";
+import type { Version } from "./version.ts";
+
+export interface ReadEntry extends Value, Version {
+  readonly key: string;
+  /** The remaining TTL in milliseconds. Absent if the key does not expire. */
+  readonly ttlMs?: number | undefined;
+  /** The size of the stored value, if a listing left it out. */
+  readonly valueBytes?: number | undefined;
+  /** Set if a backup can't have received an earlier state of the members in this entry. */
+  readonly isInitial?: true;
+}
+
+/** Sets `isInitial` where it matters: for the chunks of lists and streams, and for their ends. */
+export function asInitial(entry: ReadEntry): ReadEntry {
+  const hasPart = isCollection(entry.type) || chunkSize(entry.key) > 0;
+  return hasPart ? { ...entry, isInitial: true } : entry;
+}
+
+/** Reads an entry at the current group time. Returns undefined if it has expired. */
+export function readAt(entry: Entry | undefined, clockMs: () => number): ReadEntry | undefined {
+  const read = entry && readEntry(entry, clockMs);
+  return read?.ttlMs === 0 ? undefined : read;
+}
+
+/** Like `readAt`, for watch events: an expired entry stays visible until it is deleted. */
+export function readEntry(entry: WalkedEntry, clockMs: () => number): ReadEntry {
+  const { expiresAtMs } = entry;
+  if (expiresAtMs === undefined && entry.clientVersion === undefined) {
+    return entry;
+  }
+  const { key, value, type, valueBytes } = entry;
+  const { epoch, sequence } = versionOf(entry);
+  const ttlMs =
+    expiresAtMs === undefined ? undefined : Math.max(0, Math.ceil(expiresAtMs - clockMs()));
+  return valueBytes === undefined
+    ? { key, value, type, epoch, sequence, ttlMs }
+    : { key, value, valueBytes, epoch, sequence, ttlMs };
+}
+
+/**
+ * Like `readEntry`, for what may go into a backup. Its reader has no group clock, so the expiry
+ * times of packed fields become the milliseconds that are left, as in `ttlMs`.
+ */
+export function readChange(entry: WalkedEntry, clockMs: () => number): ReadEntry {
+  const read = readEntry(entry, clockMs);
+  const metadata = read.type === "hash" ? parseMetadata(read.value as string) : undefined;
+  if (metadata?.earliestMs === undefined) return read;
+  const [fields, nowMs] = [new PackedMembers(""), Math.floor(clockMs())];
+  for (const { name, value, expiresAtMs } of new PackedMembers(metadata.extra).all()) {
+    fields.set(name, value, expiresAtMs && Math.max(0, expiresAtMs - nowMs));
+  }
+  const earliestMs = fields.earliestMs();
+  return { ...read, value: formatMetadata({ ...metadata, extra: fields.text, earliestMs }) };
+}
+
+/**
+ * Applies `readAt` to each entry. One that clients do not see is yielded without a value, so that
+ * the caller can pause within a long run of them.
+ */
+export function* readAll(entries: Iterable<Entry>, clockMs: () => number): Generator<ReadEntry> {
+  for (const entry of entries) {
+    const { key, epoch, sequence } = entry;
+    const read = isInternal(key) ? undefined : readAt(entry, clockMs);
+    yield read ?? { key, value: undefined, epoch, sequence };
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * The write quorum, stored as an entry. R, the number of votes that an election needs, depends on
+ * how many nodes hold each acknowledged write, so a quorum change must be as safe as a write.
+ *
+ * There are two numbers: how many followers a *write* needs now, and how many an *election* may
+ * assume to hold every acknowledged write. The invariant is elections ≤ writes. So a change takes
+ * two entries, like a joint configuration (Ongaro, Consensus: Bridging Theory and Practice, 2014,
+ * section 4.3):
+ *
+ * - Raising: writes need the target immediately. Once that many followers have everything up to
+ *   this entry, a second entry lets elections assume the target too.
+ * - Lowering: elections assume the target immediately. Writes, starting with this entry, still need
+ *   the old number, because a candidate that has not seen the entry assumes it. Once that many
+ *   followers have everything up to the entry, a second entry lowers writes to the target.
+ *
+ * A change may start before the previous one completes, but writes never need less than a candidate
+ * that missed the change may assume. A leader can revert its own raise immediately before the
+ * second step. A new leader can't, because it does not know whether that step happened somewhere.
+ */
+import type { Entry } from "../formats/entry.ts";
+import type { Membership } from "./membership.ts";
+
+/** Clients can't address it, as keys are never empty. Listings, counts and digests exclude it. */
+export const QUORUM_KEY = "";
+
+/** What both entries of a change say besides their numbers. */
+export interface QuorumTerms {
+  /** Set while the target is temporary: the quorum that the leader will restore. */
+  readonly revert?: { readonly target: number; readonly defaultQuorum: boolean } | undefined;
+  /** Set if a revert has restored the default quorum. A membership's own field overrides it. */
+  readonly defaultQuorum?: boolean | undefined;
+}
+
+export interface QuorumState extends QuorumTerms {
+  /** Followers that must acknowledge a write that is accepted now. */
+  readonly writes: number;
+  /** Every acknowledged write is held by at least this many followers. At most `writes`. */
+  readonly elections: number;
+  /** The requested quorum. Once the change is complete, all three numbers are equal. */
+  readonly target: number;
+  /** The members that these numbers refer to, if they have ever changed. */
+  readonly membership?: Membership | undefined;
+}
+
+/** The names in the entry's value, which are part of the file format and the protocol. */
+type StoredQuorum = Record<"writes" | "takeovers" | "target", number> &
+  Pick<QuorumState, "revert" | "defaultQuorum" | "membership">;
+
+export function stableQuorum(followers: number): QuorumState {
+  return { writes: followers, elections: followers, target: followers };
+}
+
+/**
+ * The first step toward `target`. `assumed` is the most that any election may assume. A new leader
+ * has to use the inherited `writes`; after that, it is the target of the last change that the
+ * leader completed.
+ */
+export function jointQuorum(
+  from: QuorumState,
+  target: number,
+  assumed: number = from.writes,
+): QuorumState {
+  return {
+    writes: Math.max(assumed, target),
+    elections: Math.min(from.elections, target),
+    target,
+  };
+}
+
+export function isStable({ writes, elections, target }: QuorumState): boolean {
+  return writes === target && elections === target;
+}
+
+export function quorumToValue(quorum: QuorumState): string {
+  const { writes, elections, target, revert, defaultQuorum, membership } = quorum;
+  return JSON.stringify({
+    writes,
+    takeovers: elections,
+    target,
+    revert: revert && { target: revert.target, defaultQuorum: revert.defaultQuorum },
+    defaultQuorum: (defaultQuorum && membership === undefined) || undefined,
+    membership,
+  } satisfies StoredQuorum);
+}
+
+/** Decodes the quorum entry. Without one, it returns the group's initial quorum. */
+export function quorumOf(entry: Entry | undefined, firstQuorum: number): QuorumState {
+  if (entry?.value === undefined) {
+    return stableQuorum(firstQuorum);
+  }
+  const { takeovers, ...others } = JSON.parse(entry.value) as StoredQuorum;
+  return { ...others, elections: takeovers };
+}

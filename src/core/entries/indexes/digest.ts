@@ -1,0 +1,156 @@
+/**
+ * An order-independent hash of keys, values and versions. Equal replicas have equal digests.
+ *
+ * Each entry is hashed to two independent 32-bit halves, and the hashes are summed. Addition is
+ * independent of order and, unlike XOR, does not cancel an entry that is counted twice. The digest
+ * detects accidental differences, not deliberate ones.
+ *
+ * The halves use multiply-and-shift mixing as in MurmurHash3 (Austin Appleby, public domain).
+ */
+
+import { mixBits } from "#base/hash.ts";
+import { isMemberKey } from "../collections/member-entry.ts";
+import type { Entry } from "../formats/entry.ts";
+import { FRACTION_STEPS } from "../formats/epoch.ts";
+import { weightOf } from "../formats/packed-entry.ts";
+import { isInternal, isLibraryKey } from "../keys/internal-keys.ts";
+import { sealedValueOf } from "../legacy/sealed-value.ts";
+import type { EntryStore } from "../store/entry-store.ts";
+
+const FIRST_FACTOR = 0x85ebca6b;
+const SECOND_FACTOR = 0xc2b2ae35;
+/** Separates key and value, so that ("ab", "c") and ("a", "bc") differ. It is not a UTF-16 unit. */
+const SEPARATOR = 0x10000;
+/** How much is hashed in one step, in bytes. */
+const STEP_BYTES = 262_144;
+
+export class Digest {
+  #high = 0;
+  #low = 0;
+  #keys = 0;
+
+  /** How many entries were added and not removed, apart from members and libraries. */
+  get keys(): number {
+    return this.#keys;
+  }
+
+  add(entry: Entry): void {
+    this.#count(entry, 1);
+  }
+
+  remove(entry: Entry): void {
+    this.#count(entry, -1);
+  }
+
+  addAll(other: Digest): void {
+    this.#high = (this.#high + other.#high) >>> 0;
+    this.#low = (this.#low + other.#low) >>> 0;
+    this.#keys += other.#keys;
+  }
+
+  #count(entry: Entry, times: 1 | -1): void {
+    let high = 0;
+    let low = 0;
+    const take = (unit: number) => {
+      high = Math.imul((high ^ unit) + 0x9e3779b9, FIRST_FACTOR);
+      high ^= high >>> 13;
+      low = Math.imul((low ^ unit) + 0x7f4a7c15, SECOND_FACTOR);
+      low ^= low >>> 16;
+    };
+    const takeNumber = (count: number) => {
+      take(count % 2 ** 32);
+      take(Math.floor(count / 2 ** 32));
+    };
+    // Scale the epoch to an integer, because two epochs may differ only in their fraction.
+    takeNumber(entry.epoch * FRACTION_STEPS);
+    takeNumber(entry.sequence);
+    // Hash the format of 0.2, as every release does, so that digests agree across releases.
+    const value = sealedValueOf(entry) ?? "";
+    for (let at = 0; at < entry.key.length; at++) {
+      take(entry.key.charCodeAt(at));
+    }
+    take(SEPARATOR);
+    for (let at = 0; at < value.length; at++) {
+      take(value.charCodeAt(at));
+    }
+    this.#high = (this.#high + times * mixBits(high)) >>> 0;
+    this.#low = (this.#low + times * mixBits(low)) >>> 0;
+    if (!isMemberKey(entry.key) && !isLibraryKey(entry.key)) this.#keys += times;
+  }
+
+  /** 16 hexadecimal digits. */
+  toHex(): string {
+    const hex = (half: number) => half.toString(16).padStart(8, "0");
+    return hex(this.#high) + hex(this.#low);
+  }
+}
+
+/** Gets a complete digest again after each write, until `signal` aborts. */
+export interface DigestFollower {
+  readonly signal: AbortSignal;
+  reached(digest: Digest): void;
+}
+
+/**
+ * Computes a digest while writes continue, by walking the records in number order. A write to a
+ * record that the walk has passed updates the digest, and the others are picked up when it reaches
+ * them. So the result describes the moment when the walk ends.
+ */
+export class DigestWalk {
+  readonly digest = new Digest();
+  /** The number of the last record visited. */
+  #number = 0;
+  #follower: DigestFollower | undefined;
+
+  /** Call it when the walk has ended. */
+  reportTo(follower: DigestFollower): void {
+    this.#number = Number.POSITIVE_INFINITY;
+    this.#follower = follower;
+  }
+
+  visit(number: number, entry: Entry): void {
+    this.#number = number;
+    this.changed(number, entry, "add");
+  }
+
+  /** Leaves out tombstones, which nodes drop at different times, and a group's own keys. */
+  changed(number: number, entry: Entry, how: "add" | "remove"): void {
+    if (number > this.#number) return;
+    if (isInternal(entry.key) && !isMemberKey(entry.key) && !isLibraryKey(entry.key)) return;
+    if (entry.value !== undefined) this.digest[how](entry);
+    // An overwrite first removes the old entry, but the replica is never in that state.
+    if (how === "add") this.#follower?.reached(this.digest);
+  }
+}
+
+/**
+ * Hashes all live entries, in steps of about a millisecond, and yields the share that is done. The
+ * result is as of the last step.
+ */
+export function* digesting(
+  store: EntryStore,
+  digests: Set<DigestWalk>,
+  follower?: DigestFollower,
+): Generator<number, Digest> {
+  const walk = new DigestWalk();
+  digests.add(walk);
+  try {
+    let left = STEP_BYTES;
+    for (const number of store.numbers()) {
+      const entry = store.records.entry(number);
+      walk.visit(number, entry);
+      left -= weightOf(entry);
+      if (left > 0) continue;
+      yield number / store.highest;
+      left = STEP_BYTES;
+    }
+  } finally {
+    digests.delete(walk);
+  }
+  if (follower?.signal.aborted === false) {
+    digests.add(walk);
+    follower.signal.addEventListener("abort", () => digests.delete(walk));
+    walk.reportTo(follower);
+  }
+  return walk.digest;
+}

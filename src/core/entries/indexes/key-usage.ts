@@ -1,0 +1,192 @@
+/**
+ * How recently and how often each evictable key was used, in two bytes per record.
+ *
+ * A key's *mark* holds the *period* of its last use, and a *level* that counts its reads. A period
+ * ends when a fixed share of the keys has been used in it, so ages mean the same at any speed and
+ * on every node. The oldest keys go first. During a scan, a key's age is divided by its level, so
+ * the scan mostly evicts itself. Doing that always would cost ten points when the hot keys change.
+ */
+
+import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import type { EvictionScope } from "../keys/databases.ts";
+import { ChunkedArray } from "../store/chunked-array.ts";
+import type { EntryStore } from "../store/entry-store.ts";
+import { NO_RECORD } from "../store/places.ts";
+import type { LiveKeys } from "./live-keys.ts";
+
+type Data = { readonly store: EntryStore; readonly live: LiveKeys };
+
+/** A mark as it travels between nodes, with the age in place of the period. */
+export interface KeyUse {
+  readonly key: string;
+  readonly mark: number;
+}
+
+const LEVELS = 8;
+/** Traffic looks like a scan if a smaller share of the new keys is read twice. */
+const SCAN_REUSE_MAX = 0.1;
+const DECAY = 2 / 3;
+/** Periods count from 1 to this and wrap around, which can only make a very old key look newer. */
+const PERIODS = 2 ** 16 / LEVELS - 1;
+const PERIOD_SHARE = 1 / 32;
+/** The mark of a key that this node has loaded, and knows nothing about. */
+const UNKNOWN = 0;
+/** Further reads are dropped. A key that stays in use is noted again in the next period. */
+const UNSENT_MAX = 32_768;
+/** The bounds of one message, and of the search for its keys. */
+const TAKEN_MAX = { keys: 1_024, units: 64 * 1024, numbers: 65_536 };
+
+export class KeyUsage {
+  readonly #data: Data;
+  #scope: EvictionScope = { databases: [], needsTtl: false };
+  #onUnsent = () => {};
+  readonly #marks = new ChunkedArray(Uint16Array);
+  /** The records whose marks the other nodes should learn. */
+  readonly #unsent = new Set<number>();
+  /** The records up to this number have yet to be sent to a node that knows no marks. */
+  #resendUpTo = 0;
+  /** How many keys were created lately, and how many were read for the second time. */
+  #created = 1;
+  #reused = 0;
+  #period = 1;
+  #usesLeft = 0;
+  /** A command may look up its key several times, which counts as one read. */
+  #lastRead = NO_RECORD;
+
+  constructor(data: Data) {
+    this.#data = data;
+  }
+
+  /** Starts to mark these keys. After `onUnsent`, call `take` until `hasUnsent` is false. */
+  track(scope: EvictionScope, onUnsent: () => void): void {
+    this.#scope = scope;
+    this.#onUnsent = onUnsent;
+  }
+
+  save(to: ImageWriter): void {
+    to.numbers(this.#created, this.#reused, this.#usesLeft, this.#period);
+    this.#marks.save(to);
+  }
+
+  *restore(from: ImageReader): Generator<undefined> {
+    [this.#created, this.#reused, this.#usesLeft] = [from.number(), from.number(), from.number()];
+    this.#period = from.integer();
+    yield* this.#marks.restore(from);
+  }
+
+  get hasUnsent(): boolean {
+    return this.#unsent.size + this.#resendUpTo > 0;
+  }
+
+  /** The higher it is, the less the key is worth keeping. */
+  idleness(number: number): number {
+    const mark = this.#marks.get(number);
+    const scanning = Math.max(0, 1 - this.#reused / this.#created / SCAN_REUSE_MAX);
+    return this.#ageOf(mark) / (1 + scanning * Math.max(0, (mark % LEVELS) - 1));
+  }
+
+  /** Every node sees every write, so writes are not sent. */
+  written(number: number): void {
+    if (this.#data.store.loadOrder !== undefined || !this.#isEvictable(number)) return;
+    this.#raise(number, 0, 0);
+    if (number === this.#lastRead) this.#lastRead = NO_RECORD;
+  }
+
+  read(key: string): void {
+    const number = this.#data.store.find(key);
+    if (number === this.#lastRead || !this.#isEvictable(number)) return;
+    this.#lastRead = number;
+    const level = Math.min(LEVELS - 1, (this.#marks.get(number) % LEVELS) + 1);
+    if (this.#raise(number, 0, level)) this.#note(number);
+  }
+
+  /** Adds what another node knows. With `relays`, whatever is new is sent on. */
+  merge({ key, mark }: KeyUse, relays: boolean): void {
+    const number = this.#data.store.find(key);
+    if (!this.#isEvictable(number)) return;
+    const isNews = this.#raise(number, Math.floor(mark / LEVELS), mark % LEVELS);
+    if (isNews && relays) this.#note(number);
+  }
+
+  /** Makes `take` return every key that was ever read, whenever it has room. */
+  resendAll(): void {
+    this.#resendUpTo = this.#data.store.highest;
+    this.#onUnsent();
+  }
+
+  /** Returns the next marks to send. */
+  take(): KeyUse[] {
+    const { records } = this.#data.store;
+    const uses: KeyUse[] = [];
+    let units = 0;
+    for (const number of this.#dueNumbers()) {
+      const mark = this.#marks.get(number);
+      // The record may have been removed or renumbered since, which clears its mark.
+      if (mark % LEVELS === 0 || records.isTombstone(number)) continue;
+      const key = records.key(number);
+      uses.push({ key, mark: this.#ageOf(mark) * LEVELS + (mark % LEVELS) });
+      units += key.length;
+      if (uses.length >= TAKEN_MAX.keys || units >= TAKEN_MAX.units) break;
+    }
+    this.#lastRead = NO_RECORD;
+    return uses;
+  }
+
+  /** Called when a record leaves the store, or with `to`, gets another number. */
+  moved(from: number, to = NO_RECORD): void {
+    const mark = this.#marks.get(from);
+    if (mark === UNKNOWN) return;
+    if (to !== NO_RECORD) this.#marks.set(to, mark);
+    this.#marks.set(from, UNKNOWN);
+  }
+
+  trim(): void {
+    this.#marks.releaseAbove(this.#data.store.highest);
+  }
+
+  *#dueNumbers(): Generator<number> {
+    for (const number of this.#unsent) {
+      this.#unsent.delete(number);
+      yield number;
+    }
+    const end = Math.max(0, this.#resendUpTo - TAKEN_MAX.numbers);
+    while (this.#resendUpTo > end) yield this.#resendUpTo--;
+  }
+
+  #note(number: number): void {
+    if (this.#unsent.size < UNSENT_MAX) this.#unsent.add(number);
+    if (this.#unsent.size === 1) this.#onUnsent();
+  }
+
+  /** Makes the key at most this old, and of at least this level. Returns whether it changed. */
+  #raise(number: number, age: number, level: number): boolean {
+    const old = this.#marks.get(number);
+    const oldAge = this.#ageOf(old);
+    const period =
+      ((this.#period - 1 + PERIODS - Math.min(age, oldAge, PERIODS - 1)) % PERIODS) + 1;
+    const mark = period * LEVELS + Math.max(level, old % LEVELS);
+    if (mark === old) return false;
+    this.#marks.set(number, mark);
+    if (old === UNKNOWN) this.#created += 1;
+    if (level > 1 && old % LEVELS <= 1) this.#reused += 1;
+    if (age === 0 && oldAge > 0 && --this.#usesLeft < 0) {
+      this.#period = (this.#period % PERIODS) + 1;
+      this.#created = 1 + DECAY * this.#created;
+      this.#reused *= DECAY;
+      this.#usesLeft = PERIOD_SHARE * this.#data.live.count(this.#scope);
+    }
+    return true;
+  }
+
+  #ageOf(mark: number): number {
+    if (mark === UNKNOWN) return PERIODS;
+    return (this.#period + PERIODS - Math.floor(mark / LEVELS)) % PERIODS;
+  }
+
+  #isEvictable(number: number): boolean {
+    const { store } = this.#data;
+    if (number === NO_RECORD || store.records.isTombstone(number)) return false;
+    if (this.#scope.needsTtl && store.records.expiresAtMs(number) === undefined) return false;
+    return this.#scope.databases.includes(store.databaseOf(number) ?? -1);
+  }
+}

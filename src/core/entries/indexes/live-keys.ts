@@ -1,0 +1,124 @@
+/** Counts a replica's records that have a value, and indexes those with a TTL by expiry time. */
+
+import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import { ALL_DATABASES, type EvictionScope } from "../keys/databases.ts";
+import { ChunkedArray } from "../store/chunked-array.ts";
+import type { EntryStore } from "../store/entry-store.ts";
+import { ExpiryIndex } from "../store/expiry-index.ts";
+import { DatabaseCounts } from "./database-counts.ts";
+
+export class LiveKeys {
+  /** Internal keys are indexed apart, because eviction must not find them. */
+  readonly internalExpiries = new ExpiryIndex();
+  /** Each field of a large hash that has a TTL, and each packed hash by its earliest field. */
+  readonly fieldExpiries = new ExpiryIndex();
+  readonly #store: EntryStore;
+  readonly #databases = ALL_DATABASES.map(() => new DatabaseCounts());
+  /** By database, so that eviction in one never has to pass the keys of another. */
+  readonly #expiries: (ExpiryIndex | undefined)[] = [];
+  readonly #positions = new ChunkedArray(Int32Array);
+  #expiringKeys = 0;
+  #internal = 0;
+
+  constructor(store: EntryStore) {
+    this.#store = store;
+  }
+
+  /** How many are internal, including the members of collections. */
+  get internal(): number {
+    return this.#internal;
+  }
+
+  /** How many have a TTL, including internal ones. */
+  get expiring(): number {
+    return this.#expiringKeys + this.internalExpiries.size + this.fieldExpiries.size;
+  }
+
+  get expiringKeys(): number {
+    return this.#expiringKeys;
+  }
+
+  expiriesOf(databases: readonly number[]): ExpiryIndex[] {
+    return databases.flatMap((database) => this.#expiries[database] ?? []);
+  }
+
+  count({ databases, needsTtl }: EvictionScope): number {
+    const sizeOf = (it: number) => (needsTtl ? this.#expiries[it]?.size : this.countsOf(it).keys);
+    return databases.reduce((sum, database) => sum + (sizeOf(database) ?? 0), 0);
+  }
+
+  countsOf(database: number): DatabaseCounts {
+    return this.#databases[database] as DatabaseCounts;
+  }
+
+  save(to: ImageWriter): void {
+    to.numbers(this.#expiringKeys, this.#internal);
+    for (const part of [this.internalExpiries, this.fieldExpiries, this.#positions]) part.save(to);
+    for (const database of ALL_DATABASES) {
+      this.countsOf(database).save(to);
+      to.numbers(this.#expiries[database] ? 1 : 0);
+      this.#expiries[database]?.save(to, true);
+    }
+  }
+
+  *restore(from: ImageReader): Generator<undefined> {
+    this.#expiringKeys = from.integer();
+    this.#internal = from.integer();
+    for (const part of [this.internalExpiries, this.fieldExpiries, this.#positions]) {
+      yield* part.restore(from);
+    }
+    for (const database of ALL_DATABASES) {
+      this.countsOf(database).restore(from);
+      if (from.integer() === 0) continue;
+      this.#expiries[database] = new ExpiryIndex(this.#positions);
+      yield* this.#expiries[database].restore(from, true);
+    }
+  }
+
+  add(number: number, expiresAtMs: number | undefined): void {
+    const database = this.#store.databaseOf(number);
+    if (database === undefined) this.#internal += 1;
+    else this.countsOf(database).count(expiresAtMs, 1);
+    const { records } = this.#store;
+    const earliestMs = records.hasMetadata(number) ? records.earliestMs(number) : undefined;
+    if (earliestMs !== undefined) this.fieldExpiries.add(number, earliestMs);
+    if (expiresAtMs === undefined) return;
+    if (database !== undefined) {
+      this.#expiries[database] ??= new ExpiryIndex(this.#positions);
+      this.#expiries[database].add(number, expiresAtMs);
+      this.#expiringKeys += 1;
+    } else if (records.memberKind(number) === 0) this.internalExpiries.add(number, expiresAtMs);
+    else this.fieldExpiries.add(number, expiresAtMs);
+  }
+
+  /** Call this while the record is still in the store. */
+  remove(number: number): void {
+    if (this.fieldExpiries.size > 0) this.fieldExpiries.remove(number);
+    const database = this.#store.databaseOf(number);
+    if (database === undefined) {
+      this.#internal -= 1;
+      this.internalExpiries.remove(number);
+      return;
+    }
+    const expiresAtMs = this.#store.records.expiresAtMs(number);
+    this.countsOf(database).count(expiresAtMs, -1);
+    if (expiresAtMs === undefined) return;
+    this.#expiries[database]?.remove(number);
+    this.#expiringKeys -= 1;
+  }
+
+  renumber(from: number, to: number): void {
+    if (this.#positions.get(from) > 0) {
+      this.#expiries[this.#store.databaseOf(to) ?? 0]?.renumber(from, to);
+    }
+    this.internalExpiries.renumber(from, to);
+    this.fieldExpiries.renumber(from, to);
+  }
+
+  /** Releases the memory for record numbers that the store no longer uses. */
+  trim(): void {
+    for (const index of this.#expiries) index?.trim(this.#store.highest);
+    this.internalExpiries.trim(this.#store.highest);
+    this.fieldExpiries.trim(this.#store.highest);
+  }
+}
