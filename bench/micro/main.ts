@@ -13,7 +13,7 @@ import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
 import { Watermark } from "#core/replication/follower/watermark.ts";
 import { Leader } from "#core/replication/leader/leader.ts";
-import { Node } from "#core/replication/node.ts";
+import { Node } from "#core/replication/node/node.ts";
 import { createGroupService } from "#core/routing/group/service.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";

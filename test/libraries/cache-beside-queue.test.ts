@@ -1,6 +1,6 @@
 /** One group as Rails' cache and as Sidekiq's queue, for which Redis needs two servers. */
 import { expect, test } from "bun:test";
-import { dataLimitOf } from "#core/replication/memory.ts";
+import { dataLimitOf } from "#core/replication/resources/memory.ts";
 import { portOf, redisNodes } from "../redis/nodes.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
 import { findProgram } from "./interpreters.ts";

@@ -6,7 +6,7 @@ import { Candidate } from "#core/replication/election/candidate.ts";
 import { PreVote } from "#core/replication/election/pre-vote.ts";
 import { VoteCount } from "#core/replication/election/vote-count.ts";
 import { GroupFollower } from "#core/replication/follower/group-follower.ts";
-import type { Group } from "#core/replication/group.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import { Session } from "#playground/course/session.ts";
 import type { Settings, SteeredWorld } from "#playground/course/steered-world.ts";
 import { type Fate, sentenceOf } from "#playground/course/timeline.ts";

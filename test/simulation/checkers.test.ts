@@ -7,7 +7,7 @@ import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { CHUNKED_ABOVE } from "#core/entries/formats/chunks.ts";
 import type { Replica } from "#core/entries/replica.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { call } from "./collections/workload.ts";
 import { formatVerdict } from "./command/report.ts";
 import { drawCachedNames } from "./connected/clients.ts";

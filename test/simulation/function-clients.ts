@@ -6,7 +6,7 @@
 import type { Random } from "#base/random.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { CALL_MARKS } from "#server/redis/commands/scripting/functions.ts";
 import { Libraries } from "#server/redis/functions/libraries.ts";

@@ -13,7 +13,7 @@ import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { KeptStorages } from "../support/kept-storages.ts";
 import { MemoryCluster } from "../support/memory-cluster.ts";
 import { MemoryPartitioned } from "../support/memory-partitioned.ts";

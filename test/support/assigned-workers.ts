@@ -13,9 +13,9 @@ import {
 } from "#core/contracts/protocol/assignment.ts";
 import type { Build } from "#core/contracts/protocol/replica-state.ts";
 import { createEngine } from "#core/engine/engine.ts";
-import type { Group } from "#core/replication/group.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import type { GroupLeader } from "#core/replication/leader/group-leader.ts";
-import { Node } from "#core/replication/node.ts";
+import { Node } from "#core/replication/node/node.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";

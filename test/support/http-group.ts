@@ -6,7 +6,7 @@
 import { systemRandom } from "#base/random.ts";
 import type { Storage } from "#core/contracts/interfaces/storage.ts";
 import { createEngine } from "#core/engine/engine.ts";
-import { Node } from "#core/replication/node.ts";
+import { Node } from "#core/replication/node/node.ts";
 import { createGroupService } from "#core/routing/group/service.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";

@@ -11,7 +11,7 @@ import type { Storage } from "#core/contracts/interfaces/storage.ts";
 import type { ControllerPort } from "#core/contracts/protocol/heartbeat.ts";
 import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import { Controller, type ControllerOptions } from "#core/controller/controller.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { Callee } from "#core/routing/calls/callee.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";
 import type { CalledService } from "#core/routing/calls/methods.ts";

@@ -3,8 +3,9 @@
  * runtime and the kernel alone. Like kvnode's leader, it sends a turn's bytes immediately to a
  * quorum and a little later to the other followers, and responds when the quorum has acknowledged.
  */
-import { GATHERING_PASSES_MAX } from "#core/replication/journal.ts";
+
 import { THRIFT_WINDOW_MS } from "#core/replication/leader/thrift.ts";
+import { GATHERING_PASSES_MAX } from "#core/replication/resources/journal.ts";
 
 const RETRY_MS = 20;
 const COUNT_BYTES = 8;

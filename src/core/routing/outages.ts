@@ -6,7 +6,7 @@
 import { afterInput, type Clock } from "#base/clock.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Origin } from "../contracts/requests/origin.ts";
-import type { Node } from "../replication/node.ts";
+import type { Node } from "../replication/node/node.ts";
 import type { Topology } from "./topology.ts";
 
 const OUTAGE_MS = 1_000;

@@ -18,7 +18,7 @@ import type { Entry } from "../entries/formats/entry.ts";
 import { generationOf } from "../entries/formats/epoch.ts";
 import { toJson } from "../entries/formats/value.ts";
 import type { Version } from "../entries/formats/version.ts";
-import type { Node } from "../replication/node.ts";
+import type { Node } from "../replication/node/node.ts";
 
 const POLL_INTERVAL_MS = 20;
 

@@ -12,8 +12,8 @@ import { Digest, type DigestFollower } from "../entries/indexes/digest.ts";
 import { ALL_DATABASES } from "../entries/keys/databases.ts";
 import { LIBRARY_PREFIX } from "../entries/keys/internal-keys.ts";
 import type { Replica } from "../entries/replica.ts";
-import type { Group } from "../replication/group.ts";
-import type { Node } from "../replication/node.ts";
+import type { Group } from "../replication/group/group.ts";
+import type { Node } from "../replication/node/node.ts";
 import { listPage } from "./list-page.ts";
 
 export function sumOver({ groups }: Node, count: (group: Group) => number): number {

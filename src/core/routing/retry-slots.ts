@@ -5,7 +5,7 @@
 import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
 import type { SlotUse } from "../contracts/requests/retry-slot.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
-import type { Node } from "../replication/node.ts";
+import type { Node } from "../replication/node/node.ts";
 
 export interface SlotRouter {
   readonly parts: { readonly node: Node; readonly forward: Pick<ForwardPort, "confirm"> };

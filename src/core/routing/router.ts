@@ -5,7 +5,7 @@ import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
 import { generationOf } from "../entries/formats/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
-import type { Node } from "../replication/node.ts";
+import type { Node } from "../replication/node/node.ts";
 import { InFlight } from "./in-flight.ts";
 import { Outages } from "./outages.ts";
 import type { Route, Topology } from "./topology.ts";

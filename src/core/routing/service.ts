@@ -32,7 +32,7 @@ import { INCOMPLETE } from "../entries/formats/chunks.ts";
 import type { ReadEntry } from "../entries/formats/reading.ts";
 import type { Version } from "../entries/formats/version.ts";
 import type { DatabaseStats } from "../entries/indexes/database-counts.ts";
-import type { Node } from "../replication/node.ts";
+import type { Node } from "../replication/node/node.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
 import { blockHere } from "./blocking/routed-wait.ts";
 import { RoutedWaits } from "./blocking/routed-waits.ts";

@@ -1,6 +1,6 @@
 /** What routing must know about a cluster. There is one for a group and one for a worker. */
 import type { KvError } from "#base/errors.ts";
-import type { Group } from "../replication/group.ts";
+import type { Group } from "../replication/group/group.ts";
 
 /** A partition's leader. A worker's refusals include it, to correct the sender's route. */
 export interface Route {

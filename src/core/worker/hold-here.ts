@@ -7,7 +7,7 @@ import type { Held, HoldCall } from "../contracts/api/hold.ts";
 import type { PartitionGeneration } from "../contracts/api/status.ts";
 import { generationOf } from "../entries/formats/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
-import type { Node } from "../replication/node.ts";
+import type { Node } from "../replication/node/node.ts";
 import { backupFormatOf } from "../routing/replicas.ts";
 import type { WriteGate } from "./write-gate.ts";
 

@@ -12,7 +12,7 @@ import { generationOf } from "../entries/formats/epoch.ts";
 import type { ReadEntry } from "../entries/formats/reading.ts";
 import { compareKeys } from "../entries/keys/key-order.ts";
 import type { ListOptions } from "../entries/replica.ts";
-import type { Node } from "../replication/node.ts";
+import type { Node } from "../replication/node/node.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
 import { listPage, type Walk } from "../routing/list-page.ts";
 import { mergeOrdered } from "../routing/ordered-merge.ts";

@@ -14,7 +14,7 @@ import type {
 } from "../contracts/requests/watch.ts";
 import { EVERY_DATABASE } from "../entries/keys/internal-keys.ts";
 import type { ListOptions } from "../entries/replica.ts";
-import { cutOffError } from "../replication/contact.ts";
+import { cutOffError } from "../replication/group/contact.ts";
 import { measureUsage } from "../routing/prefixes/usage.ts";
 import { backupFormatOf } from "../routing/replicas.ts";
 import type { Router } from "../routing/router.ts";

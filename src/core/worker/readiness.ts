@@ -2,7 +2,7 @@
 
 import type { Readiness } from "../contracts/interfaces/service.ts";
 import { replicasOf } from "../contracts/protocol/assignment.ts";
-import type { Node } from "../replication/node.ts";
+import type { Node } from "../replication/node/node.ts";
 import { notReady } from "../routing/refusals.ts";
 import type { Contact } from "./heartbeats.ts";
 import { firstFew, notRegistered } from "./refusals.ts";

@@ -2,8 +2,8 @@
 
 import type { ReplicaStatus, ReplicaUpkeep, WorkerStatus } from "../contracts/api/status.ts";
 import type { Assignment } from "../contracts/protocol/assignment.ts";
-import type { Group } from "../replication/group.ts";
-import type { Node } from "../replication/node.ts";
+import type { Group } from "../replication/group/group.ts";
+import type { Node } from "../replication/node/node.ts";
 import { sumOver } from "../routing/replicas.ts";
 import { isSynced, type ReadinessOptions } from "./readiness.ts";
 import { routeOf } from "./refusals.ts";

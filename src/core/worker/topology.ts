@@ -5,7 +5,7 @@ import { KvError, refusal } from "#base/errors.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { partitionIn, partitionOfPrefix } from "../contracts/protocol/placement.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
-import type { Group } from "../replication/group.ts";
+import type { Group } from "../replication/group/group.ts";
 import { overloaded } from "../replication/leader/refusals.ts";
 import { stopping } from "../routing/refusals.ts";
 import { sumOver } from "../routing/replicas.ts";

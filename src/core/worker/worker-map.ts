@@ -16,7 +16,7 @@ import { emptyRecord } from "../contracts/protocol/group-record.ts";
 import type { HeartbeatAnswer } from "../contracts/protocol/heartbeat.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import { INTERNAL_PREFIX } from "../entries/keys/internal-keys.ts";
-import type { Journal, Participant } from "../replication/journal.ts";
+import type { Journal, Participant } from "../replication/resources/journal.ts";
 
 /** The map is stored in the replicas' file, as a group whose number no partition can have. */
 export const MAP_GROUP = 2 ** 31 - 1;

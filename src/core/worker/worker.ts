@@ -25,8 +25,8 @@ import {
 import { createEngine } from "../engine/engine.ts";
 import { generationOf } from "../entries/formats/epoch.ts";
 import { CrashProber } from "../links/crash-prober.ts";
-import type { Group } from "../replication/group.ts";
-import { Node, type NodeParts } from "../replication/node.ts";
+import type { Group } from "../replication/group/group.ts";
+import { Node, type NodeParts } from "../replication/node/node.ts";
 import type { NodeSettings } from "../replication/options.ts";
 import { WorkerDirectory } from "./directory.ts";
 import { Heartbeats } from "./heartbeats.ts";

@@ -5,7 +5,7 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { generationOf } from "#core/entries/formats/epoch.ts";
 import { compareVersions } from "#core/entries/formats/version.ts";
 import { NO_GROUP } from "#core/links/mtu-probe.ts";
-import type { Group } from "#core/replication/group.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import type { NodeState } from "./node-state.ts";
 import { type Fate, type Lane, nameOf } from "./timeline.ts";
 import type { Flight } from "./traffic.ts";

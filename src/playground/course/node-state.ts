@@ -3,7 +3,7 @@ import { KvError } from "#base/errors.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { generationOf } from "#core/entries/formats/epoch.ts";
 import { compareVersions } from "#core/entries/formats/version.ts";
-import type { Group } from "#core/replication/group.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import type { History } from "./history.ts";
 import { describeValue } from "./phrasebook.ts";
 import { CONTROLLER, type Happening, type Lane, nameOf } from "./timeline.ts";

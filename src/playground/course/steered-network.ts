@@ -1,7 +1,7 @@
 /** The simulator's network, with each packet handed to `Traffic` instead of to a random timer. */
 
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
-import type { Group } from "#core/replication/group.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import type { CreateDelayLine } from "#core/replication/options.ts";
 import type { Host, LinkEnd, Packet, Wire } from "../simulation/faulty-link.ts";
 import type { Process } from "../simulation/machine.ts";

@@ -5,7 +5,7 @@ import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import { createEngine } from "#core/engine/engine.ts";
-import type { Group } from "#core/replication/group.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import type { Machine, NodeMachine, Process } from "../simulation/machine.ts";
 import { VirtualClock } from "../simulation/virtual-clock.ts";
 import { type ClusterSettings, SteeredCluster } from "./cluster.ts";

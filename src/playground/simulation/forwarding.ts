@@ -4,7 +4,7 @@ import { type Logger, silentLogger } from "#base/logging/log.ts";
 import type { LeaderForward } from "#core/contracts/interfaces/forward-port.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import type { Network } from "#core/links/network.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { Callee, type CalleeOptions } from "#core/routing/calls/callee.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";
 import { createForwardingService } from "#core/routing/group/service.ts";

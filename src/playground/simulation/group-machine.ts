@@ -1,7 +1,7 @@
 /** A machine that runs a member of a group. */
 
 import type { KvService } from "#core/contracts/interfaces/service.ts";
-import { Node, type NodeParts } from "#core/replication/node.ts";
+import { Node, type NodeParts } from "#core/replication/node/node.ts";
 import { startForwarding } from "./forwarding.ts";
 import { type GroupService, groupServiceOf } from "./group-service.ts";
 import { type MachineWorld, NodeMachine, type Process } from "./machine.ts";

@@ -1,6 +1,6 @@
 /** The service of a simulated group member. */
 import type { ReadEntry } from "#core/entries/formats/reading.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { createGroupService } from "#core/routing/group/service.ts";
 
 /** A group member always has its own replica, so its local reads never return a promise. */

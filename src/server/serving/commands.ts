@@ -8,7 +8,7 @@ import { CLIENT_FILES } from "#base/net/open-files.ts";
 import { size } from "#base/words.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { EVENT_FLAGS_KEY } from "#core/engine/key-events.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { requestTimeoutOf } from "#core/replication/options.ts";
 import type { Mesh } from "#core/routing/peers/mesh.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";

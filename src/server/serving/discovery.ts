@@ -1,7 +1,7 @@
 /** Connects Sentinel discovery to a node. */
 import { votersOf } from "#core/entries/group/membership.ts";
-import type { Group } from "#core/replication/group.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Group } from "#core/replication/group/group.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { Discovery, type DiscoveryOptions, type Standing } from "../redis/sentinel/discovery.ts";
 
 type Parts = Pick<DiscoveryOptions, "own" | "sentinelName" | "peers" | "channels">;

@@ -2,7 +2,7 @@
 
 import { FORWARD_MARGIN_MS, type LeaderForward } from "#core/contracts/interfaces/forward-port.ts";
 import type { Network } from "#core/links/network.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";
 import { createHttpForward } from "../transport/http-forward.ts";
 import { HttpSender } from "../transport/http-sender.ts";

@@ -1,8 +1,8 @@
 /** Runs a leader or follower process until it is asked to stop. */
 
 import { poll } from "#base/clock.ts";
-import { MembershipCheck, namedNodes } from "#core/replication/membership-check.ts";
-import { Node } from "#core/replication/node.ts";
+import { MembershipCheck, namedNodes } from "#core/replication/node/membership-check.ts";
+import { Node } from "#core/replication/node/node.ts";
 import { createForwardingService, createRedirectingService } from "#core/routing/group/service.ts";
 import { groupDirectory } from "#core/routing/peers/directory.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";

@@ -12,7 +12,7 @@ import type { YoungGarbage } from "#base/memory/young-garbage.ts";
 import { residentBytes } from "#base/net/open-files.ts";
 import { SLICE_MS } from "#base/scheduling/time-slice.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import type { NodeStorage } from "./load-storage.ts";
 
 const CHECK_EVERY_MS = 1_000;

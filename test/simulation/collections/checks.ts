@@ -8,7 +8,7 @@ import { parseMetadata, TTL_MARK } from "#core/entries/collections/metadata.ts";
 import { typeAt } from "#core/entries/formats/body.ts";
 import { CHUNKED_ABOVE } from "#core/entries/formats/chunks.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
-import type { Group } from "#core/replication/group.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
 import type { InterpreterParts } from "#server/redis/interpreter/script-session.ts";
 import { Counts } from "#server/redis/session/counts.ts";

@@ -2,7 +2,7 @@
 
 import type { Random } from "#base/random.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
-import type { Group } from "#core/replication/group.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import type { ProcessGate } from "#playground/simulation/process-gate.ts";
 import { pick } from "../draw.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";

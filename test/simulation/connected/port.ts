@@ -3,7 +3,7 @@ import type { SocketHandler } from "bun";
 import { silentLogger } from "#base/logging/log.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { SlowLog } from "#core/contracts/requests/slow-log.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import type { Directory } from "#core/routing/peers/directory.ts";
 import { Mesh } from "#core/routing/peers/mesh.ts";
 import type { Process } from "#playground/simulation/machine.ts";

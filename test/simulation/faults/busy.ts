@@ -8,7 +8,7 @@ import { Account } from "#base/scheduling/scheduler.ts";
 import { runInSlices, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Link } from "#core/links/network.ts";
 import { SILENCE_MAX_MS } from "#core/links/peer-connection.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import type { Host, LinkEnd } from "#playground/simulation/faulty-link.ts";
 import type { Process } from "#playground/simulation/machine.ts";
 import { TurnWatch } from "#server/serving/progress/turn-watch.ts";

@@ -7,7 +7,7 @@
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { memberAt } from "#core/entries/group/membership.ts";
 import { electionInProgress } from "#core/replication/election/refusals.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import type { Rule } from "./violation.ts";
 
 /** A lag that is large by any measure that the nodes may use. */

@@ -5,8 +5,8 @@
 import type { Cancel } from "#base/clock.ts";
 import { LongWork } from "#base/scheduling/long-work.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { Group } from "#core/replication/group.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Group } from "#core/replication/group/group.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import type { Process } from "#playground/simulation/machine.ts";
 import { functionsOf } from "../../support/wall-clock.ts";
 

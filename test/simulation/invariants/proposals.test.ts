@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import { Replica } from "#core/entries/replica.ts";
-import type { MemorySettings } from "#core/replication/memory.ts";
+import type { MemorySettings } from "#core/replication/resources/memory.ts";
 import { Proposals } from "./proposals.ts";
 
 const NOW_MS = 1_000;

@@ -11,7 +11,7 @@ import { formatVersion, type Version } from "#core/entries/formats/version.ts";
 import { METADATA_KEY, metadataOf } from "#core/entries/group/group-metadata.ts";
 import { databaseOf } from "#core/entries/keys/databases.ts";
 import { isInternal } from "#core/entries/keys/internal-keys.ts";
-import type { MemorySettings } from "#core/replication/memory.ts";
+import type { MemorySettings } from "#core/replication/resources/memory.ts";
 import type { Rule } from "./violation.ts";
 
 /** The maximum age of the clock that a TTL rests on: a second, and rounding. */

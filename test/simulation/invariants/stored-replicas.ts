@@ -1,5 +1,5 @@
 /** Checks the replicas that count as stored, and what a start would load in their place. */
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { DiskWithFiles } from "../bulk/disk-with-files.ts";
 import type { InspectedDisk } from "../world/inspected-disk.ts";
 import { equalsDisk } from "./equals-disk.ts";

@@ -3,7 +3,7 @@ import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { isMemberKey } from "#core/entries/collections/member-entry.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
 import type { Version } from "#core/entries/formats/version.ts";
-import type { Group } from "#core/replication/group.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import type { Process } from "#playground/simulation/machine.ts";
 import type { Stored } from "../collections/stored.ts";
 import { isUnexpected } from "../rollback/warnings.ts";

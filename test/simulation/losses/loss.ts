@@ -6,7 +6,7 @@
  */
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import { compareVersions, type Version } from "#core/entries/formats/version.ts";
-import type { Group } from "#core/replication/group.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import type { LabSettings } from "#core/replication/options.ts";
 import { routesBetween } from "#playground/simulation/cuts.ts";
 import { type Clients, isInFlight } from "../clients.ts";

@@ -6,7 +6,7 @@
 
 import type { Random } from "#base/random.ts";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
-import type { Group } from "#core/replication/group.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { ProcessGate } from "#playground/simulation/process-gate.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";

@@ -3,8 +3,8 @@
  * once members change.
  */
 
-import { MembershipCheck } from "#core/replication/membership-check.ts";
-import type { Node, NodeParts } from "#core/replication/node.ts";
+import { MembershipCheck } from "#core/replication/node/membership-check.ts";
+import type { Node, NodeParts } from "#core/replication/node/node.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import {
   GroupMachine,

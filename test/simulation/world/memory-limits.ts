@@ -1,5 +1,5 @@
 /** The memory settings of the simulated nodes. full-memory.ts makes them reach their limits. */
-import type { MemorySettings } from "#core/replication/memory.ts";
+import type { MemorySettings } from "#core/replication/resources/memory.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { chance, pick } from "../draw.ts";
 import type { Parameters } from "../parameters.ts";

@@ -1,5 +1,5 @@
 /** What the simulator adds to a machine that holds data: inspection and graceful shutdowns. */
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import type { NodeMachine as PlainMachine, Process } from "#playground/simulation/machine.ts";
 import type { LeftTimers } from "../invariants/left-timers.ts";
 import type { InspectedDisk } from "./inspected-disk.ts";

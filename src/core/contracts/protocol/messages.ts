@@ -343,7 +343,7 @@ export interface PauseMessage extends OfEpoch {
   readonly neededBytes: number;
 }
 
-/** Keys that were read in the group; see replication/group-cache.ts. It has no answer. */
+/** Keys that were read in the group; see replication/group/group-cache.ts. It has no answer. */
 export interface UsageMessage extends OfEpoch {
   readonly type: "usage";
   /** The databases in which the sender's settings allow eviction. */

@@ -1,4 +1,4 @@
-/** What keeps a process away from releases before 0.6; see replication/release-check.ts. */
+/** What keeps a process away from releases before 0.6; see replication/node/release-check.ts. */
 
 /** How long silent members may delay the node. A leader redials each member within this time. */
 export const CHECK_MS = 3_000;

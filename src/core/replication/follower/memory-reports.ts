@@ -6,7 +6,7 @@
 import { roundBytes } from "#base/bytes.ts";
 import type { PauseMessage } from "../../contracts/protocol/messages.ts";
 import type { Link } from "../../links/network.ts";
-import { marginOf } from "../memory.ts";
+import { marginOf } from "../resources/memory.ts";
 import type { Leadership } from "./group-follower.ts";
 import type { FollowerHost } from "./host.ts";
 

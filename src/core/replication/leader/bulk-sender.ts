@@ -5,7 +5,7 @@
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import { buildOf } from "../../links/builds.ts";
 import { checksumOf } from "../follower/incoming-image.ts";
-import type { Image } from "../images.ts";
+import type { Image } from "../resources/images.ts";
 import type { SendingParts } from "./sender.ts";
 
 /** Fewer entries take a fraction of a second in any case. */

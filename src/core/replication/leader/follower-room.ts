@@ -6,7 +6,7 @@
  */
 
 import type { MemoryMessage } from "../../contracts/protocol/messages.ts";
-import { dataLimitOf, marginOf, overdraftOf } from "../memory.ts";
+import { dataLimitOf, marginOf, overdraftOf } from "../resources/memory.ts";
 
 export type Report = Pick<MemoryMessage, "limitBytes" | "dataBytes" | "replicaBytes">;
 

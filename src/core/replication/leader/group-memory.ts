@@ -11,7 +11,7 @@ import { roundBytes } from "#base/bytes.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Eviction, Evictor, MemoryPressure } from "../../contracts/api/memory.ts";
 import type { EvictionScope } from "../../entries/keys/databases.ts";
-import { dataLimitOf, limitFor, type Memory, marginOf, overdraftOf } from "../memory.ts";
+import { dataLimitOf, limitFor, type Memory, marginOf, overdraftOf } from "../resources/memory.ts";
 import { mustPause, type Report, roomAt } from "./follower-room.ts";
 import type { SendingParts } from "./sender.ts";
 

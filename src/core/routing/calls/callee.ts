@@ -8,7 +8,7 @@ import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { HelloMessage } from "../../contracts/protocol/messages.ts";
 import type { SlowLog } from "../../contracts/requests/slow-log.ts";
 import type { Link, LinkEvents } from "../../links/network.ts";
-import type { Node } from "../../replication/node.ts";
+import type { Node } from "../../replication/node/node.ts";
 import { IncomingCalls } from "./incoming-calls.ts";
 import type { Method, Target } from "./methods.ts";
 import type { PacedCalls } from "./paced-calls.ts";

@@ -7,7 +7,7 @@ import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { KeyForward, Sender, Sent } from "../../contracts/interfaces/forward-port.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Network } from "../../links/network.ts";
-import type { Node } from "../../replication/node.ts";
+import type { Node } from "../../replication/node/node.ts";
 import { EXECUTE, type Method, READ, SETTLE } from "./methods.ts";
 import { type Call, OutgoingCalls } from "./outgoing-calls.ts";
 

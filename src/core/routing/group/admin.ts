@@ -3,7 +3,7 @@
 import { refusal } from "#base/errors.ts";
 import type { KvService } from "../../contracts/interfaces/service.ts";
 import { generationOf } from "../../entries/formats/epoch.ts";
-import type { Node } from "../../replication/node.ts";
+import type { Node } from "../../replication/node/node.ts";
 import { changedDelays } from "../lab-config.ts";
 import { invalid, stopping } from "../refusals.ts";
 import { countersOf, digestOf } from "../replicas.ts";

@@ -14,7 +14,7 @@ import { QUORUM_KEY } from "../../entries/group/quorum-entry.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import { obstacleOf } from "../../replication/membership/probe.ts";
 import * as refusals from "../../replication/membership/refusals.ts";
-import type { Node } from "../../replication/node.ts";
+import type { Node } from "../../replication/node/node.ts";
 import { stopping } from "../refusals.ts";
 import type { GroupTopology } from "./topology.ts";
 

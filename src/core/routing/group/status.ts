@@ -4,9 +4,9 @@ import type { NodeStatus } from "../../contracts/api/status.ts";
 import type { Readiness } from "../../contracts/interfaces/service.ts";
 import { generationOf } from "../../entries/formats/epoch.ts";
 import { type GroupMember, isVoter } from "../../entries/group/membership.ts";
-import { whyLeaderless } from "../../replication/leaderless.ts";
 import { REMOVED } from "../../replication/membership/roster.ts";
-import type { Node } from "../../replication/node.ts";
+import { whyLeaderless } from "../../replication/node/leaderless.ts";
+import type { Node } from "../../replication/node/node.ts";
 import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
 import { notReady } from "../refusals.ts";
 

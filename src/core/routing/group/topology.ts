@@ -1,10 +1,10 @@
 /** A group as a cluster with one partition. */
 import { KvError, refusal } from "#base/errors.ts";
 import { isSamePlace } from "#base/loopback.ts";
-import type { Group } from "../../replication/group.ts";
+import type { Group } from "../../replication/group/group.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import { REMOVED } from "../../replication/membership/roster.ts";
-import type { Node } from "../../replication/node.ts";
+import type { Node } from "../../replication/node/node.ts";
 import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
 import { stopping } from "../refusals.ts";
 import type { Route, Topology } from "../topology.ts";

@@ -1,7 +1,7 @@
 /** Which nodes exchange messages with this one. */
 import { hostnameOf, isLoopback, seenFrom } from "#base/loopback.ts";
 import { isRemoved } from "../../entries/group/membership.ts";
-import type { Node } from "../../replication/node.ts";
+import type { Node } from "../../replication/node/node.ts";
 
 /** What each end of a link says about itself. */
 export interface Identity {

@@ -15,7 +15,7 @@ import type {
 import type { HelloMessage } from "../../contracts/protocol/messages.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
-import type { Node } from "../../replication/node.ts";
+import type { Node } from "../../replication/node/node.ts";
 import { holdTooMuch, LINKS_MAX } from "../calls/callee.ts";
 import { Destination, type DestinationParts, SILENT_BYTES_MAX } from "./destination.ts";
 import type { Directory } from "./directory.ts";

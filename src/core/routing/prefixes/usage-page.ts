@@ -14,7 +14,7 @@ import {
 } from "../../contracts/requests/prefixes.ts";
 import { compareKeys } from "../../entries/keys/key-order.ts";
 import type { Sum } from "../../entries/store/key-run.ts";
-import type { GroupReads } from "../../replication/group-reads.ts";
+import type { GroupReads } from "../../replication/group/group-reads.ts";
 
 /** A page ends once it has this many prefixes, which bounds the memory of a scan. */
 export const PAGE_PREFIXES_MAX = 2_000;

@@ -12,7 +12,7 @@ import {
   type ReplicasWatchOptions,
   type WatchEvent,
 } from "../../contracts/requests/watch.ts";
-import type { Group } from "../../replication/group.ts";
+import type { Group } from "../../replication/group/group.ts";
 import { EventWaiter } from "../../watching/event-waiter.ts";
 import type { GroupWatch } from "../../watching/group-watch.ts";
 import { formatToken, readToken } from "../../watching/token.ts";

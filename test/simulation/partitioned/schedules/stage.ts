@@ -7,7 +7,7 @@
 
 import type { Assignment } from "#core/contracts/protocol/assignment.ts";
 import { Candidates } from "#core/contracts/protocol/placement.ts";
-import type { Group } from "#core/replication/group.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import { routesBetween } from "#playground/simulation/cuts.ts";
 import type { Machine } from "#playground/simulation/machine.ts";
 import type { Clients } from "../../clients.ts";

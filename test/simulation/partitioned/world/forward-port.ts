@@ -4,7 +4,7 @@ import { silentLogger } from "#base/logging/log.ts";
 import type { ForwardPort, Sent } from "#core/contracts/interfaces/forward-port.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import type { Version } from "#core/entries/formats/version.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { Callee } from "#core/routing/calls/callee.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";
 import type { Returned } from "#playground/simulation/http-calls.ts";

@@ -7,7 +7,7 @@ import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { silentLogger } from "#base/logging/log.ts";
 import { inPlace, ownSlot } from "#core/replication/members.ts";
-import { MembershipCheck } from "#core/replication/membership-check.ts";
+import { MembershipCheck } from "#core/replication/node/membership-check.ts";
 import { keptStorages } from "../../../support/kept-storages.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import { startMemoryCluster } from "../../../support/memory-cluster.ts";

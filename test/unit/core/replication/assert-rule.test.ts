@@ -4,8 +4,8 @@ import { injectBug } from "#core/contracts/injected-bug.ts";
 import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { StateMerge } from "#core/replication/election/state-merge.ts";
+import { RecordKeeper } from "#core/replication/group/record-keeper.ts";
 import { assertStep, founders } from "#core/replication/membership/steps.ts";
-import { RecordKeeper } from "#core/replication/record-keeper.ts";
 import { TombstoneDropper } from "#core/replication/tombstone-dropper.ts";
 
 const RECORD = { ...emptyRecord("one"), promised: 3, syncedEpoch: 2 };

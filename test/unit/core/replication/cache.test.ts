@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
-import { limitFor } from "#core/replication/memory.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
+import { limitFor } from "#core/replication/resources/memory.ts";
 import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
 import { MemoryPartitioned } from "../../../support/memory-partitioned.ts";
 import { FULL_SUITE } from "../../../support/tier.ts";

@@ -1,7 +1,7 @@
 /** Nodes whose settings, or whose memory, still name members that have been removed. */
 import { describe, expect, spyOn, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
-import { MembershipCheck } from "#core/replication/membership-check.ts";
+import { MembershipCheck } from "#core/replication/node/membership-check.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
 import { Changing } from "./changing-cluster.ts";

@@ -1,8 +1,8 @@
 /** The limits on tombstones, and what a long absence costs the member that returns. */
 import { describe, expect, test } from "bun:test";
 import type { Logger } from "#base/logging/log.ts";
-import { limitFor } from "#core/replication/memory.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
+import { limitFor } from "#core/replication/resources/memory.ts";
 import { keptStorages } from "../../../support/kept-storages.ts";
 import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
 import { deleteAt, putAt } from "../../../support/writes.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { list } from "#base/words.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import { type MemoryClusterOptions, startMemoryCluster } from "../../../support/memory-cluster.ts";
 import type { VirtualWorld } from "../../../support/virtual-world.ts";

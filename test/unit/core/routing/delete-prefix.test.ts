@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { refusal } from "#base/errors.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
-import { limitFor } from "#core/replication/memory.ts";
+import { limitFor } from "#core/replication/resources/memory.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import { MemoryCluster } from "../../../support/memory-cluster.ts";
 import { startPartitioned } from "../../../support/memory-partitioned.ts";

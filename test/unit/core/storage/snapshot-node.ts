@@ -5,7 +5,7 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { toBlock } from "#core/entries/formats/entry-block.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { holdingOf } from "#core/replication/holding.ts";
-import { RowWriter } from "#core/replication/row-writer.ts";
+import { RowWriter } from "#core/replication/node/row-writer.ts";
 import { snapshotDirectory } from "#core/storage/snapshot-directory.ts";
 import { StorageWithFiles } from "#core/storage/snapshot-files.ts";
 import { type DiskStorage, openSqliteStorage, type SqliteOptions } from "#core/storage/sqlite.ts";

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { silentLogger as logger } from "#base/logging/log.ts";
 import type { Membership } from "#core/entries/group/membership.ts";
 import { QUORUM_KEY, quorumToValue, stableQuorum } from "#core/entries/group/quorum-entry.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { type Directory, groupDirectory } from "#core/routing/peers/directory.ts";
 import { Mesh } from "#core/routing/peers/mesh.ts";
 import { parseRedisAddress } from "#server/config/address.ts";

@@ -1,6 +1,6 @@
 /**
  * One member in election-world.ts: the real components and a model disk, wired together as in
- * src/core/replication/group.ts, but without clocks or sockets.
+ * src/core/replication/group/group.ts, but without clocks or sockets.
  */
 
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
@@ -18,9 +18,9 @@ import { QUORUM_KEY, quorumOf } from "#core/entries/group/quorum-entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import type { Inherited } from "#core/replication/election/state-merge.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
+import { RecordKeeper } from "#core/replication/group/record-keeper.ts";
 import type { Holding } from "#core/replication/holding.ts";
 import { Leader } from "#core/replication/leader/leader.ts";
-import { RecordKeeper } from "#core/replication/record-keeper.ts";
 import { grantVote } from "#core/replication/votes.ts";
 import { DiskModel } from "../disk-model.ts";
 

@@ -5,7 +5,7 @@ import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import type { Link, Network } from "#core/links/network.ts";
-import { Node } from "#core/replication/node.ts";
+import { Node } from "#core/replication/node/node.ts";
 import { Callee } from "#core/routing/calls/callee.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";
 import type { CalledService } from "#core/routing/calls/methods.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
 import { withScheduling } from "#base/scheduling/process-clock.ts";
-import type { Node } from "#core/replication/node.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { CONGESTED_BYTES, RETRY_MS, SILENT_BYTES_MAX } from "#core/routing/peers/destination.ts";
 import { type Directory, groupDirectory } from "#core/routing/peers/directory.ts";
 import { Mesh } from "#core/routing/peers/mesh.ts";

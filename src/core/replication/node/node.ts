@@ -9,7 +9,7 @@ import { invariant } from "#base/invariant.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { randomId } from "#base/random.ts";
 import { Owner } from "#base/scheduling/owner.ts";
-import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import {
   type GroupChange,
   LEVEL_GROUP,
@@ -17,30 +17,30 @@ import {
   type Storage,
   type StoredGroup,
   storedLevelOf,
-} from "../contracts/interfaces/storage.ts";
-import { isMuchFaster } from "../contracts/protocol/disk.ts";
-import { emptyRecord } from "../contracts/protocol/group-record.ts";
-import type { HelloMessage } from "../contracts/protocol/messages.ts";
-import { FEATURE_LEVEL_MAX, isOldLevel } from "../contracts/protocol/protocol.ts";
-import type { Replica } from "../entries/replica.ts";
-import { Builds, instanceOf } from "../links/builds.ts";
-import { CrashProber } from "../links/crash-prober.ts";
-import { LinkPool } from "../links/link-pool.ts";
-import type { Link, LinkEvents, Network } from "../links/network.ts";
-import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
-import { LinkRefusals } from "../links/refusals.ts";
+} from "../../contracts/interfaces/storage.ts";
+import { isMuchFaster } from "../../contracts/protocol/disk.ts";
+import { emptyRecord } from "../../contracts/protocol/group-record.ts";
+import type { HelloMessage } from "../../contracts/protocol/messages.ts";
+import { FEATURE_LEVEL_MAX, isOldLevel } from "../../contracts/protocol/protocol.ts";
+import type { Replica } from "../../entries/replica.ts";
+import { Builds, instanceOf } from "../../links/builds.ts";
+import { CrashProber } from "../../links/crash-prober.ts";
+import { LinkPool } from "../../links/link-pool.ts";
+import type { Link, LinkEvents, Network } from "../../links/network.ts";
+import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
+import { LinkRefusals } from "../../links/refusals.ts";
+import { Group } from "../group/group.ts";
+import { type Probed, probe } from "../membership/probe.ts";
+import { REMOVED } from "../membership/roster.ts";
+import type { Environment, GroupOptions, LabSettings, NodeSettings } from "../options.ts";
+import { DISK_WINDOW_MS, DiskMonitor, slowDiskAdvice } from "../resources/disk-monitor.ts";
+import { Images } from "../resources/images.ts";
+import { Journal, type Participant } from "../resources/journal.ts";
+import { Memory } from "../resources/memory.ts";
+import { Pace } from "../resources/pace.ts";
 import { ConfigRevert } from "./config-revert.ts";
-import { DISK_WINDOW_MS, DiskMonitor, slowDiskAdvice } from "./disk-monitor.ts";
-import { Group } from "./group.ts";
-import { Images } from "./images.ts";
 import { InboundLinks, type LinkAcceptors } from "./inbound-links.ts";
-import { Journal, type Participant } from "./journal.ts";
 import { type Follower, Leaderless } from "./leaderless.ts";
-import { type Probed, probe } from "./membership/probe.ts";
-import { REMOVED } from "./membership/roster.ts";
-import { Memory } from "./memory.ts";
-import type { Environment, GroupOptions, LabSettings, NodeSettings } from "./options.ts";
-import { Pace } from "./pace.ts";
 import { RowWriter } from "./row-writer.ts";
 import { Urgency } from "./urgency.ts";
 

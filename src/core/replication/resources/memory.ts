@@ -9,9 +9,9 @@ import { roundBytes } from "#base/bytes.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { workBytesOf } from "#base/memory/shares.ts";
-import type { Eviction, Evictor, MemoryStatus } from "../contracts/api/memory.ts";
-import { ALL_DATABASES, type EvictionScope } from "../entries/keys/databases.ts";
-import type { Replica } from "../entries/replica.ts";
+import type { Eviction, Evictor, MemoryStatus } from "../../contracts/api/memory.ts";
+import { ALL_DATABASES, type EvictionScope } from "../../entries/keys/databases.ts";
+import type { Replica } from "../../entries/replica.ts";
 
 const MIB = 1024 ** 2;
 /** The runtime, the code and the buffers of a busy process without data. */

@@ -1,7 +1,7 @@
 /** How long a turn lasts while it collects client writes. */
 import { beforeEach, describe, expect, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
-import { Journal, type Participant } from "#core/replication/journal.ts";
+import { Journal, type Participant } from "#core/replication/resources/journal.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 

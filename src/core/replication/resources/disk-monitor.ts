@@ -7,8 +7,12 @@
  */
 
 import type { Logger } from "#base/logging/log.ts";
-import type { GroupChange } from "../contracts/interfaces/storage.ts";
-import { type CommitTimes, type DiskStatus, SLOW_COMMIT_MS } from "../contracts/protocol/disk.ts";
+import type { GroupChange } from "../../contracts/interfaces/storage.ts";
+import {
+  type CommitTimes,
+  type DiskStatus,
+  SLOW_COMMIT_MS,
+} from "../../contracts/protocol/disk.ts";
 
 /** The length of a window without FAILOVER_TIMEOUT, as on a worker. */
 export const DISK_WINDOW_MS = 2_000;

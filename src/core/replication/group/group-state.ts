@@ -6,43 +6,43 @@
 
 import { printableKey } from "#base/binary-keys.ts";
 import { randomId } from "#base/random.ts";
-import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { Change, GroupChange } from "../contracts/interfaces/storage.ts";
-import type { Assignment, ClusterIdentity } from "../contracts/protocol/assignment.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { Change, GroupChange } from "../../contracts/interfaces/storage.ts";
+import type { Assignment, ClusterIdentity } from "../../contracts/protocol/assignment.ts";
 import {
   emptyRecord,
   type GroupRecord,
   type IncarnationRecord,
   type KnownPositions,
-} from "../contracts/protocol/group-record.ts";
-import type { ReportUsageMessage } from "../contracts/protocol/messages.ts";
-import type { VoteState } from "../contracts/protocol/replica-state.ts";
+} from "../../contracts/protocol/group-record.ts";
+import type { ReportUsageMessage } from "../../contracts/protocol/messages.ts";
+import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 import {
   QUORUM_KEY,
   type QuorumState,
   quorumOf,
   stableQuorum,
-} from "../entries/group/quorum-entry.ts";
-import { clientKey, databaseOf } from "../entries/keys/databases.ts";
-import type { Replica } from "../entries/replica.ts";
-import { assertRule } from "./assert-rule.ts";
-import { ClockKeeper } from "./clock/clock-keeper.ts";
-import { GroupFollower } from "./follower/group-follower.ts";
-import type { Shown } from "./follower/read-view.ts";
-import { type Room, roomOf } from "./follower/room.ts";
-import { type Holding, holdingOf } from "./holding.ts";
-import type { Participant } from "./journal.ts";
-import type { GroupLeader } from "./leader/group-leader.ts";
-import { Roster } from "./membership/roster.ts";
-import { Sightings } from "./membership/sightings.ts";
-import type { GroupAssignment, GroupOptions } from "./options.ts";
-import { PossibleLosses } from "./possible-losses.ts";
+} from "../../entries/group/quorum-entry.ts";
+import { clientKey, databaseOf } from "../../entries/keys/databases.ts";
+import type { Replica } from "../../entries/replica.ts";
+import { assertRule } from "../assert-rule.ts";
+import { ClockKeeper } from "../clock/clock-keeper.ts";
+import { GroupFollower } from "../follower/group-follower.ts";
+import type { Shown } from "../follower/read-view.ts";
+import { type Room, roomOf } from "../follower/room.ts";
+import { type Holding, holdingOf } from "../holding.ts";
+import type { GroupLeader } from "../leader/group-leader.ts";
+import { Roster } from "../membership/roster.ts";
+import { Sightings } from "../membership/sightings.ts";
+import type { GroupAssignment, GroupOptions } from "../options.ts";
+import { PossibleLosses } from "../possible-losses.ts";
+import type { Participant } from "../resources/journal.ts";
+import type { Lineage } from "../rollback/history.ts";
+import { LostWrites } from "../rollback/lost-writes.ts";
+import { mergePositions } from "../rollback/positions.ts";
+import { TombstoneLimits } from "../tombstone-limits.ts";
+import { newestIncarnationRecords, see, withIncarnationRecords } from "../votes.ts";
 import { RecordKeeper } from "./record-keeper.ts";
-import type { Lineage } from "./rollback/history.ts";
-import { LostWrites } from "./rollback/lost-writes.ts";
-import { mergePositions } from "./rollback/positions.ts";
-import { TombstoneLimits } from "./tombstone-limits.ts";
-import { newestIncarnationRecords, see, withIncarnationRecords } from "./votes.ts";
 
 /** How many repaired keys the log names for one election. */
 const REPAIRS_LOGGED = 1_000;

@@ -1,14 +1,14 @@
 /** The clients that wait for one group's replica to change: watchers, and reads of a version. */
 
-import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { WatchOptions } from "../contracts/requests/watch.ts";
-import { generationOf } from "../entries/formats/epoch.ts";
-import { readChange } from "../entries/formats/reading.ts";
-import type { Version } from "../entries/formats/version.ts";
-import { Feed, type FeedSource } from "../watching/feed.ts";
-import type { GroupWatch } from "../watching/group-watch.ts";
-import { historyIdOf } from "../watching/token.ts";
-import { Waiters } from "../watching/waiters.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { WatchOptions } from "../../contracts/requests/watch.ts";
+import { generationOf } from "../../entries/formats/epoch.ts";
+import { readChange } from "../../entries/formats/reading.ts";
+import type { Version } from "../../entries/formats/version.ts";
+import { Feed, type FeedSource } from "../../watching/feed.ts";
+import type { GroupWatch } from "../../watching/group-watch.ts";
+import { historyIdOf } from "../../watching/token.ts";
+import { Waiters } from "../../watching/waiters.ts";
 import type { GroupState } from "./group-state.ts";
 
 export class GroupWatches {

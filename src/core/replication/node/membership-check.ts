@@ -11,14 +11,14 @@
 import { type Cancel, type Clock, poll } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { isLoopback, isSamePlace, withHttps } from "#base/loopback.ts";
-import type { StateMessage } from "../contracts/protocol/messages.ts";
-import { memberAt } from "../entries/group/membership.ts";
-import { dial } from "../links/handshake.ts";
-import type { Link, Network } from "../links/network.ts";
-import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
-import { addressesIn } from "./election/pre-vote.ts";
-import { PRE_VOTE } from "./membership/probe.ts";
-import { hasMoved } from "./membership/roster.ts";
+import type { StateMessage } from "../../contracts/protocol/messages.ts";
+import { memberAt } from "../../entries/group/membership.ts";
+import { dial } from "../../links/handshake.ts";
+import type { Link, Network } from "../../links/network.ts";
+import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
+import { addressesIn } from "../election/pre-vote.ts";
+import { PRE_VOTE } from "../membership/probe.ts";
+import { hasMoved } from "../membership/roster.ts";
 import type { Node } from "./node.ts";
 
 /** Short enough that the peer does not close the link as silent. */

@@ -1,9 +1,9 @@
 /** A temporary change of the quorum or the delays is undone by the server. */
 import { describe, expect, test } from "bun:test";
 import type { ConfigureOptions, LabConfig } from "#core/contracts/interfaces/service.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { recordedLog } from "../../../support/recorded-log.ts";
-import { Changing } from "./changing-cluster.ts";
+import { kvErrorOf } from "../../../../support/kv-error.ts";
+import { recordedLog } from "../../../../support/recorded-log.ts";
+import { Changing } from "../changing-cluster.ts";
 
 const SLOW = { minDelayMs: 5, maxDelayMs: 9 };
 const TEN_SECONDS = { revertAfterMs: 10_000 };

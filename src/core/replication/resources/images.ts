@@ -5,10 +5,10 @@
 import { attempt } from "#base/attempt.ts";
 import type { Clock } from "#base/clock.ts";
 import { checkMemory, madeProgress, STEP_BYTES } from "#base/progress.ts";
-import { type Directory, StorageError } from "../contracts/interfaces/storage.ts";
-import type { Build } from "../contracts/protocol/replica-state.ts";
-import { PieceWriter } from "../entries/formats/image.ts";
-import type { Replica } from "../entries/replica.ts";
+import { type Directory, StorageError } from "../../contracts/interfaces/storage.ts";
+import type { Build } from "../../contracts/protocol/replica-state.ts";
+import { PieceWriter } from "../../entries/formats/image.ts";
+import type { Replica } from "../../entries/replica.ts";
 import type { Memory } from "./memory.ts";
 
 const PAUSE_MS_MAX = 200;

@@ -1,8 +1,8 @@
 /** What a node without a stored level finds out before it joins. test/upgrade has real releases. */
 import { expect, test } from "bun:test";
 import { CHECK_MS } from "#core/contracts/protocol/old-release.ts";
-import { ReleaseCheck } from "#core/replication/release-check.ts";
-import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
+import { ReleaseCheck } from "#core/replication/node/release-check.ts";
+import { type Member, MemoryCluster } from "../../../../support/memory-cluster.ts";
 
 const [RELEASE_5, RELEASE_6] = [{ featureLevelMax: 3 }, { featureLevelMax: 4 }];
 

@@ -1,7 +1,7 @@
 /** How long a worker holds slow commands back while its partitions change their primaries. */
 import { expect, test } from "bun:test";
-import type { Group } from "#core/replication/group.ts";
-import { Urgency } from "#core/replication/urgency.ts";
+import type { Group } from "#core/replication/group/group.ts";
+import { Urgency } from "#core/replication/node/urgency.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 
 const STEP_MS = 20;

@@ -12,18 +12,18 @@
 import type { Cancel, Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { isSamePlace } from "#base/loopback.ts";
-import type { HelloMessage } from "../contracts/protocol/messages.ts";
+import type { HelloMessage } from "../../contracts/protocol/messages.ts";
 import {
   CHECK_MS,
   OldReleaseError,
   type ReleaseReport,
-} from "../contracts/protocol/old-release.ts";
-import { FEATURE_LEVEL_MIN, isOldLevel } from "../contracts/protocol/protocol.ts";
-import { levelMaxOf } from "../links/builds.ts";
-import { dial } from "../links/handshake.ts";
-import type { Link, LinkEvents, Network } from "../links/network.ts";
-import { addressesIn } from "./election/pre-vote.ts";
-import { PRE_VOTE } from "./membership/probe.ts";
+} from "../../contracts/protocol/old-release.ts";
+import { FEATURE_LEVEL_MIN, isOldLevel } from "../../contracts/protocol/protocol.ts";
+import { levelMaxOf } from "../../links/builds.ts";
+import { dial } from "../../links/handshake.ts";
+import type { Link, LinkEvents, Network } from "../../links/network.ts";
+import { addressesIn } from "../election/pre-vote.ts";
+import { PRE_VOTE } from "../membership/probe.ts";
 import type { Node } from "./node.ts";
 
 /** Precedes the `instance` of a node whose own check is still running. */

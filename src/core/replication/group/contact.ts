@@ -3,8 +3,8 @@
  * store from a node that no longer receives writes, so the node has to end the watch.
  */
 import { KvError } from "#base/errors.ts";
-import type { GroupView } from "./election/hosts.ts";
-import type { GroupLeader } from "./leader/group-leader.ts";
+import type { GroupView } from "../election/hosts.ts";
+import type { GroupLeader } from "../leader/group-leader.ts";
 
 /** The grace period outlasts an ordinary failover: it is also at least two failover timeouts. */
 const GRACE_MS_MIN = 5_000;

@@ -4,11 +4,11 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { Replica } from "#core/entries/replica.ts";
-import { type Image, Images } from "#core/replication/images.ts";
+import { type Image, Images } from "#core/replication/resources/images.ts";
 import { snapshotDirectory } from "#core/storage/snapshot-directory.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
-import { entriesOf } from "../storage/storage-model.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../../support/temporary-directory.ts";
+import { entriesOf } from "../../storage/storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const replica = new Replica();

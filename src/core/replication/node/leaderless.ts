@@ -5,8 +5,8 @@
  * Usually the leader is down. But if the follower has moved, even a live leader cannot find it,
  * because a group stores its members' addresses. Only the follower can detect that case.
  */
-import type { GroupRecord } from "../contracts/protocol/group-record.ts";
-import { configuredMembers, howToMove } from "./members.ts";
+import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
+import { configuredMembers, howToMove } from "../members.ts";
 
 /** How long to wait before warning. A leader that restarts is back sooner. */
 const WARN_AFTER_MS = 3_000;

@@ -2,12 +2,12 @@
  * Joins the chunks of large strings for reads of one replica. A follower applies batches in any
  * order, so above its watermark it may have a change without the one before it.
  */
-import { INCOMPLETE, joined, outlined } from "../entries/formats/chunks.ts";
-import type { Entry } from "../entries/formats/entry.ts";
-import type { KeyRange } from "../entries/key-walk.ts";
-import type { Shown } from "./follower/read-view.ts";
+import { INCOMPLETE, joined, outlined } from "../../entries/formats/chunks.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
+import type { KeyRange } from "../../entries/key-walk.ts";
+import type { Shown } from "../follower/read-view.ts";
+import { requestTimeoutOf } from "../options.ts";
 import type { GroupState } from "./group-state.ts";
-import { requestTimeoutOf } from "./options.ts";
 
 /** Throws INCOMPLETE if the metadata or a chunk is above the watermark. */
 export function wholeEntry(entry: Entry, state: GroupState, shown: Shown = state.shown): Entry {

@@ -6,14 +6,18 @@
 
 import { isSamePlace } from "#base/loopback.ts";
 import type { LongWork } from "#base/scheduling/long-work.ts";
-import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { DiskStatus } from "../contracts/protocol/disk.ts";
-import { type HelloMessage, isAnswer, type PeerMessage } from "../contracts/protocol/messages.ts";
-import { type LinkPurpose, purposeOf } from "../links/builds.ts";
-import { answerToProbe, isProbe } from "../links/mtu-probe.ts";
-import type { Link, LinkEvents } from "../links/network.ts";
-import type { ConnectionParts } from "../links/peer-connection.ts";
-import type { Group } from "./group.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { DiskStatus } from "../../contracts/protocol/disk.ts";
+import {
+  type HelloMessage,
+  isAnswer,
+  type PeerMessage,
+} from "../../contracts/protocol/messages.ts";
+import { type LinkPurpose, purposeOf } from "../../links/builds.ts";
+import { answerToProbe, isProbe } from "../../links/mtu-probe.ts";
+import type { Link, LinkEvents } from "../../links/network.ts";
+import type { ConnectionParts } from "../../links/peer-connection.ts";
+import type { Group } from "../group/group.ts";
 
 /** The messages that follow the handshake. */
 type FromPeer = Exclude<PeerMessage, { type: "hello" | "refuse" | "calls" }>;

@@ -1,17 +1,17 @@
 /** Local reads of one group's replica. They work on any member, and send no message. */
 
-import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { ReadSource } from "../contracts/interfaces/proposer.ts";
-import type { Rescue } from "../contracts/interfaces/service.ts";
-import { walkForBackup } from "../entries/backup-walk.ts";
-import { type BodyBytes, expiryAt } from "../entries/formats/body.ts";
-import type { Entry } from "../entries/formats/entry.ts";
-import { type ReadEntry, readAll, readAt, readEntry } from "../entries/formats/reading.ts";
-import type { DatabaseStats } from "../entries/indexes/database-counts.ts";
-import type { KeyRange } from "../entries/key-walk.ts";
-import { storedKey } from "../entries/keys/databases.ts";
-import type { KeyRun } from "../entries/store/key-run.ts";
-import type { ReadBarriers } from "./follower/read-barriers.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { ReadSource } from "../../contracts/interfaces/proposer.ts";
+import type { Rescue } from "../../contracts/interfaces/service.ts";
+import { walkForBackup } from "../../entries/backup-walk.ts";
+import { type BodyBytes, expiryAt } from "../../entries/formats/body.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
+import { type ReadEntry, readAll, readAt, readEntry } from "../../entries/formats/reading.ts";
+import type { DatabaseStats } from "../../entries/indexes/database-counts.ts";
+import type { KeyRange } from "../../entries/key-walk.ts";
+import { storedKey } from "../../entries/keys/databases.ts";
+import type { KeyRun } from "../../entries/store/key-run.ts";
+import type { ReadBarriers } from "../follower/read-barriers.ts";
 import type { GroupCache } from "./group-cache.ts";
 import type { GroupState } from "./group-state.ts";
 import { awaitedEntry, wholeEntries, wholeEntry } from "./shown-strings.ts";

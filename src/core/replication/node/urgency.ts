@@ -5,10 +5,10 @@
 
 import type { LongWork } from "#base/scheduling/long-work.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import { generationOf } from "../entries/formats/epoch.ts";
-import type { Link } from "../links/network.ts";
-import type { Group } from "./group.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import { generationOf } from "../../entries/formats/epoch.ts";
+import type { Link } from "../../links/network.ts";
+import type { Group } from "../group/group.ts";
 
 /** A healthy peer is heard every 500 ms. */
 const OVERDUE_MS = 750;

@@ -9,9 +9,9 @@
 import type { Clock } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
 import type { LogFields, Logger } from "#base/logging/log.ts";
-import type { LabConfig, PendingRevert } from "../contracts/interfaces/service.ts";
-import type { GroupLeader } from "./leader/group-leader.ts";
-import type { LabSettings } from "./options.ts";
+import type { LabConfig, PendingRevert } from "../../contracts/interfaces/service.ts";
+import type { GroupLeader } from "../leader/group-leader.ts";
+import type { LabSettings } from "../options.ts";
 
 interface RevertParts {
   readonly lab: LabSettings;

@@ -8,13 +8,13 @@
  * - A worker is also filled by the partitions that it follows, and asks their primaries for room.
  */
 
-import type { Evictor } from "../contracts/api/memory.ts";
-import type { ReportUsageMessage, UsageMessage } from "../contracts/protocol/messages.ts";
-import type { KeyUsage, KeyUse } from "../entries/indexes/key-usage.ts";
-import type { PeerLinks } from "../links/peer-links.ts";
-import type { Leadership } from "./follower/group-follower.ts";
+import type { Evictor } from "../../contracts/api/memory.ts";
+import type { ReportUsageMessage, UsageMessage } from "../../contracts/protocol/messages.ts";
+import type { KeyUsage, KeyUse } from "../../entries/indexes/key-usage.ts";
+import type { PeerLinks } from "../../links/peer-links.ts";
+import type { Leadership } from "../follower/group-follower.ts";
+import { overdraftOf } from "../resources/memory.ts";
 import type { GroupState } from "./group-state.ts";
-import { overdraftOf } from "./memory.ts";
 
 /** With one message in this time, a group sends at most 50,000 names per second on a link. */
 const SEND_AFTER_MS = 20;

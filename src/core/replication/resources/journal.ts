@@ -10,10 +10,14 @@
 import { pushAll } from "#base/arrays.ts";
 import type { Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import { type GroupChange, type Storage, StorageError } from "../contracts/interfaces/storage.ts";
-import type { Network } from "../links/network.ts";
-import { assertRule } from "./assert-rule.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import {
+  type GroupChange,
+  type Storage,
+  StorageError,
+} from "../../contracts/interfaces/storage.ts";
+import type { Network } from "../../links/network.ts";
+import { assertRule } from "../assert-rule.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
 
 const RETRY_AFTER_MS = 500;

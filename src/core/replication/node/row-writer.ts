@@ -2,12 +2,12 @@
  * Writes the rows of the groups that have a snapshot file, one group at a time, and then releases
  * the file; see follower/BULK.md. After each step it rests as long as it has worked.
  */
-import { type SnapshotFiles, StorageError } from "../contracts/interfaces/storage.ts";
-import type { Entry } from "../entries/formats/entry.ts";
-import { sizeOf } from "../entries/formats/packed-entry.ts";
-import { ENTRY_BYTES } from "../entries/indexed-store.ts";
-import type { Group } from "./group.ts";
-import type { Environment, GroupSettings } from "./options.ts";
+import { type SnapshotFiles, StorageError } from "../../contracts/interfaces/storage.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
+import { sizeOf } from "../../entries/formats/packed-entry.ts";
+import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
+import type { Group } from "../group/group.ts";
+import type { Environment, GroupSettings } from "../options.ts";
 
 /** A step takes about ten milliseconds. In smaller ones, the syncs cost a third of the time. */
 const STEP_BYTES = 384 * 1024;

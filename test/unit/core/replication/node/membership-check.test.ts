@@ -1,8 +1,8 @@
 /** A node without a leader keeps asking the other members about its membership. */
 import { expect, test } from "bun:test";
 import type { Network } from "#core/links/network.ts";
-import { MembershipCheck } from "#core/replication/membership-check.ts";
-import { startMemoryCluster } from "../../../support/memory-cluster.ts";
+import { MembershipCheck } from "#core/replication/node/membership-check.ts";
+import { startMemoryCluster } from "../../../../support/memory-cluster.ts";
 
 test("a member whose machine was off is dialed again", async () => {
   const group = await startMemoryCluster({ followers: 1, writeQuorum: 1 });

@@ -1,7 +1,7 @@
 /** What a worker's heartbeat tells the controller about one replica. */
 
-import type { LeadReport, ReplicaReport } from "../contracts/protocol/heartbeat.ts";
-import { generationOf } from "../entries/formats/epoch.ts";
+import type { LeadReport, ReplicaReport } from "../../contracts/protocol/heartbeat.ts";
+import { generationOf } from "../../entries/formats/epoch.ts";
 import type { GroupState } from "./group-state.ts";
 
 export function reportOf(state: GroupState): ReplicaReport {

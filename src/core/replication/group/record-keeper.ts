@@ -6,14 +6,14 @@
  */
 
 import type { Clock } from "#base/clock.ts";
-import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { Change, GroupChange } from "../contracts/interfaces/storage.ts";
-import type { ClockReading, GroupRecord } from "../contracts/protocol/group-record.ts";
-import { isMetadata } from "../entries/group/group-metadata.ts";
-import { assertRule } from "./assert-rule.ts";
-import type { Holding } from "./holding.ts";
-import type { Lineage } from "./rollback/history.ts";
-import { see } from "./votes.ts";
+import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { Change, GroupChange } from "../../contracts/interfaces/storage.ts";
+import type { ClockReading, GroupRecord } from "../../contracts/protocol/group-record.ts";
+import { isMetadata } from "../../entries/group/group-metadata.ts";
+import { assertRule } from "../assert-rule.ts";
+import type { Holding } from "../holding.ts";
+import type { Lineage } from "../rollback/history.ts";
+import { see } from "../votes.ts";
 
 /** How often the watermarks are stored while entries are being written. */
 const RECORD_EVERY_MS = 100;
