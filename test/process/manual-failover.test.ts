@@ -1,7 +1,7 @@
 /** A leader fails, is replaced and rejoins, as an operator sees it from the command line. */
 import { describe, expect, test } from "bun:test";
+import { orNextPorts } from "#tools/cli/commands/status.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
-import { orNextPorts } from "#tools/cli/status.ts";
 import { call } from "../support/call.ts";
 import {
   type Group,

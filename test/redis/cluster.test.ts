@@ -1,8 +1,8 @@
 /** The commands that start one node or a cluster in place of Redis. */
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
+import { orNextPorts } from "#tools/cli/commands/status.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
-import { orNextPorts } from "#tools/cli/status.ts";
 import { planAutoFailover, planGroup, planPartitioned } from "#tools/lab/cluster/plan.ts";
 import { refuseTakenPorts } from "#tools/lab/cluster/ports.ts";
 import { freePort, freePorts } from "../support/free-port.ts";

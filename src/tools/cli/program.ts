@@ -9,7 +9,7 @@ import { adviceForArguments } from "#server/config/redis-habits.ts";
 import { quoteGiven, SettingError, withoutPasswords } from "#server/config/setting.ts";
 import packageJson from "../../../package.json" with { type: "json" };
 import { GUARD_ARGUMENT } from "./guard/messages.ts";
-import { handleOutputErrors, printNote } from "./output.ts";
+import { handleOutputErrors, printNote } from "./io/output.ts";
 import { CALLED, forgetProxies } from "./process.ts";
 import { addServe, type Serve } from "./serve.ts";
 

@@ -11,8 +11,8 @@ import {
   variablesOf,
 } from "#server/config/table.ts";
 import type { OnLinkRules } from "#server/contracts/link-rules.ts";
-import { exampleHelp } from "./client-options.ts";
-import { onClosedOutput } from "./output.ts";
+import { onClosedOutput } from "./io/output.ts";
+import { exampleHelp } from "./options/client-options.ts";
 import { listenToParent } from "./parent.ts";
 
 /**

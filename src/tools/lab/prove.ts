@@ -5,6 +5,10 @@ import { CommandEnd, CommandError, EXIT, UsageError } from "#base/exit-code.ts";
 import { codeOfSignal, stopSignals } from "#base/stop-signals.ts";
 import { duration, list } from "#base/words.ts";
 import { parseTimeout } from "#server/config/setting.ts";
+import { onClosedOutput, printLine, printNote, printTable } from "../cli/io/output.ts";
+import { type FoundNodes, findNodes } from "../cli/nodes/discovery.ts";
+import { isDenial, refusal } from "../cli/nodes/replies.ts";
+import { transport } from "../cli/nodes/transport.ts";
 import {
   addExamples,
   addNodeOptions,
@@ -12,11 +16,7 @@ import {
   type ClientOptions,
   clientOf,
   parseNode,
-} from "../cli/client-options.ts";
-import { type FoundNodes, findNodes } from "../cli/nodes/discovery.ts";
-import { isDenial, refusal } from "../cli/nodes/replies.ts";
-import { transport } from "../cli/nodes/transport.ts";
-import { onClosedOutput, printLine, printNote, printTable } from "../cli/output.ts";
+} from "../cli/options/client-options.ts";
 import { refuseUnwritable, saveAs } from "../cli/transfer/save-as.ts";
 import { type FaultInjector, missingOf } from "./prove/faults.ts";
 import { FIGURES, figuresOf, incidentText, judgementOf, longestGap } from "./prove/figures.ts";

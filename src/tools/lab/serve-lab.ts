@@ -1,7 +1,7 @@
 /** Serves the lab's console from the parent process, so that it stays up when any node fails. */
 import { refusal } from "#base/errors.ts";
+import { printNote } from "../cli/io/output.ts";
 import { asFailure } from "../cli/nodes/errors.ts";
-import { printNote } from "../cli/output.ts";
 import type { ClusterSecurity } from "./cluster/cluster-security.ts";
 import type { NodePlan } from "./cluster/node-plan.ts";
 import { findTakenPorts } from "./cluster/ports.ts";

@@ -1,7 +1,7 @@
 /** `npm run torture` kills real nodes under load. See `--help` for details. */
 
 import { Presets, SingleBar } from "cli-progress";
-import { printLine, printNote } from "#tools/cli/output.ts";
+import { printLine, printNote } from "#tools/cli/io/output.ts";
 import { endProcesses } from "../../support/kvnode-process.ts";
 import { EXIT_FOUND, runScript } from "../../support/script.ts";
 import { isIsolated, runIsolated, whyNoNamespaces } from "./network/namespaces.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { UsageError } from "#base/exit-code.ts";
 import { hostnameOf } from "#base/loopback.ts";
 import { isPair } from "../access/credentials.ts";
-import { replaceFile } from "../files.ts";
+import { replaceFile } from "../io/files.ts";
 import { issueCertificate, type KeyPair } from "./issue.ts";
 
 const DAY_MS = 86_400_000;

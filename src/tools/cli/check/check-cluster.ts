@@ -2,10 +2,18 @@
 
 import { CommandError } from "#base/exit-code.ts";
 import type { ControllerStatus, PartitionView, WorkerView } from "#core/contracts/api/status.ts";
+import {
+  colors,
+  count,
+  Progress,
+  printJson,
+  printLine,
+  printNote,
+  printTable,
+} from "../io/output.ts";
 import { type PartitionedCluster, reachWorkers, readCluster } from "../nodes/discovery.ts";
 import { asFailure } from "../nodes/errors.ts";
 import { pollUntil } from "../nodes/retry.ts";
-import { colors, count, Progress, printJson, printLine, printNote, printTable } from "../output.ts";
 import { libraryHashes, showLibraries } from "../transfer/libraries.ts";
 import { inCommonState } from "./common-state.ts";
 import {

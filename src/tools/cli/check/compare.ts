@@ -8,11 +8,11 @@ import { CommandError, EXIT } from "#base/exit-code.ts";
 import type { KeysDigest } from "#core/contracts/interfaces/service.ts";
 import type { Reply } from "../../client/exchange.ts";
 import { pathWith, type Query } from "../../client/keys.ts";
+import { colors, count, Progress, printable, printLine, showKey } from "../io/output.ts";
 import { asFailure } from "../nodes/errors.ts";
 import type { CommandRequest, NodeClient } from "../nodes/node-client.ts";
 import { refusal } from "../nodes/replies.ts";
 import { pollUntil } from "../nodes/retry.ts";
-import { colors, count, Progress, printable, printLine, showKey } from "../output.ts";
 import { compareDumps, type Differences, type DumpPart, partsOf } from "./dumps.ts";
 
 export function countDifferences({ missing, extra, stale }: Differences): number {

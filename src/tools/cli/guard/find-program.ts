@@ -2,7 +2,7 @@
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { attempt, succeeds } from "#base/attempt.ts";
 import { type CommandError, UsageError } from "#base/exit-code.ts";
-import { showKey } from "../output.ts";
+import { showKey } from "../io/output.ts";
 
 const DEFAULT_PATH = "/bin:/usr/bin";
 

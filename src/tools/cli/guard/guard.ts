@@ -3,7 +3,7 @@ import { constants } from "node:os";
 import { succeeds } from "#base/attempt.ts";
 import { CommandError, EXIT } from "#base/exit-code.ts";
 import { pause } from "../../client/time.ts";
-import { printNote } from "../output.ts";
+import { printNote } from "../io/output.ts";
 import { selfCommand } from "../process.ts";
 import { findProgram, startError } from "./find-program.ts";
 import { environmentWith, type Inherited, NO_ORPHANS } from "./inherited.ts";

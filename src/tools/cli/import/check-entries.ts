@@ -6,7 +6,7 @@ import { readDuration, readMs } from "#base/duration.ts";
 import { findUnkeepable, tryParse } from "#base/json-text.ts";
 import { checkKey } from "#core/contracts/requests/keys.ts";
 import { TTL_MS_MAX, TTL_YEARS_MAX } from "#core/contracts/requests/transaction.ts";
-import { selectedDatabase } from "../database.ts";
+import { selectedDatabase } from "../nodes/database.ts";
 import { type FileEntry, quote, WrongFile } from "./input-file.ts";
 
 /** Throws WrongFile for an entry that no node would accept, and for a duplicate key. */

@@ -5,7 +5,7 @@
 import { isAscii, isUtf8 } from "node:buffer";
 import iconv from "iconv-lite";
 import { UsageError } from "#base/exit-code.ts";
-import { markedEncoding } from "../input.ts";
+import { markedEncoding } from "../io/input.ts";
 import { WrongFile } from "./input-file.ts";
 
 const LINE_FEED = 0x0a;

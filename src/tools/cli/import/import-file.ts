@@ -1,9 +1,9 @@
 /** Imports a file: checks all of it, then writes it. */
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import { list } from "#base/words.ts";
-import { selectedDatabase } from "../database.ts";
-import { nameOfInput, readInput } from "../input.ts";
-import { Progress, printNote } from "../output.ts";
+import { nameOfInput, readInput } from "../io/input.ts";
+import { Progress, printNote } from "../io/output.ts";
+import { selectedDatabase } from "../nodes/database.ts";
 import { type BulkOperation, type BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
 import { type FileFormat, formatOfName } from "../transfer/formats.ts";
 import {

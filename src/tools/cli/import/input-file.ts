@@ -1,6 +1,6 @@
 /** What the readers of all formats share: the options, the entries, and what to report. */
 import { isUtf8 } from "node:buffer";
-import { count } from "../output.ts";
+import { count } from "../io/output.ts";
 import type { FileFormat } from "../transfer/formats.ts";
 import type { StoredEntry } from "../transfer/operations.ts";
 

@@ -1,8 +1,8 @@
 /** What `kvnode import` prints at the end, for a file and for Redis alike. */
 
 import { keyFields } from "#base/binary-keys.ts";
-import { printEntries } from "../entry-table.ts";
-import { count, printJson, printNote } from "../output.ts";
+import { printEntries } from "../io/entry-table.ts";
+import { count, printJson, printNote } from "../io/output.ts";
 import type { StoredEntry } from "../transfer/operations.ts";
 import type { FileEntry, SkippedKeys } from "./input-file.ts";
 

@@ -1,7 +1,7 @@
 /** Decompresses a file. The format is recognized by content, because names are often wrong. */
 
 import { brotliDecompressSync, gunzipSync, type Zlib } from "node:zlib";
-import { compressionByMagic } from "../input.ts";
+import { compressionByMagic } from "../io/input.ts";
 import { COMPRESSED_NAME } from "../transfer/formats.ts";
 import { WrongFile } from "./input-file.ts";
 import { type NamedBytes, unzip } from "./unzip.ts";

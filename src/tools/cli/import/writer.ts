@@ -1,6 +1,7 @@
 /** Where an import sends its entries. */
-import { type ClientOptions, clientOf } from "../client-options.ts";
-import { printNote } from "../output.ts";
+
+import { printNote } from "../io/output.ts";
+import { type ClientOptions, clientOf } from "../options/client-options.ts";
 import { BulkWriter } from "../transfer/bulk-writer.ts";
 
 export interface WriterOptions extends ClientOptions {

@@ -9,7 +9,7 @@ import { keyPath, type NodeClient } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
 import { errorOfReply, isDenial } from "../nodes/replies.ts";
 import { type RetryOptions, retry } from "../nodes/retry.ts";
-import { headersOf, ttlText } from "../writes.ts";
+import { headersOf, ttlText } from "../options/writes.ts";
 
 export interface LockTarget {
   /** A client of the node that the user named, with the user's timeout. */

@@ -2,11 +2,11 @@
 import { randomUUID } from "node:crypto";
 import { CommandError, EXIT } from "#base/exit-code.ts";
 import { pause } from "../../client/time.ts";
+import { printNote, showKey } from "../io/output.ts";
 import { ignoreFailure } from "../nodes/errors.ts";
 import { keyPath } from "../nodes/node-client.ts";
 import { errorOfReply } from "../nodes/replies.ts";
-import { printNote, showKey } from "../output.ts";
-import { headersOf, ttlText } from "../writes.ts";
+import { headersOf, ttlText } from "../options/writes.ts";
 import { type FinalReply, HeldLock, type LockTarget, sendLockRequest } from "./held-lock.ts";
 
 /** The length of one long poll. A release just before the poll starts is noticed only after it. */

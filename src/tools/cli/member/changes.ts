@@ -6,10 +6,10 @@ import { codeOfSignal, stopSignals } from "#base/stop-signals.ts";
 import { count, duration, list } from "#base/words.ts";
 import type { MemberChange, MemberList, MemberStatus } from "#core/contracts/api/members.ts";
 import { memberCommand } from "#server/diagnosis/note.ts";
-import type { ClientOptions } from "../client-options.ts";
+import { printJson, printLine, printNote } from "../io/output.ts";
 import { asFailure } from "../nodes/errors.ts";
 import { POLL_MS } from "../nodes/retry.ts";
-import { printJson, printLine, printNote } from "../output.ts";
+import type { ClientOptions } from "../options/client-options.ts";
 import { MemberClient } from "./member-client.ts";
 
 export interface AddOptions extends ClientOptions {

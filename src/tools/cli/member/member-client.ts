@@ -6,12 +6,12 @@
 import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
 import type { MemberChange, MemberList } from "#core/contracts/api/members.ts";
 import type { NodeRequest, Reply } from "../../client/exchange.ts";
-import { type ClientOptions, clientOf } from "../client-options.ts";
+import { printLine, printNote } from "../io/output.ts";
 import { asFailure, isAccessError } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { clientForAddress } from "../nodes/reach.ts";
 import { refusal } from "../nodes/replies.ts";
-import { printLine, printNote } from "../output.ts";
+import { type ClientOptions, clientOf } from "../options/client-options.ts";
 
 const RETRY_MS = 100;
 const NOTE_AFTER_MS = 3_000;

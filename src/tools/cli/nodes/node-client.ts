@@ -16,8 +16,8 @@ import {
   type Send,
 } from "../../client/exchange.ts";
 import { pathOfKey, pathWith, type Query } from "../../client/keys.ts";
-import { selectedDatabase } from "../database.ts";
 import { type ChoiceOptions, chooseNode } from "./choose-node.ts";
+import { selectedDatabase } from "./database.ts";
 import { ignoreForbidden } from "./errors.ts";
 import { Liveness } from "./liveness.ts";
 import { errorOfReply, noReply, refusal } from "./replies.ts";

@@ -11,8 +11,8 @@ import {
   RESOURCE_FIELDS,
   STALL_LONG_MS,
 } from "#server/diagnosis/resources.ts";
+import { colors, printable, printLine, printNote, printTable } from "../io/output.ts";
 import { transport } from "../nodes/transport.ts";
-import { colors, printable, printLine, printNote, printTable } from "../output.ts";
 
 const HEADINGS = ["NODE", "MEMORY", "TOMBSTONES", "EVICTED", "REFUSED", "COMMIT", "STALL"];
 

@@ -13,8 +13,8 @@ import { adviceOf, warningsOf } from "#server/diagnosis/cluster-notes.ts";
 import { incompleteUpgrade } from "#server/diagnosis/group-advice.ts";
 import { note } from "#server/diagnosis/note.ts";
 import type { WorkerReports } from "#server/diagnosis/survey.ts";
+import { colors, count, printable, printJson, printLine, printTable } from "../io/output.ts";
 import type { PartitionedCluster } from "../nodes/discovery.ts";
-import { colors, count, printable, printJson, printLine, printTable } from "../output.ts";
 import { printNotes, printResources, resourcesJson } from "./common.ts";
 
 /** The most partitions that are listed without --partitions. */

@@ -7,8 +7,8 @@ import { votingFollowers } from "#server/contracts/quorum-risk.ts";
 import { type Group, type Member, nameOf } from "#server/diagnosis/group.ts";
 import { notesOf } from "#server/diagnosis/group-advice.ts";
 import { votersOf } from "#server/diagnosis/recovery.ts";
-import type { ClientOptions } from "../client-options.ts";
-import { colors, printJson, printLine, printTable } from "../output.ts";
+import { colors, printJson, printLine, printTable } from "../io/output.ts";
+import type { ClientOptions } from "../options/client-options.ts";
 import { printNotes, printResources, resourcesJson } from "./common.ts";
 
 const HEADINGS = ["NODE", "ADDRESS", "ROLE", "EPOCH", "KEYS", "WATERMARK", "LAG", "STATE"];

@@ -13,7 +13,7 @@ import type { TimedMember } from "#core/entries/collections/member-json.ts";
 import { ID_LENGTH, typeOfId } from "#core/entries/collections/metadata.ts";
 import type { HistoryJson } from "#core/entries/collections/stream-history.ts";
 import { parseObject } from "../../client/exchange.ts";
-import { count } from "../output.ts";
+import { count } from "../io/output.ts";
 import { countLibraries, type Sources } from "./libraries.ts";
 
 export interface BackupEntry {

@@ -9,8 +9,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { formatDuration } from "#base/duration.ts";
 import { CommandError, UsageError } from "#base/exit-code.ts";
-import { writeError } from "../files.ts";
-import { compressionByMagic, nameOfInput, unreadable, untilSilent } from "../input.ts";
+import { writeError } from "../io/files.ts";
+import { compressionByMagic, nameOfInput, unreadable, untilSilent } from "../io/input.ts";
 import { writeAll } from "./save-as.ts";
 
 const CHUNK_BYTES = 256 * 1024;

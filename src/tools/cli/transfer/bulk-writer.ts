@@ -14,7 +14,7 @@ import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import { BATCH_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
 import type { Reply } from "../../client/exchange.ts";
 import { NodeOrder } from "../../client/rounds.ts";
-import { selectedDatabase } from "../database.ts";
+import { selectedDatabase } from "../nodes/database.ts";
 import { ignoreForbidden, isIndeterminate, isUnreachable } from "../nodes/errors.ts";
 import type { CommandRequest, NodeClient } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";

@@ -5,12 +5,12 @@ import { formatDuration } from "#base/duration.ts";
 import { CommandError, EXIT } from "#base/exit-code.ts";
 import { size } from "#base/words.ts";
 import type { Reply } from "../../client/exchange.ts";
-import { untilSilent } from "../input.ts";
+import { untilSilent } from "../io/input.ts";
+import { Progress, printNote } from "../io/output.ts";
 import { isUnreachable, NeverSentError } from "../nodes/errors.ts";
 import { type NodeClient, refuseController } from "../nodes/node-client.ts";
 import { clientForAddress, HOPS_MAX } from "../nodes/reach.ts";
 import { errorOfReply, refusal } from "../nodes/replies.ts";
-import { Progress, printNote } from "../output.ts";
 import type { BackupCheck } from "./backup-format.ts";
 
 /**

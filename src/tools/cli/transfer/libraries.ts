@@ -2,11 +2,11 @@
 import { type CommandError, EXIT, UsageError } from "#base/exit-code.ts";
 import { pathWith } from "../../client/keys.ts";
 import { lacksFeature } from "../../client/legacy/older-nodes.ts";
+import { count } from "../io/output.ts";
 import { asFailure } from "../nodes/errors.ts";
 import type { CommandRequest, NodeClient } from "../nodes/node-client.ts";
 import { errorOfReply, refusal } from "../nodes/replies.ts";
 import { pollUntil } from "../nodes/retry.ts";
-import { count } from "../output.ts";
 
 /** The source of each library, by its name. */
 export type Sources = Map<string, Buffer>;

@@ -8,12 +8,12 @@ import type { CollectionMember } from "#core/entries/collections/member-entry.ts
 import { bytesFromJson, memberToJson } from "#core/entries/collections/member-json.ts";
 import { historyIn } from "#core/entries/collections/stream-history.ts";
 import type { Query } from "../../client/keys.ts";
-import { linesOf } from "../input.ts";
+import { linesOf } from "../io/input.ts";
+import { printNote } from "../io/output.ts";
 import { ignoreForbidden } from "../nodes/errors.ts";
 import { keyPath, listPages, type NodeClient, requestKeys } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
 import { refusal } from "../nodes/replies.ts";
-import { printNote } from "../output.ts";
 import { BackupCheck, type BackupCollection, membersAt, ttlAt } from "./backup-format.ts";
 import {
   downloadBackup,

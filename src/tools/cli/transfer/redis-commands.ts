@@ -7,9 +7,9 @@ import { isRecord, memberToJson, type TimedMember } from "#core/entries/collecti
 import { formatId, idOfName, splitFields } from "#core/entries/collections/stream-entry.ts";
 import type { HistoryJson } from "#core/entries/collections/stream-history.ts";
 import { bytesOf, fromJson } from "#core/entries/formats/value.ts";
+import { printNote } from "../io/output.ts";
 import { ForbiddenError } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
-import { printNote } from "../output.ts";
 import { membersAt, ttlAt } from "./backup-format.ts";
 import { CHUNK_MAX } from "./operations.ts";
 import { downloadSorted, type ReadOptions } from "./read-store.ts";

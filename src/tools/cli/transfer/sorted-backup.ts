@@ -9,7 +9,7 @@ import { parentOf, parseRecord } from "#core/entries/collections/group-records.t
 import { type CollectionMember, shortName } from "#core/entries/collections/member-entry.ts";
 import { isRecord, memberFromJson } from "#core/entries/collections/member-json.ts";
 import { nameOfId, splitId } from "#core/entries/collections/stream-entry.ts";
-import { selectedDatabase } from "../database.ts";
+import { selectedDatabase } from "../nodes/database.ts";
 import {
   type EndingMember,
   RESET,

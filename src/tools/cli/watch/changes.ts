@@ -5,11 +5,11 @@ import { readEvents, type StreamEvent } from "../../client/event-stream.ts";
 import { pathWith } from "../../client/keys.ts";
 import { NodeOrder } from "../../client/rounds.ts";
 import { CATCHING_UP, followWatch, type WatchSource } from "../../client/watch.ts";
+import { printNote } from "../io/output.ts";
 import { DeniedError, UntrustedError } from "../nodes/errors.ts";
 import { type NodeClient, refuseController } from "../nodes/node-client.ts";
 import { errorOfReply } from "../nodes/replies.ts";
 import { discoverNodes } from "../nodes/retry.ts";
-import { printNote } from "../output.ts";
 
 export interface KeyChange {
   readonly event: "put" | "delete";

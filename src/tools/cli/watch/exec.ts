@@ -7,7 +7,7 @@ import { Guard } from "../guard/guard.ts";
 import { readInherited } from "../guard/inherited.ts";
 import { GRACE_MS } from "../guard/messages.ts";
 import { listenFor, raise, SignalRelay } from "../guard/signal-relay.ts";
-import { printNote, showKey } from "../output.ts";
+import { printNote, showKey } from "../io/output.ts";
 import { SHELL } from "../process.ts";
 import { type Change, type KeyChange, withMore } from "./changes.ts";
 

@@ -1,7 +1,7 @@
 /** One node of a local cluster as a child process. */
 
 import type { LinkRule } from "#server/contracts/link-rules.ts";
-import { linesOf } from "../../cli/input.ts";
+import { linesOf } from "../../cli/io/input.ts";
 import { LINK_RULES, RULES_HOLD, STOP_WITH_STDIN } from "../../cli/parent.ts";
 import { selfCommand } from "../../cli/process.ts";
 import type { NodePlan } from "./node-plan.ts";

@@ -1,7 +1,8 @@
 /** Watches a local group, and reports each new leader and how long writes were unavailable. */
+
+import { colors, printLine } from "../../cli/io/output.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";
 import { NodeClient } from "../../cli/nodes/node-client.ts";
-import { colors, printLine } from "../../cli/output.ts";
 import type { ChildNode } from "./child-node.ts";
 import type { RunningCluster } from "./running-cluster.ts";
 

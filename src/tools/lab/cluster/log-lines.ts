@@ -1,7 +1,7 @@
 /** Formats the nodes' log lines for the terminal: shortened, and prefixed with the node's name. */
 
 import { showField } from "#base/logging/log-output.ts";
-import { colors, printable } from "../../cli/output.ts";
+import { colors, printable } from "../../cli/io/output.ts";
 import { parseObject } from "../../client/exchange.ts";
 
 const LEVELS: Readonly<Record<number, string>> = {

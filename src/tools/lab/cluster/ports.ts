@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { attempt } from "#base/attempt.ts";
 import { UsageError } from "#base/exit-code.ts";
-import { count } from "../../cli/output.ts";
+import { count } from "../../cli/io/output.ts";
 import type { NodePlan } from "./node-plan.ts";
 
 export interface PortHolder {

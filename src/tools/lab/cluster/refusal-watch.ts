@@ -1,10 +1,10 @@
 /** Detects that a controller permanently rejects the workers of its own cluster. */
 import { formatDuration } from "#base/duration.ts";
 import type { ControllerSettings } from "#server/config/settings.ts";
+import { printNote } from "../../cli/io/output.ts";
 import { readCluster } from "../../cli/nodes/discovery.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";
 import { NodeClient } from "../../cli/nodes/node-client.ts";
-import { printNote } from "../../cli/output.ts";
 import type { ClusterPlan } from "./plan.ts";
 
 const ASK_TIMEOUT_MS = 1_000;

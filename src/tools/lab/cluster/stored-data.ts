@@ -1,7 +1,7 @@
 /** Checks what a local cluster's data directory holds from an earlier run. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { count, printNote } from "../../cli/output.ts";
+import { count, printNote } from "../../cli/io/output.ts";
 import { type ClusterPlan, planAutoFailover, planGroup } from "./plan.ts";
 
 /** Returns the member URLs stored in a node's directory, or undefined if it has no group yet. */

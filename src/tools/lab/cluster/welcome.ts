@@ -5,7 +5,7 @@ import { shellWord } from "#base/words.ts";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { redisUrlOf } from "#server/config/read-settings.ts";
 import type { CommonSettings } from "#server/config/settings.ts";
-import { colors, count, printLine, printTable } from "../../cli/output.ts";
+import { colors, count, printLine, printTable } from "../../cli/io/output.ts";
 import { commandForUser } from "../../cli/process.ts";
 import type { ChildNode } from "./child-node.ts";
 import type { StartedGroup } from "./group-leader.ts";

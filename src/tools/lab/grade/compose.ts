@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { UsageError } from "#base/exit-code.ts";
-import { printNote } from "../../cli/output.ts";
+import { printNote } from "../../cli/io/output.ts";
 import { planOf } from "./compose-plan.ts";
 import { type Config, projectOf } from "./compose-project.ts";
 import { execute } from "./docker.ts";

@@ -1,7 +1,7 @@
 /** One request to a node that may answer anything, and what its reply means. */
 import { attempt } from "#base/attempt.ts";
 import { duration } from "#base/words.ts";
-import { printable } from "../../cli/output.ts";
+import { printable } from "../../cli/io/output.ts";
 
 /** The address changes when a container restarts. */
 export type Node = { readonly id: string; address: string };

@@ -1,5 +1,5 @@
 /** Collects the results of all rounds. A failure outweighs a doubt, and a doubt a pass. */
-import { printNote } from "../../cli/output.ts";
+import { printNote } from "../../cli/io/output.ts";
 import texts from "./checks.json";
 import type { Exchange } from "./exchange.ts";
 

@@ -1,6 +1,6 @@
 /** Shows a grade in the terminal, and as a self-contained HTML page. */
 import { maxOf } from "#base/arrays.ts";
-import { colors, printable, printLine, tableLines } from "../../cli/output.ts";
+import { colors, printable, printLine, tableLines } from "../../cli/io/output.ts";
 import { pageOf } from "../prove/report.ts";
 import { type Grade, verdictOf } from "./findings.ts";
 import styles from "./report.css" with { type: "text" };

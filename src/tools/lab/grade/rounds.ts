@@ -2,7 +2,7 @@
 import { CommandError } from "#base/exit-code.ts";
 import { meanOfKth } from "#base/order-statistic.ts";
 import { duration } from "#base/words.ts";
-import { printNote } from "../../cli/output.ts";
+import { printNote } from "../../cli/io/output.ts";
 import { awaitNode, delaysInMs, findRoutes } from "./discovery.ts";
 import { isOk } from "./exchange.ts";
 import * as faults from "./fault-checks.ts";

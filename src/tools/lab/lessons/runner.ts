@@ -1,8 +1,8 @@
 /** Runs one lesson at a time, and always restores the cluster afterward. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LessonRun, LessonStep } from "#server/contracts/lessons.ts";
+import { printNote } from "../../cli/io/output.ts";
 import { UnreachableError } from "../../cli/nodes/errors.ts";
-import { printNote } from "../../cli/output.ts";
 import type { LocalLab } from "../faults/local-lab.ts";
 import { type ClusterBefore, recordCluster, restoreCluster } from "./cluster-before.ts";
 import type { Lesson } from "./lesson.ts";

@@ -1,9 +1,9 @@
 /** Which of several nodes a command uses. */
 import { expect, test } from "bun:test";
-import { parseNodes } from "#tools/cli/client-options.ts";
 import { chooseNode } from "#tools/cli/nodes/choose-node.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
 import { ClientTransport } from "#tools/cli/nodes/transport.ts";
+import { parseNodes } from "#tools/cli/options/client-options.ts";
 import { startScriptedNode } from "../../../support/scripted-node.ts";
 
 const HOUR_MS = 3_600_000;

@@ -1,9 +1,9 @@
 /** How commands parse their arguments and display what nodes return. */
 import { describe, expect, test } from "bun:test";
-import { asOption, DEFAULT_NODE, parseNode } from "#tools/cli/client-options.ts";
+import { toJsonText } from "#tools/cli/commands/put.ts";
+import { printable, showKey } from "#tools/cli/io/output.ts";
 import { keyPath } from "#tools/cli/nodes/node-client.ts";
-import { printable, showKey } from "#tools/cli/output.ts";
-import { toJsonText } from "#tools/cli/put.ts";
+import { asOption, DEFAULT_NODE, parseNode } from "#tools/cli/options/client-options.ts";
 import { showLogLine } from "#tools/lab/cluster/log-lines.ts";
 
 describe("a value on the command line", () => {

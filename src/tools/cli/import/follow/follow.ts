@@ -2,10 +2,10 @@
 import { CommandError, EXIT } from "#base/exit-code.ts";
 import { stopSignals } from "#base/stop-signals.ts";
 import { duration } from "#base/words.ts";
-import { clientOf } from "../../client-options.ts";
-import { selectedDatabase } from "../../database.ts";
+import { Progress, printNote } from "../../io/output.ts";
+import { selectedDatabase } from "../../nodes/database.ts";
 import { asFailure } from "../../nodes/errors.ts";
-import { Progress, printNote } from "../../output.ts";
+import { clientOf } from "../../options/client-options.ts";
 import { BulkWriter } from "../../transfer/bulk-writer.ts";
 import { SkippedKeys, showKeyBytes } from "../input-file.ts";
 import { showAddress } from "../redis/connection.ts";

@@ -1,7 +1,7 @@
 /** The order of a follow's work: full passes, passes over changed keys, and the last pass. */
 import { CommandError } from "#base/exit-code.ts";
 import { count, duration, list } from "#base/words.ts";
-import type { Progress } from "../../output.ts";
+import type { Progress } from "../../io/output.ts";
 import { showKeyBytes } from "../input-file.ts";
 import { DisconnectedError } from "../redis/connection.ts";
 import { scanKeys } from "../redis/scan.ts";

@@ -5,7 +5,7 @@ import { CommandError, EXIT } from "#base/exit-code.ts";
 import type { StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
 import { pathWith } from "../../../client/keys.ts";
 import { NodeOrder } from "../../../client/rounds.ts";
-import { selectedDatabase } from "../../database.ts";
+import { selectedDatabase } from "../../nodes/database.ts";
 import { DeniedError, ForbiddenError, ignoreFailure } from "../../nodes/errors.ts";
 import { listPages, NodeClient } from "../../nodes/node-client.ts";
 import { clientForAddress } from "../../nodes/reach.ts";

@@ -1,8 +1,8 @@
 /** Imports the keys of a running Redis, writing while it scans. */
 import { CommandError, UsageError } from "#base/exit-code.ts";
-import { clientOf } from "../../client-options.ts";
-import { readBytes } from "../../input.ts";
-import { count, Progress, printNote } from "../../output.ts";
+import { readBytes } from "../../io/input.ts";
+import { count, Progress, printNote } from "../../io/output.ts";
+import { clientOf } from "../../options/client-options.ts";
 import type { BulkWriter } from "../../transfer/bulk-writer.ts";
 import { SkippedKeys } from "../input-file.ts";
 import {

@@ -1,6 +1,7 @@
 /** Copies the function libraries of Redis. A refusal at either end is only a warning. */
+
+import { printNote } from "../../io/output.ts";
 import type { NodeClient } from "../../nodes/node-client.ts";
-import { printNote } from "../../output.ts";
 import {
   deleteLibrary,
   loadLibraries,

@@ -1,7 +1,7 @@
 /** Finds the servers that hold the keys: the one in the URL, or every primary of its cluster. */
 import { CommandError, UsageError } from "#base/exit-code.ts";
-import { selectedDatabase } from "../../database.ts";
-import { count } from "../../output.ts";
+import { count } from "../../io/output.ts";
+import { selectedDatabase } from "../../nodes/database.ts";
 import { type RedisAddress, RedisConnection, type RedisTarget, showAddress } from "./connection.ts";
 
 const CLUSTER_SLOTS = 16_384;

@@ -1,6 +1,6 @@
 /** Tells a dry run which of the commands that a Redis has run kvnode would refuse. */
 import { adviceFor } from "#server/redis/commands/table/refusals.ts";
-import { count, printNote } from "../../output.ts";
+import { count, printNote } from "../../io/output.ts";
 import type { RedisConnection } from "./connection.ts";
 
 type Server = Pick<RedisConnection, "name" | "pipeline">;

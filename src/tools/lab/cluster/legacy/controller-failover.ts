@@ -4,7 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { colors, count } from "../../../cli/output.ts";
+import { colors, count } from "../../../cli/io/output.ts";
 import { FailoverWatch, type LeaderFinder } from "../failover-watch.ts";
 import { directoryOf, sharedEnvironment } from "../node-plan.ts";
 import {

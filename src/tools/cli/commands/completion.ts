@@ -1,9 +1,9 @@
 /** `kvnode completion`: prints a tab completion script for a shell. */
 import { Argument, type Command } from "commander";
-import { exampleHelp } from "./client-options.ts";
-import { describeCommands } from "./completion/commands.ts";
-import { bashScript, zshScript } from "./completion/scripts.ts";
-import { printLine } from "./output.ts";
+import { describeCommands } from "../completion/commands.ts";
+import { bashScript, zshScript } from "../completion/scripts.ts";
+import { printLine } from "../io/output.ts";
+import { exampleHelp } from "../options/client-options.ts";
 
 const SCRIPTS = { bash: bashScript, zsh: zshScript };
 

@@ -4,17 +4,17 @@ import { SQLiteError } from "bun:sqlite";
 import type { Command } from "commander";
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import type { DatabaseList } from "#core/contracts/api/answers.ts";
-import { addKeyOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { selectedDatabase } from "./database.ts";
-import { asFailure } from "./nodes/errors.ts";
-import type { NodeClient } from "./nodes/node-client.ts";
-import { count, Progress, printJson, printNote } from "./output.ts";
-import { staleOption } from "./transfer/download.ts";
-import { type FileFormat, formatOfName, formatOption, writeEntries } from "./transfer/formats.ts";
-import { type ReadOptions, readStore } from "./transfer/read-store.ts";
-import { redisCommands } from "./transfer/redis-commands.ts";
-import { encoded, isStandardOutput, saveAs } from "./transfer/save-as.ts";
-import { SortedBackup } from "./transfer/sorted-backup.ts";
+import { count, Progress, printJson, printNote } from "../io/output.ts";
+import { selectedDatabase } from "../nodes/database.ts";
+import { asFailure } from "../nodes/errors.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
+import { addKeyOptions, type ClientOptions, clientOf } from "../options/client-options.ts";
+import { staleOption } from "../transfer/download.ts";
+import { type FileFormat, formatOfName, formatOption, writeEntries } from "../transfer/formats.ts";
+import { type ReadOptions, readStore } from "../transfer/read-store.ts";
+import { redisCommands } from "../transfer/redis-commands.ts";
+import { encoded, isStandardOutput, saveAs } from "../transfer/save-as.ts";
+import { SortedBackup } from "../transfer/sorted-backup.ts";
 
 interface ExportOptions extends ClientOptions, ReadOptions {
   readonly format?: FileFormat | "resp";

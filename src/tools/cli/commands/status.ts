@@ -1,15 +1,15 @@
 /** `kvnode status`: shows all nodes in a table. */
 
 import type { Command } from "commander";
-import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { findGroup, findPartitioned, workerReports } from "./nodes/discovery.ts";
-import { asFailure, ignoreFailure, NeverSentError } from "./nodes/errors.ts";
-import { NodeClient } from "./nodes/node-client.ts";
-import { transport } from "./nodes/transport.ts";
-import { printNote } from "./output.ts";
-import { silentAddresses } from "./status/redis-addresses.ts";
-import { showCluster } from "./status/show-cluster.ts";
-import { showGroup } from "./status/show-group.ts";
+import { printNote } from "../io/output.ts";
+import { findGroup, findPartitioned, workerReports } from "../nodes/discovery.ts";
+import { asFailure, ignoreFailure, NeverSentError } from "../nodes/errors.ts";
+import { NodeClient } from "../nodes/node-client.ts";
+import { transport } from "../nodes/transport.ts";
+import { addClientOptions, type ClientOptions, clientOf } from "../options/client-options.ts";
+import { silentAddresses } from "../status/redis-addresses.ts";
+import { showCluster } from "../status/show-cluster.ts";
+import { showGroup } from "../status/show-group.ts";
 
 interface StatusOptions extends ClientOptions {
   readonly partitions?: boolean;

@@ -1,10 +1,15 @@
 /** `kvnode quorum`: changes the write quorum of a group. */
 import type { Command } from "commander";
 import { count } from "#base/words.ts";
-import { addClientOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
-import { requestAtLeader } from "./nodes/reach.ts";
-import { refusal } from "./nodes/replies.ts";
-import { printLine } from "./output.ts";
+import { printLine } from "../io/output.ts";
+import { requestAtLeader } from "../nodes/reach.ts";
+import { refusal } from "../nodes/replies.ts";
+import {
+  addClientOptions,
+  type ClientOptions,
+  clientOf,
+  parseCount,
+} from "../options/client-options.ts";
 
 interface QuorumOptions extends ClientOptions {
   readonly force?: boolean;

@@ -5,12 +5,16 @@ import { CommandError, EXIT } from "#base/exit-code.ts";
 import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { votingFollowers } from "#server/contracts/quorum-risk.ts";
 import { quorumCommand, type Target, type TlsFlags } from "#server/diagnosis/note.ts";
-import { addClientOptions, type ClientOptions, clientOfOneNode } from "./client-options.ts";
-import { asFailure, ignoreFailure, isIndeterminate } from "./nodes/errors.ts";
-import type { NodeClient } from "./nodes/node-client.ts";
-import { refusal } from "./nodes/replies.ts";
-import { POLL_MS, pollUntil } from "./nodes/retry.ts";
-import { colors, printJson, printLine, printNote } from "./output.ts";
+import { colors, printJson, printLine, printNote } from "../io/output.ts";
+import { asFailure, ignoreFailure, isIndeterminate } from "../nodes/errors.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
+import { refusal } from "../nodes/replies.ts";
+import { POLL_MS, pollUntil } from "../nodes/retry.ts";
+import {
+  addClientOptions,
+  type ClientOptions,
+  clientOfOneNode,
+} from "../options/client-options.ts";
 
 interface PromoteOptions extends ClientOptions {
   readonly forceUnclean?: boolean;

@@ -3,14 +3,14 @@ import type { Command } from "commander";
 import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
 import { size } from "#base/words.ts";
 import { type BackupEnd, isLibraryLine, isMemberLine } from "#core/contracts/api/backup.ts";
-import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { linesOf } from "./input.ts";
-import { isIndeterminate } from "./nodes/errors.ts";
-import type { NodeClient } from "./nodes/node-client.ts";
-import { requestAtLeader } from "./nodes/reach.ts";
-import { errorOfReply } from "./nodes/replies.ts";
-import { count, Progress, printable, printJson, printLine, printNote } from "./output.ts";
-import { BackupCollections, type Numbered } from "./transfer/backup-collections.ts";
+import { linesOf } from "../io/input.ts";
+import { count, Progress, printable, printJson, printLine, printNote } from "../io/output.ts";
+import { isIndeterminate } from "../nodes/errors.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
+import { requestAtLeader } from "../nodes/reach.ts";
+import { errorOfReply } from "../nodes/replies.ts";
+import { addClientOptions, type ClientOptions, clientOf } from "../options/client-options.ts";
+import { BackupCollections, type Numbered } from "../transfer/backup-collections.ts";
 import {
   BackupCheck,
   type BackupEntry,
@@ -19,12 +19,12 @@ import {
   readBackupEntry,
   ttlAt,
   withLibraries,
-} from "./transfer/backup-format.ts";
-import { BackupSource } from "./transfer/backup-source.ts";
-import { type BulkOperation, BulkWriter } from "./transfer/bulk-writer.ts";
-import { PARTIAL_WARNING } from "./transfer/download.ts";
-import { loadLibraries } from "./transfer/libraries.ts";
-import { deleteOperation, putOperation } from "./transfer/operations.ts";
+} from "../transfer/backup-format.ts";
+import { BackupSource } from "../transfer/backup-source.ts";
+import { type BulkOperation, BulkWriter } from "../transfer/bulk-writer.ts";
+import { PARTIAL_WARNING } from "../transfer/download.ts";
+import { loadLibraries } from "../transfer/libraries.ts";
+import { deleteOperation, putOperation } from "../transfer/operations.ts";
 
 interface RestoreOptions extends ClientOptions {
   readonly verify?: boolean;

@@ -12,12 +12,12 @@ import { shellWord } from "#base/words.ts";
 import { parseRequestId } from "#core/contracts/requests/idempotency-key.ts";
 import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { NotAllowed, parseTimeout } from "#server/config/setting.ts";
-import type { Answer, NodeRequest } from "../client/exchange.ts";
+import type { Answer, NodeRequest } from "../../client/exchange.ts";
+import { printLine, printNote } from "../io/output.ts";
+import { isIndeterminate } from "../nodes/errors.ts";
+import { requestAtLeader } from "../nodes/reach.ts";
+import { errorOfReply } from "../nodes/replies.ts";
 import { asOption, type ClientOptions, clientOf } from "./client-options.ts";
-import { isIndeterminate } from "./nodes/errors.ts";
-import { requestAtLeader } from "./nodes/reach.ts";
-import { errorOfReply } from "./nodes/replies.ts";
-import { printLine, printNote } from "./output.ts";
 
 export interface WriteOptions {
   /** In ms. */

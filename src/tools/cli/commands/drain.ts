@@ -3,11 +3,11 @@
 import type { Command } from "commander";
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
-import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { findPartitioned, readCluster } from "./nodes/discovery.ts";
-import type { NodeClient } from "./nodes/node-client.ts";
-import { refusal } from "./nodes/replies.ts";
-import { count, printJson, printLine, printNote } from "./output.ts";
+import { count, printJson, printLine, printNote } from "../io/output.ts";
+import { findPartitioned, readCluster } from "../nodes/discovery.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
+import { refusal } from "../nodes/replies.ts";
+import { addClientOptions, type ClientOptions, clientOf } from "../options/client-options.ts";
 
 interface DrainOptions extends ClientOptions {
   readonly undo?: boolean;

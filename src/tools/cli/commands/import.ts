@@ -2,12 +2,12 @@
 
 import { type Command, Option } from "commander";
 import { UsageError } from "#base/exit-code.ts";
-import { addKeyOptions, parseCount } from "./client-options.ts";
-import { type FollowOptions, followRedis } from "./import/follow/follow.ts";
-import { type FileImportOptions, importFile } from "./import/import-file.ts";
-import { importRedis } from "./import/redis/import-redis.ts";
-import { formatOption } from "./transfer/formats.ts";
-import { durationOption } from "./writes.ts";
+import { type FollowOptions, followRedis } from "../import/follow/follow.ts";
+import { type FileImportOptions, importFile } from "../import/import-file.ts";
+import { importRedis } from "../import/redis/import-redis.ts";
+import { addKeyOptions, parseCount } from "../options/client-options.ts";
+import { durationOption } from "../options/writes.ts";
+import { formatOption } from "../transfer/formats.ts";
 
 interface ImportOptions extends FileImportOptions, FollowOptions {
   readonly from?: string;

@@ -4,10 +4,10 @@ import type { Command } from "commander";
 import { formatDuration } from "#base/duration.ts";
 import { UsageError } from "#base/exit-code.ts";
 import { whyNotJson } from "#base/json-text.ts";
-import { addKeyOptions, type KeyOptions, keyEncodingOption } from "./client-options.ts";
-import { nameOfInput, readInput, textOf } from "./input.ts";
-import { keyPath } from "./nodes/node-client.ts";
-import { count, printable, printLine, showKey } from "./output.ts";
+import { nameOfInput, readInput, textOf } from "../io/input.ts";
+import { count, printable, printLine, showKey } from "../io/output.ts";
+import { keyPath } from "../nodes/node-client.ts";
+import { addKeyOptions, type KeyOptions, keyEncodingOption } from "../options/client-options.ts";
 import {
   confirmation,
   durationOption,
@@ -18,7 +18,7 @@ import {
   sendWrite,
   ttlText,
   type WriteOptions,
-} from "./writes.ts";
+} from "../options/writes.ts";
 
 type PutOptions = KeyOptions & WriteOptions & ValueOptions;
 

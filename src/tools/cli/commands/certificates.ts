@@ -2,10 +2,10 @@
 import { isIP } from "node:net";
 import { domainToASCII } from "node:url";
 import { type Command, InvalidArgumentError } from "commander";
-import { pathOf } from "./access/credentials.ts";
-import { addExamples, parseCount } from "./client-options.ts";
-import { explainFileError } from "./files.ts";
-import { printLine } from "./output.ts";
+import { pathOf } from "../access/credentials.ts";
+import { explainFileError } from "../io/files.ts";
+import { printLine } from "../io/output.ts";
+import { addExamples, parseCount } from "../options/client-options.ts";
 
 interface CertificatesOptions {
   readonly out: string;
@@ -41,7 +41,7 @@ export function addCertificates(program: Command): void {
 async function certificates(hosts: string[], options: CertificatesOptions): Promise<void> {
   const directory = pathOf({ label: "--out", text: options.out });
   // Loaded lazily, because its libraries would slow down the start of every other command.
-  const { writeCertificates } = await import("./certificates/directory.ts");
+  const { writeCertificates } = await import("../certificates/directory.ts");
   try {
     for (const line of writeCertificates({ ...options, directory, hosts })) printLine(line);
   } catch (error) {

@@ -1,10 +1,10 @@
 /** `kvnode backup`: a point-in-time copy of every key, in one file. */
 import type { Command } from "commander";
-import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { printJson, printNote } from "./output.ts";
-import { BackupCheck, countsOf } from "./transfer/backup-format.ts";
-import { downloadBackup, type StaleOptions, staleOption } from "./transfer/download.ts";
-import { isStandardOutput, saveAs } from "./transfer/save-as.ts";
+import { printJson, printNote } from "../io/output.ts";
+import { addClientOptions, type ClientOptions, clientOf } from "../options/client-options.ts";
+import { BackupCheck, countsOf } from "../transfer/backup-format.ts";
+import { downloadBackup, type StaleOptions, staleOption } from "../transfer/download.ts";
+import { isStandardOutput, saveAs } from "../transfer/save-as.ts";
 
 export function addBackup(program: Command): void {
   const command = program

@@ -2,9 +2,14 @@
 
 import type { Command } from "commander";
 import { NotAllowed } from "#server/config/setting.ts";
-import { addKeyOptions, asOption, type KeyOptions, keyEncodingOption } from "./client-options.ts";
-import { keyPath } from "./nodes/node-client.ts";
-import { printLine, showKey, showTtl } from "./output.ts";
+import { printLine, showKey, showTtl } from "../io/output.ts";
+import { keyPath } from "../nodes/node-client.ts";
+import {
+  addKeyOptions,
+  asOption,
+  type KeyOptions,
+  keyEncodingOption,
+} from "../options/client-options.ts";
 import {
   confirmation,
   durationOption,
@@ -12,7 +17,7 @@ import {
   sendOnce,
   ttlText,
   type WriteOptions,
-} from "./writes.ts";
+} from "../options/writes.ts";
 
 export function addAdd(program: Command): void {
   const command = program

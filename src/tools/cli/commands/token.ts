@@ -14,11 +14,11 @@ import {
   type TokenRole,
   TokensFileError,
 } from "#server/security/tokens-file.ts";
-import { firstGiven, pathOf } from "./access/credentials.ts";
-import { addExamples } from "./client-options.ts";
-import { explainFileError, replaceFile, targetOf } from "./files.ts";
-import { readInput, textOf } from "./input.ts";
-import { printJson, printLine, printNote, printTable, showKey } from "./output.ts";
+import { firstGiven, pathOf } from "../access/credentials.ts";
+import { explainFileError, replaceFile, targetOf } from "../io/files.ts";
+import { readInput, textOf } from "../io/input.ts";
+import { printJson, printLine, printNote, printTable, showKey } from "../io/output.ts";
+import { addExamples } from "../options/client-options.ts";
 
 interface FileOptions {
   readonly file?: string;

@@ -4,12 +4,17 @@ import { CommandEnd, EXIT } from "#base/exit-code.ts";
 import { withHttps } from "#base/loopback.ts";
 import { readSettings } from "#server/config/read-settings.ts";
 import type { TlsFlags } from "#server/diagnosis/note.ts";
-import { addTlsOptions, firstGiven, readPair, readTls, readToken } from "./access/credentials.ts";
-import { exampleHelp, nodeOption, refuseEndpointUrl, timeoutOption } from "./client-options.ts";
-import { asFailure } from "./nodes/errors.ts";
-import { NodeClient } from "./nodes/node-client.ts";
-import { ClientTransport, useTransport } from "./nodes/transport.ts";
-import { printJson, printLine, printNote } from "./output.ts";
+import { addTlsOptions, firstGiven, readPair, readTls, readToken } from "../access/credentials.ts";
+import { printJson, printLine, printNote } from "../io/output.ts";
+import { asFailure } from "../nodes/errors.ts";
+import { NodeClient } from "../nodes/node-client.ts";
+import { ClientTransport, useTransport } from "../nodes/transport.ts";
+import {
+  exampleHelp,
+  nodeOption,
+  refuseEndpointUrl,
+  timeoutOption,
+} from "../options/client-options.ts";
 
 interface HealthOptions extends TlsFlags {
   readonly node?: readonly string[];

@@ -3,16 +3,16 @@ import type { Command } from "commander";
 import { count, duration } from "#base/words.ts";
 import type { MemberList, MemberStatus } from "#core/contracts/api/members.ts";
 import { parseAddress, parseMember } from "#server/config/address.ts";
+import { printJson, printLine, printTable } from "../io/output.ts";
+import { add, remove, replace } from "../member/changes.ts";
+import { MemberClient } from "../member/member-client.ts";
 import {
   addClientOptions,
   addExamples,
   asOption,
   type ClientOptions,
   waitOption,
-} from "./client-options.ts";
-import { add, remove, replace } from "./member/changes.ts";
-import { MemberClient } from "./member/member-client.ts";
-import { printJson, printLine, printTable } from "./output.ts";
+} from "../options/client-options.ts";
 
 /** A removal may include a handover and an election. */
 const TIMEOUT_MS = 20_000;

@@ -4,16 +4,20 @@ import { createInterface } from "node:readline";
 import type { Command } from "commander";
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import { count, size } from "#base/words.ts";
-import type { Answer, Reply } from "../client/exchange.ts";
-import { pathWith } from "../client/keys.ts";
-import { addKeyOptions, clientOf, type KeyOptions, keyEncodingOption } from "./client-options.ts";
-import { selectedDatabase } from "./database.ts";
-import { isIndeterminate } from "./nodes/errors.ts";
-import { keyPath, type NodeClient } from "./nodes/node-client.ts";
-import { requestAtLeader } from "./nodes/reach.ts";
-import { errorOfReply } from "./nodes/replies.ts";
-import { Progress, printable, printJson, printLine, showKey } from "./output.ts";
-import { readUsage } from "./usage.ts";
+import type { Answer, Reply } from "../../client/exchange.ts";
+import { pathWith } from "../../client/keys.ts";
+import { Progress, printable, printJson, printLine, showKey } from "../io/output.ts";
+import { selectedDatabase } from "../nodes/database.ts";
+import { isIndeterminate } from "../nodes/errors.ts";
+import { keyPath, type NodeClient } from "../nodes/node-client.ts";
+import { requestAtLeader } from "../nodes/reach.ts";
+import { errorOfReply } from "../nodes/replies.ts";
+import {
+  addKeyOptions,
+  clientOf,
+  type KeyOptions,
+  keyEncodingOption,
+} from "../options/client-options.ts";
 import {
   confirmation,
   hasWriteOptions,
@@ -22,7 +26,8 @@ import {
   ifVersionOption,
   sendWrite,
   type WriteOptions,
-} from "./writes.ts";
+} from "../options/writes.ts";
+import { readUsage } from "./usage.ts";
 
 interface DeleteOptions extends KeyOptions, WriteOptions {
   readonly prefix?: string;

@@ -4,17 +4,7 @@ import { type Command, Option } from "commander";
 import { type CollectionType, describeCollection } from "#base/collection-types.ts";
 import { CommandError } from "#base/exit-code.ts";
 import { elementTexts, memberTexts } from "#base/json-text.ts";
-import type { Reply } from "../client/exchange.ts";
-import {
-  addKeyOptions,
-  clientOf,
-  type KeyOptions,
-  keyEncodingOption,
-  parseCount,
-} from "./client-options.ts";
-import { keyPath } from "./nodes/node-client.ts";
-import { requestAtLeader } from "./nodes/reach.ts";
-import { refusal } from "./nodes/replies.ts";
+import type { Reply } from "../../client/exchange.ts";
 import {
   count,
   onClosedOutput,
@@ -23,7 +13,17 @@ import {
   printNote,
   showKey,
   showTtl,
-} from "./output.ts";
+} from "../io/output.ts";
+import { keyPath } from "../nodes/node-client.ts";
+import { requestAtLeader } from "../nodes/reach.ts";
+import { refusal } from "../nodes/replies.ts";
+import {
+  addKeyOptions,
+  clientOf,
+  type KeyOptions,
+  keyEncodingOption,
+  parseCount,
+} from "../options/client-options.ts";
 
 interface GetOptions extends KeyOptions {
   readonly level?: string;

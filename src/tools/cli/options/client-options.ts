@@ -6,12 +6,12 @@ import { refuseCredentials, whyNoAddress } from "#server/config/address.ts";
 import { cleanValue, suspiciousCharacterHint } from "#server/config/clean-value.ts";
 import { NotAllowed, parseTimeout, parseWhole, quoteGiven } from "#server/config/setting.ts";
 import type { TlsFlags } from "#server/diagnosis/note.ts";
-import { addTlsOptions, readTls, readToken } from "./access/credentials.ts";
-import { addDatabaseOption } from "./database.ts";
-import type { ChoiceOptions } from "./nodes/choose-node.ts";
-import { NodeClient } from "./nodes/node-client.ts";
-import { isDenial } from "./nodes/replies.ts";
-import { ClientTransport, useTransport } from "./nodes/transport.ts";
+import { addTlsOptions, readTls, readToken } from "../access/credentials.ts";
+import type { ChoiceOptions } from "../nodes/choose-node.ts";
+import { addDatabaseOption } from "../nodes/database.ts";
+import { NodeClient } from "../nodes/node-client.ts";
+import { isDenial } from "../nodes/replies.ts";
+import { ClientTransport, useTransport } from "../nodes/transport.ts";
 
 export interface ClientOptions extends TlsFlags {
   /** At least one URL. Use `clientOf`, which chooses among them. */

@@ -3,12 +3,17 @@
 import type { Command } from "commander";
 import { UsageError } from "#base/exit-code.ts";
 import { whyNotJson } from "#base/json-text.ts";
-import { keyOf } from "../client/keys.ts";
-import { addKeyOptions, type ClientOptions } from "./client-options.ts";
-import { printEntries, type ShownEntry } from "./entry-table.ts";
-import { nameOfInput, readInput, textOf } from "./input.ts";
-import { printLine } from "./output.ts";
-import { confirmation, idempotencyKeyOption, sendOnce, type WriteOptions } from "./writes.ts";
+import { keyOf } from "../../client/keys.ts";
+import { printEntries, type ShownEntry } from "../io/entry-table.ts";
+import { nameOfInput, readInput, textOf } from "../io/input.ts";
+import { printLine } from "../io/output.ts";
+import { addKeyOptions, type ClientOptions } from "../options/client-options.ts";
+import {
+  confirmation,
+  idempotencyKeyOption,
+  sendOnce,
+  type WriteOptions,
+} from "../options/writes.ts";
 
 export function addBatch(program: Command): void {
   const command = program

@@ -2,8 +2,8 @@
 import type { Command } from "commander";
 import { CommandError } from "#base/exit-code.ts";
 import { leaderAmong, type Member, nameOf } from "#server/diagnosis/group.ts";
-import { checkCluster } from "./check/check-cluster.ts";
-import { inCommonState } from "./check/common-state.ts";
+import { checkCluster } from "../check/check-cluster.ts";
+import { inCommonState } from "../check/common-state.ts";
 import {
   areEqual,
   compareUntil,
@@ -14,13 +14,18 @@ import {
   type Replica,
   showAbsence,
   showCounts,
-} from "./check/compare.ts";
-import type { Differences } from "./check/dumps.ts";
-import { addClientOptions, type ClientOptions, clientOf, waitOption } from "./client-options.ts";
-import { findGroup, findPartitioned } from "./nodes/discovery.ts";
-import type { NodeClient } from "./nodes/node-client.ts";
-import { pollUntil } from "./nodes/retry.ts";
-import { count, printJson, printLine, printTable } from "./output.ts";
+} from "../check/compare.ts";
+import type { Differences } from "../check/dumps.ts";
+import { count, printJson, printLine, printTable } from "../io/output.ts";
+import { findGroup, findPartitioned } from "../nodes/discovery.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
+import { pollUntil } from "../nodes/retry.ts";
+import {
+  addClientOptions,
+  type ClientOptions,
+  clientOf,
+  waitOption,
+} from "../options/client-options.ts";
 
 interface CheckOptions extends ClientOptions {
   readonly wait: number;

@@ -3,14 +3,14 @@ import type { Command } from "commander";
 import { CommandError } from "#base/exit-code.ts";
 import { clockTime, count, duration } from "#base/words.ts";
 import type { SlowLogPage, SlowRequest } from "#core/contracts/api/answers.ts";
+import { printable, printLine, printNote, printTable, showKey } from "../io/output.ts";
+import { refusal } from "../nodes/replies.ts";
 import {
   addClientOptions,
   type ClientOptions,
   clientOf,
   clientOfOneNode,
-} from "./client-options.ts";
-import { refusal } from "./nodes/replies.ts";
-import { printable, printLine, printNote, printTable, showKey } from "./output.ts";
+} from "../options/client-options.ts";
 
 interface SlowlogOptions extends ClientOptions {
   readonly reset?: boolean;

@@ -2,11 +2,16 @@
 
 import { once } from "node:events";
 import type { Command } from "commander";
-import { addExamples, addNodeOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { addDatabaseOption } from "./database.ts";
-import { onClosedOutput, printNote } from "./output.ts";
-import { type Change, watchChanges, withPlainStart } from "./watch/changes.ts";
-import { ExecCommand, holdBackGaps } from "./watch/exec.ts";
+import { onClosedOutput, printNote } from "../io/output.ts";
+import { addDatabaseOption } from "../nodes/database.ts";
+import {
+  addExamples,
+  addNodeOptions,
+  type ClientOptions,
+  clientOf,
+} from "../options/client-options.ts";
+import { type Change, watchChanges, withPlainStart } from "../watch/changes.ts";
+import { ExecCommand, holdBackGaps } from "../watch/exec.ts";
 
 interface WatchOptions extends ClientOptions {
   readonly state?: boolean;

@@ -4,12 +4,17 @@ import type { Command } from "commander";
 import { pushAll } from "#base/arrays.ts";
 import { elementTexts, memberTexts } from "#base/json-text.ts";
 import { isPlainWord } from "#base/words.ts";
-import type { Reply } from "../client/exchange.ts";
-import { inKeyOrder } from "../client/keys.ts";
-import { addKeyOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
-import { entryLines, type ShownEntry } from "./entry-table.ts";
-import { listPages } from "./nodes/node-client.ts";
-import { count, onClosedOutput, printLine, printNote, showKey } from "./output.ts";
+import type { Reply } from "../../client/exchange.ts";
+import { inKeyOrder } from "../../client/keys.ts";
+import { entryLines, type ShownEntry } from "../io/entry-table.ts";
+import { count, onClosedOutput, printLine, printNote, showKey } from "../io/output.ts";
+import { listPages } from "../nodes/node-client.ts";
+import {
+  addKeyOptions,
+  type ClientOptions,
+  clientOf,
+  parseCount,
+} from "../options/client-options.ts";
 import { delimiterOption } from "./usage.ts";
 
 interface ListOptions extends ClientOptions {

@@ -3,19 +3,24 @@ import { hostname } from "node:os";
 import type { Command } from "commander";
 import { CommandEnd, EXIT } from "#base/exit-code.ts";
 import { codeOfSignal, stopSignals } from "#base/stop-signals.ts";
-import { NodeOrder } from "../client/rounds.ts";
-import { addNodeOptions, type ClientOptions, clientOf, exampleHelp } from "./client-options.ts";
-import { addDatabaseOption } from "./database.ts";
-import { findProgram } from "./guard/find-program.ts";
-import { Guard } from "./guard/guard.ts";
-import { readInherited } from "./guard/inherited.ts";
-import { GRACE_MS } from "./guard/messages.ts";
-import { listenFor, raise, SignalRelay } from "./guard/signal-relay.ts";
-import { type HeldLock, LATE, type Loss } from "./lock/held-lock.ts";
-import { takeLock } from "./lock/take-lock.ts";
-import { discoverNodes } from "./nodes/retry.ts";
-import { onClosedOutput, printNote, showKey } from "./output.ts";
-import { durationOption } from "./writes.ts";
+import { NodeOrder } from "../../client/rounds.ts";
+import { findProgram } from "../guard/find-program.ts";
+import { Guard } from "../guard/guard.ts";
+import { readInherited } from "../guard/inherited.ts";
+import { GRACE_MS } from "../guard/messages.ts";
+import { listenFor, raise, SignalRelay } from "../guard/signal-relay.ts";
+import { onClosedOutput, printNote, showKey } from "../io/output.ts";
+import { type HeldLock, LATE, type Loss } from "../lock/held-lock.ts";
+import { takeLock } from "../lock/take-lock.ts";
+import { addDatabaseOption } from "../nodes/database.ts";
+import { discoverNodes } from "../nodes/retry.ts";
+import {
+  addNodeOptions,
+  type ClientOptions,
+  clientOf,
+  exampleHelp,
+} from "../options/client-options.ts";
+import { durationOption } from "../options/writes.ts";
 
 interface LockOptions extends ClientOptions {
   /** In ms. */

@@ -4,11 +4,16 @@ import { type Command, Option } from "commander";
 import { maxOf } from "#base/arrays.ts";
 import { count, size } from "#base/words.ts";
 import type { Usage } from "#core/contracts/api/answers.ts";
-import { pathWith, type Query } from "../client/keys.ts";
-import { addKeyOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
-import { type NodeClient, requestKeys } from "./nodes/node-client.ts";
-import { errorOfReply } from "./nodes/replies.ts";
-import { Progress, printJson, printNote, printTable, showKey } from "./output.ts";
+import { pathWith, type Query } from "../../client/keys.ts";
+import { Progress, printJson, printNote, printTable, showKey } from "../io/output.ts";
+import { type NodeClient, requestKeys } from "../nodes/node-client.ts";
+import { errorOfReply } from "../nodes/replies.ts";
+import {
+  addKeyOptions,
+  type ClientOptions,
+  clientOf,
+  parseCount,
+} from "../options/client-options.ts";
 
 interface UsageOptions extends ClientOptions {
   readonly prefix: string;

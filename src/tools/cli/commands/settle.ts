@@ -2,18 +2,18 @@
 
 import type { Command } from "commander";
 import { CommandError, EXIT } from "#base/exit-code.ts";
-import { pathWith } from "../client/keys.ts";
+import { pathWith } from "../../client/keys.ts";
+import { printLine } from "../io/output.ts";
+import { requestAtLeader } from "../nodes/reach.ts";
+import { errorOfReply } from "../nodes/replies.ts";
 import {
   addKeyOptions,
   asOption,
   clientOf,
   type KeyOptions,
   keyEncodingOption,
-} from "./client-options.ts";
-import { requestAtLeader } from "./nodes/reach.ts";
-import { errorOfReply } from "./nodes/replies.ts";
-import { printLine } from "./output.ts";
-import { durationOption, parseIdempotencyKey, ttlText } from "./writes.ts";
+} from "../options/client-options.ts";
+import { durationOption, parseIdempotencyKey, ttlText } from "../options/writes.ts";
 
 interface SettleOptions extends KeyOptions {
   /** In ms. */
