@@ -14,7 +14,7 @@ const ARGUMENTS = ["audit", "--omit=dev", "--json", "--fetch-retries=0", "--no-u
 export function runAudit(timeoutMs = 20_000) {
   const startedAt = performance.now();
   const { skipped, problems = [] } = audit(timeoutMs);
-  // The same rule as in test/support/needs.ts.
+  // The same rule as in test/support/runner/needs.ts.
   const { TEST_STRICT, TEST_WITHOUT = "" } = process.env;
   if (skipped !== undefined && TEST_STRICT && !TEST_WITHOUT.split(",").includes("audit")) {
     problems.push(`No audit: ${skipped}. Fix that, or add audit to TEST_WITHOUT.`);

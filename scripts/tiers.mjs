@@ -4,7 +4,8 @@
  * its time. No guarantee may depend on those; see test/guarantee-tests.md.
  *
  * A file that can start real nodes is slow, and any other is quick, unless it is listed here. To
- * move a single test, or to give it more iterations in the full suite, see test/support/tier.ts.
+ * move a single test, or to give it more iterations in the full suite, see
+ * test/support/runner/tier.ts.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -188,7 +189,7 @@ export function expectedSecondsOf(file) {
 }
 
 /** The helper through which tests start real nodes. */
-const NODE_STARTER = "test/support/kvnode-process.ts";
+const NODE_STARTER = "test/support/processes/kvnode-process.ts";
 
 /** @param {Tier[]} tiers */
 export function filesOf(...tiers) {

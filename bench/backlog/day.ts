@@ -1,6 +1,6 @@
 /** Runs a library's day with a backlog on a new store, for the benchmark and the tests. */
 import { join } from "node:path";
-import { succeeds } from "../../test/support/needs.ts";
+import { succeeds } from "../../test/support/runner/needs.ts";
 import { Group } from "../cluster/group.ts";
 import { freePorts, HOST } from "../cluster/node-process.ts";
 import { PYTHON } from "../queue/application.ts";

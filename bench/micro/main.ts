@@ -19,7 +19,7 @@ import { createMemoryStorage } from "#core/storage/memory.ts";
 import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { createApp } from "#server/http/app.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
-import { createMemoryNetwork } from "../../test/support/memory-network.ts";
+import { createMemoryNetwork } from "../../test/support/in-process/memory-network.ts";
 import { benchCommits } from "./commits.ts";
 import { measureDelayLine } from "./delay-line.ts";
 import { benchStore } from "./store.ts";

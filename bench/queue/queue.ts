@@ -2,7 +2,7 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { succeeds } from "../../test/support/needs.ts";
+import { succeeds } from "../../test/support/runner/needs.ts";
 import { DelayingProxy } from "../cluster/delaying-proxy.ts";
 import { nodeCommand } from "../cluster/node-process.ts";
 import { BenchError } from "../runner/bench-error.ts";

@@ -6,7 +6,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { ERROR_STATUS } from "#base/errors.ts";
 import { EXIT_HELP } from "#base/exit-code.ts";
 import { settingsTable } from "../../scripts/doc-tables.ts";
-import { commandLine } from "../support/command-line.ts";
+import { commandLine } from "../support/in-process/command-line.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
 const CODE = "{src,test,bench,scripts}";

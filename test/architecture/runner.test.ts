@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 const PASSES = 'import { test } from "bun:test"; test("passes", () => {});';
@@ -31,8 +31,8 @@ test("every entry in scripts/tiers.mjs exists", async () => {
 
 test("a new file is quick unless it can start nodes", async () => {
   const quick = await evaluate("tiers.mjs", 'filesOf("quick")', {
-    "test/support/kvnode-process.ts": "",
-    "test/support/helper.ts": 'import { startNode } from "./kvnode-process.ts";',
+    "test/support/processes/kvnode-process.ts": "",
+    "test/support/helper.ts": 'import { startNode } from "./processes/kvnode-process.ts";',
     "test/unit/nodes.test.ts": 'import {\n  start,\n} from "../support/helper.ts";',
     "test/unit/types.test.ts": 'import type { Helper } from "../support/helper.ts";',
   });
@@ -69,7 +69,7 @@ test.each([
   [{ TEST_STRICT: "1", TEST_WITHOUT: "tools" }, "zsh", 0],
   [{ TEST_STRICT: "1", TEST_WITHOUT: "tools" }, "docker", 1],
 ])("with %j, a test that lacks %s has %d failures", async (env, need, failed) => {
-  const needs = JSON.stringify(join(ROOT, "test/support/needs.ts"));
+  const needs = JSON.stringify(join(ROOT, "test/support/runner/needs.ts"));
   const files = { "a.test.ts": `import { has } from ${needs}; has("${need}", false); ${PASSES}` };
   const run = JSON.stringify({ name: "run", files: ["a.test.ts"], env });
   expect(await evaluate("tests.mjs", `runTests(${run})`, files)).toMatchObject({ failed });

@@ -4,7 +4,7 @@ import ts from "typescript";
 /** A part of a name that is filled in at run time: `${SEEDS}`, `%s`, `$name`. */
 const PLACEHOLDER = /\$\{[^}]*\}|%[a-z#]|\$[a-zA-Z]\w*/g;
 
-/** The ways in which test/support/tier.ts reserves something for the long tier. */
+/** The ways in which test/support/runner/tier.ts reserves something for the long tier. */
 const LONG_ONLY = /\bLONG_SUITE\b|\ball: (?:false|\[\])/;
 const DISABLED = /\.(?:skip|todo)\b/;
 

@@ -1,8 +1,8 @@
 /** Declares a test that runs a scenario of `bench:backlog` on real nodes. */
 import { expect, test } from "bun:test";
 import { LIBRARIES, onKvnode } from "../../bench/backlog/day.ts";
-import { has } from "../support/needs.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { has } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 /** Adding 300,000 jobs alone takes minutes on a busy machine. */
 const HANG_MS = 900_000;

@@ -8,12 +8,12 @@ import type { LoadSpec, ProtocolSpec } from "../../bench/load/load-spec.ts";
 import { NO_FAILURES } from "../../bench/load/protocol.ts";
 import { runLoad } from "../../bench/load/run-load.ts";
 import { keyOf, valueFor } from "../../bench/load/workload.ts";
-import { call } from "../support/call.ts";
-import { type EtcdServer, startEtcd } from "../support/etcd.ts";
-import { freePort } from "../support/free-port.ts";
-import { has } from "../support/needs.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { type EtcdServer, startEtcd } from "../support/processes/etcd.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { has } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const hostname = "127.0.0.1";
 const directory = temporaryDirectories();

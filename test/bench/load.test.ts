@@ -5,7 +5,7 @@ import { NO_FAILURES } from "../../bench/load/protocol.ts";
 import { toRequest } from "../../bench/load/request.ts";
 import { runClosedLoop } from "../../bench/load/routed-loop.ts";
 import { countStatus, summarize } from "../../bench/load/statistics.ts";
-import { freePort } from "../support/free-port.ts";
+import { freePort } from "../support/processes/free-port.ts";
 
 const hostname = "127.0.0.1";
 

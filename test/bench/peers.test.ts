@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { readSamples } from "../../bench/runner/samples.ts";
-import { has } from "../support/needs.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { has } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 const ROOT = join(import.meta.dir, "../..");

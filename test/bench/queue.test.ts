@@ -4,8 +4,8 @@ import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { PYTHON } from "../../bench/queue/application.ts";
 import { runExperiment, toRounds } from "../../bench/queue/experiment.ts";
 import { startKvnodeStore } from "../../bench/queue/kvnode-store.ts";
-import { has, succeeds } from "../support/needs.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { has, succeeds } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 

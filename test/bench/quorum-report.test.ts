@@ -7,7 +7,7 @@ import { estimateChange, sideOf } from "../../bench/quorum/noise.ts";
 import type { Run } from "../../bench/quorum/results.ts";
 import { summaryMarkdown } from "../../bench/quorum/summary.ts";
 import { terminalReport } from "../../bench/quorum/terminal.ts";
-import { at, results, run } from "../support/quorum-results.ts";
+import { at, results, run } from "../support/data/quorum-results.ts";
 
 const TIMED_OUT = { failures: 3, failureKinds: new Map([["504 quorum_timeout", 3]]) };
 

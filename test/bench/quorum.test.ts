@@ -3,10 +3,10 @@
 import { describe, expect, onTestFinished, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { freePort } from "../support/free-port.ts";
-import { isGone, startGroup, startKvnode } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { isGone, startGroup, startKvnode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
 const PNG_SIGNATURE = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a];

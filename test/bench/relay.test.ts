@@ -6,7 +6,7 @@ import { pointsOf } from "../../bench/peers/plan.ts";
 import { startRelay } from "../../bench/systems/relay/start.ts";
 import { SYSTEMS } from "../../bench/systems/systems.ts";
 import { resolvePoint } from "../../bench/workloads.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 

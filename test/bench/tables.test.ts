@@ -8,7 +8,7 @@ import { quorumRows } from "../../bench/quorum/results.ts";
 import { binStaleReads } from "../../bench/quorum/stale-share.ts";
 import { meanLatencyMs } from "../../bench/quorum/theory.ts";
 import type { Rows } from "../../bench/runner/tables.ts";
-import { results, run, SETTING } from "../support/quorum-results.ts";
+import { results, run, SETTING } from "../support/data/quorum-results.ts";
 
 function csv(rows: Rows): string {
   return stringify([...rows]);

@@ -8,7 +8,7 @@ import { startKvnode } from "../../bench/systems/kvnode.ts";
 import { ask } from "../../bench/systems/redis.ts";
 import { SYSTEMS } from "../../bench/systems/systems.ts";
 import { resolvePoint, WORKLOAD_NAMES } from "../../bench/workloads.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 const REQUESTS = 12;

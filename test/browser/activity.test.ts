@@ -1,16 +1,16 @@
 /** The Activity view on a controller with tokens, in a real browser. */
 import { beforeAll, describe, expect, test } from "bun:test";
 import { dial, redisNodes } from "../redis/nodes.ts";
-import { hasBrowser } from "../support/browser.ts";
+import { hasBrowser } from "../support/browser/browser.ts";
 import {
   answerDialog,
   cardOf,
   consoleOpener,
   expectAccessible,
   pressByKeyboard,
-} from "../support/console.ts";
-import type { Holder } from "../support/credentials.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
+} from "../support/browser/console.ts";
+import type { Holder } from "../support/processes/credentials.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
 
 const { nodes, directory } = redisNodes();
 const { tokens, env } = nodes.credentials;

@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { Browser } from "playwright-core";
-import { hasBrowser, newWindow, openPage, startBrowser } from "../support/browser.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
-import { startLosingProxy } from "../support/losing-proxy.ts";
+import { hasBrowser, newWindow, openPage, startBrowser } from "../support/browser/browser.ts";
+import { startLosingProxy } from "../support/faults/losing-proxy.ts";
+import { type HttpGroup, startHttpGroup } from "../support/in-process/http-group.ts";
 
 let browser: Browser;
 let group: HttpGroup;

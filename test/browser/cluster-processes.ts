@@ -1,9 +1,9 @@
 /** A partitioned cluster of separate processes, which can be killed and restarted one by one. */
 
-import { restartable } from "../support/fault-server.ts";
-import { freePorts } from "../support/free-port.ts";
-import { startNode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { restartable } from "../support/faults/fault-server.ts";
+import { freePorts } from "../support/processes/free-port.ts";
+import { startNode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 /** Short timers, so that a failure is detected within two seconds. */
 const FAST = {

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { bundleForBrowser } from "#playground/build/bundle.ts";
-import { hasBrowser, newWindow, startBrowser } from "../support/browser.ts";
-import { freePort } from "../support/free-port.ts";
-import { has } from "../support/needs.ts";
+import { hasBrowser, newWindow, startBrowser } from "../support/browser/browser.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { has } from "../support/runner/needs.ts";
 
 export const ENGINES = ["chromium", "firefox"] as const;
 export type Engine = (typeof ENGINES)[number];

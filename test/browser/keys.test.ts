@@ -4,8 +4,7 @@ import { RedisClient } from "bun";
 import type { Locator, Page } from "playwright-core";
 import { pathOfKey } from "#server/console/keys/paths.ts";
 import { hrefOf, type RouteParameters } from "#server/console/shell/route.ts";
-import { hasBrowser } from "../support/browser.ts";
-import { call } from "../support/call.ts";
+import { hasBrowser } from "../support/browser/browser.ts";
 import {
   answerDialog,
   cardOf,
@@ -13,10 +12,11 @@ import {
   createKey,
   expectAccessible,
   pressByKeyboard,
-} from "../support/console.ts";
-import { freePort } from "../support/free-port.ts";
-import { type GroupNode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/browser/console.ts";
+import { call } from "../support/http/call.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { type GroupNode, startNode, waitUntilReady } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 let leader: GroupNode;
 let follower: GroupNode;

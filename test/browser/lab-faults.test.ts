@@ -2,16 +2,20 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import type { Page } from "playwright-core";
-import { hasBrowser } from "../support/browser.ts";
-import { call } from "../support/call.ts";
+import { hasBrowser } from "../support/browser/browser.ts";
 import {
   answerDialog,
   consoleOpener,
   expectAccessible,
   pressByKeyboard,
-} from "../support/console.ts";
-import { type LabCluster, startLabCluster, startPartitionedLab } from "../support/lab-cluster.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/browser/console.ts";
+import { call } from "../support/http/call.ts";
+import {
+  type LabCluster,
+  startLabCluster,
+  startPartitionedLab,
+} from "../support/processes/lab-cluster.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
 const box = (page: Page, name: string) =>

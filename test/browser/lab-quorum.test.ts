@@ -2,18 +2,18 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
 import { REVERT_AFTER_SECONDS } from "#server/console/lab/quorum/leader-settings.ts";
-import { hasBrowser } from "../support/browser.ts";
+import { hasBrowser } from "../support/browser/browser.ts";
 import {
   answerDialog,
   cardOf,
   consoleOpener,
   expectAccessible,
   pressByKeyboard,
-} from "../support/console.ts";
-import { Credentials } from "../support/credentials.ts";
-import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/browser/console.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const makeDirectory = temporaryDirectories();
 const USUAL = { writeQuorum: 1, minDelay: "0ms", maxDelay: "0ms" };

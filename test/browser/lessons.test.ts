@@ -2,9 +2,14 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import type { BrowserContextOptions, Page } from "playwright-core";
-import { hasBrowser } from "../support/browser.ts";
-import { cardOf, consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
-import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
+import { hasBrowser } from "../support/browser/browser.ts";
+import {
+  cardOf,
+  consoleOpener,
+  expectAccessible,
+  pressByKeyboard,
+} from "../support/browser/console.ts";
+import { type LabCluster, startLabCluster } from "../support/processes/lab-cluster.ts";
 
 const BOOK = "Martin Kleppmann, Designing Data-Intensive Applications (first edition), chapter";
 

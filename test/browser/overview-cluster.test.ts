@@ -1,8 +1,7 @@
 /** The Overview of a partitioned cluster, in a real browser. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
-import { hasBrowser } from "../support/browser.ts";
-import { call } from "../support/call.ts";
+import { hasBrowser } from "../support/browser/browser.ts";
 import {
   answerDialog,
   boxOf,
@@ -10,8 +9,9 @@ import {
   consoleOpener,
   expectAccessible,
   pressByKeyboard,
-} from "../support/console.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+} from "../support/browser/console.ts";
+import { call } from "../support/http/call.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { startCluster } from "./cluster-processes.ts";
 
 const PARTITIONS = 16;

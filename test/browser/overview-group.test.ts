@@ -1,7 +1,6 @@
 /** The shell and the Overview of a group, in a real browser. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { hasBrowser } from "../support/browser.ts";
-import { call } from "../support/call.ts";
+import { hasBrowser } from "../support/browser/browser.ts";
 import {
   answerDialog,
   boxOf,
@@ -9,11 +8,17 @@ import {
   consoleOpener,
   expectAccessible,
   pressByKeyboard,
-} from "../support/console.ts";
-import { freePort } from "../support/free-port.ts";
-import { type Group, type GroupNode, startGroup, startNode } from "../support/kvnode-process.ts";
-import { untilBody } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/browser/console.ts";
+import { call } from "../support/http/call.ts";
+import { untilBody } from "../support/http/until-answer.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import {
+  type Group,
+  type GroupNode,
+  startGroup,
+  startNode,
+} from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 let group: Group;
 let spare: GroupNode;

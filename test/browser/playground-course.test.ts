@@ -3,9 +3,14 @@ import { describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
 import { CHALLENGES } from "#playground/course/challenges/course.ts";
 import { RIGHT_REPAIRS } from "../playground/right-repairs.ts";
-import { hasBrowser } from "../support/browser.ts";
-import { cardOf, consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
-import { buttonOf, clickMoves, playgroundFile } from "../support/playground.ts";
+import { hasBrowser } from "../support/browser/browser.ts";
+import {
+  cardOf,
+  consoleOpener,
+  expectAccessible,
+  pressByKeyboard,
+} from "../support/browser/console.ts";
+import { buttonOf, clickMoves, playgroundFile } from "../support/browser/playground.ts";
 
 const LAPTOP = { viewport: { width: 1366, height: 768 } };
 const urlOf = playgroundFile();

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { Experiment } from "#playground/course/experiment.ts";
 import { gzippedPlayground } from "#server/http/pages/playground-file.ts";
-import { hasBrowser } from "../support/browser.ts";
-import { consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
-import { buttonOf } from "../support/playground.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { hasBrowser } from "../support/browser/browser.ts";
+import { consoleOpener, expectAccessible, pressByKeyboard } from "../support/browser/console.ts";
+import { buttonOf } from "../support/browser/playground.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 describe.if(hasBrowser)("the playground's experiment", () => {
   const [open, newDirectory] = [consoleOpener(), temporaryDirectories()];

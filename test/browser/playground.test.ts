@@ -4,9 +4,9 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { gzippedPlayground } from "#server/http/pages/playground-file.ts";
 import { run } from "../playground/random-moves.ts";
-import { hasBrowser } from "../support/browser.ts";
-import { consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
-import { buttonOf, clickMoves, playgroundFile } from "../support/playground.ts";
+import { hasBrowser } from "../support/browser/browser.ts";
+import { consoleOpener, expectAccessible, pressByKeyboard } from "../support/browser/console.ts";
+import { buttonOf, clickMoves, playgroundFile } from "../support/browser/playground.ts";
 import { ENGINES, hasEngine, runIn } from "./engines.ts";
 
 const urlOf = playgroundFile();

@@ -1,12 +1,12 @@
 /** The console over TLS, with different tokens and against a page from another origin. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";
-import { hasBrowser, newWindow, startBrowser } from "../support/browser.ts";
-import { answerDialog, cardOf, createKey } from "../support/console.ts";
-import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
-import { GuardedNodes } from "../support/guarded-nodes.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { hasBrowser, newWindow, startBrowser } from "../support/browser/browser.ts";
+import { answerDialog, cardOf, createKey } from "../support/browser/console.ts";
+import { Credentials, HOLDER_NAMES, type Holder } from "../support/processes/credentials.ts";
+import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
 const credentials = new Credentials(newDirectory());

@@ -1,11 +1,11 @@
 /** The client finds the leader, also after the leader is killed and another node is promoted. */
 import { describe, expect, test } from "bun:test";
 import { connect } from "#tools/client/connect.ts";
-import { call } from "../support/call.ts";
-import { errorOf } from "../support/client-error.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { errorOf } from "../support/checks/client-error.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { placesOf, startHttpWorkers } from "../support/in-process/http-workers.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 describe("a client", () => {
   test("finds the leader from any node's address", async () => {

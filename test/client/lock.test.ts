@@ -1,9 +1,9 @@
 /** Tests locks against a real group. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { connect } from "#tools/client/connect.ts";
-import { errorOf } from "../support/client-error.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { errorOf } from "../support/checks/client-error.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
 const kv = connect(group.followers.map(({ url }) => url));

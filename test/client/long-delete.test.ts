@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import { EXIT } from "#base/exit-code.ts";
 import { connect } from "#tools/client/connect.ts";
-import { errorOf } from "../support/client-error.ts";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { startScriptedNode } from "../support/scripted-node.ts";
+import { errorOf } from "../support/checks/client-error.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { startScriptedNode } from "../support/stand-ins/scripted-node.ts";
 
 const PROGRESS = '{"deleted":1000}\n{"deleted":2000}\n';
 const INTERRUPTED = { error: "interrupted", message: "It stopped.", outcome: "indeterminate" };

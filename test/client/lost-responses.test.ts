@@ -1,9 +1,9 @@
 /** How the client handles lost responses and delayed requests. */
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { connect } from "#tools/client/connect.ts";
-import { errorOf } from "../support/client-error.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { type LosingProxy, startLosingProxy } from "../support/losing-proxy.ts";
+import { errorOf } from "../support/checks/client-error.ts";
+import { type LosingProxy, startLosingProxy } from "../support/faults/losing-proxy.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
 
 const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
 let proxy: LosingProxy;

@@ -3,11 +3,11 @@ import { afterAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "#tools/client/connect.ts";
-import { errorOf } from "../support/client-error.ts";
-import { Credentials } from "../support/credentials.ts";
-import { GuardedNodes } from "../support/guarded-nodes.ts";
-import { has } from "../support/needs.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { errorOf } from "../support/checks/client-error.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
+import { has } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const directory = temporaryDirectories()();
 const credentials = new Credentials(directory);

@@ -5,9 +5,9 @@
 import { afterAll, expect, test } from "bun:test";
 import { runInNewContext } from "node:vm";
 import { connect } from "#tools/client/connect.ts";
-import { errorOf } from "../support/client-error.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { startLosingProxy } from "../support/losing-proxy.ts";
+import { errorOf } from "../support/checks/client-error.ts";
+import { startLosingProxy } from "../support/faults/losing-proxy.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
 
 const group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
 const kv = connect(group.leader.url);

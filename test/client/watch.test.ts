@@ -4,9 +4,9 @@ import { connect, type WatchEvent } from "#tools/client/connect.ts";
 import { SILENCE_MS } from "#tools/client/event-stream.ts";
 import { Nodes } from "#tools/client/nodes.ts";
 import { watchKeys } from "#tools/client/watch.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { startHttpWorkers } from "../support/http-workers.ts";
-import { serveLocally } from "../support/local-server.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { startHttpWorkers } from "../support/in-process/http-workers.ts";
+import { serveLocally } from "../support/stand-ins/local-server.ts";
 
 const group = await startHttpGroup({ followers: 2, writeQuorum: 2 });
 const kv = connect(group.leader.url);

@@ -4,7 +4,7 @@
  */
 
 import { describe, expect, test } from "bun:test";
-import { waitUntil } from "../support/wait-until.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { inspect, MINUTES, put, putAll, run, untilHealthy, useStack } from "./docker.ts";
 
 const NODES = ["leader", "follower1", "follower2", "follower3", "follower4", "follower5"];

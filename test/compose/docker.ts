@@ -1,8 +1,8 @@
 /** Runs Docker and whichever version of Compose is installed. */
 import { afterAll, beforeAll, expect } from "bun:test";
-import { call } from "../support/call.ts";
-import { has } from "../support/needs.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { has } from "../support/runner/needs.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 export const MINUTES = 60_000;
 

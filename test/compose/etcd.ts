@@ -5,9 +5,9 @@
 
 import { describe, expect, test } from "bun:test";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
-import { call } from "../support/call.ts";
-import { waitUntil } from "../support/wait-until.ts";
-import { writeEveryPartition } from "../support/write-every-partition.ts";
+import { writeEveryPartition } from "../support/checks/write-every-partition.ts";
+import { call } from "../support/http/call.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { expectExitCodeZero, MINUTES, untilHealthy, useStack } from "./docker.ts";
 
 const ETCD = ["etcd1", "etcd2", "etcd3"];

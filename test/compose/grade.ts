@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { SUBMISSIONS, type Submission, type SubmissionName } from "../grade/catalog.ts";
 import { expectResults } from "../grade/results.ts";
 import { FOLDER } from "../grade/running.ts";
-import { freePort } from "../support/free-port.ts";
-import { type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { type KvnodeProcess, startKvnode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { composeOrSkip, MINUTES, run } from "./docker.ts";
 
 await composeOrSkip();

@@ -4,8 +4,8 @@
  */
 
 import { describe, expect, test } from "bun:test";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { expectExitCodeZero, MINUTES, put, putAll, untilHealthy, useStack } from "./docker.ts";
 
 const CONTROLLER = "http://127.0.0.1:8000";

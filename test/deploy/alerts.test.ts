@@ -7,15 +7,19 @@ import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { idealOf } from "../process/torture/partitioned/placement.ts";
-import { call } from "../support/call.ts";
-import { Credentials } from "../support/credentials.ts";
-import { freePorts } from "../support/free-port.ts";
-import { type KvnodeProcess, type Launch, startKvnode } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { canMount, mountSmallDisk } from "../support/small-disk.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
-import { untilReady } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { canMount, mountSmallDisk } from "../support/faults/small-disk.ts";
+import { call } from "../support/http/call.ts";
+import { untilReady } from "../support/http/until-answer.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { freePorts } from "../support/processes/free-port.ts";
+import {
+  type KvnodeProcess,
+  type Launch,
+  startKvnode,
+} from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import {
   ALERTS,
   adjusted,

@@ -5,15 +5,15 @@
 import { generateKeyPairSync } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts } from "../support/free-port.ts";
+import { freePorts } from "../support/processes/free-port.ts";
 import {
   type Finished,
   type KvnodeProcess,
   startKvnode,
   stopAll,
-} from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const PROGRAMS = ["etcd", "kube-apiserver", "kube-scheduler", "kube-controller-manager", "kubectl"];
 const CONTROLLERS = "statefulset,disruption,serviceaccount,persistentvolume-binder,pvc-protection";

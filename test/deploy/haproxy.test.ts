@@ -3,14 +3,19 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Wire } from "../redis/wire.ts";
-import { call } from "../support/call.ts";
-import { EventReader } from "../support/event-stream.ts";
-import { freePort, freePorts } from "../support/free-port.ts";
-import { type KvnodeProcess, runKvnode, startKvnode, stopAll } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { untilReady } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { EventReader } from "../support/http/event-stream.ts";
+import { untilReady } from "../support/http/until-answer.ts";
+import { freePort, freePorts } from "../support/processes/free-port.ts";
+import {
+  type KvnodeProcess,
+  runKvnode,
+  startKvnode,
+  stopAll,
+} from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { startDnsServer } from "./dns-server.ts";
 
 const CONFIG = readFileSync(join(import.meta.dir, "../../deploy/haproxy.cfg"), "utf8");

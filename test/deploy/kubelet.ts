@@ -5,8 +5,12 @@
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { freePort } from "../support/free-port.ts";
-import { type GroupNode, KVNODE_COMMAND, startKvnode } from "../support/kvnode-process.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import {
+  type GroupNode,
+  KVNODE_COMMAND,
+  startKvnode,
+} from "../support/processes/kvnode-process.ts";
 import type { ControlPlane } from "./control-plane.ts";
 
 const NAMESPACE = "/api/v1/namespaces/default";

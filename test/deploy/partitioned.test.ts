@@ -5,11 +5,11 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
-import { call } from "../support/call.ts";
-import { type GroupNode, startKvnode } from "../support/kvnode-process.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
-import { writeEveryPartition } from "../support/write-every-partition.ts";
+import { writeEveryPartition } from "../support/checks/write-every-partition.ts";
+import { call } from "../support/http/call.ts";
+import { type GroupNode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { ControlPlane, HAS_KUBERNETES } from "./control-plane.ts";
 import { Kubelet } from "./kubelet.ts";
 

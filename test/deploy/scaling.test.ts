@@ -4,9 +4,9 @@ import { readFileSync } from "node:fs";
 import type { MemberList } from "#core/contracts/api/members.ts";
 import { connect } from "#tools/client/connect.ts";
 import { commandsUnder } from "../process/recipe/machines.ts";
-import { call } from "../support/call.ts";
-import { runShell } from "../support/shell.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { call } from "../support/http/call.ts";
+import { runShell } from "../support/processes/shell.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { ControlPlane, HAS_KUBERNETES } from "./control-plane.ts";
 import { Kubelet } from "./kubelet.ts";
 

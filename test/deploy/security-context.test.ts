@@ -2,12 +2,12 @@
 import { expect, test } from "bun:test";
 import { chmodSync, chownSync, copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { call } from "../support/call.ts";
-import { freePort } from "../support/free-port.ts";
-import { startKvnode } from "../support/kvnode-process.ts";
-import { has, succeeds } from "../support/needs.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { untilReady } from "../support/until-answer.ts";
+import { call } from "../support/http/call.ts";
+import { untilReady } from "../support/http/until-answer.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { startKvnode } from "../support/processes/kvnode-process.ts";
+import { has, succeeds } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const BINARY = process.env.KVNODE_BINARY;
 const USER = 10_001;

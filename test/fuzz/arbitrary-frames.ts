@@ -10,7 +10,7 @@ import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { QUORUM_KEY } from "#core/entries/group/quorum-entry.ts";
 import { instanceOf } from "#core/links/builds.ts";
 import { FrameEncoder } from "#server/transport/frames.ts";
-import { arbitraryMessage, arbitraryMessageOf } from "../support/arbitrary-messages.ts";
+import { arbitraryMessage, arbitraryMessageOf } from "../support/data/arbitrary-messages.ts";
 import { OPCODE, type WireFrame } from "./web-socket-bytes.ts";
 
 /** What a member knows about its group, and reports in its `state` message. */

@@ -9,14 +9,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathOfKey } from "#server/http/request/path.ts";
-import { freePorts } from "../support/free-port.ts";
+import { freePorts } from "../support/processes/free-port.ts";
 import {
   endProcesses,
   type GroupNode,
   startNode,
   waitUntilReady,
-} from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { HostileFollower } from "./hostile-follower.ts";
 
 /** A violated invariant. */

@@ -3,7 +3,7 @@
  * follower without a group, and a fake follower that a real leader connects to.
  */
 import fc from "fast-check";
-import { arbitraryMessageOf } from "../support/arbitrary-messages.ts";
+import { arbitraryMessageOf } from "../support/data/arbitrary-messages.ts";
 import {
   arbitrarySession,
   frameOf,

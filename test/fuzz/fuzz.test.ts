@@ -1,7 +1,7 @@
 /** A short run of `npm run fuzz` with a new seed each time, and tests of the fuzzer's own parts. */
 import { describe, expect, test } from "bun:test";
-import { UsageError } from "../support/script.ts";
-import { SEED } from "../support/seed.ts";
+import { UsageError } from "../support/runner/script.ts";
+import { SEED } from "../support/runner/seed.ts";
 import { hasGrown, MemoryRecord } from "./memory-trend.ts";
 import { readOptions } from "./options.ts";
 import { parseAnswers } from "./raw-answers.ts";

@@ -1,6 +1,6 @@
 /** A fake follower: a real leader connects to it, and it sends whatever the fuzzer chooses. */
 import { createServer, type Server, type Socket } from "node:net";
-import { listenLocally } from "../support/local-server.ts";
+import { listenLocally } from "../support/stand-ins/local-server.ts";
 import { RawLink } from "./raw-link.ts";
 import { openingAnswer } from "./web-socket-bytes.ts";
 

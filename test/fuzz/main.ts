@@ -1,7 +1,7 @@
 /** `npm run fuzz`: sends invalid input to real nodes. See `--help`. */
 import { Presets, SingleBar } from "cli-progress";
 import { printLine, printNote } from "#tools/cli/io/output.ts";
-import { EXIT_FOUND, runScript } from "../support/script.ts";
+import { EXIT_FOUND, runScript } from "../support/runner/script.ts";
 import { type FuzzOptions, readOptions } from "./options.ts";
 import { type FuzzResult, fuzz } from "./run.ts";
 

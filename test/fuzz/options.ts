@@ -1,6 +1,6 @@
 /** Parses the options of `npm run fuzz`. */
 import { Command } from "commander";
-import { integerBetween, parseOptions, randomSeed } from "../support/script.ts";
+import { integerBetween, parseOptions, randomSeed } from "../support/runner/script.ts";
 
 export interface FuzzOptions {
   readonly requests: number;

@@ -1,6 +1,6 @@
 /** A server that receives the head of each request and may respond with any bytes. */
 import { createServer, type Socket } from "node:net";
-import { listenLocally } from "../support/local-server.ts";
+import { listenLocally } from "../support/stand-ins/local-server.ts";
 
 export interface RawServer {
   readonly port: number;

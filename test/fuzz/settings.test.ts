@@ -1,8 +1,8 @@
 /** Fuzzes settings, in the parser and in real processes. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { byTier } from "../support/tier.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { byTier } from "../support/runner/tier.ts";
 import { arbitrarySettings, checkLine, refusalOf } from "./settings-property.ts";
 
 test("any settings are either accepted or refused in one line", () => {

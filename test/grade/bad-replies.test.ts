@@ -2,10 +2,10 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
-import { serveLocally } from "../support/local-server.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { LONG_SUITE } from "../support/tier.ts";
+import { KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { LONG_SUITE } from "../support/runner/tier.ts";
+import { serveLocally } from "../support/stand-ins/local-server.ts";
 import { type Behavior, endless, hang, startServers } from "./bad-servers.ts";
 import { checksWith } from "./results.ts";
 

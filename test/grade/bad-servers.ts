@@ -1,5 +1,5 @@
 /** Six servers in the test's process, for replies that no honest submission would send. */
-import { freePorts } from "../support/free-port.ts";
+import { freePorts } from "../support/processes/free-port.ts";
 import { flagsFor } from "./running.ts";
 
 export interface Exchange {

@@ -2,11 +2,11 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts } from "../support/free-port.ts";
-import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { byTier, LONG_SUITE } from "../support/tier.ts";
+import { freePorts } from "../support/processes/free-port.ts";
+import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { checksWith, expectResults, resultsOf } from "./results.ts";
 import { FOLDER, flagsFor, RunningSubmission } from "./running.ts";
 

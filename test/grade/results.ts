@@ -1,6 +1,6 @@
 /** Reads and checks the output of `kvnode grade --json`. */
 import { expect } from "bun:test";
-import type { Finished } from "../support/kvnode-process.ts";
+import type { Finished } from "../support/processes/kvnode-process.ts";
 import { CHECKS, type CheckName, type Expected, REQUIRED } from "./catalog.ts";
 
 interface Check {

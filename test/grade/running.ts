@@ -1,8 +1,12 @@
 /** Runs a submission as six processes, and provides the commands that inject faults into them. */
 import { join } from "node:path";
-import { freePorts } from "../support/free-port.ts";
-import { KVNODE_COMMAND, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { freePorts } from "../support/processes/free-port.ts";
+import {
+  KVNODE_COMMAND,
+  type KvnodeProcess,
+  startKvnode,
+} from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { SUBMISSIONS, type Submission, type SubmissionName } from "./catalog.ts";
 
 export const PYTHON = process.env.TEST_SUBMISSION_PYTHON ?? "python3";

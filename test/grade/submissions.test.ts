@@ -1,8 +1,8 @@
 /** `kvnode grade` finds exactly the bug of each submission. TEST_GRADE_RUNS repeats every run. */
 import { expect, test } from "bun:test";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { has, succeeds } from "../support/needs.ts";
-import { byTier } from "../support/tier.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { has, succeeds } from "../support/runner/needs.ts";
+import { byTier } from "../support/runner/tier.ts";
 import { SUBMISSIONS, type Submission, type SubmissionName } from "./catalog.ts";
 import { expectResults } from "./results.ts";
 import { PYTHON, RunningSubmission } from "./running.ts";

@@ -1,8 +1,8 @@
 /** `/swagger` is complete and works offline. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { expectDescribed, type Operation } from "../support/described-routes.ts";
-import { startHttpGroup } from "../support/http-group.ts";
+import { call } from "../support/http/call.ts";
+import { expectDescribed, type Operation } from "../support/http/described-routes.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
 
 const group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
 const url = group.leader.url;

@@ -3,11 +3,11 @@ import { afterAll, describe, expect, spyOn, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { Connections } from "#server/http/connections.ts";
 import { PROXIED_HEADER } from "#server/http/forwarding/proxy.ts";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { startHttpWorkers } from "../support/http-workers.ts";
-import { byTier } from "../support/tier.ts";
-import { untilStatus } from "../support/until-answer.ts";
+import { call } from "../support/http/call.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { startHttpWorkers } from "../support/in-process/http-workers.ts";
+import { byTier } from "../support/runner/tier.ts";
 
 const GROUP_ROUNDS = byTier({ quick: 2, all: 8 });
 const CLUSTER_ROUNDS = byTier({ quick: 1, all: 10 });

@@ -3,15 +3,15 @@
  * must change nothing. Further tests send input that is not valid HTTP.
  */
 import { afterAll, afterEach, beforeEach, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
+import { call } from "../support/http/call.ts";
+import { sendRaw, statusOf } from "../support/http/raw-http.ts";
 import {
   type HttpNode,
   MAX_VALUE_BYTES,
   startHttpGroup,
   waitUntilEqual,
-} from "../support/http-group.ts";
-import { sendRaw, statusOf } from "../support/raw-http.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/in-process/http-group.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const group = await startHttpGroup({ followers: 5, writeQuorum: 3 });
 const leader = group.leader;

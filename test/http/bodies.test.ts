@@ -1,10 +1,10 @@
 /** The memory limit on concurrent large bodies. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { connect, type Socket } from "node:net";
-import { call } from "../support/call.ts";
-import { MAX_VALUE_BYTES, PENDING_BYTES, startHttpNode } from "../support/http-group.ts";
-import { untilStatus } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
+import { MAX_VALUE_BYTES, PENDING_BYTES, startHttpNode } from "../support/in-process/http-group.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const FITTING = PENDING_BYTES / MAX_VALUE_BYTES;
 const sockets: Socket[] = [];

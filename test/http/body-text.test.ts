@@ -3,8 +3,8 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { KvError } from "#base/errors.ts";
 import { checkValue, onlyFields, parseFields, valueOfBody } from "#server/http/request/body.ts";
-import { forAll } from "../support/for-all.ts";
-import { cases } from "../support/tier.ts";
+import { forAll } from "../support/runner/for-all.ts";
+import { cases } from "../support/runner/tier.ts";
 
 const PLAIN = ['""', '"a"', '"a b~!"', '":}"', '"{1e999}"', '"12345678901234567890"'];
 

@@ -1,14 +1,14 @@
 /** The native HTTP API, tested against a group of real nodes. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { expectAnswer } from "../support/expect-outcome.ts";
+import { expectAnswer } from "../support/checks/expect-outcome.ts";
+import { call } from "../support/http/call.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
 import {
   type HttpNode,
   startHttpGroup,
   startHttpNode,
   waitUntilEqual,
-} from "../support/http-group.ts";
-import { untilStatus } from "../support/until-answer.ts";
+} from "../support/in-process/http-group.ts";
 
 const group = await startHttpGroup({ followers: 2, writeQuorum: 2 });
 const leader = group.leader;

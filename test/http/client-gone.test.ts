@@ -3,9 +3,13 @@ import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { Scheduler } from "#base/scheduling/scheduler.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { PROGRESS_EVERY_MS } from "#server/http/kv/progress.ts";
-import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import {
+  type HttpGroup,
+  startHttpGroup,
+  waitUntilEqual,
+} from "../support/in-process/http-group.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const LINES = { accept: "application/x-ndjson" };
 const KEYS = 20_000;

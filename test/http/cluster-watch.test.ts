@@ -1,11 +1,11 @@
 /** Watching a whole partitioned cluster through any of its workers. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { isDeepStrictEqual as isDeepEqual } from "node:util";
-import { call } from "../support/call.ts";
-import { type ServerEvent, watches } from "../support/event-stream.ts";
-import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
-import { FULL_SUITE } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { type ServerEvent, watches } from "../support/http/event-stream.ts";
+import { placesOf, startHttpWorkers } from "../support/in-process/http-workers.ts";
+import { FULL_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `k${index}`);
 

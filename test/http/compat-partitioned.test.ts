@@ -1,11 +1,11 @@
 /** The compatibility endpoints of a partitioned cluster, as an existing client uses them. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { expectAnswer } from "../support/expect-outcome.ts";
-import { waitUntilReady } from "../support/http-group.ts";
-import { type HttpWorker, placesOf, startHttpWorkers } from "../support/http-workers.ts";
-import { untilBody, untilStatus } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { expectAnswer } from "../support/checks/expect-outcome.ts";
+import { call } from "../support/http/call.ts";
+import { untilBody, untilStatus } from "../support/http/until-answer.ts";
+import { waitUntilReady } from "../support/in-process/http-group.ts";
+import { type HttpWorker, placesOf, startHttpWorkers } from "../support/in-process/http-workers.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const cluster = await startHttpWorkers({ workers: 4, failsFast: true });
 const controller = cluster.controller.url;

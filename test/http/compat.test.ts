@@ -1,10 +1,10 @@
 /** Each family of compatibility endpoints, as an existing client uses it. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { type Answer, call } from "../support/call.ts";
-import { expectAnswer } from "../support/expect-outcome.ts";
-import { type HttpNode, startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
-import { untilStatus } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { expectAnswer } from "../support/checks/expect-outcome.ts";
+import { type Answer, call } from "../support/http/call.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
+import { type HttpNode, startHttpGroup, waitUntilEqual } from "../support/in-process/http-group.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const group = await startHttpGroup({ followers: 3, writeQuorum: 3 });
 const leader = group.leader;

@@ -2,14 +2,18 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { openControllerStore } from "#core/storage/sqlite-controller.ts";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
-import { call } from "../support/call.ts";
-import { expectAnswer } from "../support/expect-outcome.ts";
-import { FailingStore } from "../support/failing-store.ts";
-import { beat, type HttpController, startHttpController } from "../support/http-controller.ts";
-import { ScriptedWorker, SETTINGS } from "../support/scripted-worker.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
-import { untilBody, untilReady } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { expectAnswer } from "../support/checks/expect-outcome.ts";
+import { FailingStore } from "../support/faults/failing-store.ts";
+import { call } from "../support/http/call.ts";
+import { untilBody, untilReady } from "../support/http/until-answer.ts";
+import {
+  beat,
+  type HttpController,
+  startHttpController,
+} from "../support/in-process/http-controller.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
+import { ScriptedWorker, SETTINGS } from "../support/stand-ins/scripted-worker.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const IDS = ["w1", "w2", "w3", "w4"];

@@ -1,8 +1,8 @@
 /** Conventions that HTTP clients rely on: preconditions, quoted idempotency keys, JSON numbers. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { placesOf, startHttpWorkers } from "../support/in-process/http-workers.ts";
 
 const [group, cluster] = await Promise.all([
   startHttpGroup({ followers: 1, writeQuorum: 1 }),

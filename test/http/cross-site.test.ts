@@ -1,9 +1,9 @@
 /** Which browser requests are accepted from other sites, and which from kvnode's own page. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { startHttpWorkers } from "../support/http-workers.ts";
-import { sendRaw, statusOf } from "../support/raw-http.ts";
+import { call } from "../support/http/call.ts";
+import { sendRaw, statusOf } from "../support/http/raw-http.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { startHttpWorkers } from "../support/in-process/http-workers.ts";
 
 const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
 const cluster = await startHttpWorkers({ workers: 2, partitions: 1, replicas: 1, writeQuorum: 1 });

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
 import { createApp } from "#server/http/app.ts";
-import { type MemoryCluster, startMemoryCluster } from "../support/memory-cluster.ts";
+import { type MemoryCluster, startMemoryCluster } from "../support/in-process/memory-cluster.ts";
 
 let group: MemoryCluster;
 

@@ -6,11 +6,11 @@ import { Digests, findDifferences } from "#tools/cli/check/compare.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
 import { BackupCheck } from "#tools/cli/transfer/backup-format.ts";
 import { connect } from "#tools/client/connect.ts";
-import { call } from "../support/call.ts";
-import { EventReader, type ServerEvent } from "../support/event-stream.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { startHttpWorkers } from "../support/http-workers.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { EventReader, type ServerEvent } from "../support/http/event-stream.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { startHttpWorkers } from "../support/in-process/http-workers.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const STARTS = {
   async group() {

@@ -1,10 +1,10 @@
 /** Behavior shared by all routes on all kinds of node: health checks and HTTP caching. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { startHttpWorkers } from "../support/http-workers.ts";
-import { sendRaw, statusOf } from "../support/raw-http.ts";
-import { untilReady } from "../support/until-answer.ts";
+import { call } from "../support/http/call.ts";
+import { sendRaw, statusOf } from "../support/http/raw-http.ts";
+import { untilReady } from "../support/http/until-answer.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { startHttpWorkers } from "../support/in-process/http-workers.ts";
 
 const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
 const cluster = await startHttpWorkers({ workers: 2, failsFast: true });

@@ -1,9 +1,9 @@
 /** The node survives arbitrary requests and reports every error as JSON. */
 import { afterAll, expect, test } from "bun:test";
 import fc from "fast-check";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { byTier } from "../support/tier.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { byTier } from "../support/runner/tier.ts";
 
 const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
 afterAll(() => group.stop());

@@ -1,9 +1,13 @@
 /** Every key and every JSON value is returned exactly as sent, on the leader and on a follower. */
 import { afterAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { call } from "../support/call.ts";
-import { type HttpNode, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
-import { cases } from "../support/tier.ts";
+import { call } from "../support/http/call.ts";
+import {
+  type HttpNode,
+  MAX_VALUE_BYTES,
+  startHttpGroup,
+} from "../support/in-process/http-group.ts";
+import { cases } from "../support/runner/tier.ts";
 
 const anyKey = fc
   .string({ unit: "binary", minLength: 1, maxLength: 40 })

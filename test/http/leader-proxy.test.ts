@@ -1,8 +1,8 @@
 /** `/via/leader/kv/{key}`, which a follower's page uses to write, tested on real nodes. */
 import { afterAll, expect, test } from "bun:test";
 import { pathOfKey } from "#server/console/keys/paths.ts";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
 
 const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
 const via = `${group.followers[0]!.url}/via/leader`;

@@ -1,11 +1,11 @@
 /** The routes under `/members`, on a real group without automatic failover. */
 import { afterAll, describe, expect, test } from "bun:test";
 import type { MemberStatus } from "#core/contracts/api/members.ts";
-import { call } from "../support/call.ts";
-import { freePort } from "../support/free-port.ts";
-import { type HttpNode, startHttpGroup, startHttpNode } from "../support/http-group.ts";
-import { ApiDocument } from "../support/openapi.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { ApiDocument } from "../support/http/openapi.ts";
+import { type HttpNode, startHttpGroup, startHttpNode } from "../support/in-process/http-group.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const extra: { stop(): Promise<void> }[] = [];
 

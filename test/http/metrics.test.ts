@@ -10,8 +10,8 @@ import { statusFields } from "#server/http/admin/status.ts";
 import { DurationHistogram } from "#server/http/metrics/duration-histogram.ts";
 import { Metrics } from "#server/http/metrics/metrics.ts";
 import { invalidRequest } from "#server/http/request/body.ts";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
 
 const STATUS: NodeStatus = {
   node: "n",

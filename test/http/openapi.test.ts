@@ -3,9 +3,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Validator } from "@seriousme/openapi-schema-validator";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { startHttpWorkers } from "../support/http-workers.ts";
+import { call } from "../support/http/call.ts";
 import {
   ApiDocument,
   exampleBody,
@@ -13,9 +11,11 @@ import {
   type Operation,
   requiredExamples,
   sendExample,
-} from "../support/openapi.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { FULL_SUITE } from "../support/tier.ts";
+} from "../support/http/openapi.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { startHttpWorkers } from "../support/in-process/http-workers.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { FULL_SUITE } from "../support/runner/tier.ts";
 
 const MODULES = resolve(import.meta.dir, "../../node_modules");
 

@@ -3,8 +3,8 @@
  * refused (not applied) and indeterminate (may have been applied).
  */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup, waitUntilEqual } from "../support/in-process/http-group.ts";
 
 const REPLICATION_TIMEOUT_MS = 100;
 

@@ -1,9 +1,9 @@
 /** `/overview` and `/via/{node}` in a group. */
 import { afterAll, describe, expect, test } from "bun:test";
 import type { Overview } from "#core/contracts/api/overview.ts";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
 const follower = group.followers[0]!;

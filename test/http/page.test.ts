@@ -1,7 +1,7 @@
 /** `GET /` serves a self-contained page to browsers, and a text summary to other clients. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
 
 const BROWSER = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8";
 

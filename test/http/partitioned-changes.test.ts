@@ -2,8 +2,8 @@
 import { afterAll, describe, expect, spyOn, test } from "bun:test";
 import { FrameError } from "#base/codec.ts";
 import { ANSWER } from "#core/engine/wire.ts";
-import { call } from "../support/call.ts";
-import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
+import { call } from "../support/http/call.ts";
+import { placesOf, startHttpWorkers } from "../support/in-process/http-workers.ts";
 
 const cluster = await startHttpWorkers({ workers: 4 });
 afterAll(() => cluster.stop());

@@ -1,8 +1,8 @@
 /** Listing by delimiter, usage and prefix deletes over HTTP, in a group and in a cluster. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
-import { startHttpWorkers } from "../support/http-workers.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup, waitUntilEqual } from "../support/in-process/http-group.ts";
+import { startHttpWorkers } from "../support/in-process/http-workers.ts";
 
 const TREE = ["t/a", "t/a/", "t/a/1", "t/a/2/x", "t/b:1", "t/b:2", "t/c", "t/é/1", "t/😀/1"];
 

@@ -1,7 +1,7 @@
 /** `POST /admin/promote`, and forced changes of the write quorum. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
 
 const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
 afterAll(() => group.stop());

@@ -1,8 +1,8 @@
 /** Idempotent retries and `POST /settle`, over HTTP on a group of real nodes. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { expectAnswer } from "../support/expect-outcome.ts";
-import { startHttpGroup } from "../support/http-group.ts";
+import { expectAnswer } from "../support/checks/expect-outcome.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
 
 const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
 const { url } = group.leader;

@@ -10,10 +10,10 @@ import {
   gzipSync,
   zstdCompressSync,
 } from "node:zlib";
-import { call } from "../support/call.ts";
-import { MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
-import { startHttpWorkers } from "../support/http-workers.ts";
-import { sendRaw, statusOf } from "../support/raw-http.ts";
+import { call } from "../support/http/call.ts";
+import { sendRaw, statusOf } from "../support/http/raw-http.ts";
+import { MAX_VALUE_BYTES, startHttpGroup } from "../support/in-process/http-group.ts";
+import { startHttpWorkers } from "../support/in-process/http-workers.ts";
 
 const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
 const cluster = await startHttpWorkers({ workers: 2 });

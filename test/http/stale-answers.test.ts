@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
 import { createApp } from "#server/http/app.ts";
-import { startWithKey } from "../support/memory-cluster.ts";
+import { startWithKey } from "../support/in-process/memory-cluster.ts";
 
 const SETTINGS = { maxValueBytes: 1024, pendingBytes: 1024, forwardTimeoutMs: 1_000, version: "1" };
 

@@ -4,7 +4,7 @@ import { afterAll, beforeEach, expect, test } from "bun:test";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { streamMembers } from "#server/http/response/stream.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const VALUE = "x".repeat(1_000);
 

@@ -10,8 +10,8 @@ import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { jsonText } from "#server/http/response/answers.ts";
 import { PATIENCE, ResponseMemory } from "#server/http/response/response-memory.ts";
 import { streamOf } from "#server/http/watch/watch-stream.ts";
-import { call } from "../support/call.ts";
-import { MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
+import { call } from "../support/http/call.ts";
+import { MAX_VALUE_BYTES, startHttpGroup } from "../support/in-process/http-group.ts";
 
 const MIB = 1024 * 1024;
 const VALUE = "x".repeat(MAX_VALUE_BYTES - 2);

@@ -1,8 +1,8 @@
 /** Watches and blocking reads over HTTP, on a follower that has lost its leader. */
 import { expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { EventReader } from "../support/event-stream.ts";
-import { startHttpGroup } from "../support/http-group.ts";
+import { call } from "../support/http/call.ts";
+import { EventReader } from "../support/http/event-stream.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
 
 test("a follower without a leader ends and refuses watches and blocking reads", async () => {
   await using group = await startHttpGroup({ followers: 1, writeQuorum: 1 });

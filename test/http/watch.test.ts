@@ -1,9 +1,9 @@
 /** Watches, blocking reads and read-your-writes, on any node of a real group. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { watches } from "../support/event-stream.ts";
-import { expectAnswer } from "../support/expect-outcome.ts";
-import { startHttpGroup } from "../support/http-group.ts";
+import { expectAnswer } from "../support/checks/expect-outcome.ts";
+import { call } from "../support/http/call.ts";
+import { watches } from "../support/http/event-stream.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
 
 const watch = watches();
 

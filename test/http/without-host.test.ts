@@ -3,9 +3,9 @@ import { expect, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
 import { Connections } from "#server/http/connections.ts";
 import { listen } from "#server/http/server/server.ts";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { sendRaw, statusOf } from "../support/raw-http.ts";
+import { call } from "../support/http/call.ts";
+import { sendRaw, statusOf } from "../support/http/raw-http.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
 
 test("a request without a host is counted under its route", async () => {
   await using group = await startHttpGroup({ followers: 0, writeQuorum: 0 });

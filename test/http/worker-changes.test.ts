@@ -1,14 +1,14 @@
 /** Clients keep writing and reading while workers leave, crash and join. */
 import { afterEach, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { waitUntilReady } from "../support/http-group.ts";
+import { call } from "../support/http/call.ts";
+import { waitUntilReady } from "../support/in-process/http-group.ts";
 import {
   type HttpCluster,
   type HttpWorker,
   startHttpWorker,
   startHttpWorkers,
-} from "../support/http-workers.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/in-process/http-workers.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 let cluster: HttpCluster;
 let added: HttpWorker[] = [];

@@ -1,13 +1,13 @@
 /** `/via/{worker}/…`: the controller's proxy to registered workers. */
 import { afterAll, describe, expect, spyOn, test } from "bun:test";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
-import { call } from "../support/call.ts";
-import { expectAnswer } from "../support/expect-outcome.ts";
-import { freePort } from "../support/free-port.ts";
-import { startHttpController } from "../support/http-controller.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { sendRaw, statusOf } from "../support/raw-http.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { expectAnswer } from "../support/checks/expect-outcome.ts";
+import { call } from "../support/http/call.ts";
+import { sendRaw, statusOf } from "../support/http/raw-http.ts";
+import { startHttpController } from "../support/in-process/http-controller.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 // A single-node group stands in for a worker, since it serves the same API.
 const group = await startHttpGroup({ followers: 0, writeQuorum: 0 });

@@ -1,11 +1,11 @@
 /** The native HTTP API on the workers of a partitioned cluster. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { expectDescribed } from "../support/described-routes.ts";
-import { expectAnswer } from "../support/expect-outcome.ts";
-import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
-import { untilStatus } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { expectAnswer } from "../support/checks/expect-outcome.ts";
+import { call } from "../support/http/call.ts";
+import { expectDescribed } from "../support/http/described-routes.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
+import { placesOf, startHttpWorkers } from "../support/in-process/http-workers.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const cluster = await startHttpWorkers({ workers: 4 });
 afterAll(() => cluster.stop());

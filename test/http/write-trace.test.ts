@@ -1,10 +1,10 @@
 /** `GET /lab/write`: the write trace, on a real group. */
 import { afterAll, expect, test } from "bun:test";
 import type { SeenWrite } from "#core/contracts/api/write-trace.ts";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { startHttpWorkers } from "../support/http-workers.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { startHttpWorkers } from "../support/in-process/http-workers.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const group = await startHttpGroup({ followers: 3, writeQuorum: 2 });
 afterAll(() => group.stop());

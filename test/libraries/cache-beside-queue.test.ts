@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { dataLimitOf } from "#core/replication/resources/memory.ts";
 import { portOf, redisNodes } from "../redis/nodes.ts";
-import { runKvnode } from "../support/kvnode-process.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { findProgram } from "./interpreters.ts";
 import { HOST } from "./places.ts";
 

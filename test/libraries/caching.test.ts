@@ -3,9 +3,14 @@ import { expect, test } from "bun:test";
 import { BasicClientSideCache, createClient } from "redis";
 import { dial, portOf, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
-import { freePort } from "../support/free-port.ts";
-import { type GroupNode, LINK_FAULTS, runKvnode, startKvnode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import {
+  type GroupNode,
+  LINK_FAULTS,
+  runKvnode,
+  startKvnode,
+} from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { findProgram, PYTHONS } from "./interpreters.ts";
 import { HOST } from "./places.ts";
 

@@ -1,6 +1,6 @@
 /** Finds the interpreters for the files in programs/. */
 import { join } from "node:path";
-import { has, succeeds } from "../support/needs.ts";
+import { has, succeeds } from "../support/runner/needs.ts";
 
 /** .ci/install-tools.sh sets it, to an environment with newer libraries than Debian 12 has. */
 export const PYTHONS = [process.env.TEST_PYTHON ?? "python3", "/usr/bin/python3"];

@@ -1,8 +1,8 @@
 /** Runs a library's scenario at each kind of node, and at a real Redis if one is installed. */
 import { beforeAll, describe, expect, test } from "bun:test";
 import { portOf, redisNodes } from "../redis/nodes.ts";
-import { freePort } from "../support/free-port.ts";
-import { hasReference } from "../support/references.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { hasReference } from "../support/processes/references.ts";
 
 export const HOST = "127.0.0.1";
 

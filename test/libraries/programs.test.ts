@@ -1,6 +1,6 @@
 /** Unmodified libraries for Python, PHP and Ruby. See docs/reference/redis-clients.md. */
-import { runKvnode } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
 import { DOCKET, findProgram, MESSENGER, type Program, PYTHONS } from "./interpreters.ts";
 import { atEveryPlace, type CheckOptions, HOST, type Place } from "./places.ts";
 import { rueidis, sidekiq, springSession } from "./replays.ts";

@@ -8,10 +8,10 @@ import { Redis } from "ioredis";
 import { createSentinel } from "redis";
 import { dial, portOf, redisNodes } from "../redis/nodes.ts";
 import { bulk, encode, OK } from "../redis/wire.ts";
-import type { Holder } from "../support/credentials.ts";
-import { type GroupNode, startKvnode } from "../support/kvnode-process.ts";
-import { has, succeeds } from "../support/needs.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import type { Holder } from "../support/processes/credentials.ts";
+import { type GroupNode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { has, succeeds } from "../support/runner/needs.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { nodes } = redisNodes();
 const { authority, tokens, env, tls: files } = nodes.credentials;

@@ -5,7 +5,7 @@ import { randomBelow } from "#base/random.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { checkLinearizable } from "#tools/lab/linearizability/check.ts";
 import type { Operation, OperationOutcome } from "#tools/lab/linearizability/history.ts";
-import { cases } from "../support/tier.ts";
+import { cases } from "../support/runner/tier.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { simulateRegister } from "./simulate-register.ts";
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { counts, endOf, type Operation } from "#tools/lab/linearizability/history.ts";
-import { forAll } from "../support/for-all.ts";
+import { forAll } from "../support/runner/for-all.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { simulateRegister } from "./simulate-register.ts";
 import { type Model, type Step, searchSteps } from "./steps.ts";

@@ -1,7 +1,7 @@
 /** The model of the protocol at its smallest sizes. `npm run model` checks larger ones. */
 import { describe, expect, test } from "bun:test";
-import { has } from "../support/needs.ts";
-import { byTier, LONG_SUITE } from "../support/tier.ts";
+import { has } from "../support/runner/needs.ts";
+import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { MISTAKES } from "./mistakes.ts";
 import { counterexample, isFound, MODEL, play, SMALLEST, verify } from "./spin.ts";
 

@@ -6,7 +6,7 @@ import { describe, expect, test } from "bun:test";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { handleEarlySignals } from "../../scripts/early-signals.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
 

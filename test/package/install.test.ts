@@ -2,11 +2,11 @@
 import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { freePorts } from "../support/free-port.ts";
-import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { freePorts } from "../support/processes/free-port.ts";
+import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
 const MINUTES = 60_000;

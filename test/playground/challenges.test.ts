@@ -5,7 +5,7 @@ import type { Challenge, Choice } from "#playground/course/challenges/challenge.
 import { CHALLENGES } from "#playground/course/challenges/course.ts";
 import { movesOf } from "#playground/course/moves.ts";
 import { Session } from "#playground/course/session.ts";
-import { byTier, FULL_SUITE, LONG_SUITE } from "../support/tier.ts";
+import { byTier, FULL_SUITE, LONG_SUITE } from "../support/runner/tier.ts";
 import { IDEAS, type Idea, logOf } from "./ideas.ts";
 import { OTHER_SOLUTIONS } from "./other-solutions.ts";
 import { RIGHT_REPAIRS } from "./right-repairs.ts";

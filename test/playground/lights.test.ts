@@ -8,7 +8,7 @@ import { THREE } from "#playground/course/steered-world.ts";
 import { STORIES } from "#playground/course/stories/stories.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { pick } from "../simulation/draw.ts";
-import { byTier, FULL_SUITE, LONG_SUITE } from "../support/tier.ts";
+import { byTier, FULL_SUITE, LONG_SUITE } from "../support/runner/tier.ts";
 
 const brokenIn = ({ findings }: Session) =>
   (Object.keys(findings) as LightName[]).filter((light) => findings[light]?.state === "broken");

@@ -5,7 +5,7 @@ import { BadLink, fragmentOf, gameOf } from "#playground/course/link.ts";
 import { isMove, movesOf } from "#playground/course/moves.ts";
 import { MOVES_MAX, Session } from "#playground/course/session.ts";
 import { type Settings, THREE } from "#playground/course/steered-world.ts";
-import { byTier, LONG_SUITE } from "../support/tier.ts";
+import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { playClusterRandomly, playRandomly } from "./random-moves.ts";
 
 const played = (script: string, settings: Settings = THREE) =>

@@ -6,7 +6,7 @@ import { Session } from "#playground/course/session.ts";
 import { statusOf } from "#playground/course/status.ts";
 import { type Settings, THREE } from "#playground/course/steered-world.ts";
 import { FIRST_STORIES, STORIES } from "#playground/course/stories/stories.ts";
-import { byTier, LONG_SUITE } from "../support/tier.ts";
+import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { falseFates } from "./false-fates.ts";
 import { playClusterRandomly, playRandomly } from "./random-moves.ts";
 

@@ -9,7 +9,7 @@ import { layOut } from "#playground/page/diagram-layout.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { lessons } from "#tools/lab/grade/checks.json";
 import { pick } from "../simulation/draw.ts";
-import { FULL_SUITE, LONG_SUITE } from "../support/tier.ts";
+import { FULL_SUITE, LONG_SUITE } from "../support/runner/tier.ts";
 
 const movesOf = (story: Story) => movesUpTo(story, story.steps.length);
 const brokenIn = ({ findings }: Session) =>

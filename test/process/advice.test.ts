@@ -1,12 +1,12 @@
 /** Follows the advice in `kvnode status` and error messages, in a group with TLS and tokens. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { Credentials } from "../support/credentials.ts";
-import { freePort } from "../support/free-port.ts";
-import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
-import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
-import { runShell } from "../support/shell.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
+import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
+import { runShell } from "../support/processes/shell.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const makeDirectory = temporaryDirectories(FAST_ROOT);
 const credentials = new Credentials(makeDirectory());

@@ -3,12 +3,12 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { call } from "../support/call.ts";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { addressesToOpen } from "../support/lab-cluster.ts";
-import { type LocalCluster, startLocalCluster } from "../support/local-cluster.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { addressesToOpen } from "../support/processes/lab-cluster.ts";
+import { type LocalCluster, startLocalCluster } from "../support/processes/local-cluster.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const makeDirectory = temporaryDirectories();
 

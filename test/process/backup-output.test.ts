@@ -2,13 +2,13 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import * as fs from "node:fs";
 import { join } from "node:path";
-import { call } from "../support/call.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { startKvnode } from "../support/kvnode-process.ts";
-import { runShell } from "../support/shell.ts";
-import { startStallingNode } from "../support/stalling-node.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { startKvnode } from "../support/processes/kvnode-process.ts";
+import { runShell } from "../support/processes/shell.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
+import { startStallingNode } from "../support/stand-ins/stalling-node.ts";
 
 const newDirectory = temporaryDirectories();
 const stalling = startStallingNode();

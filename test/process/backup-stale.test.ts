@@ -1,10 +1,10 @@
 /** Backup and export through one node, with and without a leader. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
-import { startHttpWorkers } from "../support/http-workers.ts";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { processFleet } from "../support/process-fleet.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup, waitUntilEqual } from "../support/in-process/http-group.ts";
+import { startHttpWorkers } from "../support/in-process/http-workers.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { processFleet } from "../support/processes/process-fleet.ts";
 
 const { startThree } = processFleet();
 const stores: { stop(): Promise<void> }[] = [];

@@ -3,12 +3,12 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { BACKUP_FORMAT } from "#core/contracts/api/backup.ts";
-import { call } from "../support/call.ts";
-import { expectExit } from "../support/expect-outcome.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
-import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
-import { KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { expectExit } from "../support/checks/expect-outcome.ts";
+import { call } from "../support/http/call.ts";
+import { type HttpGroup, startHttpGroup } from "../support/in-process/http-group.ts";
+import { type HttpCluster, startHttpWorkers } from "../support/in-process/http-workers.ts";
+import { KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
 const stores: { stop(): Promise<void> }[] = [];

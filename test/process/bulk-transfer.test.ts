@@ -5,10 +5,10 @@ import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { copyOf, KEYS, Workload } from "../redis/collections/after-loss.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
-import { logged } from "../support/guarded-nodes.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { SEED } from "../support/seed.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { logged } from "../support/processes/guarded-nodes.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { SEED } from "../support/runner/seed.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { nodes, directory } = redisNodes();
 nodes.endWith("each test");

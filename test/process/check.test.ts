@@ -4,10 +4,10 @@ import { compareUntil } from "#tools/cli/check/compare.ts";
 import { LoadingError } from "#tools/cli/nodes/errors.ts";
 import { redisNodes } from "../redis/nodes.ts";
 import { times } from "../redis/wire.ts";
-import { call } from "../support/call.ts";
-import { PATIENT } from "../support/guarded-nodes.ts";
-import { type GroupNode, runKvnode, startGroup } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { PATIENT } from "../support/processes/guarded-nodes.ts";
+import { type GroupNode, runKvnode, startGroup } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { nodes, directory } = redisNodes();
 nodes.endWith("each test");

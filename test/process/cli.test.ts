@@ -1,9 +1,10 @@
 /** The CLI commands as a user or script runs them, against real processes. */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { expectExit } from "../support/expect-outcome.ts";
-import { freePort, freePorts } from "../support/free-port.ts";
-import { logged } from "../support/guarded-nodes.ts";
+import { expectExit } from "../support/checks/expect-outcome.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
+import { freePort, freePorts } from "../support/processes/free-port.ts";
+import { logged } from "../support/processes/guarded-nodes.ts";
 import {
   type Group,
   isGone,
@@ -14,15 +15,14 @@ import {
   startNode,
   stopAll,
   waitUntilReady,
-} from "../support/kvnode-process.ts";
-import { addressesToOpen } from "../support/lab-cluster.ts";
-import { startLocalCluster } from "../support/local-cluster.ts";
-import { startAlone } from "../support/long-command.ts";
-import { startScriptedNode, statusOf } from "../support/scripted-node.ts";
-import { runShell } from "../support/shell.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { untilStatus } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/processes/kvnode-process.ts";
+import { addressesToOpen } from "../support/processes/lab-cluster.ts";
+import { startLocalCluster } from "../support/processes/local-cluster.ts";
+import { startAlone } from "../support/processes/long-command.ts";
+import { runShell } from "../support/processes/shell.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
+import { startScriptedNode, statusOf } from "../support/stand-ins/scripted-node.ts";
 
 const newDirectory = temporaryDirectories();
 const REFUSED = /^kvnode: [^\n]+\n$/;

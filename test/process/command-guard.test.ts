@@ -2,12 +2,12 @@
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expectExit } from "../support/expect-outcome.ts";
-import { KVNODE_COMMAND, runKvnode, startKvnode } from "../support/kvnode-process.ts";
-import { longCommand } from "../support/long-command.ts";
-import { startedFamily, untilEnded, writeFamily } from "../support/process-family.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { untilStatus } from "../support/until-answer.ts";
+import { expectExit } from "../support/checks/expect-outcome.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
+import { KVNODE_COMMAND, runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { longCommand } from "../support/processes/long-command.ts";
+import { startedFamily, untilEnded, writeFamily } from "../support/processes/process-family.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
 const nodes = longCommand("lock", { followers: 1 });

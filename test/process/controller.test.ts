@@ -2,15 +2,15 @@
 import { describe, expect, test } from "bun:test";
 import { truncateSync } from "node:fs";
 import { join } from "node:path";
-import { call } from "../support/call.ts";
-import { expectExit } from "../support/expect-outcome.ts";
-import { freePort } from "../support/free-port.ts";
-import { beat } from "../support/http-controller.ts";
-import { runKvnode, startNode } from "../support/kvnode-process.ts";
-import { ScriptedWorker, SETTINGS } from "../support/scripted-worker.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
-import { untilStatus } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { expectExit } from "../support/checks/expect-outcome.ts";
+import { call } from "../support/http/call.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
+import { beat } from "../support/in-process/http-controller.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { runKvnode, startNode } from "../support/processes/kvnode-process.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
+import { ScriptedWorker, SETTINGS } from "../support/stand-ins/scripted-worker.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const ONE_LINE = /^kvnode: [^\n]+\.\n$/;

@@ -2,12 +2,17 @@
 import { expect, test } from "bun:test";
 import { chmodSync, copyFileSync, truncateSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { expectExit } from "../support/expect-outcome.ts";
-import { freePort } from "../support/free-port.ts";
-import { logged } from "../support/guarded-nodes.ts";
-import { KVNODE_COMMAND, runKvnode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { expectExit } from "../support/checks/expect-outcome.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { logged } from "../support/processes/guarded-nodes.ts";
+import {
+  KVNODE_COMMAND,
+  runKvnode,
+  startNode,
+  waitUntilReady,
+} from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
 const ONE_LINE = /^kvnode: [^\n]+\.\n$/;

@@ -2,12 +2,12 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { dial, redisNodes } from "../redis/nodes.ts";
-import { call } from "../support/call.ts";
-import { logged } from "../support/guarded-nodes.ts";
-import { type GroupNode, runKvnode, stopAll } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { FULL_SUITE } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { logged } from "../support/processes/guarded-nodes.ts";
+import { type GroupNode, runKvnode, stopAll } from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
+import { FULL_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { nodes, directory } = redisNodes();
 nodes.endWith("each test");

@@ -1,11 +1,11 @@
 /** Automatic failover in a group of three real nodes with FAILOVER_TIMEOUT. */
 import { describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { Credentials } from "../support/credentials.ts";
-import { GuardedNodes } from "../support/guarded-nodes.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { processFleet } from "../support/process-fleet.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { processFleet } from "../support/processes/process-fleet.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 /** A FAILOVER_TIMEOUT that no test outlasts, so only a detected crash can start an election. */
 const NEVER = "600s";

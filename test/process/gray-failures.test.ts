@@ -6,12 +6,12 @@ import type { ControllerStatus, StatusAnswer } from "#core/contracts/api/status.
 import { SLOW_COMMIT_MS } from "#core/contracts/protocol/disk.ts";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { OK, Wire } from "../redis/wire.ts";
-import { call } from "../support/call.ts";
-import { freePort, freePorts } from "../support/free-port.ts";
-import { type GroupNode, waitUntilReady } from "../support/kvnode-process.ts";
-import { type Env, processFleet, type Three } from "../support/process-fleet.ts";
-import { FULL_SUITE } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { freePort, freePorts } from "../support/processes/free-port.ts";
+import { type GroupNode, waitUntilReady } from "../support/processes/kvnode-process.ts";
+import { type Env, processFleet, type Three } from "../support/processes/process-fleet.ts";
+import { FULL_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const fleet = processFleet();
 const { newDirectory } = fleet;
@@ -24,7 +24,7 @@ const MISSED_WRITES = 40;
 const WITH_SLOW_DISK = [
   process.execPath,
   "--preload",
-  join(import.meta.dir, "../support/slow-disk.ts"),
+  join(import.meta.dir, "../support/faults/slow-disk.ts"),
   join(import.meta.dir, "../../src/main.ts"),
 ];
 

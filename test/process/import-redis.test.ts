@@ -5,15 +5,19 @@ import type { Subprocess } from "bun";
 import { Redis } from "ioredis";
 import { duplicateFilter } from "#tools/cli/import/redis/scan.ts";
 import { checkUsedCommands } from "#tools/cli/import/redis/used-commands.ts";
-import { call } from "../support/call.ts";
-import { Credentials } from "../support/credentials.ts";
-import { freePort } from "../support/free-port.ts";
-import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { listenLocally } from "../support/local-server.ts";
-import { has } from "../support/needs.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import {
+  type HttpGroup,
+  MAX_VALUE_BYTES,
+  startHttpGroup,
+} from "../support/in-process/http-group.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
+import { listenLocally } from "../support/stand-ins/local-server.ts";
 
 const PASSWORD = "p@ss/w0rd";
 const newDirectory = temporaryDirectories();

@@ -1,13 +1,13 @@
 /** `kvnode import` of the output of real programs into a real node. */
 import { afterAll, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { startEtcd } from "../support/etcd.ts";
-import { expectExit } from "../support/expect-outcome.ts";
-import { freePort } from "../support/free-port.ts";
-import { MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { expectExit } from "../support/checks/expect-outcome.ts";
+import { call } from "../support/http/call.ts";
+import { MAX_VALUE_BYTES, startHttpGroup } from "../support/in-process/http-group.ts";
+import { startEtcd } from "../support/processes/etcd.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 

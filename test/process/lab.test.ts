@@ -1,9 +1,9 @@
 /** The faults page of `kvnode cluster` injects faults into real processes. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { isGone } from "../support/kvnode-process.ts";
-import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { isGone } from "../support/processes/kvnode-process.ts";
+import { type LabCluster, startLabCluster } from "../support/processes/lab-cluster.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 let lab: LabCluster;
 

@@ -1,9 +1,9 @@
 /** A batch that is applied late gives no key or field a longer life. */
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { serveLocally } from "../support/local-server.ts";
-import { hasReference } from "../support/references.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { hasReference } from "../support/processes/references.ts";
+import { serveLocally } from "../support/stand-ins/local-server.ts";
 import { followServers } from "./follow/servers.ts";
 
 const { connect, redis, kvnode, fleet } = followServers();

@@ -1,9 +1,9 @@
 /** What happens to a group of real nodes when its leader stops. */
 import { describe, expect, test } from "bun:test";
-import { call } from "../support/call.ts";
-import { expectAnswer } from "../support/expect-outcome.ts";
-import { type GroupNode, startGroup } from "../support/kvnode-process.ts";
-import { untilBody } from "../support/until-answer.ts";
+import { expectAnswer } from "../support/checks/expect-outcome.ts";
+import { call } from "../support/http/call.ts";
+import { untilBody } from "../support/http/until-answer.ts";
+import { type GroupNode, startGroup } from "../support/processes/kvnode-process.ts";
 
 describe("a leader that receives SIGTERM", () => {
   test("completes its pending writes, then exits with 0", async () => {

@@ -2,10 +2,10 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { LessonRun, LessonStep } from "#server/contracts/lessons.ts";
-import { call } from "../support/call.ts";
-import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
-import { askLessons, runUntil } from "../support/lessons.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { call } from "../support/http/call.ts";
+import { askLessons, runUntil } from "../support/http/lessons.ts";
+import { type LabCluster, startLabCluster } from "../support/processes/lab-cluster.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 

@@ -3,19 +3,19 @@ import { describe, expect, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { times } from "../redis/wire.ts";
-import { call } from "../support/call.ts";
-import { PATIENT } from "../support/guarded-nodes.ts";
+import { openSlowClients } from "../support/faults/slow-clients.ts";
+import { call } from "../support/http/call.ts";
+import { PATIENT } from "../support/processes/guarded-nodes.ts";
 import {
   type GroupNode,
   runKvnode,
   startGroup,
   startNode,
   waitUntilReady,
-} from "../support/kvnode-process.ts";
-import { startAlone } from "../support/long-command.ts";
-import { openSlowClients } from "../support/slow-clients.ts";
-import { byTier } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/processes/kvnode-process.ts";
+import { startAlone } from "../support/processes/long-command.ts";
+import { byTier } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const PARTIAL_HEADERS = "PUT /kv/slow HTTP/1.1\r\nHost: node\r\nX-Padding: ";
 const PARTIAL_BODY =

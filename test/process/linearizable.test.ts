@@ -3,16 +3,16 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { checkLinearizable } from "#tools/lab/linearizability/check.ts";
 import { type Recording, startRecording } from "../linearizability/recorder.ts";
-import { call } from "../support/call.ts";
+import { call } from "../support/http/call.ts";
+import { untilReady } from "../support/http/until-answer.ts";
 import {
   type Group,
   type GroupNode,
   startGroup,
   startNode,
   waitUntilReady,
-} from "../support/kvnode-process.ts";
-import { untilReady } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 /** The minimum length of a history. The clients continue until all faults have been injected. */
 const OPERATIONS = 6_000;

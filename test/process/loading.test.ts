@@ -4,12 +4,12 @@ import { closeSync, cpSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
-import type { Answer } from "../support/call.ts";
-import { freePort } from "../support/free-port.ts";
-import { logged } from "../support/guarded-nodes.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { LONG_SUITE } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import type { Answer } from "../support/http/call.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { logged } from "../support/processes/guarded-nodes.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { LONG_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { nodes, directory } = redisNodes();
 nodes.endWith("each test");

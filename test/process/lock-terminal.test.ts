@@ -3,11 +3,11 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { shellWord } from "#base/words.ts";
-import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
-import { longCommand } from "../support/long-command.ts";
-import { startedFamily, untilEnded, writeFamily } from "../support/process-family.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
+import { longCommand } from "../support/processes/long-command.ts";
+import { startedFamily, untilEnded, writeFamily } from "../support/processes/process-family.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const newDirectory = temporaryDirectories();
 const nodes = longCommand("lock", { followers: 1 });

@@ -2,17 +2,17 @@
 import { describe, expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expectExit } from "../support/expect-outcome.ts";
-import { freePort } from "../support/free-port.ts";
+import { expectExit } from "../support/checks/expect-outcome.ts";
+import { freePort } from "../support/processes/free-port.ts";
 import {
   type KvnodeProcess,
   runKvnode,
   startGroup,
   startKvnode,
-} from "../support/kvnode-process.ts";
-import { longCommand, startAlone } from "../support/long-command.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/processes/kvnode-process.ts";
+import { longCommand, startAlone } from "../support/processes/long-command.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const newDirectory = temporaryDirectories();
 const command = longCommand("lock", { followers: 2 });

@@ -1,12 +1,12 @@
 /** A node is away while sessions expire, and then returns. */
 import { expect, test } from "bun:test";
 import type { ReplicaUpkeep } from "#core/contracts/api/status.ts";
-import { call } from "../support/call.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { DEPLOYMENTS, processFleet } from "../support/process-fleet.ts";
-import { byTier, LONG_SUITE } from "../support/tier.ts";
-import { untilStatus } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { DEPLOYMENTS, processFleet } from "../support/processes/process-fleet.ts";
+import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { start, startThree } = processFleet();
 const LIMIT_BYTES = 4_096;

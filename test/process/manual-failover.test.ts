@@ -2,7 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { orNextPorts } from "#tools/cli/commands/status.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
-import { call } from "../support/call.ts";
+import { call } from "../support/http/call.ts";
+import { untilBody, untilStatus } from "../support/http/until-answer.ts";
 import {
   type Group,
   type GroupNode,
@@ -11,11 +12,10 @@ import {
   startNode,
   stopAll,
   waitUntilReady,
-} from "../support/kvnode-process.ts";
-import { startLocalCluster } from "../support/local-cluster.ts";
-import { runShell } from "../support/shell.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { untilBody, untilStatus } from "../support/until-answer.ts";
+} from "../support/processes/kvnode-process.ts";
+import { startLocalCluster } from "../support/processes/local-cluster.ts";
+import { runShell } from "../support/processes/shell.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 

@@ -4,9 +4,9 @@ import { readFileSync } from "node:fs";
 import { connect } from "#tools/client/connect.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { bulk, OK, times } from "../redis/wire.ts";
-import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
-import { byTier, FULL_SUITE } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
+import { byTier, FULL_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { nodes, directory } = redisNodes();
 nodes.endWith("each test");

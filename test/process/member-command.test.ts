@@ -2,15 +2,15 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import type { MemberList } from "#core/contracts/api/members.ts";
 import { OK, Wire } from "../redis/wire.ts";
-import { call } from "../support/call.ts";
-import { Credentials } from "../support/credentials.ts";
-import { freePort, freePorts } from "../support/free-port.ts";
-import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
-import { type GroupNode, runKvnode, startKvnode } from "../support/kvnode-process.ts";
-import { runShell } from "../support/shell.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
-import { LONG_SUITE } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { freePort, freePorts } from "../support/processes/free-port.ts";
+import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
+import { type GroupNode, runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { runShell } from "../support/processes/shell.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { LONG_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const makeDirectory = temporaryDirectories(FAST_ROOT);
 const credentials = new Credentials(makeDirectory());

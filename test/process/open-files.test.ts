@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import { dial, portOf, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { openSlowClients } from "../support/slow-clients.ts";
+import { openSlowClients } from "../support/faults/slow-clients.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
 
 const { nodes, directory } = redisNodes();
 const LIMITED = { TEST_OPEN_FILES: "256" };

@@ -2,12 +2,12 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readdirSync } from "node:fs";
-import { expectExit } from "../support/expect-outcome.ts";
-import { isGone, runKvnode, startKvnode } from "../support/kvnode-process.ts";
-import { addressesToOpen } from "../support/lab-cluster.ts";
-import { type LocalCluster, startLocalCluster } from "../support/local-cluster.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { expectExit } from "../support/checks/expect-outcome.ts";
+import { isGone, runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { addressesToOpen } from "../support/processes/lab-cluster.ts";
+import { type LocalCluster, startLocalCluster } from "../support/processes/local-cluster.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const MINUTE = 60_000;
 

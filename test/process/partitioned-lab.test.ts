@@ -1,9 +1,9 @@
 /** The faults page of `kvnode cluster --partitioned`, with faults of workers and the controller. */
 import { afterAll, describe, expect, test } from "bun:test";
 import type { SeenNode } from "#server/contracts/lab-view.ts";
-import { startPartitionedLab } from "../support/lab-cluster.ts";
-import { askLessons } from "../support/lessons.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { askLessons } from "../support/http/lessons.ts";
+import { startPartitionedLab } from "../support/processes/lab-cluster.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const KEY = "greeting";
 

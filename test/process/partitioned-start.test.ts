@@ -2,18 +2,18 @@
 import { describe, expect, test } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { call } from "../support/call.ts";
-import { expectExit } from "../support/expect-outcome.ts";
-import { freePort } from "../support/free-port.ts";
+import { expectExit } from "../support/checks/expect-outcome.ts";
+import { call } from "../support/http/call.ts";
+import { untilBody } from "../support/http/until-answer.ts";
+import { freePort } from "../support/processes/free-port.ts";
 import {
   type GroupNode,
   runKvnode,
   startNode,
   stopAll,
   waitUntilReady,
-} from "../support/kvnode-process.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
-import { untilBody } from "../support/until-answer.ts";
+} from "../support/processes/kvnode-process.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const ONE_LINE = /^kvnode: [^\n]+\.\n$/;

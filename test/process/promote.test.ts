@@ -1,9 +1,9 @@
 /** How `kvnode promote` and commands that follow a leader handle each kind of response. */
 import { describe, expect, test } from "bun:test";
-import { expectExit } from "../support/expect-outcome.ts";
-import { freePort } from "../support/free-port.ts";
-import { runKvnode, startGroup } from "../support/kvnode-process.ts";
-import { startScriptedNode, statusOf } from "../support/scripted-node.ts";
+import { expectExit } from "../support/checks/expect-outcome.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { runKvnode, startGroup } from "../support/processes/kvnode-process.ts";
+import { startScriptedNode, statusOf } from "../support/stand-ins/scripted-node.ts";
 
 const promote = (url: string, ...args: string[]) => runKvnode(["promote", "--node", url, ...args]);
 

@@ -3,14 +3,19 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { startCluster } from "../browser/cluster-processes.ts";
-import { call } from "../support/call.ts";
-import { restartable, startFaultServer } from "../support/fault-server.ts";
-import { type Group, runKvnode, startGroup, startKvnode } from "../support/kvnode-process.ts";
-import { startLabCluster, startPartitionedLab } from "../support/lab-cluster.ts";
-import { serveLocally } from "../support/local-server.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { FULL_SUITE } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { restartable, startFaultServer } from "../support/faults/fault-server.ts";
+import { call } from "../support/http/call.ts";
+import {
+  type Group,
+  runKvnode,
+  startGroup,
+  startKvnode,
+} from "../support/processes/kvnode-process.ts";
+import { startLabCluster, startPartitionedLab } from "../support/processes/lab-cluster.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { FULL_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
+import { serveLocally } from "../support/stand-ins/local-server.ts";
 
 const newDirectory = temporaryDirectories();
 

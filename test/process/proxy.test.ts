@@ -1,11 +1,11 @@
 /** HTTP proxy variables in the environment are ignored for connections to nodes. */
 import { afterAll, expect, test } from "bun:test";
 import { createServer } from "node:net";
-import { Credentials } from "../support/credentials.ts";
-import { GuardedNodes } from "../support/guarded-nodes.ts";
-import { runKvnode, startGroup } from "../support/kvnode-process.ts";
-import { listenLocally } from "../support/local-server.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
+import { runKvnode, startGroup } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { listenLocally } from "../support/stand-ins/local-server.ts";
 
 const makeDirectory = temporaryDirectories();
 let asked = 0;

@@ -7,12 +7,12 @@ import { createMemoryStorage } from "#core/storage/memory.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { copyOf, KEYS, Workload } from "../redis/collections/after-loss.ts";
 import { times } from "../redis/wire.ts";
-import { call } from "../support/call.ts";
-import { commandLine } from "../support/command-line.ts";
-import { startHttpGroup, startHttpNode } from "../support/http-group.ts";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { SEED } from "../support/seed.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { call } from "../support/http/call.ts";
+import { commandLine } from "../support/in-process/command-line.ts";
+import { startHttpGroup, startHttpNode } from "../support/in-process/http-group.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { SEED } from "../support/runner/seed.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { interrupted, Store } from "../unit/core/engine/interrupted-catch-up.ts";
 
 const newDirectory = temporaryDirectories();

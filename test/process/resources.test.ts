@@ -1,10 +1,10 @@
 /** Memory, tombstones and stalls of real nodes, in `/metrics`, INFO and `kvnode status`. */
 import { beforeAll, describe, expect, test } from "bun:test";
 import { dial, redisNodes } from "../redis/nodes.ts";
-import { freePort } from "../support/free-port.ts";
-import { logged } from "../support/guarded-nodes.ts";
-import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { logged } from "../support/processes/guarded-nodes.ts";
+import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { nodes, directory } = redisNodes();
 const LIMIT = { MAX_MEMORY: "128MiB" };

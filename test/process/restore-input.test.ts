@@ -3,12 +3,12 @@ import { afterAll, expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync, zstdCompressSync } from "node:zlib";
-import { call } from "../support/call.ts";
-import { freePorts } from "../support/free-port.ts";
-import { startHttpGroup } from "../support/http-group.ts";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { runShell } from "../support/shell.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { call } from "../support/http/call.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
+import { freePorts } from "../support/processes/free-port.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { runShell } from "../support/processes/shell.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
 const cwd = newDirectory();

@@ -2,13 +2,13 @@
 import { describe, expect, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
-import { call } from "../support/call.ts";
-import { freePort } from "../support/free-port.ts";
-import { type GroupNode, runKvnode, waitUntilReady } from "../support/kvnode-process.ts";
-import { type Env, processFleet, type Three } from "../support/process-fleet.ts";
-import { FULL_SUITE } from "../support/tier.ts";
-import { untilStatus } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { type GroupNode, runKvnode, waitUntilReady } from "../support/processes/kvnode-process.ts";
+import { type Env, processFleet, type Three } from "../support/processes/process-fleet.ts";
+import { FULL_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const fleet = processFleet();
 const { newDirectory } = fleet;

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { times } from "../redis/wire.ts";
-import { byTier } from "../support/tier.ts";
+import { byTier } from "../support/runner/tier.ts";
 
 const { nodes } = redisNodes();
 const ENDLESS = "redis.call('set', KEYS[1], 1) while true do pcall(string.rep, 'x', 1e6) end";

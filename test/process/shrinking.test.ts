@@ -5,17 +5,17 @@ import { Redis } from "ioredis";
 import { storedBytes } from "#core/storage/data-directory.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
-import { freePorts } from "../support/free-port.ts";
+import { freePorts } from "../support/processes/free-port.ts";
 import {
   endProcesses,
   type GroupNode,
   runKvnode,
   startNode,
   waitUntilReady,
-} from "../support/kvnode-process.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
-import { LONG_SUITE } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/processes/kvnode-process.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { LONG_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const MIB = 1024 ** 2;
 /** Neighbors share a hash tag, because a pipeline waits whenever the partition changes. */

@@ -3,10 +3,10 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { constants } from "node:os";
-import { freePort, freePorts } from "../support/free-port.ts";
-import { KVNODE_COMMAND, startGroup } from "../support/kvnode-process.ts";
-import { has, succeeds } from "../support/needs.ts";
-import { untilReady } from "../support/until-answer.ts";
+import { untilReady } from "../support/http/until-answer.ts";
+import { freePort, freePorts } from "../support/processes/free-port.ts";
+import { KVNODE_COMMAND, startGroup } from "../support/processes/kvnode-process.ts";
+import { has, succeeds } from "../support/runner/needs.ts";
 
 const ENVIRONMENT = { PATH: process.env.PATH ?? "", HOME: process.env.HOME ?? "" };
 

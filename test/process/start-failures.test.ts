@@ -2,11 +2,11 @@
 import { afterAll, expect, test } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Credentials } from "../support/credentials.ts";
-import { freePort } from "../support/free-port.ts";
-import { GuardedNodes } from "../support/guarded-nodes.ts";
-import { canMount, mountSmallDisk } from "../support/small-disk.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { canMount, mountSmallDisk } from "../support/faults/small-disk.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 const credentials = new Credentials(makeDirectory());

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
-import { Credentials } from "../support/credentials.ts";
-import { freePort, freePorts } from "../support/free-port.ts";
-import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
-import { startKvnode } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { freePort, freePorts } from "../support/processes/free-port.ts";
+import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
+import { startKvnode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 const credentials = new Credentials(makeDirectory());

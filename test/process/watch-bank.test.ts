@@ -2,11 +2,11 @@
 import { expect, test } from "bun:test";
 import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { connect } from "#tools/client/connect.ts";
-import { ACCOUNTS, BALANCE, Ledger, TOTAL, transfer } from "../support/bank.ts";
-import { call } from "../support/call.ts";
-import { freePorts } from "../support/free-port.ts";
-import { startKvnode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { ACCOUNTS, BALANCE, Ledger, TOTAL, transfer } from "../support/data/bank.ts";
+import { call } from "../support/http/call.ts";
+import { freePorts } from "../support/processes/free-port.ts";
+import { startKvnode, startNode, waitUntilReady } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const statusOf = async (url: string): Promise<StatusAnswer> =>
   (await call("GET", `${url}/status?data=false`)).body;

@@ -7,11 +7,11 @@ import {
   startKvnode,
   startNode,
   waitUntilReady,
-} from "../support/kvnode-process.ts";
-import { startLocalCluster } from "../support/local-cluster.ts";
-import { longCommand, startAlone } from "../support/long-command.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+} from "../support/processes/kvnode-process.ts";
+import { startLocalCluster } from "../support/processes/local-cluster.ts";
+import { longCommand, startAlone } from "../support/processes/long-command.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const newDirectory = temporaryDirectories();
 const command = longCommand("watch", { followers: 1 });

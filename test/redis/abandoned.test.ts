@@ -1,7 +1,7 @@
 /** Writes whose clients leave while a real node is frozen. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { portOf, redisNodes } from "./nodes.ts";
 import { bulk, encode, type Line, OK, times, Wire } from "./wire.ts";
 

@@ -4,10 +4,10 @@ import { beforeAll, expect, test } from "bun:test";
 import type { TLSSocket } from "node:tls";
 import { COLLECTION_COMMANDS } from "#server/redis/commands/table/catalog.ts";
 import { COMMANDS } from "#server/redis/commands/table/table.ts";
-import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { Credentials, HOLDER_NAMES, type Holder } from "../support/processes/credentials.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes, runAt } from "./nodes.ts";
 import { bulk, encode, OK, times } from "./wire.ts";
 

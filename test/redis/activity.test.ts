@@ -8,10 +8,10 @@ import { join } from "node:path";
 import type { SlowRequest } from "#core/contracts/api/answers.ts";
 import type { ClientList, RecentEvent } from "#server/contracts/activity.ts";
 import { connect } from "#tools/client/connect.ts";
-import { freePort } from "../support/free-port.ts";
-import { type GroupNode, runKvnode, startKvnode } from "../support/kvnode-process.ts";
-import { FULL_SUITE } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { type GroupNode, runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { FULL_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, OK } from "./wire.ts";
 
@@ -118,7 +118,7 @@ test("a request below the threshold is not logged", async () => {
 
 test.skipIf(!FULL_SUITE || process.platform !== "linux")("a slow fsync is disk time", async () => {
   const [PORT, SLOW_FILE] = [String(freePort()), join(directory(), "slow")];
-  const files = ["../support/slow-disk.ts", "../../src/main.ts"];
+  const files = ["../support/faults/slow-disk.ts", "../../src/main.ts"];
   const command = [process.execPath, "--preload", ...files.map((to) => join(import.meta.dir, to))];
   const env = { HOST: "127.0.0.1", PORT, SLOW_FILE, DATA_DIR: directory() };
   const started = startKvnode(["serve"], { command, env });

@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { connect } from "#tools/client/connect.ts";
-import { freePorts } from "../support/free-port.ts";
-import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { freePorts } from "../support/processes/free-port.ts";
+import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, OK, times, Wire } from "./wire.ts";
 

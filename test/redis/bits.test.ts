@@ -1,7 +1,7 @@
 /** Bitmaps and HyperLogLogs, beyond the random commands of collections/compare.test.ts. */
 import { beforeAll, expect, test } from "bun:test";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { LONG_SUITE } from "../support/tier.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { LONG_SUITE } from "../support/runner/tier.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, OK, times } from "./wire.ts";
 

@@ -1,8 +1,8 @@
 /** A command reaches only keys that were checked, even if its author forgets that rule. */
 import { beforeAll, describe, expect, test } from "bun:test";
 import { resolve } from "node:path";
-import type { Holder } from "../support/credentials.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
+import type { Holder } from "../support/processes/credentials.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, OK, times } from "./wire.ts";
 

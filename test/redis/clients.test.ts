@@ -2,9 +2,9 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { Redis } from "ioredis";
 import { createClient } from "redis";
-import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
-import { has, succeeds } from "../support/needs.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
+import { has, succeeds } from "../support/runner/needs.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, portOf, redisNodes, runAt } from "./nodes.ts";
 import { bulk, encode, times } from "./wire.ts";
 

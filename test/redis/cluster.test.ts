@@ -5,9 +5,9 @@ import { orNextPorts } from "#tools/cli/commands/status.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
 import { planAutoFailover, planGroup, planPartitioned } from "#tools/lab/cluster/plan.ts";
 import { refuseTakenPorts } from "#tools/lab/cluster/ports.ts";
-import { freePort, freePorts } from "../support/free-port.ts";
-import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { freePort, freePorts } from "../support/processes/free-port.ts";
+import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { Wire } from "./wire.ts";
 
 const host = "127.0.0.1";

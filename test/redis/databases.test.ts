@@ -1,9 +1,9 @@
 /** Databases on real nodes: flushing, tokens, INFO, and the commands that copy keys. */
 import { beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
-import type { Holder } from "../support/credentials.ts";
-import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import type { Holder } from "../support/processes/credentials.ts";
+import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, OK, times } from "./wire.ts";
 

@@ -1,7 +1,7 @@
 /** Clients of a surviving node, while real leaders are frozen and killed. */
 import { expect, test } from "bun:test";
-import { freePorts } from "../support/free-port.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
+import { freePorts } from "../support/processes/free-port.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { OK, times } from "./wire.ts";
 

@@ -1,7 +1,7 @@
 /** Requests that followers forward over call links, on real processes. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { encode, OK, times } from "./wire.ts";
 

@@ -4,9 +4,9 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import { BackupCheck } from "#tools/cli/transfer/backup-format.ts";
-import { startHttpWorkers } from "../support/http-workers.ts";
-import { type GroupNode, runKvnode, startKvnode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { startHttpWorkers } from "../support/in-process/http-workers.ts";
+import { type GroupNode, runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { hasRedis, portOf, redisNodes } from "./nodes.ts";
 
 const { nodes, directory } = redisNodes();

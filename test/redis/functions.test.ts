@@ -1,8 +1,8 @@
 /** FUNCTION and FCALL on real nodes. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { byTier } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { byTier } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { FUNCTION_LINES, libraryOf, load } from "./function-corpus.ts";
 import { dial, hasRedis, redisNodes } from "./nodes.ts";
 import { bulk, type Line, OK, times, Wire } from "./wire.ts";

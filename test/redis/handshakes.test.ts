@@ -4,7 +4,7 @@
  * 0.0.0 as its version.
  */
 import { beforeAll, describe, expect, test } from "bun:test";
-import type { GroupNode } from "../support/kvnode-process.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, OK } from "./wire.ts";
 

@@ -4,11 +4,11 @@ import { networkInterfaces } from "node:os";
 import { Redis } from "ioredis";
 import { DOCUMENTED } from "#server/redis/commands/table/command.ts";
 import { adviceFor } from "#server/redis/commands/table/refusals.ts";
-import { freePort } from "../support/free-port.ts";
-import { type GroupNode, startKvnode } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { hasReference, REFERENCES, type Reference } from "../support/references.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { type GroupNode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { hasReference, REFERENCES, type Reference } from "../support/processes/references.ts";
+import { has } from "../support/runner/needs.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, hasRedis, portOf, redisNodes } from "./nodes.ts";
 import { times, Wire } from "./wire.ts";
 

@@ -1,8 +1,8 @@
 /** Clients that send too much, read too little, or disconnect. */
 import { beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
-import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, portOf, redisNodes } from "./nodes.ts";
 import { bulk, encode, OK, times, type Wire } from "./wire.ts";
 

@@ -1,5 +1,5 @@
 /** Commands from Redis 7.2 on, in the notation of corpus.ts. Each script starts empty. */
-import type { Reference } from "../support/references.ts";
+import type { Reference } from "../support/processes/references.ts";
 
 /** A string that is stored in chunks once a part of it has changed. */
 const LARGE = "\xe9".repeat(20_000);

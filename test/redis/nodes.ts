@@ -1,13 +1,18 @@
 /** Starts real nodes with Redis ports, and runs Redis programs against them. */
 import { afterAll, afterEach, beforeAll, beforeEach } from "bun:test";
 import type { ConnectionOptions } from "node:tls";
-import { Credentials } from "../support/credentials.ts";
-import { freePort } from "../support/free-port.ts";
-import { GuardedNodes, PATIENT } from "../support/guarded-nodes.ts";
-import { type GroupNode, runKvnode, startKvnode, stopAll } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { hasReference, REFERENCES, type Reference } from "../support/references.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { GuardedNodes, PATIENT } from "../support/processes/guarded-nodes.ts";
+import {
+  type GroupNode,
+  runKvnode,
+  startKvnode,
+  stopAll,
+} from "../support/processes/kvnode-process.ts";
+import { hasReference, REFERENCES, type Reference } from "../support/processes/references.ts";
+import { has } from "../support/runner/needs.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { Wire } from "./wire.ts";
 
 type Texts = Readonly<Record<string, string>>;

@@ -2,11 +2,11 @@
 
 import { beforeAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { hasReference } from "../support/references.ts";
-import { SEED } from "../support/seed.ts";
-import { LONG_SUITE } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { hasReference } from "../support/processes/references.ts";
+import { SEED } from "../support/runner/seed.ts";
+import { LONG_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { blockAt } from "./blocking/blocked.ts";
 import { BITMAPS, HYPERLOGLOGS } from "./collections/bits.ts";
 import { CONDITIONS } from "./collections/conditions.ts";

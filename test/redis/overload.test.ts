@@ -1,8 +1,8 @@
 /** Bursts of expensive requests, large replies, and pipelines that are sent before any is read. */
 import { beforeAll, expect, test } from "bun:test";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { byTier } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { byTier } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, encode, OK, times, type Wire } from "./wire.ts";
 

@@ -1,7 +1,7 @@
 /** A node serves other clients between the start and the end of a long request. */
 import { beforeAll, expect, test } from "bun:test";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, encode, OK, times } from "./wire.ts";
 

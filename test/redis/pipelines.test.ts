@@ -1,6 +1,6 @@
 /** Pipelined commands share rounds of replication, and behave as if they ran one at a time. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import type { GroupNode } from "../support/kvnode-process.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, encode, type Line, OK, times, type Wire } from "./wire.ts";
 

@@ -3,11 +3,11 @@
  * redis-server 7.4.
  */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { freePort } from "../support/free-port.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { hasReference } from "../support/references.ts";
-import { SEED } from "../support/seed.ts";
-import { FULL_SUITE } from "../support/tier.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { hasReference } from "../support/processes/references.ts";
+import { SEED } from "../support/runner/seed.ts";
+import { FULL_SUITE } from "../support/runner/tier.ts";
 import { linesOf, randomLines, randomPipeline } from "./corpus.ts";
 import { NEWER_SCRIPTS } from "./newer-corpus.ts";
 import { dial, hasRedis, portOf, redisNodes } from "./nodes.ts";

@@ -1,7 +1,7 @@
 /** Expensive scans leave room for heartbeats and other clients. */
 import { expect, test } from "bun:test";
 import { Cursors } from "#server/redis/session/cursors.ts";
-import { byTier } from "../support/tier.ts";
+import { byTier } from "../support/runner/tier.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, OK, times } from "./wire.ts";
 

@@ -1,8 +1,8 @@
 /** Scripts on real nodes. replies.test.ts compares their replies with those of Redis. */
 import { beforeAll, describe, expect, test } from "bun:test";
 import { hash } from "node:crypto";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, type Line, OK, times } from "./wire.ts";
 

@@ -5,11 +5,11 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { findCommand } from "#server/redis/commands/table/table.ts";
-import type { Holder } from "../support/credentials.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { SEED } from "../support/seed.ts";
-import { byTier } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import type { Holder } from "../support/processes/credentials.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { SEED } from "../support/runner/seed.ts";
+import { byTier } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { line, of, often } from "./collections/random-lines.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, encode, type Wire } from "./wire.ts";

@@ -1,7 +1,7 @@
 /** MONITOR, CLIENT and the statistics of commands, and what scripts can ask about the node. */
 import { beforeAll, expect, test } from "bun:test";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, encode, OK, times, type Wire } from "./wire.ts";
 

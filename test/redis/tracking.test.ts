@@ -1,8 +1,8 @@
 /** Client-side caching on real nodes. A script's expected output is also checked against Redis. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { freePort } from "../support/free-port.ts";
-import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, hasRedis, portOf, redisNodes } from "./nodes.ts";
 import { bulk, encode, type Line, OK, times, Wire } from "./wire.ts";
 

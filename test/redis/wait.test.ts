@@ -1,7 +1,7 @@
 /** WAITAOF among nodes with and without a disk, and both waits in scripts. */
 import { expect, test } from "bun:test";
-import { PATIENT } from "../support/guarded-nodes.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { PATIENT } from "../support/processes/guarded-nodes.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { OK, times } from "./wire.ts";
 

@@ -1,6 +1,6 @@
 /** An application that uses all features at once, each in its own loop. */
 import { connect } from "#tools/client/connect.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { Conditions, Interruption } from "./conditions.ts";
 import { Connection } from "./connection.ts";
 import type { Deployment, Machine } from "./deployment.ts";

@@ -5,11 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { partitionSeed, scoreOf, workerSeed } from "#core/contracts/protocol/placement.ts";
-import { Credentials } from "../support/credentials.ts";
-import { freePort } from "../support/free-port.ts";
-import { GuardedNodes } from "../support/guarded-nodes.ts";
-import { type Finished, type GroupNode, runKvnode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
+import { type Finished, type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { eventually } from "./eventually.ts";
 import { HANG_MS, IS_SMALL, type Kind } from "./size.ts";
 

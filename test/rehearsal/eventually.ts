@@ -1,5 +1,5 @@
 /** Waits for what must become true, but has no deadline. */
-import { type WaitOptions, waitUntil } from "../support/wait-until.ts";
+import { type WaitOptions, waitUntil } from "../support/runner/wait-until.ts";
 import { HANG_MS } from "./size.ts";
 
 /** Repeats `check` until it no longer throws. */

@@ -3,8 +3,8 @@
  * running application, declares what clients may notice, and leaves both as it found them.
  */
 import assert from "node:assert/strict";
-import { logged } from "../support/guarded-nodes.ts";
-import { watchSnapshotFiles } from "../support/snapshot-watch.ts";
+import { watchSnapshotFiles } from "../support/checks/snapshot-watch.ts";
+import { logged } from "../support/processes/guarded-nodes.ts";
 import type { Application } from "./application.ts";
 import type { Deployment, Machine } from "./deployment.ts";
 import { eventually } from "./eventually.ts";

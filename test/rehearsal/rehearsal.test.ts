@@ -1,7 +1,7 @@
 /** Every feature beside every procedure. See DESIGN.md. */
 import { test } from "bun:test";
 import { tmpdir } from "node:os";
-import { FAST_ROOT } from "../support/temporary-directory.ts";
+import { FAST_ROOT } from "../support/runner/temporary-directory.ts";
 import { Application } from "./application.ts";
 import { loadBulkData, verifyBulkData } from "./bulk-data.ts";
 import { Deployment } from "./deployment.ts";

@@ -1,6 +1,6 @@
 /** The size of the rehearsal, and the settings that follow from it. */
-import { PATIENT } from "../support/guarded-nodes.ts";
-import { byTier } from "../support/tier.ts";
+import { PATIENT } from "../support/processes/guarded-nodes.ts";
+import { byTier } from "../support/runner/tier.ts";
 
 export type Kind = "group" | "cluster";
 

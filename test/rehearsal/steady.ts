@@ -5,7 +5,7 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { waitUntil } from "../support/wait-until.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { Application } from "./application.ts";
 import { loadBulkData } from "./bulk-data.ts";
 import { Deployment, type Machine } from "./deployment.ts";

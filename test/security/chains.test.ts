@@ -7,11 +7,11 @@ import { connectTo } from "#base/net/dial.ts";
 import { Certificates } from "#server/security/certificates.ts";
 import { SecureDialler } from "#server/security/secure-dialler.ts";
 import { ClientTransport } from "#tools/cli/nodes/transport.ts";
-import { Credentials } from "../support/credentials.ts";
-import { GuardedNodes } from "../support/guarded-nodes.ts";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const directory = temporaryDirectories()();
 const CA = "basicConstraints=critical,CA:true";

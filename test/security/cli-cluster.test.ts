@@ -1,9 +1,9 @@
 /** `kvnode cluster` with TLS, client certificates, tokens and a secret in its environment. */
 import { expect, test } from "bun:test";
-import { Credentials, type Holder } from "../support/credentials.ts";
-import { freePorts } from "../support/free-port.ts";
-import { startKvnode } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { Credentials, type Holder } from "../support/processes/credentials.ts";
+import { freePorts } from "../support/processes/free-port.ts";
+import { startKvnode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const credentials = new Credentials(temporaryDirectories()());
 const env = { ...credentials.env, TLS_CLIENT_CA: credentials.tls.TLS_CA };

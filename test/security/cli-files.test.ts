@@ -4,8 +4,8 @@ import { X509Certificate } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { hashOfToken, parseTokens, TOKENS_HEADING } from "#server/security/tokens-file.ts";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const directory = temporaryDirectories();
 

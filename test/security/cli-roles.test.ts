@@ -3,12 +3,12 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { COMMAND_RULES } from "#tools/cli/access/roles.ts";
-import { commandLine } from "../support/command-line.ts";
-import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
-import { GuardedNodes } from "../support/guarded-nodes.ts";
-import { startKvnode } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { commandLine } from "../support/in-process/command-line.ts";
+import { Credentials, HOLDER_NAMES, type Holder } from "../support/processes/credentials.ts";
+import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
+import { startKvnode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const directory = temporaryDirectories();
 const cwd = directory();

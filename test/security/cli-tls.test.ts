@@ -2,11 +2,11 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Credentials } from "../support/credentials.ts";
-import { GuardedNodes } from "../support/guarded-nodes.ts";
-import { runKvnode } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const directory = temporaryDirectories();
 const cwd = directory();

@@ -3,10 +3,10 @@ import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { shellWord } from "#base/words.ts";
-import { freePorts } from "../support/free-port.ts";
-import { KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
-import { has } from "../support/needs.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { freePorts } from "../support/processes/free-port.ts";
+import { KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.ts";
+import { has } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const directory = temporaryDirectories();
 const canRun = has("bash") && has("curl");

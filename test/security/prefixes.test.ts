@@ -1,11 +1,11 @@
 /** The commands and calls on a prefix, with tokens, at a follower that forwards to its leader. */
 import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
 import { EXIT } from "#base/exit-code.ts";
-import { Credentials, type Holder } from "../support/credentials.ts";
-import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
-import { type GroupNode, KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { Credentials, type Holder } from "../support/processes/credentials.ts";
+import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
+import { type GroupNode, KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const KEYS = ["app/a", "app/b/1", "app/b/2", "other/1"];
 

@@ -3,10 +3,10 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { RULES, ruleOf } from "#server/http/access/rules.ts";
 import { rulesTable } from "../../scripts/doc-tables.ts";
-import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
-import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { Credentials, HOLDER_NAMES, type Holder } from "../support/processes/credentials.ts";
+import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 const nodes = new GuardedNodes(new Credentials(makeDirectory()));

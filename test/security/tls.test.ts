@@ -4,10 +4,10 @@ import { writeFileSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
 import { connectTo } from "#base/net/dial.ts";
 import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
-import { Credentials } from "../support/credentials.ts";
-import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const makeDirectory = temporaryDirectories();
 const EXPIRED = { notAfter: new Date(Date.now() - 1_000) };

@@ -1,10 +1,10 @@
 /** Tokens on a real node: how clients present them, and reloading the tokens file. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { Credentials } from "../support/credentials.ts";
-import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
-import type { GroupNode } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 const credentials = new Credentials(makeDirectory());

@@ -1,7 +1,7 @@
 /** How soon a group replaces its leader, in simulated time, and when it must not. */
 import { describe, expect, test } from "bun:test";
 import type { Process } from "#playground/simulation/machine.ts";
-import { byTier } from "../support/tier.ts";
+import { byTier } from "../support/runner/tier.ts";
 import {
   CRASHES,
   FAILOVER_MS,

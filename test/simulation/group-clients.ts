@@ -1,7 +1,7 @@
 /** The plain clients of a group. Each prefers the node that it believes to be the leader. */
 
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
-import { deleteAt, putAt, type WriteAnswer } from "../support/writes.ts";
+import { deleteAt, putAt, type WriteAnswer } from "../support/in-process/writes.ts";
 import { Clients } from "./clients.ts";
 import type { LoggedOperation } from "./invariants/operation-log.ts";
 import { isSame } from "./invariants/state-watch.ts";

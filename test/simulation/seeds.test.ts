@@ -1,7 +1,7 @@
 /** A fixed number of seeds for the test suite. Use `npm run simulate` to run more. */
 import { expect, test } from "bun:test";
-import { SEED } from "../support/seed.ts";
-import { byTier } from "../support/tier.ts";
+import { SEED } from "../support/runner/seed.ts";
+import { byTier } from "../support/runner/tier.ts";
 import { testBulkTransfer } from "./bulk/bulk-test.ts";
 import { formatVerdict } from "./command/report.ts";
 import { testSharing } from "./forwarded/sharing-test.ts";

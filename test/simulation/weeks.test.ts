@@ -14,11 +14,11 @@ import type { KvService } from "#core/contracts/interfaces/service.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import type { Node } from "#core/replication/node/node.ts";
-import { KeptStorages } from "../support/kept-storages.ts";
-import { MemoryCluster } from "../support/memory-cluster.ts";
-import { MemoryPartitioned } from "../support/memory-partitioned.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
-import type { VirtualWorld } from "../support/virtual-world.ts";
+import { KeptStorages } from "../support/in-process/kept-storages.ts";
+import { MemoryCluster } from "../support/in-process/memory-cluster.ts";
+import { MemoryPartitioned } from "../support/in-process/memory-partitioned.ts";
+import type { VirtualWorld } from "../support/in-process/virtual-world.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

@@ -9,9 +9,9 @@ import { connect } from "#tools/client/connect.ts";
 import { dial, portOf, redisNodes } from "../redis/nodes.ts";
 import { playScript, RECORDED } from "../redis/play.ts";
 import { bulk, OK, times } from "../redis/wire.ts";
-import { type GroupNode, runKvnode, startKvnode } from "../support/kvnode-process.ts";
-import { startLabCluster } from "../support/lab-cluster.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { type GroupNode, runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { startLabCluster } from "../support/processes/lab-cluster.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { SAMPLES } from "../upgrade/samples.ts";
 
 const { nodes, directory } = redisNodes();

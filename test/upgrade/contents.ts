@@ -2,8 +2,8 @@
 import { expect } from "bun:test";
 import { readMs } from "#base/duration.ts";
 import type { Version } from "../../bench/guard/releases.ts";
-import { untilBody, untilStatus } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { untilBody, untilStatus } from "../support/http/until-answer.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import type { Fleet, Place } from "./fleet.ts";
 import { commandOf, LEVELS } from "./releases.ts";
 import { SAMPLES } from "./samples.ts";

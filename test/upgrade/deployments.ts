@@ -3,9 +3,9 @@ import { afterEach } from "bun:test";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import type { Version } from "../../bench/guard/releases.ts";
-import { freePort } from "../support/free-port.ts";
-import type { Env } from "../support/process-fleet.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import type { Env } from "../support/processes/process-fleet.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { Fleet, type Place } from "./fleet.ts";
 
 export const PARTITIONS = 8;

@@ -4,10 +4,14 @@ import { cpSync, rmSync } from "node:fs";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import type { Version } from "../../bench/guard/releases.ts";
-import { type Finished, KVNODE_COMMAND, type KvnodeProcess } from "../support/kvnode-process.ts";
-import { SEED } from "../support/seed.ts";
-import { LONG_SUITE } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import {
+  type Finished,
+  KVNODE_COMMAND,
+  type KvnodeProcess,
+} from "../support/processes/kvnode-process.ts";
+import { SEED } from "../support/runner/seed.ts";
+import { LONG_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { Contents } from "./contents.ts";
 import { fleetFor, type Kind, newDirectory, useFleets } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";

@@ -1,11 +1,15 @@
 /** Nodes at fixed addresses, each of which can be restarted with another release of kvnode. */
 import type { FollowerStatus } from "#core/contracts/api/status.ts";
 import { untilSettled } from "../process/etcd/etcd-cluster.ts";
-import { call } from "../support/call.ts";
-import { type Finished, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
-import type { Env } from "../support/process-fleet.ts";
-import { untilBody } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { untilBody } from "../support/http/until-answer.ts";
+import {
+  type Finished,
+  type KvnodeProcess,
+  startKvnode,
+} from "../support/processes/kvnode-process.ts";
+import type { Env } from "../support/processes/process-fleet.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 export interface Place {
   readonly id: string;

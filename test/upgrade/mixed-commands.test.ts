@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { OK } from "../redis/wire.ts";
-import { freePort } from "../support/free-port.ts";
-import { PATIENT } from "../support/guarded-nodes.ts";
-import { startKvnode } from "../support/kvnode-process.ts";
+import { freePort } from "../support/processes/free-port.ts";
+import { PATIENT } from "../support/processes/guarded-nodes.ts";
+import { startKvnode } from "../support/processes/kvnode-process.ts";
 import { commandOf, PREVIOUS, useReleases } from "./releases.ts";
 
 const { nodes } = redisNodes();

@@ -1,13 +1,13 @@
 /** This release meets running nodes that are too old for a rolling upgrade. */
 import { describe, expect, test } from "bun:test";
 import type { Version } from "../../bench/guard/releases.ts";
-import { call } from "../support/call.ts";
-import { Credentials } from "../support/credentials.ts";
-import { HAS_ETCD, startEtcd } from "../support/etcd.ts";
-import { type Finished, KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
-import { byTier, LONG_SUITE } from "../support/tier.ts";
-import { untilStatus } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { HAS_ETCD, startEtcd } from "../support/processes/etcd.ts";
+import { type Finished, KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.ts";
+import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { Contents } from "./contents.ts";
 import {
   clusterOf,

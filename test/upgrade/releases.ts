@@ -2,8 +2,8 @@
 import { beforeAll } from "bun:test";
 import { takeRelease } from "../../bench/guard/builds.ts";
 import { RELEASES, type Version } from "../../bench/guard/releases.ts";
-import { has, succeeds } from "../support/needs.ts";
-import { byTier } from "../support/tier.ts";
+import { has, succeeds } from "../support/runner/needs.ts";
+import { byTier } from "../support/runner/tier.ts";
 
 /** The only release from which a rolling upgrade works. */
 export const PREVIOUS: Version = "0.6";

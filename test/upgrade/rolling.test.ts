@@ -1,9 +1,9 @@
 /** Rolling upgrades from the previous release, under load. */
 import { describe, expect, test } from "bun:test";
 import { OK, Wire } from "../redis/wire.ts";
-import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
-import { LONG_SUITE } from "../support/tier.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
+import { LONG_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { Contents } from "./contents.ts";
 import { clusterOf, failoverGroupOf, groupOf, QUICK_HEARTBEATS, useFleets } from "./deployments.ts";
 import type { Place } from "./fleet.ts";

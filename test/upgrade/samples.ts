@@ -3,9 +3,9 @@ import { expect } from "bun:test";
 import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import type { Version } from "../../bench/guard/releases.ts";
 import { bulk, OK, times, Wire } from "../redis/wire.ts";
-import { call } from "../support/call.ts";
-import { untilStatus } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import { PARTITIONS } from "./deployments.ts";
 
 /** Where to send requests. A node of 0.1 has no Redis port. */

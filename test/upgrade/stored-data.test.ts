@@ -6,12 +6,12 @@ import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import type { Version } from "../../bench/guard/releases.ts";
 import { untilSettled } from "../process/etcd/etcd-cluster.ts";
 import { Wire } from "../redis/wire.ts";
-import { call } from "../support/call.ts";
-import { HAS_ETCD, startEtcd } from "../support/etcd.ts";
-import { KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
-import { startLocalCluster } from "../support/local-cluster.ts";
-import { byTier, LONG_SUITE } from "../support/tier.ts";
-import { untilStatus } from "../support/until-answer.ts";
+import { call } from "../support/http/call.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
+import { HAS_ETCD, startEtcd } from "../support/processes/etcd.ts";
+import { KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.ts";
+import { startLocalCluster } from "../support/processes/local-cluster.ts";
+import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { Contents } from "./contents.ts";
 import {
   clusterOf,

@@ -1,10 +1,10 @@
 /** A client that writes continuously through restarts, and records each write's outcome. */
 import { expect } from "bun:test";
 import { OK, Wire } from "../redis/wire.ts";
-import { call } from "../support/call.ts";
-import { byTier } from "../support/tier.ts";
-import { untilBody } from "../support/until-answer.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { call } from "../support/http/call.ts";
+import { untilBody } from "../support/http/until-answer.ts";
+import { byTier } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const KEYS = 50;
 /** A writer at full speed would take the CPU from the node that is restarting. */

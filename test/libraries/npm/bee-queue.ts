@@ -1,6 +1,6 @@
 /** bee-queue with its producer at one node and its worker at another. */
 import Queue from "bee-queue";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { HOST, type Scenario } from "../places.ts";
 
 const DELAY_MS = 100;

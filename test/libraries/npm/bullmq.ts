@@ -1,6 +1,6 @@
 /** BullMQ with its producer at one node, and its worker and event listener at another. */
 import { FlowProducer, type Job, Queue, QueueEvents, Worker } from "bullmq";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { HOST, type Scenario } from "../places.ts";
 
 const DELAY_MS = 100;

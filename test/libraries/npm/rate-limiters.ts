@@ -5,7 +5,7 @@ import { rateLimit } from "express-rate-limit";
 import { RedisStore } from "rate-limit-redis";
 import { RateLimiterRedis, RateLimiterRes } from "rate-limiter-flexible";
 import { times } from "../../redis/wire.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import type { Scenario } from "../places.ts";
 import { Connections } from "./connections.ts";
 

@@ -4,7 +4,7 @@ import { createAdapter, createShardedAdapter } from "@socket.io/redis-adapter";
 import { createAdapter as createStreamsAdapter } from "@socket.io/redis-streams-adapter";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import type { Scenario } from "../places.ts";
 import { Connections } from "./connections.ts";
 

@@ -1,11 +1,11 @@
 /** Moving a controller's directory into etcd, and an etcd that does not hold the right cluster. */
 import { describe, expect, test } from "bun:test";
 import { cpSync } from "node:fs";
-import { call } from "../../support/call.ts";
-import { HAS_ETCD, startEtcd } from "../../support/etcd.ts";
-import type { GroupNode } from "../../support/kvnode-process.ts";
-import { processFleet } from "../../support/process-fleet.ts";
-import { untilBody } from "../../support/until-answer.ts";
+import { call } from "../../support/http/call.ts";
+import { untilBody } from "../../support/http/until-answer.ts";
+import { HAS_ETCD, startEtcd } from "../../support/processes/etcd.ts";
+import type { GroupNode } from "../../support/processes/kvnode-process.ts";
+import { processFleet } from "../../support/processes/process-fleet.ts";
 import { etcdCluster, untilLeading, untilSettled, writeEverywhere } from "./etcd-cluster.ts";
 
 const fleet = processFleet();

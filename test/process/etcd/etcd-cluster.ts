@@ -1,10 +1,10 @@
 /** Real controllers and workers on a real etcd. */
-import { call } from "../../support/call.ts";
-import { freePort } from "../../support/free-port.ts";
-import { type GroupNode, waitUntilReady } from "../../support/kvnode-process.ts";
-import type { Env, processFleet } from "../../support/process-fleet.ts";
-import { untilBody } from "../../support/until-answer.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { call } from "../../support/http/call.ts";
+import { untilBody } from "../../support/http/until-answer.ts";
+import { freePort } from "../../support/processes/free-port.ts";
+import { type GroupNode, waitUntilReady } from "../../support/processes/kvnode-process.ts";
+import type { Env, processFleet } from "../../support/processes/process-fleet.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 
 export const FAST = { HEARTBEAT_INTERVAL: "200ms", HEARTBEAT_TIMEOUT: "2s" };
 const FAST_CONTROLLER = { ...FAST, CHECK_INTERVAL: "100ms" };

@@ -1,12 +1,12 @@
 /** Two real controllers on a real etcd, while controllers, workers and etcd fail. */
 import { describe, expect, test } from "bun:test";
-import { call } from "../../support/call.ts";
-import { Credentials } from "../../support/credentials.ts";
-import { HAS_ETCD, startEtcd } from "../../support/etcd.ts";
-import { freePort } from "../../support/free-port.ts";
-import { runKvnode } from "../../support/kvnode-process.ts";
-import { processFleet } from "../../support/process-fleet.ts";
-import { untilBody } from "../../support/until-answer.ts";
+import { call } from "../../support/http/call.ts";
+import { untilBody } from "../../support/http/until-answer.ts";
+import { Credentials } from "../../support/processes/credentials.ts";
+import { HAS_ETCD, startEtcd } from "../../support/processes/etcd.ts";
+import { freePort } from "../../support/processes/free-port.ts";
+import { runKvnode } from "../../support/processes/kvnode-process.ts";
+import { processFleet } from "../../support/processes/process-fleet.ts";
 import { etcdCluster, FAST, untilLeading, untilSettled, writeEverywhere } from "./etcd-cluster.ts";
 
 const fleet = processFleet();

@@ -2,11 +2,11 @@
 import { describe, expect, test } from "bun:test";
 import type { Leadership } from "#core/contracts/interfaces/shared-store.ts";
 import { EtcdStore } from "#core/storage/etcd/store.ts";
-import { call } from "../../support/call.ts";
-import { type EtcdServer, HAS_ETCD, startEtcdCluster } from "../../support/etcd.ts";
-import { processFleet } from "../../support/process-fleet.ts";
-import { untilBody } from "../../support/until-answer.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { call } from "../../support/http/call.ts";
+import { untilBody } from "../../support/http/until-answer.ts";
+import { type EtcdServer, HAS_ETCD, startEtcdCluster } from "../../support/processes/etcd.ts";
+import { processFleet } from "../../support/processes/process-fleet.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { etcdCluster, untilLeading } from "./etcd-cluster.ts";
 
 const PASSWORD = "plum,42@ca:ke/";

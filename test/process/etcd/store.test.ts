@@ -4,11 +4,16 @@ import type { RecordChange } from "#core/contracts/interfaces/controller-store.t
 import type { Leadership } from "#core/contracts/interfaces/shared-store.ts";
 import { EtcdClient } from "#core/storage/etcd/client.ts";
 import { EtcdStore } from "#core/storage/etcd/store.ts";
-import { Credentials } from "../../support/credentials.ts";
-import { type EtcdServer, HAS_ETCD, startEtcd, startEtcdCluster } from "../../support/etcd.ts";
-import { freePort } from "../../support/free-port.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { Credentials } from "../../support/processes/credentials.ts";
+import {
+  type EtcdServer,
+  HAS_ETCD,
+  startEtcd,
+  startEtcdCluster,
+} from "../../support/processes/etcd.ts";
+import { freePort } from "../../support/processes/free-port.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { byName, testControllerStore } from "../../unit/core/storage/controller-contract.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);

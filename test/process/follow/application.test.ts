@@ -6,8 +6,8 @@ import { RedisStore } from "connect-redis";
 import express from "express";
 import session from "express-session";
 import { Connections } from "../../libraries/npm/connections.ts";
-import { hasReference } from "../../support/references.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { hasReference } from "../../support/processes/references.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { followServers, HOST, keepWriting } from "./servers.ts";
 
 const { redis, kvnode, follow } = followServers();

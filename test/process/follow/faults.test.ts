@@ -1,11 +1,11 @@
 /** After a fault, a follow ends with an equal copy, or says that it has none and fails. */
 import { describe, expect, test } from "bun:test";
 import type { Redis } from "ioredis";
-import { call } from "../../support/call.ts";
-import { type Finished, waitUntilReady } from "../../support/kvnode-process.ts";
-import { hasReference } from "../../support/references.ts";
-import { byTier } from "../../support/tier.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { call } from "../../support/http/call.ts";
+import { type Finished, waitUntilReady } from "../../support/processes/kvnode-process.ts";
+import { hasReference } from "../../support/processes/references.ts";
+import { byTier } from "../../support/runner/tier.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { contentsOf } from "./contents.ts";
 import { followServers, HOST, keepWriting, repeat } from "./servers.ts";
 

@@ -1,9 +1,9 @@
 /** `kvnode import --follow` ends with a copy that equals its source. */
 import { describe, expect, test } from "bun:test";
 import type { Redis } from "ioredis";
-import { hasReference } from "../../support/references.ts";
-import { byTier, LONG_SUITE } from "../../support/tier.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { hasReference } from "../../support/processes/references.ts";
+import { byTier, LONG_SUITE } from "../../support/runner/tier.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { contentsOf } from "./contents.ts";
 import { followServers, keepWriting } from "./servers.ts";
 

@@ -1,10 +1,10 @@
 /** A follow beside an application that keeps writing. */
 import { expect, test } from "bun:test";
 import type { Redis } from "ioredis";
-import { freePort } from "../../support/free-port.ts";
-import { hasReference } from "../../support/references.ts";
-import { LONG_SUITE } from "../../support/tier.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { freePort } from "../../support/processes/free-port.ts";
+import { hasReference } from "../../support/processes/references.ts";
+import { LONG_SUITE } from "../../support/runner/tier.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { contentsOf } from "./contents.ts";
 import { FOLLOWING, followServers, keepWriting, repeat } from "./servers.ts";
 

@@ -2,13 +2,17 @@
 import { afterEach } from "bun:test";
 import { connect as connectTo, createServer } from "node:net";
 import { Cluster, Redis } from "ioredis";
-import { freePort, freePorts } from "../../support/free-port.ts";
-import { type GroupNode, startKvnode, waitUntilReady } from "../../support/kvnode-process.ts";
-import { listenLocally } from "../../support/local-server.ts";
-import { type Env, processFleet } from "../../support/process-fleet.ts";
-import { REFERENCES, type Reference } from "../../support/references.ts";
-import { temporaryDirectories } from "../../support/temporary-directory.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { freePort, freePorts } from "../../support/processes/free-port.ts";
+import {
+  type GroupNode,
+  startKvnode,
+  waitUntilReady,
+} from "../../support/processes/kvnode-process.ts";
+import { type Env, processFleet } from "../../support/processes/process-fleet.ts";
+import { REFERENCES, type Reference } from "../../support/processes/references.ts";
+import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
+import { listenLocally } from "../../support/stand-ins/local-server.ts";
 
 export const HOST = "127.0.0.1";
 export const FOLLOWING = "All keys are copied";

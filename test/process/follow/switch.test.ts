@@ -1,10 +1,10 @@
 /** The end of a follow: the guide's rehearsal and switch, and what counts as a late write. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { startKvnode } from "../../support/kvnode-process.ts";
-import { hasReference, type Reference } from "../../support/references.ts";
-import { runShell } from "../../support/shell.ts";
-import { byTier } from "../../support/tier.ts";
+import { startKvnode } from "../../support/processes/kvnode-process.ts";
+import { hasReference, type Reference } from "../../support/processes/references.ts";
+import { runShell } from "../../support/processes/shell.ts";
+import { byTier } from "../../support/runner/tier.ts";
 import { contentsOf } from "./contents.ts";
 import { FOLLOWING, followServers, HOST, keepWriting, repeat } from "./servers.ts";
 

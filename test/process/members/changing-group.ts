@@ -2,12 +2,16 @@
 import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import type { MemberList } from "#core/contracts/api/members.ts";
-import { type Answer, answerOf } from "../../support/call.ts";
-import type { Credentials } from "../../support/credentials.ts";
-import { freePort, freePorts } from "../../support/free-port.ts";
-import { type Finished, type GroupNode, runKvnode } from "../../support/kvnode-process.ts";
-import type { Env, processFleet } from "../../support/process-fleet.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { type Answer, answerOf } from "../../support/http/call.ts";
+import type { Credentials } from "../../support/processes/credentials.ts";
+import { freePort, freePorts } from "../../support/processes/free-port.ts";
+import {
+  type Finished,
+  type GroupNode,
+  runKvnode,
+} from "../../support/processes/kvnode-process.ts";
+import type { Env, processFleet } from "../../support/processes/process-fleet.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 
 /** With `automatic`, nodes have FAILOVER_TIMEOUT and MEMBERS. Otherwise the first has FOLLOWERS. */
 export type Failover = "automatic" | "manual";

@@ -1,10 +1,10 @@
 /** A member is identified by its data directory, wherever and with whatever settings it starts. */
 import { expect, test } from "bun:test";
 import { cpSync } from "node:fs";
-import { freePorts } from "../../support/free-port.ts";
-import { type GroupNode, stopAll } from "../../support/kvnode-process.ts";
-import { type Env, processFleet } from "../../support/process-fleet.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { freePorts } from "../../support/processes/free-port.ts";
+import { type GroupNode, stopAll } from "../../support/processes/kvnode-process.ts";
+import { type Env, processFleet } from "../../support/processes/process-fleet.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { ChangingGroup, type Failover } from "./changing-group.ts";
 
 const fleet = processFleet();

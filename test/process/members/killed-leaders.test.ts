@@ -1,11 +1,11 @@
 /** Leaders are killed in the middle of each change, while clients record a history. */
 import { expect, test } from "bun:test";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import type { Answer } from "../../support/call.ts";
-import type { GroupNode } from "../../support/kvnode-process.ts";
-import { processFleet } from "../../support/process-fleet.ts";
-import { SEED } from "../../support/seed.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import type { Answer } from "../../support/http/call.ts";
+import type { GroupNode } from "../../support/processes/kvnode-process.ts";
+import { processFleet } from "../../support/processes/process-fleet.ts";
+import { SEED } from "../../support/runner/seed.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { checkHistory } from "../torture/checks.ts";
 import { Counts } from "../torture/counts.ts";
 import { Ledger } from "../torture/ledger.ts";

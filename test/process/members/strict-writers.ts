@@ -1,8 +1,8 @@
 /** One HTTP client and one Redis client at a node. They never retry, and no write may fail. */
 import { expect } from "bun:test";
 import { OK, Wire } from "../../redis/wire.ts";
-import type { GroupNode } from "../../support/kvnode-process.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import type { GroupNode } from "../../support/processes/kvnode-process.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import type { ChangingGroup } from "./changing-group.ts";
 
 /** Leaves most of the CPU to the nodes. */

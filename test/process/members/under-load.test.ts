@@ -1,9 +1,9 @@
 /** Without faults, no write fails while members change. */
 import { expect, test } from "bun:test";
-import { Credentials } from "../../support/credentials.ts";
-import type { GroupNode } from "../../support/kvnode-process.ts";
-import { processFleet } from "../../support/process-fleet.ts";
-import { LONG_SUITE } from "../../support/tier.ts";
+import { Credentials } from "../../support/processes/credentials.ts";
+import type { GroupNode } from "../../support/processes/kvnode-process.ts";
+import { processFleet } from "../../support/processes/process-fleet.ts";
+import { LONG_SUITE } from "../../support/runner/tier.ts";
 import { ChangingGroup, type GroupOptions } from "./changing-group.ts";
 import { StrictWriters } from "./strict-writers.ts";
 

@@ -2,13 +2,13 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import * as fs from "node:fs";
 import { join, resolve } from "node:path";
-import { freePorts } from "../../support/free-port.ts";
-import { type HttpGroup, startHttpGroup } from "../../support/http-group.ts";
-import { runKvnode } from "../../support/kvnode-process.ts";
-import { serveLocally } from "../../support/local-server.ts";
-import { has } from "../../support/needs.ts";
-import { KVNODE_IN_SHELL } from "../../support/shell.ts";
-import { temporaryDirectories } from "../../support/temporary-directory.ts";
+import { type HttpGroup, startHttpGroup } from "../../support/in-process/http-group.ts";
+import { freePorts } from "../../support/processes/free-port.ts";
+import { runKvnode } from "../../support/processes/kvnode-process.ts";
+import { KVNODE_IN_SHELL } from "../../support/processes/shell.ts";
+import { has } from "../../support/runner/needs.ts";
+import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
+import { serveLocally } from "../../support/stand-ins/local-server.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
 const OLD = [1, 2, 3].map((day) => `kv-2020010${day}T030000Z.kvbackup.zst`);

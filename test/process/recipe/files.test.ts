@@ -5,9 +5,9 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { SETTINGS } from "#server/config/table.ts";
 import { RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
-import { KVNODE_COMMAND } from "../../support/kvnode-process.ts";
-import { has } from "../../support/needs.ts";
-import { temporaryDirectories } from "../../support/temporary-directory.ts";
+import { KVNODE_COMMAND } from "../../support/processes/kvnode-process.ts";
+import { has } from "../../support/runner/needs.ts";
+import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
 const newDirectory = temporaryDirectories();

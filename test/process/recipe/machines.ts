@@ -7,8 +7,12 @@
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import { invariant } from "#base/invariant.ts";
-import { freePorts } from "../../support/free-port.ts";
-import { KVNODE_COMMAND, type KvnodeProcess, startKvnode } from "../../support/kvnode-process.ts";
+import { freePorts } from "../../support/processes/free-port.ts";
+import {
+  KVNODE_COMMAND,
+  type KvnodeProcess,
+  startKvnode,
+} from "../../support/processes/kvnode-process.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
 const PAGES = ["deploy", "upgrade", "recovery", "members"].map((name) => {

@@ -1,11 +1,11 @@
 /** Runs the documented deployment, upgrade and recovery procedures against real nodes. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { appendFileSync, rmSync, writeFileSync } from "node:fs";
-import { call } from "../../support/call.ts";
-import { canMount, mountSmallDisk } from "../../support/small-disk.ts";
-import { temporaryDirectories } from "../../support/temporary-directory.ts";
-import { untilStatus } from "../../support/until-answer.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { canMount, mountSmallDisk } from "../../support/faults/small-disk.ts";
+import { call } from "../../support/http/call.ts";
+import { untilStatus } from "../../support/http/until-answer.ts";
+import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { commandsUnder, Machines } from "./machines.ts";
 
 const newDirectory = temporaryDirectories();

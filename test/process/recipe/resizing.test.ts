@@ -1,10 +1,10 @@
 /** Runs the procedures of docs/operate/members.md. test/deploy covers the StatefulSet. */
 import { afterEach, expect, test } from "bun:test";
 import type { MemberList } from "#core/contracts/api/members.ts";
-import { call } from "../../support/call.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
-import { untilReady } from "../../support/until-answer.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { call } from "../../support/http/call.ts";
+import { untilReady } from "../../support/http/until-answer.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { httpWrite, Writer } from "../../upgrade/writer.ts";
 import { commandsUnder, Machines } from "./machines.ts";
 

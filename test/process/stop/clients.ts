@@ -3,8 +3,8 @@ import { connect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { portOf } from "../../redis/nodes.ts";
 import { encode, type Line, times, Wire } from "../../redis/wire.ts";
-import type { GroupNode } from "../../support/kvnode-process.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import type { GroupNode } from "../../support/processes/kvnode-process.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 
 /** Opens connections to one node, and closes them when it is disposed of. */
 export class Clients implements Disposable {

@@ -6,11 +6,11 @@
 import { afterAll, expect, test } from "bun:test";
 import { redisNodes } from "../../redis/nodes.ts";
 import { times } from "../../redis/wire.ts";
-import { freePort } from "../../support/free-port.ts";
-import { logged } from "../../support/guarded-nodes.ts";
-import type { GroupNode } from "../../support/kvnode-process.ts";
-import { byTier } from "../../support/tier.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { freePort } from "../../support/processes/free-port.ts";
+import { logged } from "../../support/processes/guarded-nodes.ts";
+import type { GroupNode } from "../../support/processes/kvnode-process.ts";
+import { byTier } from "../../support/runner/tier.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import {
   AT_CONTROLLER,
   Clients,

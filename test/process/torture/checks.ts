@@ -2,7 +2,7 @@
 
 import { checkLinearizable } from "#tools/lab/linearizability/check.ts";
 import type { Operation } from "#tools/lab/linearizability/history.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import type { Counts } from "./counts.ts";
 import type { Ledger, StoredValue } from "./ledger.ts";
 import type { RestartableNode } from "./restartable-node.ts";

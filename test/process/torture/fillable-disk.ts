@@ -1,7 +1,7 @@
 /** A small file system for one node, which can be filled and freed instantly. */
 import { closeSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { mountSmallDisk, type SmallDisk } from "../../support/small-disk.ts";
+import { mountSmallDisk, type SmallDisk } from "../../support/faults/small-disk.ts";
 
 const DISK_KIB = 48 * 1024;
 const FILLER = "filler";

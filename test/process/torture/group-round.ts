@@ -1,6 +1,6 @@
 /** What all rounds on a group share: clients that search for the leader, and the final checks. */
 import type { Operation } from "#tools/lab/linearizability/history.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import {
   checkConvergence,
   checkEqual,

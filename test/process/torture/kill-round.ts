@@ -2,8 +2,8 @@
 
 import { randomBelow } from "#base/random.ts";
 import { pick, shuffled } from "../../simulation/draw.ts";
-import { watchSnapshotFiles } from "../../support/snapshot-watch.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { watchSnapshotFiles } from "../../support/checks/snapshot-watch.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { writeBallast, writeManyEntries } from "./ballast.ts";
 import { type Fixture, GroupRound } from "./group-round.ts";
 import { randomSleep } from "./load.ts";

@@ -2,7 +2,7 @@
 import { type Random, randomBelow } from "#base/random.ts";
 import type { Operation } from "#tools/lab/linearizability/history.ts";
 import { type Answered, startRecording } from "../../linearizability/recorder.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import type { Counts } from "./counts.ts";
 import type { Ledger } from "./ledger.ts";
 

@@ -2,8 +2,8 @@
 
 import { Presets, SingleBar } from "cli-progress";
 import { printLine, printNote } from "#tools/cli/io/output.ts";
-import { endProcesses } from "../../support/kvnode-process.ts";
-import { EXIT_FOUND, runScript } from "../../support/script.ts";
+import { endProcesses } from "../../support/processes/kvnode-process.ts";
+import { EXIT_FOUND, runScript } from "../../support/runner/script.ts";
 import { isIsolated, runIsolated, whyNoNamespaces } from "./network/namespaces.ts";
 import { tortureNetwork } from "./network/torture.ts";
 import { readOptions, type TortureOptions } from "./options.ts";

@@ -1,6 +1,6 @@
 /** Plays the operator who removes a member, empties its directory and adds it as a new member. */
 import type { MemberList } from "#core/contracts/api/members.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import type { Member, Members } from "./members.ts";
 import type { Operator } from "./operator.ts";
 

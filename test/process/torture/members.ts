@@ -1,7 +1,7 @@
 /** The six nodes of a group under test, which can be killed, paused, wiped and restarted. */
 import { join } from "node:path";
-import { freePorts } from "../../support/free-port.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { freePorts } from "../../support/processes/free-port.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { NodeLogs } from "./node-logs.ts";
 import { RestartableNode, type RestartableNodeOptions } from "./restartable-node.ts";
 

@@ -1,7 +1,7 @@
 /** Saves each node's output to a file and records unexpected exits. */
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Finished } from "../../support/kvnode-process.ts";
+import type { Finished } from "../../support/processes/kvnode-process.ts";
 
 export class NodeLogs {
   /** A message for each unexpected exit. */

@@ -1,6 +1,11 @@
 /** Strict parsing of the options of `npm run torture`. */
 import { Command, Option } from "commander";
-import { integerBetween, parseOptions, randomSeed, UsageError } from "../../support/script.ts";
+import {
+  integerBetween,
+  parseOptions,
+  randomSeed,
+  UsageError,
+} from "../../support/runner/script.ts";
 
 export type Mode = "disk" | "memory" | "both";
 

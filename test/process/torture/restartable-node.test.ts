@@ -1,6 +1,6 @@
 /** A failed round must say which request went wrong. */
 import { expect, test } from "bun:test";
-import { serveLocally } from "../../support/local-server.ts";
+import { serveLocally } from "../../support/stand-ins/local-server.ts";
 import { RestartableNode } from "./restartable-node.ts";
 
 test("a response that never ends is reported with its request and its node", async () => {

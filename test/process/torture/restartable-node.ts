@@ -5,8 +5,8 @@ import {
   KVNODE_COMMAND,
   type KvnodeProcess,
   startKvnode,
-} from "../../support/kvnode-process.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+} from "../../support/processes/kvnode-process.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 
 /** The default timeout of a request. */
 const REQUEST_MS_MAX = 2_000;

@@ -2,10 +2,10 @@
 
 import { expect, test } from "bun:test";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { UsageError } from "../../support/script.ts";
-import { SEED } from "../../support/seed.ts";
-import { temporaryDirectories } from "../../support/temporary-directory.ts";
-import { LONG_SUITE } from "../../support/tier.ts";
+import { UsageError } from "../../support/runner/script.ts";
+import { SEED } from "../../support/runner/seed.ts";
+import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
+import { LONG_SUITE } from "../../support/runner/tier.ts";
 import { killScenario } from "./kill-round.ts";
 import { readOptions } from "./options.ts";
 import { describePlan, drawPlans, type RoundPlan } from "./plan.ts";

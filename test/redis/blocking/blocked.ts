@@ -1,6 +1,6 @@
 /** Starts blocking commands on real nodes, and waits until the leader holds them. */
-import type { GroupNode } from "../../support/kvnode-process.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import type { GroupNode } from "../../support/processes/kvnode-process.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { dial } from "../nodes.ts";
 import { encode, type Line, type Wire } from "../wire.ts";
 

@@ -1,10 +1,10 @@
 /** Blocked clients while leaders, followers and links fail, on real processes. */
 import { expect, test } from "bun:test";
-import { CuttingProxy } from "../../support/cutting-proxy.ts";
-import { freePort } from "../../support/free-port.ts";
-import { PATIENT } from "../../support/guarded-nodes.ts";
-import type { GroupNode } from "../../support/kvnode-process.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { CuttingProxy } from "../../support/faults/cutting-proxy.ts";
+import { freePort } from "../../support/processes/free-port.ts";
+import { PATIENT } from "../../support/processes/guarded-nodes.ts";
+import type { GroupNode } from "../../support/processes/kvnode-process.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { dial, redisNodes } from "../nodes.ts";
 import { bulk, encode, times } from "../wire.ts";
 import { blockAt, blockedAt, NIL, untilBlocked } from "./blocked.ts";

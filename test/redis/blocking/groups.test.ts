@@ -1,7 +1,7 @@
 /** Consumer groups on real nodes, where they go beyond the comparison of replies with Redis. */
 import { beforeAll, expect, test } from "bun:test";
-import type { GroupNode } from "../../support/kvnode-process.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import type { GroupNode } from "../../support/processes/kvnode-process.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { dial, redisNodes } from "../nodes.ts";
 import { encode, OK, times } from "../wire.ts";
 import { blockAt, blockedAt, untilBlocked } from "./blocked.ts";

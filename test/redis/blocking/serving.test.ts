@@ -1,6 +1,6 @@
 /** Blocking commands in a healthy group without FAILOVER_TIMEOUT. */
 import { beforeAll, expect, test } from "bun:test";
-import type { GroupNode } from "../../support/kvnode-process.ts";
+import type { GroupNode } from "../../support/processes/kvnode-process.ts";
 import { dial, redisNodes } from "../nodes.ts";
 import { bulk, encode, OK } from "../wire.ts";
 import { blockAt, blockedAt, NIL, untilBlocked } from "./blocked.ts";

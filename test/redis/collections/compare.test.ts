@@ -4,10 +4,10 @@
  */
 import { beforeAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import type { GroupNode } from "../../support/kvnode-process.ts";
-import { hasReference } from "../../support/references.ts";
-import { SEED } from "../../support/seed.ts";
-import { LONG_SUITE } from "../../support/tier.ts";
+import type { GroupNode } from "../../support/processes/kvnode-process.ts";
+import { hasReference } from "../../support/processes/references.ts";
+import { SEED } from "../../support/runner/seed.ts";
+import { LONG_SUITE } from "../../support/runner/tier.ts";
 import { hasRedis, portOf, redisNodes } from "../nodes.ts";
 import { times, Wire } from "../wire.ts";
 import { BITMAPS, HYPERLOGLOGS, LARGE_STRINGS } from "./bits.ts";

@@ -1,8 +1,8 @@
 /** Fields that expire on real nodes: a million at once, and in failovers, restarts and moves. */
 import { expect, test } from "bun:test";
-import { freePorts } from "../../support/free-port.ts";
-import { type GroupNode, stopAll } from "../../support/kvnode-process.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { freePorts } from "../../support/processes/free-port.ts";
+import { type GroupNode, stopAll } from "../../support/processes/kvnode-process.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { dial, redisNodes } from "../nodes.ts";
 import { bulk, times, type Wire } from "../wire.ts";
 

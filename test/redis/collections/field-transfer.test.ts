@@ -2,9 +2,13 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { Redis } from "ioredis";
-import { type GroupNode, KVNODE_COMMAND, runKvnode } from "../../support/kvnode-process.ts";
-import { hasReference } from "../../support/references.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import {
+  type GroupNode,
+  KVNODE_COMMAND,
+  runKvnode,
+} from "../../support/processes/kvnode-process.ts";
+import { hasReference } from "../../support/processes/references.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { portOf, redisNodes } from "../nodes.ts";
 import { times } from "../wire.ts";
 import { LONG, MANY } from "./all-types.ts";

@@ -1,11 +1,11 @@
 /** Forces the promotion of a real follower in the middle of its catch-up. */
 import { expect, test } from "bun:test";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { CuttingProxy } from "../../support/cutting-proxy.ts";
-import { freePorts } from "../../support/free-port.ts";
-import { type GroupNode, runKvnode } from "../../support/kvnode-process.ts";
-import { SEED } from "../../support/seed.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { CuttingProxy } from "../../support/faults/cutting-proxy.ts";
+import { freePorts } from "../../support/processes/free-port.ts";
+import { type GroupNode, runKvnode } from "../../support/processes/kvnode-process.ts";
+import { SEED } from "../../support/runner/seed.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { dial, hasRedis, redisNodes } from "../nodes.ts";
 import { times, Wire } from "../wire.ts";
 import { differences, Workload } from "./after-loss.ts";

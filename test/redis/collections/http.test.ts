@@ -1,10 +1,10 @@
 /** Collections that Redis commands wrote, through the HTTP API, the client and the CLI. */
 import { beforeAll, describe, expect, test } from "bun:test";
 import { connect } from "#tools/client/connect.ts";
-import { call } from "../../support/call.ts";
-import { EventReader, type ServerEvent } from "../../support/event-stream.ts";
-import { type GroupNode, runKvnode } from "../../support/kvnode-process.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { call } from "../../support/http/call.ts";
+import { EventReader, type ServerEvent } from "../../support/http/event-stream.ts";
+import { type GroupNode, runKvnode } from "../../support/processes/kvnode-process.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { dial, redisNodes } from "../nodes.ts";
 import { type Line, times } from "../wire.ts";
 

@@ -1,6 +1,6 @@
 /** Strings in chunks, over HTTP. compare.test.ts has their Redis commands. */
 import { beforeAll, expect, test } from "bun:test";
-import type { GroupNode } from "../../support/kvnode-process.ts";
+import type { GroupNode } from "../../support/processes/kvnode-process.ts";
 import { dial, redisNodes } from "../nodes.ts";
 
 const { nodes, directory } = redisNodes();

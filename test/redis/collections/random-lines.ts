@@ -1,6 +1,6 @@
 /** Building blocks for random commands on collections. `@a` stands for a key. */
 import fc from "fast-check";
-import type { Reference } from "../../support/references.ts";
+import type { Reference } from "../../support/processes/references.ts";
 
 export type Words = fc.Arbitrary<string>;
 

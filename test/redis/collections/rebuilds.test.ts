@@ -1,10 +1,10 @@
 /** Collections of all types on real nodes with disks: catch-up, a rebuild, and a restart. */
 import { expect, test } from "bun:test";
-import { call } from "../../support/call.ts";
-import { freePort } from "../../support/free-port.ts";
-import { type GroupNode, stopAll } from "../../support/kvnode-process.ts";
-import { processFleet } from "../../support/process-fleet.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { call } from "../../support/http/call.ts";
+import { freePort } from "../../support/processes/free-port.ts";
+import { type GroupNode, stopAll } from "../../support/processes/kvnode-process.ts";
+import { processFleet } from "../../support/processes/process-fleet.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { dial } from "../nodes.ts";
 import { times } from "../wire.ts";
 

@@ -1,7 +1,7 @@
 /** Geo searches, SORT and LCS beside tokens, partitions, tracking, limits and older nodes. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { type GroupNode, KVNODE_COMMAND } from "../../support/kvnode-process.ts";
-import { byTier, LONG_SUITE } from "../../support/tier.ts";
+import { type GroupNode, KVNODE_COMMAND } from "../../support/processes/kvnode-process.ts";
+import { byTier, LONG_SUITE } from "../../support/runner/tier.ts";
 import { commandOf, PREVIOUS, useReleases } from "../../upgrade/releases.ts";
 import { dial, redisNodes } from "../nodes.ts";
 import { bulk, encode, OK, times, type Wire } from "../wire.ts";

@@ -3,11 +3,15 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import { SortedBackup } from "#tools/cli/transfer/sorted-backup.ts";
-import { freePort } from "../../support/free-port.ts";
-import { type GroupNode, KVNODE_COMMAND, runKvnode } from "../../support/kvnode-process.ts";
-import { hasReference, REFERENCES } from "../../support/references.ts";
-import { byTier, LONG_SUITE } from "../../support/tier.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { freePort } from "../../support/processes/free-port.ts";
+import {
+  type GroupNode,
+  KVNODE_COMMAND,
+  runKvnode,
+} from "../../support/processes/kvnode-process.ts";
+import { hasReference, REFERENCES } from "../../support/processes/references.ts";
+import { byTier, LONG_SUITE } from "../../support/runner/tier.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { portOf, redisNodes } from "../nodes.ts";
 import { times } from "../wire.ts";
 import { addPending, expectCopy, fill, LONG, MANY, SOME, streamOf } from "./all-types.ts";

@@ -1,7 +1,7 @@
 /** Without shared writes and probes, the checks of forwarded writes would prove nothing of them. */
 import { expect, test } from "bun:test";
-import { SEED } from "../../support/seed.ts";
-import { FULL_SUITE } from "../../support/tier.ts";
+import { SEED } from "../../support/runner/seed.ts";
+import { FULL_SUITE } from "../../support/runner/tier.ts";
 import type { RunSums } from "../result.ts";
 
 /** Fewer seeds than those of a push, or as many at random, may have none by chance. */

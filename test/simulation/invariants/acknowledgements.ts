@@ -2,7 +2,7 @@
 
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { compareVersions } from "#core/entries/formats/version.ts";
-import type { WriteAnswer } from "../../support/writes.ts";
+import type { WriteAnswer } from "../../support/in-process/writes.ts";
 import { type LoggedOperation, nameOf } from "./operation-log.ts";
 import type { Rule } from "./violation.ts";
 

@@ -8,7 +8,7 @@ import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { Group } from "#core/replication/group/group.ts";
 import type { Node } from "#core/replication/node/node.ts";
 import type { Process } from "#playground/simulation/machine.ts";
-import { functionsOf } from "../../support/wall-clock.ts";
+import { functionsOf } from "../../support/stand-ins/wall-clock.ts";
 
 type Kind = "after" | "at" | "every";
 

@@ -1,7 +1,7 @@
 /** Runs with a loss really have one, and the check of confirmed elements is as strict as stated. */
 import { describe, expect, test } from "bun:test";
-import { SEED } from "../../support/seed.ts";
-import { byTier } from "../../support/tier.ts";
+import { SEED } from "../../support/runner/seed.ts";
+import { byTier } from "../../support/runner/tier.ts";
 import type { Stored } from "../collections/stored.ts";
 import { formatVerdict } from "../command/report.ts";
 import { drawParameters } from "../draw-parameters.ts";

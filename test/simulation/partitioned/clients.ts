@@ -2,7 +2,7 @@
 
 import type { Writes } from "#core/contracts/interfaces/service.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
-import { deleteAt, putAt } from "../../support/writes.ts";
+import { deleteAt, putAt } from "../../support/in-process/writes.ts";
 import { Clients } from "../clients.ts";
 import { chance, pick } from "../draw.ts";
 import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";

@@ -9,7 +9,7 @@ import type { Writes } from "#core/contracts/interfaces/service.ts";
 import type { Group } from "#core/replication/group/group.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { ProcessGate } from "#playground/simulation/process-gate.ts";
-import { deleteAt, putAt } from "../../support/writes.ts";
+import { deleteAt, putAt } from "../../support/in-process/writes.ts";
 import { between, chance, logUniform, pick } from "../draw.ts";
 import type { InspectedDisk } from "../world/inspected-disk.ts";
 import type { NodeMachine } from "../world/node-machine.ts";

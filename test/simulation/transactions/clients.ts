@@ -12,7 +12,7 @@ import type { Condition, Settled } from "#core/contracts/requests/transaction.ts
 import { compareVersions, formatVersion } from "#core/entries/formats/version.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
-import { deleteAt, putAt } from "../../support/writes.ts";
+import { deleteAt, putAt } from "../../support/in-process/writes.ts";
 import { between, chance, untilNextMs } from "../draw.ts";
 import type { Member } from "../world/member.ts";
 import { type CallEnd, callNode } from "../world/node-call.ts";

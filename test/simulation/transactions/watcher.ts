@@ -13,7 +13,7 @@ import { type ReadEntry, readChange } from "#core/entries/formats/reading.ts";
 import { compareVersions, formatVersion } from "#core/entries/formats/version.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
-import { liveOf } from "../../support/live-entries.ts";
+import { liveOf } from "../../support/checks/live-entries.ts";
 import { collectionKeysOf } from "../collections/workload.ts";
 import { pick, untilNextMs } from "../draw.ts";
 import { LEDGER } from "../forwarded/clients.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { countWhile } from "#base/arrays.ts";
 import { BlockList } from "#base/block-list.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { SEED } from "../../support/seed.ts";
+import { SEED } from "../../support/runner/seed.ts";
 
 test("a block list agrees with an array while it grows to several blocks and empties", () => {
   const random = createSeededRandom(SEED);

@@ -2,8 +2,8 @@
  * Checks that `/ready`, `kvnode status` and the log are accurate during a network split, allowing
  * each of them time to detect it.
  */
-import { KVNODE_COMMAND, runKvnode } from "../../../support/kvnode-process.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { KVNODE_COMMAND, runKvnode } from "../../../support/processes/kvnode-process.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 import type { Member, Members } from "../members.ts";
 import { nameOf, type VirtualNetwork } from "./virtual-network.ts";
 

@@ -2,7 +2,7 @@
 
 import { randomBelow } from "#base/random.ts";
 import { shuffled } from "../../../simulation/draw.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { type Fixture, GroupRound } from "../group-round.ts";
 import { randomSleep } from "../load.ts";
 import type { Member, Members } from "../members.ts";

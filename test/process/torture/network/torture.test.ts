@@ -3,9 +3,9 @@ import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { has } from "../../../support/needs.ts";
-import { temporaryDirectories } from "../../../support/temporary-directory.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { has } from "../../../support/runner/needs.ts";
+import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { whyNoNamespaces } from "./namespaces.ts";
 import { describeNetworkPlan, drawNetworkPlans } from "./plan.ts";
 

@@ -7,7 +7,7 @@ import { availableParallelism } from "node:os";
 import { type Random, randomBelow } from "#base/random.ts";
 import { times, Wire } from "../../../redis/wire.ts";
 import { pick, shuffled } from "../../../simulation/draw.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 import type { RestartableNode } from "../restartable-node.ts";
 import { MANNERS, type Manner, occupyCore, repeatGet, repeatPipeline } from "./clients.ts";
 import { bytesOf, HTTP_PATHS, PIPELINES, SELECT } from "./requests.ts";

@@ -1,7 +1,7 @@
 /** One round of `npm run torture -- --overload` for a group and for a cluster. */
 import { expect, test } from "bun:test";
-import { SEED } from "../../../support/seed.ts";
-import { byTier } from "../../../support/tier.ts";
+import { SEED } from "../../../support/runner/seed.ts";
+import { byTier } from "../../../support/runner/tier.ts";
 import { readOptions } from "../options.ts";
 import type { Mix } from "./overload.ts";
 import { tortureClusterOverload, tortureOverload } from "./torture.ts";

@@ -1,7 +1,7 @@
 /** A whole run of overloads, on groups of three or on partitioned clusters. */
 
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { freePorts } from "../../../support/free-port.ts";
+import { freePorts } from "../../../support/processes/free-port.ts";
 import { type Fixture, GroupRound } from "../group-round.ts";
 import { onLoopback, type Place } from "../members.ts";
 import { NODES } from "../partitioned/cluster-nodes.ts";

@@ -3,7 +3,7 @@
 import type { PartitionView } from "#core/contracts/api/status.ts";
 import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import type { Operation } from "#tools/lab/linearizability/history.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 import {
   checkConvergence,
   checkEqual,

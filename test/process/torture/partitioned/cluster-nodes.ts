@@ -5,8 +5,8 @@
 
 import { join } from "node:path";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
-import { freePorts } from "../../../support/free-port.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { freePorts } from "../../../support/processes/free-port.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { onLoopback, type Place } from "../members.ts";
 import { NodeLogs } from "../node-logs.ts";
 import { RestartableNode } from "../restartable-node.ts";

@@ -2,7 +2,7 @@
 
 import type { PartitionView } from "#core/contracts/api/status.ts";
 import { partitionSeed, scoreOf, workerSeed } from "#core/contracts/protocol/placement.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 import type { RestartableNode } from "../restartable-node.ts";
 import type { ClusterNodes, ClusterStatus } from "./cluster-nodes.ts";
 

@@ -2,7 +2,7 @@
 
 import { randomBelow } from "#base/random.ts";
 import type { Operation } from "#tools/lab/linearizability/history.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { readAt } from "../checks.ts";
 import type { FillableDisk } from "../fillable-disk.ts";
 import { type Load, randomSleep } from "../load.ts";

@@ -1,7 +1,7 @@
 /** A round on a cluster, whose clients use random workers. */
 
 import type { Operation } from "#tools/lab/linearizability/history.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { Round } from "../round.ts";
 import type { Scenario } from "../tortured.ts";
 import { AnyWorker } from "./any-worker.ts";

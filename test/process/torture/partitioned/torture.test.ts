@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import type { Answered } from "../../../linearizability/recorder.ts";
-import { SEED } from "../../../support/seed.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
+import { SEED } from "../../../support/runner/seed.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { Acknowledgers } from "./acknowledgers.ts";
 import type { ClusterStatus } from "./cluster-nodes.ts";
 import { scenarioOf } from "./faults.ts";

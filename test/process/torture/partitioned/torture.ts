@@ -2,7 +2,7 @@
 
 import { tmpdir } from "node:os";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { FAST_ROOT } from "../../../support/temporary-directory.ts";
+import { FAST_ROOT } from "../../../support/runner/temporary-directory.ts";
 import { FillableDisk } from "../fillable-disk.ts";
 import { type Run, runRounds, type Verdict } from "../run.ts";
 import type { Scenario } from "../tortured.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Entry } from "#core/entries/formats/entry.ts";
-import type { WriteAnswer } from "../../../support/writes.ts";
+import type { WriteAnswer } from "../../../support/in-process/writes.ts";
 import { Acknowledgements, type HeldAt } from "../../invariants/acknowledgements.ts";
 import type { Rule } from "../../invariants/violation.ts";
 

@@ -14,7 +14,11 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { ControllerMachine } from "#playground/simulation/controller-machine.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { Machine, Process } from "#playground/simulation/machine.ts";
-import { removeAnswerOf, type WriteAnswer, writeAnswerOf } from "../../../support/writes.ts";
+import {
+  removeAnswerOf,
+  type WriteAnswer,
+  writeAnswerOf,
+} from "../../../support/in-process/writes.ts";
 import { CollectionChecks } from "../../collections/checks.ts";
 import type { Site } from "../../collections/sites.ts";
 import { collectionKeysOf } from "../../collections/workload.ts";

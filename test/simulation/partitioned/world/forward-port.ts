@@ -8,7 +8,7 @@ import type { Node } from "#core/replication/node/node.ts";
 import { Callee } from "#core/routing/calls/callee.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";
 import type { Returned } from "#playground/simulation/http-calls.ts";
-import { liveOf } from "../../../support/live-entries.ts";
+import { liveOf } from "../../../support/checks/live-entries.ts";
 import { isClientError } from "../../world/node-call.ts";
 import type { Surroundings, WorkerProcess } from "./surroundings.ts";
 

@@ -11,7 +11,7 @@ import { ControllerView } from "#core/controller/service.ts";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
 import { ControllerMetrics } from "#server/http/metrics/controller.ts";
 import { Metrics } from "#server/http/metrics/metrics.ts";
-import { CONTROLLER_OPTIONS } from "../../../support/http-controller.ts";
+import { CONTROLLER_OPTIONS } from "../../../support/in-process/http-controller.ts";
 
 const SRC = resolve(import.meta.dir, "../../../../src");
 const SOURCES = ["node", "worker", "controller"] as const;

@@ -6,8 +6,8 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { connectTo } from "#base/net/dial.ts";
 import { readDirectly, writeDirectly } from "#base/net/direct-socket.ts";
-import { Credentials } from "../../../support/credentials.ts";
-import { temporaryDirectories } from "../../../support/temporary-directory.ts";
+import { Credentials } from "../../../support/processes/credentials.ts";
+import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 
 const PIECE_BYTES = 100_003;
 const newDirectory = temporaryDirectories();

@@ -3,8 +3,8 @@ import { afterEach, describe, expect, onTestFinished, test } from "bun:test";
 import type { Socket, TCPSocketListener } from "bun";
 import { DIALS_MAX } from "#base/net/dial.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
-import { openBlackHole } from "../../../support/black-hole.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { openBlackHole } from "../../../support/faults/black-hole.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 
 const REQUEST = new TextEncoder().encode("GET / HTTP/1.1\r\nhost: x\r\n\r\n");
 const OK = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";

@@ -2,8 +2,8 @@
 import { describe, expect, onTestFinished, test } from "bun:test";
 import { createServer, type Server } from "node:net";
 import { streamFrom } from "#base/net/http-stream.ts";
-import { listenLocally } from "../../../support/local-server.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
+import { listenLocally } from "../../../support/stand-ins/local-server.ts";
 
 const GET = { method: "GET", path: "/", headers: [] };
 const HEAD = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { Listeners } from "#base/net/listeners.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 
 test.skipIf(process.platform !== "linux")(
   "new connections go to the newest listener, while older listeners shut down",

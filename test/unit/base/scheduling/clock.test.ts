@@ -1,7 +1,7 @@
 /** The behavior of the real clock that callers rely on, apart from the time itself. */
 import { describe, expect, mock, test } from "bun:test";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 
 describe("a scheduled callback", () => {
   test("never runs during the call that schedules it", async () => {

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { Account } from "#base/scheduling/scheduler.ts";
 import { runInSlices, SLICE_MS, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import { TurnClock } from "../../../support/turn-clock.ts";
+import { TurnClock } from "../../../support/stand-ins/turn-clock.ts";
 
 function* work(clock: TurnClock, stepsMs: readonly number[], done = () => {}) {
   for (const stepMs of stepsMs) yield clock.spend(stepMs);

@@ -17,10 +17,10 @@ import { openControllerStore } from "#core/storage/sqlite-controller.ts";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
-import { FailingStore } from "../../../support/failing-store.ts";
-import { CONTROLLER_OPTIONS } from "../../../support/http-controller.ts";
-import { ScriptedWorker, SETTINGS } from "../../../support/scripted-worker.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
+import { FailingStore } from "../../../support/faults/failing-store.ts";
+import { CONTROLLER_OPTIONS } from "../../../support/in-process/http-controller.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
+import { ScriptedWorker, SETTINGS } from "../../../support/stand-ins/scripted-worker.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 

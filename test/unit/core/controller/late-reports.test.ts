@@ -2,7 +2,10 @@
 import { describe, expect, test } from "bun:test";
 import type { Heartbeat } from "#core/contracts/protocol/heartbeat.ts";
 import { Disk } from "#playground/simulation/disk.ts";
-import { MemoryPartitioned, type WorkerPlace } from "../../../support/memory-partitioned.ts";
+import {
+  MemoryPartitioned,
+  type WorkerPlace,
+} from "../../../support/in-process/memory-partitioned.ts";
 
 const SETTLED_MS = 20_000;
 const PROCESS = { alive: true, spend() {}, kill() {} };

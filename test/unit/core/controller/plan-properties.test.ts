@@ -4,8 +4,8 @@
  */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { forAll } from "../../../support/for-all.ts";
-import { byTier } from "../../../support/tier.ts";
+import { forAll } from "../../../support/runner/for-all.ts";
+import { byTier } from "../../../support/runner/tier.ts";
 import { ModelWorld, WORLD_STEPS, type WorldStep } from "./model-world.ts";
 
 const OFTEN = ["round", "round", "beat", "turn", "write", "pass"] as const;

@@ -12,7 +12,7 @@ import { EVERY_DATABASE } from "#core/entries/keys/internal-keys.ts";
 import { planRepair } from "#core/entries/repair/repair.ts";
 import { lineOf } from "#core/replication/rollback/missing-writes.ts";
 import { Feed } from "#core/watching/feed.ts";
-import { TurnClock } from "../../../support/turn-clock.ts";
+import { TurnClock } from "../../../support/stand-ins/turn-clock.ts";
 import { ViewLeader, viewOf } from "./view-leader.ts";
 
 const SIZE = 2 ** 21;

@@ -9,7 +9,7 @@ import type { View } from "#core/engine/view.ts";
 import { toSortable } from "#core/entries/collections/sortable.ts";
 import { Recent } from "#core/entries/indexes/recent.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { SEED } from "../../../support/seed.ts";
+import { SEED } from "../../../support/runner/seed.ts";
 import { putUnpacked, unpackedSet, ViewLeader } from "./view-leader.ts";
 
 const names = (count: number) => Array.from({ length: count }, (_, index) => `m${index}`);

@@ -13,7 +13,7 @@ import { Scripts } from "#server/redis/scripts/scripts.ts";
 import { times } from "../../../redis/wire.ts";
 import { call } from "../../../simulation/collections/workload.ts";
 import { asScript, SIMULATED_SCRIPTS } from "../../../simulation/transactions/scripts.ts";
-import { SEED } from "../../../support/seed.ts";
+import { SEED } from "../../../support/runner/seed.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 const SCRIPT_BYTES_MAX = 5_000;

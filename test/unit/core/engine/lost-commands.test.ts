@@ -12,8 +12,8 @@ import { key, line, of, often } from "../../../redis/collections/random-lines.ts
 import { SETS } from "../../../redis/collections/sets.ts";
 import { SORTED_SETS } from "../../../redis/collections/sorted-sets.ts";
 import { LONG_STREAMS, STREAMS } from "../../../redis/collections/streams.ts";
-import { SEED } from "../../../support/seed.ts";
-import { cases } from "../../../support/tier.ts";
+import { SEED } from "../../../support/runner/seed.ts";
+import { cases } from "../../../support/runner/tier.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 const KEYS = ["@a", "@b", "@c", "@s", "@set", "@lex"];

@@ -14,8 +14,8 @@ import { Feed } from "#core/watching/feed.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { MemberLines } from "#server/http/kv/backup-lines.ts";
 import { times } from "../../../redis/wire.ts";
-import { SEED } from "../../../support/seed.ts";
-import { TurnClock } from "../../../support/turn-clock.ts";
+import { SEED } from "../../../support/runner/seed.ts";
+import { TurnClock } from "../../../support/stand-ins/turn-clock.ts";
 import { putUnpacked, ViewLeader } from "./view-leader.ts";
 
 test("ranks agree with an array across blocks of the index, from old entries on", async () => {

@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import type { Eviction } from "#core/contracts/api/memory.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import { ALL_DATABASES, storedKey } from "#core/entries/keys/databases.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 const VALUE = JSON.stringify("v".repeat(1_000));

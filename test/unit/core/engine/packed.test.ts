@@ -7,7 +7,7 @@ import { toSortable } from "#core/entries/collections/sortable.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { MemberLines } from "#server/http/kv/backup-lines.ts";
 import { times } from "../../../redis/wire.ts";
-import { SEED } from "../../../support/seed.ts";
+import { SEED } from "../../../support/runner/seed.ts";
 import { putUnpacked, ViewLeader } from "./view-leader.ts";
 
 const TOO_LONG = "x".repeat(PACKED_MAX.bytes);

@@ -12,8 +12,8 @@ import {
   Workload,
 } from "../../../redis/collections/after-loss.ts";
 import { times } from "../../../redis/wire.ts";
-import { SEED } from "../../../support/seed.ts";
-import { cases } from "../../../support/tier.ts";
+import { SEED } from "../../../support/runner/seed.ts";
+import { cases } from "../../../support/runner/tier.ts";
 import { interrupted, pair, Store } from "./interrupted-catch-up.ts";
 
 const NO_REPAIR = { keys: [], writes: [] };

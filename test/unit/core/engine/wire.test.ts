@@ -10,7 +10,7 @@ import {
 } from "#core/contracts/requests/transaction.ts";
 import { OPERATION_NAMES } from "#core/engine/operations/table.ts";
 import { ANSWER, TRANSACTION } from "#core/engine/wire.ts";
-import { cases } from "../../../support/tier.ts";
+import { cases } from "../../../support/runner/tier.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 const key = "clé";

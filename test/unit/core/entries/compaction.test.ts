@@ -8,7 +8,7 @@ import { Replica } from "#core/entries/replica.ts";
 import { ChunkedArray } from "#core/entries/store/chunked-array.ts";
 import { EntryStore } from "#core/entries/store/entry-store.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { FULL_SUITE } from "../../../support/tier.ts";
+import { FULL_SUITE } from "../../../support/runner/tier.ts";
 
 const ALL = Number.POSITIVE_INFINITY;
 /** More than two chunks of record numbers and of buckets. */

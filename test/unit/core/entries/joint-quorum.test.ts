@@ -10,7 +10,7 @@ import {
   quorumToValue,
   stableQuorum,
 } from "#core/entries/group/quorum-entry.ts";
-import { forAll } from "../../../support/for-all.ts";
+import { forAll } from "../../../support/runner/for-all.ts";
 
 const state = (writes: number, elections: number, target: number): QuorumState => ({
   writes,

@@ -9,7 +9,7 @@ import { collectionId } from "#core/entries/collections/metadata.ts";
 import { toSortable } from "#core/entries/collections/sortable.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { SEED } from "../../../support/seed.ts";
+import { SEED } from "../../../support/runner/seed.ts";
 
 const PREFIXES = COLLECTION_TYPES.map((type) => prefixOf(collectionId(type, 1, 0)));
 

@@ -6,9 +6,9 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { compareVersions } from "#core/entries/formats/version.ts";
 import { QUORUM_KEY } from "#core/entries/group/quorum-entry.ts";
 import { DROPPED_AT_ONCE, Replica } from "#core/entries/replica.ts";
-import { forAll } from "../../../support/for-all.ts";
-import { liveOf } from "../../../support/live-entries.ts";
-import { cases } from "../../../support/tier.ts";
+import { liveOf } from "../../../support/checks/live-entries.ts";
+import { forAll } from "../../../support/runner/for-all.ts";
+import { cases } from "../../../support/runner/tier.ts";
 
 const KEYS = ["a", "a/", "a/b", "ab", "b", "\uffff", "😀", "😀/x", "z"];
 const EVERYTHING = 1_000_000;

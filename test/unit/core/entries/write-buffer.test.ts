@@ -6,7 +6,7 @@ import { IndexedStore } from "#core/entries/indexed-store.ts";
 import { Recent } from "#core/entries/indexes/recent.ts";
 import { INTERNAL_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
-import { forAll } from "../../../support/for-all.ts";
+import { forAll } from "../../../support/runner/for-all.ts";
 
 /** Every reader gets the store from the buffer, so a few stand for all. */
 const USES: Record<string, (it: Replica) => unknown> = {

@@ -10,9 +10,9 @@ import type { Member } from "#core/links/peer-link.ts";
 import { PeerLinks } from "#core/links/peer-links.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
-import { MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
-import { createMemoryNetwork } from "../../../support/memory-network.ts";
-import { StallableNetwork } from "../../../support/stallable-network.ts";
+import { StallableNetwork } from "../../../support/faults/stallable-network.ts";
+import { MemoryCluster, startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { createMemoryNetwork } from "../../../support/in-process/memory-network.ts";
 
 const HEARTBEAT_EVERY_MS = 500;
 const HELLO: HelloMessage = {

@@ -8,10 +8,10 @@ import { join } from "node:path";
 import { silentLogger } from "#base/logging/log.ts";
 import { inPlace, ownSlot } from "#core/replication/members.ts";
 import { MembershipCheck } from "#core/replication/node/membership-check.ts";
-import { keptStorages } from "../../../support/kept-storages.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { startMemoryCluster } from "../../../support/memory-cluster.ts";
-import { recordedLog } from "../../../support/recorded-log.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { keptStorages } from "../../../support/in-process/kept-storages.ts";
+import { startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
 
 const newStorages = keptStorages();
 

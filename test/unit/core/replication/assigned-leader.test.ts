@@ -1,10 +1,10 @@
 /** Groups whose leader and members are assigned by a controller, one generation after another. */
 import { describe, expect, test } from "bun:test";
 import type { AssignedReplica } from "#core/contracts/protocol/assignment.ts";
-import { AppointedWorkers, copies } from "../../../support/assigned-workers.ts";
-import { keptStorages } from "../../../support/kept-storages.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { deleteAt, putAt } from "../../../support/writes.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { AppointedWorkers, copies } from "../../../support/in-process/assigned-workers.ts";
+import { keptStorages } from "../../../support/in-process/kept-storages.ts";
+import { deleteAt, putAt } from "../../../support/in-process/writes.ts";
 
 const newStorages = keptStorages();
 const ABC = copies("abc");

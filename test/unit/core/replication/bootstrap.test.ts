@@ -1,7 +1,7 @@
 /** How an empty leader finds out whether to bootstrap a new group. */
 import { describe, expect, test } from "bun:test";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { MemoryCluster, startWithKey } from "../../../support/memory-cluster.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { MemoryCluster, startWithKey } from "../../../support/in-process/memory-cluster.ts";
 
 describe("a new group", () => {
   function startWithOnly(followers: number): MemoryCluster {

@@ -6,10 +6,10 @@ import type { GroupMessage } from "#core/contracts/protocol/messages.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { snapshotsIn } from "#core/storage/data-directory.ts";
 import { filesIn } from "#core/storage/draft-file.ts";
-import type { KeptStorages } from "../../../support/kept-storages.ts";
-import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
-import { recordedLog } from "../../../support/recorded-log.ts";
-import { putAt } from "../../../support/writes.ts";
+import type { KeptStorages } from "../../../support/in-process/kept-storages.ts";
+import { type Member, MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
+import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
 import { rewriteMessages } from "./tampering-network.ts";
 
 export const BUILD = { id: "1", crc32 };

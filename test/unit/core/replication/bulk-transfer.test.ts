@@ -4,11 +4,11 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { ImageMessage } from "#core/contracts/protocol/messages.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
-import { AppointedWorkers, copies } from "../../../support/assigned-workers.ts";
-import { followWatch } from "../../../support/follow-watch.ts";
-import { heldAfter } from "../../../support/held-after.ts";
-import { keptStorages } from "../../../support/kept-storages.ts";
-import { deleteAt, putAt } from "../../../support/writes.ts";
+import { followWatch } from "../../../support/checks/follow-watch.ts";
+import { heldAfter } from "../../../support/checks/held-after.ts";
+import { AppointedWorkers, copies } from "../../../support/in-process/assigned-workers.ts";
+import { keptStorages } from "../../../support/in-process/kept-storages.ts";
+import { deleteAt, putAt } from "../../../support/in-process/writes.ts";
 import { BUILD, BulkGroup, KEYS, SMALL, VALUE } from "./bulk-group.ts";
 import { rewriteMessages } from "./tampering-network.ts";
 

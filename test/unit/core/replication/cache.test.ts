@@ -4,11 +4,11 @@ import type { Writes } from "#core/contracts/interfaces/service.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { limitFor } from "#core/replication/resources/memory.ts";
-import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
-import { MemoryPartitioned } from "../../../support/memory-partitioned.ts";
-import { FULL_SUITE } from "../../../support/tier.ts";
-import type { VirtualWorld } from "../../../support/virtual-world.ts";
-import { putAt } from "../../../support/writes.ts";
+import { type Member, MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { MemoryPartitioned } from "../../../support/in-process/memory-partitioned.ts";
+import type { VirtualWorld } from "../../../support/in-process/virtual-world.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
+import { FULL_SUITE } from "../../../support/runner/tier.ts";
 
 const VALUE = JSON.stringify("v".repeat(9_900));
 const ROOM = 200;

@@ -4,8 +4,8 @@ import {
   Member,
   MemoryCluster,
   type MemoryClusterOptions,
-} from "../../../support/memory-cluster.ts";
-import { putAt } from "../../../support/writes.ts";
+} from "../../../support/in-process/memory-cluster.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
 
 export class Changing extends MemoryCluster {
   readonly all: Member[] = [this.leader, ...this.followers];

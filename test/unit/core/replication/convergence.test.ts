@@ -6,8 +6,12 @@ import {
   type MemoryCluster,
   type MemoryClusterOptions,
   startMemoryCluster,
-} from "../../../support/memory-cluster.ts";
-import { deleteAt, type RemoveAnswer, type WriteAnswer } from "../../../support/writes.ts";
+} from "../../../support/in-process/memory-cluster.ts";
+import {
+  deleteAt,
+  type RemoveAnswer,
+  type WriteAnswer,
+} from "../../../support/in-process/writes.ts";
 
 function cluster(options: Partial<MemoryClusterOptions> = {}): Promise<MemoryCluster> {
   const delays = { minDelayMs: 0.1, maxDelayMs: 1 };

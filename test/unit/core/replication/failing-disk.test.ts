@@ -3,9 +3,9 @@
  * recovers.
  */
 import { describe, expect, test } from "bun:test";
-import { keptStorages } from "../../../support/kept-storages.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { type Member, startWithKey } from "../../../support/memory-cluster.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { keptStorages } from "../../../support/in-process/kept-storages.ts";
+import { type Member, startWithKey } from "../../../support/in-process/memory-cluster.ts";
 
 const newStorages = keptStorages();
 

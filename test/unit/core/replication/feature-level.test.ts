@@ -4,9 +4,16 @@ import { describe, expect, test } from "bun:test";
 import { type Logger, silentLogger } from "#base/logging/log.ts";
 import { LEVEL_GROUP, levelChange, type Storage } from "#core/contracts/interfaces/storage.ts";
 import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
-import { type KeptStorages, keptStorages } from "../../../support/kept-storages.ts";
-import { type Member, MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
-import { MemoryPartitioned, startPartitioned } from "../../../support/memory-partitioned.ts";
+import { type KeptStorages, keptStorages } from "../../../support/in-process/kept-storages.ts";
+import {
+  type Member,
+  MemoryCluster,
+  startMemoryCluster,
+} from "../../../support/in-process/memory-cluster.ts";
+import {
+  MemoryPartitioned,
+  startPartitioned,
+} from "../../../support/in-process/memory-partitioned.ts";
 
 const newStorages = keptStorages();
 

@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
 import { Disk } from "#playground/simulation/disk.ts";
-import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
-import { putAt } from "../../../support/writes.ts";
+import { type Member, MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
 
 const PROCESS = { alive: true, spend() {}, kill() {} };
 

@@ -4,11 +4,14 @@
  */
 import { describe, expect, test } from "bun:test";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
-import { followWatch } from "../../../support/follow-watch.ts";
-import { heldAfter } from "../../../support/held-after.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { type MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
-import { putAt } from "../../../support/writes.ts";
+import { followWatch } from "../../../support/checks/follow-watch.ts";
+import { heldAfter } from "../../../support/checks/held-after.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import {
+  type MemoryCluster,
+  startMemoryCluster,
+} from "../../../support/in-process/memory-cluster.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
 
 /** A group that has continued without its third follower. */
 async function withThirdCutOff(): Promise<MemoryCluster> {

@@ -1,10 +1,10 @@
 /** A change of members meets a failure, a move or another change. */
 import { describe, expect, test } from "bun:test";
-import { keptStorages } from "../../../support/kept-storages.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import type { Member } from "../../../support/memory-cluster.ts";
-import { FULL_SUITE } from "../../../support/tier.ts";
-import { putAt } from "../../../support/writes.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { keptStorages } from "../../../support/in-process/kept-storages.ts";
+import type { Member } from "../../../support/in-process/memory-cluster.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
+import { FULL_SUITE } from "../../../support/runner/tier.ts";
 import { Changing } from "./changing-cluster.ts";
 
 const VOTER = { readOnly: false };

@@ -1,6 +1,6 @@
 /** A follower's lag, as reported in its leader's status. */
 import { expect, test } from "bun:test";
-import { startWithKey } from "../../../support/memory-cluster.ts";
+import { startWithKey } from "../../../support/in-process/memory-cluster.ts";
 
 const cluster = (writeQuorum: number) => startWithKey({ followers: 3, writeQuorum });
 

@@ -1,7 +1,7 @@
 /** A leader and its followers under random schedules. group-world.ts lists the checks. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { byTier } from "../../../support/tier.ts";
+import { byTier } from "../../../support/runner/tier.ts";
 import { GroupWorld, type Sabotage } from "./group-world.ts";
 
 const FOLLOWERS = 3;

@@ -3,8 +3,12 @@
  * nothing.
  */
 import { expect, test } from "bun:test";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { type Member, MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import {
+  type Member,
+  MemoryCluster,
+  startMemoryCluster,
+} from "../../../support/in-process/memory-cluster.ts";
 
 const PENDING_BYTES = 10_000;
 const VALUE = JSON.stringify("x".repeat(1_000));

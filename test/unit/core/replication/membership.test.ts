@@ -1,8 +1,8 @@
 /** Members are added and removed while clients write. */
 import { describe, expect, test } from "bun:test";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { Member } from "../../../support/memory-cluster.ts";
-import { putAt } from "../../../support/writes.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { Member } from "../../../support/in-process/memory-cluster.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
 import { Changing } from "./changing-cluster.ts";
 
 describe("a group", () => {

@@ -1,7 +1,7 @@
 /** A transaction's writes depend on the group's metadata, so they never survive without it. */
 import { expect, test } from "bun:test";
 import { METADATA_KEY } from "#core/entries/group/group-metadata.ts";
-import { startMemoryCluster } from "../../../support/memory-cluster.ts";
+import { startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 
 test("a transaction carries the metadata while the previous one is uncommitted", async () => {
   const group = await startMemoryCluster({ followers: 2, writeQuorum: 1 });

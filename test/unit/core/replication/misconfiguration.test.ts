@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from "bun:test";
 import { instanceOf } from "#core/links/builds.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { MemoryCluster, startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 
 describe("a follower that is listed under two names", () => {
   test("counts once: a quorum of two needs two nodes", async () => {

@@ -1,9 +1,9 @@
 /** Nodes that restart at an address that their group does not know. */
 import { describe, expect, test } from "bun:test";
 import { settingsThatDiffer } from "#core/replication/members.ts";
-import { keptStorages } from "../../../support/kept-storages.ts";
-import { type Member, startWithKey } from "../../../support/memory-cluster.ts";
-import { recordedLog } from "../../../support/recorded-log.ts";
+import { keptStorages } from "../../../support/in-process/kept-storages.ts";
+import { type Member, startWithKey } from "../../../support/in-process/memory-cluster.ts";
+import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
 
 const newStorages = keptStorages();
 

@@ -3,7 +3,7 @@ import { describe, expect, spyOn, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
 import { MembershipCheck } from "#core/replication/node/membership-check.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
-import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
+import { type Member, MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 import { Changing } from "./changing-cluster.ts";
 
 /** Runs the check that a real process starts with its node. */

@@ -10,7 +10,7 @@ import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { instanceOf } from "#core/links/builds.ts";
 import type { Link } from "#core/links/network.ts";
 import { createGroupService } from "#core/routing/group/service.ts";
-import { MemoryCluster } from "../../../support/memory-cluster.ts";
+import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 
 /** Records only the order of the calls. */
 class RecordingStorage implements Storage {

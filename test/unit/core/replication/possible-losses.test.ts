@@ -1,7 +1,11 @@
 /** A first installation is no data loss, and a real loss is not mistaken for one. */
 import { describe, expect, test } from "bun:test";
 import { PossibleLosses } from "#core/replication/possible-losses.ts";
-import { type Member, MemoryCluster, startWithKey } from "../../../support/memory-cluster.ts";
+import {
+  type Member,
+  MemoryCluster,
+  startWithKey,
+} from "../../../support/in-process/memory-cluster.ts";
 
 function lossesAt({ service }: Member) {
   return { all: service.status().possibleLoss.length, pending: service.counters().pendingLosses };

@@ -3,13 +3,13 @@
  * group.
  */
 import { describe, expect, test } from "bun:test";
-import { kvErrorOf } from "../../../support/kv-error.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
 import {
   MemoryCluster,
   type MemoryClusterOptions,
   startMemoryCluster,
-} from "../../../support/memory-cluster.ts";
-import { deleteAt } from "../../../support/writes.ts";
+} from "../../../support/in-process/memory-cluster.ts";
+import { deleteAt } from "../../../support/in-process/writes.ts";
 
 const cluster = (options: Partial<MemoryClusterOptions> = {}) =>
   startMemoryCluster({ followers: 3, writeQuorum: 1, ...options });

@@ -4,11 +4,11 @@
  */
 import { describe, expect, test } from "bun:test";
 import type { NodeSettings } from "#core/replication/options.ts";
-import { keptStorages } from "../../../support/kept-storages.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { startMemoryCluster } from "../../../support/memory-cluster.ts";
-import { recordedLog } from "../../../support/recorded-log.ts";
-import { deleteAt } from "../../../support/writes.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { keptStorages } from "../../../support/in-process/kept-storages.ts";
+import { startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { deleteAt } from "../../../support/in-process/writes.ts";
+import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
 
 const newStorages = keptStorages();
 

@@ -6,9 +6,9 @@ import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import type { Link } from "#core/links/network.ts";
 import { readBatch } from "#server/http/request/batch-body.ts";
 import { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { type Member, startMemoryCluster } from "../../../support/memory-cluster.ts";
-import { deleteAt, putAt } from "../../../support/writes.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { type Member, startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { deleteAt, putAt } from "../../../support/in-process/writes.ts";
 
 /** Long enough for the followers to learn what each member has confirmed. */
 const SPREAD_MS = 1_000;

@@ -3,9 +3,9 @@ import { describe, expect, test } from "bun:test";
 import type { Logger } from "#base/logging/log.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { limitFor } from "#core/replication/resources/memory.ts";
-import { keptStorages } from "../../../support/kept-storages.ts";
-import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
-import { deleteAt, putAt } from "../../../support/writes.ts";
+import { keptStorages } from "../../../support/in-process/kept-storages.ts";
+import { type Member, MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { deleteAt, putAt } from "../../../support/in-process/writes.ts";
 
 const MINUTE_MS = 60_000;
 const VALUE = JSON.stringify("v".repeat(99_900));

@@ -2,8 +2,8 @@
  * A stopping node finishes its pending requests, accepts no new ones and leaves no timers running.
  */
 import { describe, expect, test } from "bun:test";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { MemoryCluster, startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 
 const cluster = () => startMemoryCluster({ followers: 2, writeQuorum: 2 });
 

@@ -15,8 +15,8 @@ import { PackedEntry, unpacked } from "#core/entries/formats/packed-entry.ts";
 import type { Link } from "#core/links/network.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
 import { between, chance, pick } from "../../../simulation/draw.ts";
-import { arbitraryMessage } from "../../../support/arbitrary-messages.ts";
-import type { MemoryNetwork } from "../../../support/memory-network.ts";
+import { arbitraryMessage } from "../../../support/data/arbitrary-messages.ts";
+import type { MemoryNetwork } from "../../../support/in-process/memory-network.ts";
 
 const ARBITRARY = fc.sample(arbitraryMessage, 600).filter(isOfGroup);
 const ANSWERS: GroupMessage[] = ARBITRARY.filter(isAnswer);

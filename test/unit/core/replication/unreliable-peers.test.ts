@@ -9,10 +9,10 @@ import { QUORUM_KEY, quorumToValue, stableQuorum } from "#core/entries/group/quo
 import { createStream } from "#playground/simulation/draw.ts";
 import { between, chance, pick } from "../../../simulation/draw.ts";
 import { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";
-import { MemoryCluster } from "../../../support/memory-cluster.ts";
-import { SEED } from "../../../support/seed.ts";
-import { byTier } from "../../../support/tier.ts";
-import { deleteAt, putAt } from "../../../support/writes.ts";
+import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { deleteAt, putAt } from "../../../support/in-process/writes.ts";
+import { SEED } from "../../../support/runner/seed.ts";
+import { byTier } from "../../../support/runner/tier.ts";
 import { Changing } from "./changing-cluster.ts";
 import { rewriteMessages, Tampering } from "./tampering-network.ts";
 

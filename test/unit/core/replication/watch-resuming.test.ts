@@ -1,9 +1,12 @@
 /** A watcher that resumes from the last ID it read misses nothing. */
 import { describe, expect, test } from "bun:test";
 import type { Watch, WatchEvent } from "#core/contracts/requests/watch.ts";
-import { heldAfter } from "../../../support/held-after.ts";
-import { type MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
-import { deleteAt } from "../../../support/writes.ts";
+import { heldAfter } from "../../../support/checks/held-after.ts";
+import {
+  type MemoryCluster,
+  startMemoryCluster,
+} from "../../../support/in-process/memory-cluster.ts";
+import { deleteAt } from "../../../support/in-process/writes.ts";
 
 const KEYS = ["a", "b", "c", "d"];
 

@@ -3,8 +3,11 @@ import { expect, test } from "bun:test";
 import type { ReplicaTrace, WriteTrace } from "#core/contracts/api/write-trace.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { WriteTracer } from "#core/replication/leader/write-tracer.ts";
-import { type MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
-import { deleteAt } from "../../../support/writes.ts";
+import {
+  type MemoryCluster,
+  startMemoryCluster,
+} from "../../../support/in-process/memory-cluster.ts";
+import { deleteAt } from "../../../support/in-process/writes.ts";
 
 async function cluster(options: { writeQuorum: number; minDelayMs?: number; maxDelayMs?: number }) {
   const group = await startMemoryCluster({ followers: 5, ...options });

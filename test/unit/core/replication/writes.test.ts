@@ -3,10 +3,13 @@ import { describe, expect, test } from "bun:test";
 import { list } from "#base/words.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import type { Node } from "#core/replication/node/node.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { type MemoryClusterOptions, startMemoryCluster } from "../../../support/memory-cluster.ts";
-import type { VirtualWorld } from "../../../support/virtual-world.ts";
-import { deleteAt } from "../../../support/writes.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import {
+  type MemoryClusterOptions,
+  startMemoryCluster,
+} from "../../../support/in-process/memory-cluster.ts";
+import type { VirtualWorld } from "../../../support/in-process/virtual-world.ts";
+import { deleteAt } from "../../../support/in-process/writes.ts";
 
 const cluster = (options: Partial<MemoryClusterOptions> = {}) =>
   startMemoryCluster({ followers: 5, writeQuorum: 3, ...options });

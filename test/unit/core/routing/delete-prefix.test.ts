@@ -5,10 +5,10 @@ import { refusal } from "#base/errors.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
 import { limitFor } from "#core/replication/resources/memory.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { MemoryCluster } from "../../../support/memory-cluster.ts";
-import { startPartitioned } from "../../../support/memory-partitioned.ts";
-import { deleteAt, putAt } from "../../../support/writes.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { startPartitioned } from "../../../support/in-process/memory-partitioned.ts";
+import { deleteAt, putAt } from "../../../support/in-process/writes.ts";
 
 const OLD = { prefix: "p/z", limit: 1, signal: UNSTOPPABLE };
 

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { INTERNAL_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { listPage } from "#core/routing/list-page.ts";
-import { TurnClock } from "../../../support/turn-clock.ts";
+import { TurnClock } from "../../../support/stand-ins/turn-clock.ts";
 
 const keyAt = (index: number) => String(index).padStart(5, "0");
 

@@ -19,9 +19,9 @@ import { listPage, type Walk } from "#core/routing/list-page.ts";
 import { measureUsage } from "#core/routing/prefixes/usage.ts";
 import { usagePage } from "#core/routing/prefixes/usage-page.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { SEED } from "../../../support/seed.ts";
-import { TurnClock } from "../../../support/turn-clock.ts";
-import { functionsOf } from "../../../support/wall-clock.ts";
+import { SEED } from "../../../support/runner/seed.ts";
+import { TurnClock } from "../../../support/stand-ins/turn-clock.ts";
+import { functionsOf } from "../../../support/stand-ins/wall-clock.ts";
 
 const NOW_MS = 1_000;
 const PARTS = ["a", "b", "/", "/", ":", "é", "\uffff", "\u{10ffff}"];

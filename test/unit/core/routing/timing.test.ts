@@ -4,9 +4,9 @@ import { SLOW_KEYS_KEPT, SLOW_REQUESTS_KEPT, SlowLog } from "#core/contracts/req
 import { Timing } from "#core/contracts/requests/timing.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
-import { MemoryCluster } from "../../../support/memory-cluster.ts";
-import { startPartitioned } from "../../../support/memory-partitioned.ts";
-import type { VirtualWorld } from "../../../support/virtual-world.ts";
+import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { startPartitioned } from "../../../support/in-process/memory-partitioned.ts";
+import type { VirtualWorld } from "../../../support/in-process/virtual-world.ts";
 
 const PUT = transactionOf({ do: "put", key: "k", value: "1" });
 const ADD = { ...transactionOf({ do: "add", key: "k", by: 1 }), unversioned: true };

@@ -5,10 +5,10 @@ import type { LeaderForward } from "#core/contracts/interfaces/forward-port.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { indeterminate } from "#core/replication/leader/indeterminate.ts";
 import { createForwardingService } from "#core/routing/group/service.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { startMemoryCluster } from "../../../support/memory-cluster.ts";
-import { startPartitioned } from "../../../support/memory-partitioned.ts";
-import { putAt } from "../../../support/writes.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { startPartitioned } from "../../../support/in-process/memory-partitioned.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
 
 const TIMEOUT_MS = 2_000;
 const ADD = transactionOf({ do: "add", key: "counter", by: 1 });

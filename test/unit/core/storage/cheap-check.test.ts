@@ -5,8 +5,8 @@ import fc from "fast-check";
 import { levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { passesCheck } from "#core/storage/check-thread.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
-import { byTier } from "../../../support/tier.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
+import { byTier } from "../../../support/runner/tier.ts";
 import { databaseIn, keptIn, open, query, remove } from "./node-files.ts";
 import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 

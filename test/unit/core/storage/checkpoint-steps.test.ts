@@ -7,7 +7,7 @@ import {
   checkpointSteps,
   checkpointWeight,
 } from "#core/storage/checkpoint-steps.ts";
-import { forAll } from "../../../support/for-all.ts";
+import { forAll } from "../../../support/runner/for-all.ts";
 
 function backlogOf(sides: ReadonlyMap<number, Iterable<string>>): CheckpointBacklog {
   const backlog = new CheckpointBacklog();

@@ -7,9 +7,9 @@ import { levelChange, StorageError } from "#core/contracts/interfaces/storage.ts
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { storedBytes } from "#core/storage/data-directory.ts";
 import { type DiskStorage, openSqliteStorage } from "#core/storage/sqlite.ts";
-import { canMount, mountSmallDisk } from "../../../support/small-disk.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
-import { cases } from "../../../support/tier.ts";
+import { canMount, mountSmallDisk } from "../../../support/faults/small-disk.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
+import { cases } from "../../../support/runner/tier.ts";
 import {
   compact,
   compactEndlessly,

@@ -4,7 +4,7 @@ import type { RecordChange, StoredRecord } from "#core/contracts/interfaces/cont
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { openControllerStore } from "#core/storage/sqlite-controller.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { byName, testControllerStore } from "./controller-contract.ts";
 import { copyTo, databaseIn, query } from "./node-files.ts";
 

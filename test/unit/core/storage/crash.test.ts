@@ -7,10 +7,10 @@ import { existsSync, readFileSync, statSync, truncateSync, writeFileSync } from 
 import { resolve } from "node:path";
 import fc from "fast-check";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
-import { forAll } from "../../../support/for-all.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
-import { byTier } from "../../../support/tier.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { forAll } from "../../../support/runner/for-all.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
+import { byTier } from "../../../support/runner/tier.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { commitAll, copyTo, databaseIn, keptIn, open, remove, SPANS, walIn } from "./node-files.ts";
 import { arbitraryChanges, changeOf, entriesOf, type Kept } from "./storage-model.ts";
 
@@ -111,7 +111,7 @@ test("a killed process leaves whole transactions, including all that it reported
  * Kills a committing process once it has reported this transaction. Returns the last one reported.
  */
 async function commitUntilKilled(directory: string, transaction: number): Promise<number> {
-  const script = resolve(import.meta.dir, "../../../support/commit-forever.ts");
+  const script = resolve(import.meta.dir, "../../../support/processes/commit-forever.ts");
   const child = Bun.spawn([process.execPath, script, directory], { stdout: "pipe" });
   let reported = "";
   const reading = (async () => {

@@ -11,7 +11,7 @@ import { DirectFile } from "#core/storage/direct-file.ts";
 import { Sides } from "#core/storage/sides.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { Tables } from "#core/storage/tables.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { copyTo, keptIn, openModeled } from "./node-files.ts";
 import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 

@@ -3,9 +3,9 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type GroupChange, StorageError } from "#core/contracts/interfaces/storage.ts";
-import { has } from "../../../support/needs.ts";
-import { mountSmallDisk, type SmallDisk } from "../../../support/small-disk.ts";
-import { temporaryDirectories } from "../../../support/temporary-directory.ts";
+import { mountSmallDisk, type SmallDisk } from "../../../support/faults/small-disk.ts";
+import { has } from "../../../support/runner/needs.ts";
+import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { compact, keptIn, open, openModeled, refusalOf } from "./node-files.ts";
 import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 

@@ -8,9 +8,9 @@ import fc from "fast-check";
 import { levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { BLOCK_BYTES, DirectFile } from "#core/storage/direct-file.ts";
 import { openSqliteStorageInSteps } from "#core/storage/sqlite.ts";
-import { forAll } from "../../../support/for-all.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
-import { byTier, cases } from "../../../support/tier.ts";
+import { forAll } from "../../../support/runner/for-all.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
+import { byTier, cases } from "../../../support/runner/tier.ts";
 import { commitAll, copyTo, keptIn, logsIn, open, remove, SPANS } from "./node-files.ts";
 import { changeOf, entriesOf, type Kept, StorageModel } from "./storage-model.ts";
 

@@ -9,7 +9,7 @@ import { CommitLog } from "#core/storage/commit-log.ts";
 import { openDatabase } from "#core/storage/database.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { Tables } from "#core/storage/tables.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { compact, copyTo, databaseIn, keptIn, open, query, walIn } from "./node-files.ts";
 import { changeOf, entriesOf, StorageModel } from "./storage-model.ts";
 

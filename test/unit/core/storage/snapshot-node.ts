@@ -11,7 +11,7 @@ import { StorageWithFiles } from "#core/storage/snapshot-files.ts";
 import { type DiskStorage, openSqliteStorage, type SqliteOptions } from "#core/storage/sqlite.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
-import { recordedLog } from "../../../support/recorded-log.ts";
+import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
 import { changeOf, type Kept, keptBy } from "./storage-model.ts";
 
 /** With `inFile`, the storage gets `incoming` as blocks. A model can ignore that. */

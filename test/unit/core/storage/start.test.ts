@@ -15,9 +15,9 @@ import {
 import { join, resolve } from "node:path";
 import { migrate, NODE_SCHEMA, readPragma } from "#core/storage/schema.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
-import { canMount, mountReadOnly } from "../../../support/small-disk.ts";
-import { temporaryDirectories } from "../../../support/temporary-directory.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { canMount, mountReadOnly } from "../../../support/faults/small-disk.ts";
+import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { databaseIn, keptIn, open, query, refusalOf, walIn } from "./node-files.ts";
 import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 
@@ -263,7 +263,7 @@ describe("a directory belongs to one node", () => {
 
   test("in another process, until that process is killed", async () => {
     const directory = newDirectory();
-    const script = resolve(import.meta.dir, "../../../support/commit-forever.ts");
+    const script = resolve(import.meta.dir, "../../../support/processes/commit-forever.ts");
     const child = Bun.spawn([process.execPath, script, directory], { stdout: "ignore" });
     try {
       await waitUntil(() => existsSync(walIn(directory)), { what: "the other process to open it" });

@@ -6,7 +6,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { GroupChange, Storage } from "#core/contracts/interfaces/storage.ts";
 import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
-import { byTier } from "../../../support/tier.ts";
+import { byTier } from "../../../support/runner/tier.ts";
 import {
   arbitraryChanges,
   changeOf,

@@ -1,6 +1,6 @@
 /** Runs the storage contract against the in-memory and SQLite implementations. */
 import { createMemoryStorage } from "#core/storage/memory.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { open } from "./node-files.ts";
 import { describeStorage } from "./storage-contract.ts";
 

@@ -7,7 +7,7 @@ import { toEntry, type Write } from "#core/entries/formats/entry.ts";
 import { EVERY_DATABASE, LIBRARY_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Feed } from "#core/watching/feed.ts";
-import { TurnClock } from "../../../support/turn-clock.ts";
+import { TurnClock } from "../../../support/stand-ins/turn-clock.ts";
 
 const ID = collectionId("set", 1, 0);
 const METADATA: Write = {

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { Replica } from "#core/entries/replica.ts";
 import { Feed } from "#core/watching/feed.ts";
-import { TurnClock } from "../../../support/turn-clock.ts";
+import { TurnClock } from "../../../support/stand-ins/turn-clock.ts";
 
 test("a watcher that is ahead of this node waits, then gets only new changes", async () => {
   const replica = new Replica();

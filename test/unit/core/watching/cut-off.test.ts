@@ -1,9 +1,9 @@
 /** A node that no longer receives the group's writes ends its watches and refuses new ones. */
 import { describe, expect, test } from "bun:test";
-import { followWatch } from "../../../support/follow-watch.ts";
-import { heldAfter } from "../../../support/held-after.ts";
-import { type Member, startMemoryCluster } from "../../../support/memory-cluster.ts";
-import { putAt } from "../../../support/writes.ts";
+import { followWatch } from "../../../support/checks/follow-watch.ts";
+import { heldAfter } from "../../../support/checks/held-after.ts";
+import { type Member, startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
 
 const watchAt = ({ service }: Member, requireLeader = true) =>
   followWatch(service.watch({ prefix: "", after: undefined, requireLeader }));

@@ -5,7 +5,7 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { firstSequence } from "#core/entries/formats/epoch.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Feed } from "#core/watching/feed.ts";
-import { TurnClock } from "../../../support/turn-clock.ts";
+import { TurnClock } from "../../../support/stand-ins/turn-clock.ts";
 
 const KEYS = ["a", "b", "c", "d"];
 

@@ -1,11 +1,14 @@
 /** Outside announced gaps, a watcher holds a state that the group had. */
 import { describe, expect, test } from "bun:test";
 import type { WatchEvent } from "#core/contracts/requests/watch.ts";
-import { ACCOUNTS, BALANCE, Ledger, TOTAL, transfer } from "../../../support/bank.ts";
-import { followWatch } from "../../../support/follow-watch.ts";
-import { heldAfter } from "../../../support/held-after.ts";
-import { liveOf } from "../../../support/live-entries.ts";
-import { type MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
+import { followWatch } from "../../../support/checks/follow-watch.ts";
+import { heldAfter } from "../../../support/checks/held-after.ts";
+import { liveOf } from "../../../support/checks/live-entries.ts";
+import { ACCOUNTS, BALANCE, Ledger, TOTAL, transfer } from "../../../support/data/bank.ts";
+import {
+  type MemoryCluster,
+  startMemoryCluster,
+} from "../../../support/in-process/memory-cluster.ts";
 
 const EVERYTHING = { prefix: "", after: undefined };
 

@@ -6,7 +6,7 @@ import {
   NOWHERE,
   readClusterToken,
 } from "#core/worker/watching/cluster-token.ts";
-import { forAll } from "../../../support/for-all.ts";
+import { forAll } from "../../../support/runner/for-all.ts";
 
 const whole = (max: number) => fc.integer({ min: 0, max });
 

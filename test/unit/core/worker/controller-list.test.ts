@@ -4,7 +4,7 @@ import { refusal } from "#base/errors.ts";
 import type { HeartbeatAnswer } from "#core/contracts/protocol/heartbeat.ts";
 import { ControllerList } from "#core/worker/controller-list.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
-import { ScriptedWorker } from "../../../support/scripted-worker.ts";
+import { ScriptedWorker } from "../../../support/stand-ins/scripted-worker.ts";
 
 type State = "leader" | "standby" | "dead" | "frozen" | "refusing";
 

@@ -5,8 +5,8 @@ import { LOADING, REFUSED } from "#core/contracts/protocol/protocol.ts";
 import {
   MemoryPartitioned,
   type MemoryPartitionedOptions,
-} from "../../../support/memory-partitioned.ts";
-import { putAt } from "../../../support/writes.ts";
+} from "../../../support/in-process/memory-partitioned.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
 
 /** A cluster with one partition, whose heartbeats have slowed to their normal interval. */
 async function steady(options: MemoryPartitionedOptions = { workers: 4 }) {

@@ -9,8 +9,8 @@ import type {
 } from "#core/contracts/protocol/heartbeat.ts";
 import { Heartbeats } from "#core/worker/heartbeats.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
-import { recordedLog } from "../../../support/recorded-log.ts";
-import { ScriptedWorker } from "../../../support/scripted-worker.ts";
+import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
+import { ScriptedWorker } from "../../../support/stand-ins/scripted-worker.ts";
 
 const ANSWER: HeartbeatAnswer = {
   cluster: { id: "c", name: "test", partitions: 4, replicas: 3, writeQuorum: 2 },

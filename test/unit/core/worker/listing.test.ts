@@ -5,10 +5,13 @@ import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { compareKeys } from "#core/entries/keys/key-order.ts";
 import { mergeOrdered } from "#core/routing/ordered-merge.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { type MemoryPartitioned, startPartitioned } from "../../../support/memory-partitioned.ts";
-import { SEED } from "../../../support/seed.ts";
-import { putAt } from "../../../support/writes.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import {
+  type MemoryPartitioned,
+  startPartitioned,
+} from "../../../support/in-process/memory-partitioned.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
+import { SEED } from "../../../support/runner/seed.ts";
 
 const LETTERS = ["a", "b", "ö", "z", "𝄞"];
 const KEYS = Array.from({ length: 60 }, (_, index) => `${LETTERS[index % 5]}-${index}`);

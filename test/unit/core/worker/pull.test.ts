@@ -2,8 +2,11 @@
 
 import { describe, expect, test } from "bun:test";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import { startPartitioned, type WorkerPlace } from "../../../support/memory-partitioned.ts";
-import { putAt } from "../../../support/writes.ts";
+import {
+  startPartitioned,
+  type WorkerPlace,
+} from "../../../support/in-process/memory-partitioned.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
 
 const KEY = "key";
 

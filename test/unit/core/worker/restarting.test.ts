@@ -5,14 +5,14 @@ import type { Assignment, ClusterIdentity } from "#core/contracts/protocol/assig
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { generationOf } from "#core/entries/formats/epoch.ts";
 import { MAP_GROUP, WorkerMap } from "#core/worker/worker-map.ts";
-import { keptStorages } from "../../../support/kept-storages.ts";
+import { keptStorages } from "../../../support/in-process/kept-storages.ts";
 import {
   type MemoryPartitioned,
   startPartitioned,
   type WorkerPlace,
-} from "../../../support/memory-partitioned.ts";
-import { byTier } from "../../../support/tier.ts";
-import { putAt } from "../../../support/writes.ts";
+} from "../../../support/in-process/memory-partitioned.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
+import { byTier } from "../../../support/runner/tier.ts";
 
 const CLUSTER: ClusterIdentity = {
   id: "c",

@@ -2,9 +2,12 @@
 import { describe, expect, test } from "bun:test";
 import { type ErrorCode, KvError, type Outcome } from "#base/errors.ts";
 import { type AttemptOutcome, outcomeOf } from "#core/routing/attempt-outcome.ts";
-import { kvErrorOf } from "../../../support/kv-error.ts";
-import { MemoryPartitioned, type WorkerPlace } from "../../../support/memory-partitioned.ts";
-import { deleteAt, putAt } from "../../../support/writes.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import {
+  MemoryPartitioned,
+  type WorkerPlace,
+} from "../../../support/in-process/memory-partitioned.ts";
+import { deleteAt, putAt } from "../../../support/in-process/writes.ts";
 
 async function cluster(options: Partial<ConstructorParameters<typeof MemoryPartitioned>[0]> = {}) {
   const started = new MemoryPartitioned({ workers: 4, partitions: 8, ...options });

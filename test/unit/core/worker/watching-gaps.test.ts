@@ -1,10 +1,13 @@
 /** Gaps in a cluster watch, and workers that are cut off. */
 import { describe, expect, test } from "bun:test";
 import type { ReplicaEvent } from "#core/contracts/requests/watch.ts";
-import { followWatch } from "../../../support/follow-watch.ts";
-import { heldAfter } from "../../../support/held-after.ts";
-import { startPartitioned, type WorkerPlace } from "../../../support/memory-partitioned.ts";
-import { putAt } from "../../../support/writes.ts";
+import { followWatch } from "../../../support/checks/follow-watch.ts";
+import { heldAfter } from "../../../support/checks/held-after.ts";
+import {
+  startPartitioned,
+  type WorkerPlace,
+} from "../../../support/in-process/memory-partitioned.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
 
 const OPTIONS = { prefix: "", after: undefined, requireLeader: true };
 

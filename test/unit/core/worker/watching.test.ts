@@ -1,14 +1,14 @@
 /** A watcher of a cluster ends up with the cluster's state, whatever happens to the workers. */
 import { describe, expect, test } from "bun:test";
 import type { WatchEvent } from "#core/contracts/requests/watch.ts";
-import { followWatch } from "../../../support/follow-watch.ts";
-import { heldAfter } from "../../../support/held-after.ts";
+import { followWatch } from "../../../support/checks/follow-watch.ts";
+import { heldAfter } from "../../../support/checks/held-after.ts";
 import {
   type MemoryPartitioned,
   startPartitioned,
   type WorkerPlace,
-} from "../../../support/memory-partitioned.ts";
-import { putAt } from "../../../support/writes.ts";
+} from "../../../support/in-process/memory-partitioned.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `key${index}`);
 

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { sharesOf } from "#base/memory/shares.ts";
 import { availableMemory, resolveMemory } from "#server/config/max-memory.ts";
 import { readSettings } from "#server/config/read-settings.ts";
-import { temporaryDirectories } from "../../../support/temporary-directory.ts";
+import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 
 const MIB = 1024 ** 2;
 const newDirectory = temporaryDirectories();

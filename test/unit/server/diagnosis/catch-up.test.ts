@@ -7,7 +7,7 @@ import { DeferredStaging } from "#core/replication/follower/deferred-staging.ts"
 import { clusterWait, groupWait } from "#server/diagnosis/catch-up.ts";
 import type { Group } from "#server/diagnosis/group.ts";
 import type { WorkerReports } from "#server/diagnosis/survey.ts";
-import { MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
+import { MemoryCluster, startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 
 test("a leader's estimate follows the entries, however many were overwritten", async () => {
   const cluster = await startMemoryCluster({ followers: 1, writeQuorum: 1 });

@@ -12,11 +12,14 @@ import { errorReply } from "#server/redis/resp/errors.ts";
 import { type Endpoint, endpointOf } from "#server/redis/sentinel/endpoint.ts";
 import type { Client, NodeCommand } from "#server/redis/session/client.ts";
 import { createDiscovery } from "#server/serving/discovery.ts";
-import { KeptStorages } from "../../../support/kept-storages.ts";
-import { MemoryCluster, type MemoryClusterOptions } from "../../../support/memory-cluster.ts";
-import { MemoryPartitioned } from "../../../support/memory-partitioned.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
-import type { VirtualWorld } from "../../../support/virtual-world.ts";
+import { KeptStorages } from "../../../support/in-process/kept-storages.ts";
+import {
+  MemoryCluster,
+  type MemoryClusterOptions,
+} from "../../../support/in-process/memory-cluster.ts";
+import { MemoryPartitioned } from "../../../support/in-process/memory-partitioned.ts";
+import type { VirtualWorld } from "../../../support/in-process/virtual-world.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const IPS = Array.from({ length: 60 }, (_, index) => `192.0.2.${index}`);

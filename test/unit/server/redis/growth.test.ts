@@ -17,7 +17,7 @@ import { MANUAL } from "#server/redis/commands/table/catalog.ts";
 import { serveGroupNode } from "#server/serving/group-node.ts";
 import type { Endpoints } from "#server/serving/process.ts";
 import { type Line, times, Wire } from "../../../redis/wire.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 
 const [SMALL, LARGE] = [140, 14_000];
 

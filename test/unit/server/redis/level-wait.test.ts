@@ -5,7 +5,7 @@ import { LEVEL_PENDING } from "#core/contracts/protocol/protocol.ts";
 import { hold, isEarly } from "#server/redis/dispatch/level-wait.ts";
 import { Parser } from "#server/redis/resp/parser.ts";
 import type { Client } from "#server/redis/session/client.ts";
-import { VirtualWorld } from "../../../support/virtual-world.ts";
+import { VirtualWorld } from "../../../support/in-process/virtual-world.ts";
 import { ViewLeader } from "../../core/engine/view-leader.ts";
 
 const TIMEOUT_MS = 1_000;

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { Outbox } from "#server/redis/resp/outbox.ts";
-import { cases } from "../../../support/tier.ts";
+import { cases } from "../../../support/runner/tier.ts";
 
 const reply = fc.oneof(
   fc.string(),

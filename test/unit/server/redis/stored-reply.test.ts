@@ -6,7 +6,7 @@ import { bytesOf } from "#core/entries/formats/value.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { storedBulk } from "#server/redis/commands/strings/stored-reply.ts";
 import { echoed } from "#server/redis/resp/reply.ts";
-import { arbitraryBody } from "../../../support/arbitrary-writes.ts";
+import { arbitraryBody } from "../../../support/data/arbitrary-writes.ts";
 
 const replica = new Replica();
 

@@ -12,8 +12,8 @@ import { AuthFailures } from "#server/security/auth-failures.ts";
 import { derive, mac } from "#server/security/peer-proof.ts";
 import { isOwnAddress, PeerSessions } from "#server/security/peer-sessions.ts";
 import { formatTokenLine, hashOfToken, parseTokens } from "#server/security/tokens-file.ts";
-import { temporaryDirectories } from "../../../support/temporary-directory.ts";
-import { functionsOf } from "../../../support/wall-clock.ts";
+import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
+import { functionsOf } from "../../../support/stand-ins/wall-clock.ts";
 
 const makeDirectory = temporaryDirectories();
 const hash = hashOfToken("a");

@@ -2,8 +2,8 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { createDetour } from "#server/transport/detour.ts";
 import { LinkFaults } from "#server/transport/link-faults.ts";
-import { freePort } from "../../../support/free-port.ts";
-import { serveLocally } from "../../../support/local-server.ts";
+import { freePort } from "../../../support/processes/free-port.ts";
+import { serveLocally } from "../../../support/stand-ins/local-server.ts";
 
 const WHOLE = { cut: false, delayMs: 0 };
 const CUT = { cut: true, delayMs: 0 };

@@ -4,8 +4,8 @@ import fc from "fast-check";
 import { FrameError } from "#base/codec.ts";
 import { bundleFrames, unbundleFrames } from "#server/transport/frame-bundle.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
-import { arbitraryMessage } from "../../../support/arbitrary-messages.ts";
-import { forAll } from "../../../support/for-all.ts";
+import { arbitraryMessage } from "../../../support/data/arbitrary-messages.ts";
+import { forAll } from "../../../support/runner/for-all.ts";
 
 const encoder = new FrameEncoder();
 const frames = (maxLength: number) =>

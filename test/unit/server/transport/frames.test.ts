@@ -6,10 +6,10 @@ import { FrameError } from "#base/codec.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
-import { arbitraryMessage } from "../../../support/arbitrary-messages.ts";
-import { forAll } from "../../../support/for-all.ts";
-import { cases } from "../../../support/tier.ts";
-import { unpackedMessage } from "../../../support/unpacked-message.ts";
+import { unpackedMessage } from "../../../support/checks/unpacked-message.ts";
+import { arbitraryMessage } from "../../../support/data/arbitrary-messages.ts";
+import { forAll } from "../../../support/runner/for-all.ts";
+import { cases } from "../../../support/runner/tier.ts";
 
 const encode = (message: PeerMessage) => new FrameEncoder().encode(message);
 

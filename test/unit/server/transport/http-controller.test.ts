@@ -5,8 +5,8 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { KvError } from "#base/errors.ts";
 import { createHttpController } from "#server/transport/http-controller.ts";
-import { createMovingName } from "../../../support/moving-name.ts";
-import { ScriptedWorker } from "../../../support/scripted-worker.ts";
+import { createMovingName } from "../../../support/faults/moving-name.ts";
+import { ScriptedWorker } from "../../../support/stand-ins/scripted-worker.ts";
 
 const HEARTBEAT = new ScriptedWorker("w1").heartbeat();
 

@@ -1,5 +1,5 @@
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { createMemoryNetwork } from "../../../support/memory-network.ts";
+import { createMemoryNetwork } from "../../../support/in-process/memory-network.ts";
 import { describeNetwork } from "./network-contract.ts";
 
 describeNetwork("the in-memory network", async (accept) => {

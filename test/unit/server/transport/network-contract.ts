@@ -6,9 +6,9 @@ import { afterEach, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "#core/links/network.ts";
-import { arbitraryMessage } from "../../../support/arbitrary-messages.ts";
-import { unpackedMessage } from "../../../support/unpacked-message.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { unpackedMessage } from "../../../support/checks/unpacked-message.ts";
+import { arbitraryMessage } from "../../../support/data/arbitrary-messages.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 
 /** A network, and an address in it that accepts links. */
 export interface NetworkPlace {

@@ -15,11 +15,11 @@ import {
 } from "#server/transport/web-socket-network.ts";
 import { rawServer } from "../../../fuzz/raw-server.ts";
 import { openingAnswer, openingRequest } from "../../../fuzz/web-socket-bytes.ts";
-import { openBlackHole } from "../../../support/black-hole.ts";
-import { freePort } from "../../../support/free-port.ts";
-import { createMovingName } from "../../../support/moving-name.ts";
-import { unpackedMessage } from "../../../support/unpacked-message.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { unpackedMessage } from "../../../support/checks/unpacked-message.ts";
+import { openBlackHole } from "../../../support/faults/black-hole.ts";
+import { createMovingName } from "../../../support/faults/moving-name.ts";
+import { freePort } from "../../../support/processes/free-port.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { describeNetwork, RecordingEnd, recordInto } from "./network-contract.ts";
 
 function serve(accept: AcceptLink, meter?: LinkMeter) {

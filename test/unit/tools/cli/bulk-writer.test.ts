@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
 import { BulkWriter, IN_FLIGHT_MAX } from "#tools/cli/transfer/bulk-writer.ts";
-import { serveLocally } from "../../../support/local-server.ts";
+import { serveLocally } from "../../../support/stand-ins/local-server.ts";
 
 /** Writes 1,000 keys to a worker with 64 partitions, which responds to each batch with `answer`. */
 async function writeAll(answer: () => Promise<Response>): Promise<number> {

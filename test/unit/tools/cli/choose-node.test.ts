@@ -4,7 +4,7 @@ import { chooseNode } from "#tools/cli/nodes/choose-node.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
 import { ClientTransport } from "#tools/cli/nodes/transport.ts";
 import { parseNodes } from "#tools/cli/options/client-options.ts";
-import { startScriptedNode } from "../../../support/scripted-node.ts";
+import { startScriptedNode } from "../../../support/stand-ins/scripted-node.ts";
 
 const HOUR_MS = 3_600_000;
 

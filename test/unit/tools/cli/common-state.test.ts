@@ -3,8 +3,8 @@ import { expect, onTestFinished, test } from "bun:test";
 import { inCommonState } from "#tools/cli/check/common-state.ts";
 import { Digests } from "#tools/cli/check/compare.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
-import { serveLocally } from "../../../support/local-server.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
+import { serveLocally } from "../../../support/stand-ins/local-server.ts";
 
 /** A node that passes through these states. Without `follows`, it is of an earlier release. */
 function nodeWith(digests: readonly string[], follows = true) {

@@ -4,7 +4,11 @@ import { type Group, nameOf } from "#server/diagnosis/group.ts";
 import { findGroup } from "#tools/cli/nodes/discovery.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
 import { candidateUrls, requestAtLeader } from "#tools/cli/nodes/reach.ts";
-import { type ScriptedNode, startScriptedNode, statusOf } from "../../../support/scripted-node.ts";
+import {
+  type ScriptedNode,
+  startScriptedNode,
+  statusOf,
+} from "../../../support/stand-ins/scripted-node.ts";
 
 /** A scripted node. The `members` of its status are filled in once all nodes have started. */
 function node(fields: Record<string, unknown>): ScriptedNode & { status: Record<string, unknown> } {

@@ -1,7 +1,7 @@
 /** How long `kvnode member add` waits for a node that is catching up. */
 import { expect, onTestFinished, spyOn, test } from "bun:test";
 import { add } from "#tools/cli/member/changes.ts";
-import { serveLocally } from "../../../support/local-server.ts";
+import { serveLocally } from "../../../support/stand-ins/local-server.ts";
 
 const ADDRESS = "http://db4:5000";
 const STEP_MS = 20_000;

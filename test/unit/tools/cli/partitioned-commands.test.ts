@@ -5,7 +5,7 @@ import { checkCluster } from "#tools/cli/check/check-cluster.ts";
 import { findPartitioned } from "#tools/cli/nodes/discovery.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
 import { showCluster, summaryOf } from "#tools/cli/status/show-cluster.ts";
-import { serveLocally } from "../../../support/local-server.ts";
+import { serveLocally } from "../../../support/stand-ins/local-server.ts";
 
 const NO_REPORTS = { statuses: new Map(), loading: [] };
 

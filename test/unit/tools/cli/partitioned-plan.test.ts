@@ -8,7 +8,7 @@ import type { WorkerSettings } from "#server/config/settings.ts";
 import { planWithController } from "#tools/lab/cluster/legacy/controller-failover.ts";
 import { settingsOf } from "#tools/lab/cluster/node-plan.ts";
 import { planPartitioned } from "#tools/lab/cluster/plan.ts";
-import { commandLine } from "../../../support/command-line.ts";
+import { commandLine } from "../../../support/in-process/command-line.ts";
 
 type Texts = Readonly<Record<string, string | undefined>>;
 

@@ -6,8 +6,8 @@ import { environmentWith } from "#tools/cli/guard/inherited.ts";
 import { PortableLauncher } from "#tools/cli/guard/launcher.ts";
 import { listFromPs } from "#tools/cli/guard/process-tree.ts";
 import { Supervisor } from "#tools/cli/guard/supervisor.ts";
-import { temporaryDirectories } from "../../../support/temporary-directory.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 
 const newDirectory = temporaryDirectories();
 

@@ -8,9 +8,9 @@ import { recoveryAdvice } from "#server/diagnosis/group-advice.ts";
 import { rolledBackOf, votersOf } from "#server/diagnosis/recovery.ts";
 import { readinessFields, statusFields } from "#server/http/admin/status.ts";
 import { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";
-import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
-import { FULL_SUITE } from "../../../support/tier.ts";
-import { putAt } from "../../../support/writes.ts";
+import { type Member, MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { putAt } from "../../../support/in-process/writes.ts";
+import { FULL_SUITE } from "../../../support/runner/tier.ts";
 
 type Fate = "up" | "down" | "emptied" | "disk failed" | "rolled back";
 

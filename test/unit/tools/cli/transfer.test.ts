@@ -3,8 +3,8 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { FILE_FORMATS, writeEntries } from "#tools/cli/transfer/formats.ts";
 import type { StoredEntry } from "#tools/cli/transfer/operations.ts";
-import { importFiles } from "../../../support/import-files.ts";
-import { byTier } from "../../../support/tier.ts";
+import { importFiles } from "../../../support/in-process/import-files.ts";
+import { byTier } from "../../../support/runner/tier.ts";
 
 const { read } = importFiles();
 

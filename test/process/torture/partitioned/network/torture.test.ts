@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { startKvnode } from "../../../../support/kvnode-process.ts";
-import { has } from "../../../../support/needs.ts";
-import { temporaryDirectories } from "../../../../support/temporary-directory.ts";
+import { startKvnode } from "../../../../support/processes/kvnode-process.ts";
+import { has } from "../../../../support/runner/needs.ts";
+import { temporaryDirectories } from "../../../../support/runner/temporary-directory.ts";
 import { whyNoNamespaces } from "../../network/namespaces.ts";
 import { describeClusterNetworkPlan, drawClusterNetworkPlans } from "./plan.ts";
 

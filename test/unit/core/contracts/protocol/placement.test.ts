@@ -9,7 +9,7 @@ import {
   scoreOf,
   workerSeed,
 } from "#core/contracts/protocol/placement.ts";
-import { forAll } from "../../../../support/for-all.ts";
+import { forAll } from "../../../../support/runner/for-all.ts";
 
 function workers(count: number): { id: string; slot: number }[] {
   return Array.from({ length: count }, (_, slot) => ({ id: `worker${slot + 1}`, slot }));

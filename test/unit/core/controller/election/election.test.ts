@@ -1,7 +1,7 @@
 /** Two controllers that share a store: takeovers, suspended leaders and lost responses. */
 import { describe, expect, test } from "bun:test";
 import { fromRecords } from "#core/controller/records.ts";
-import { byTier } from "../../../../support/tier.ts";
+import { byTier } from "../../../../support/runner/tier.ts";
 import { type Machine, World } from "./world.ts";
 
 const SEEDS = Array.from({ length: byTier({ quick: 4, all: 10 }) }, (_, seed) => seed + 1);

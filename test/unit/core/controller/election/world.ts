@@ -18,8 +18,8 @@ import { MemoryControllerStore } from "#playground/simulation/memory-controller-
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { Decisions } from "../../../../simulation/partitioned/invariants/decisions.ts";
-import { CONTROLLER_OPTIONS } from "../../../../support/http-controller.ts";
-import { ScriptedWorker } from "../../../../support/scripted-worker.ts";
+import { CONTROLLER_OPTIONS } from "../../../../support/in-process/http-controller.ts";
+import { ScriptedWorker } from "../../../../support/stand-ins/scripted-worker.ts";
 
 const SETTINGS = { ...CONTROLLER_OPTIONS, heartbeatTimeoutMs: 6_000, checkIntervalMs: 500 };
 

@@ -5,9 +5,9 @@ import { bodyLength, isValidBody, readBody, writeBody } from "#core/entries/form
 import { type Entry, toEntry, type Write } from "#core/entries/formats/entry.ts";
 import { bytesOf, toJson } from "#core/entries/formats/value.ts";
 import { fromSealed, type SealedEntry, sealedValueOf } from "#core/entries/legacy/sealed-value.ts";
-import { arbitraryBody } from "../../../../support/arbitrary-writes.ts";
-import { forAll } from "../../../../support/for-all.ts";
-import { cases } from "../../../../support/tier.ts";
+import { arbitraryBody } from "../../../../support/data/arbitrary-writes.ts";
+import { forAll } from "../../../../support/runner/for-all.ts";
+import { cases } from "../../../../support/runner/tier.ts";
 
 const VERSION = { epoch: 1, sequence: 2 };
 

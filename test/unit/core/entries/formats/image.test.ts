@@ -18,9 +18,9 @@ import { checksumOf, IncomingImage } from "#core/replication/follower/incoming-i
 import { loadInSteps } from "#core/replication/holding.ts";
 import { FrameReader, FrameWriter } from "#core/storage/image-stream.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { forAll } from "../../../../support/for-all.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../../support/temporary-directory.ts";
-import { byTier } from "../../../../support/tier.ts";
+import { forAll } from "../../../../support/runner/for-all.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../../support/runner/temporary-directory.ts";
+import { byTier } from "../../../../support/runner/tier.ts";
 
 const path = join(temporaryDirectories(FAST_ROOT)(), "image");
 const ALL = Number.POSITIVE_INFINITY;

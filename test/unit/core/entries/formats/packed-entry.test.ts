@@ -11,8 +11,8 @@ import { bodyLength, writeBody } from "#core/entries/formats/body.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { PackedEntry, unpacked } from "#core/entries/formats/packed-entry.ts";
 import { Replica } from "#core/entries/replica.ts";
-import { arbitraryBody } from "../../../../support/arbitrary-writes.ts";
-import { forAll } from "../../../../support/for-all.ts";
+import { arbitraryBody } from "../../../../support/data/arbitrary-writes.ts";
+import { forAll } from "../../../../support/runner/for-all.ts";
 
 /** Packs the entry in the middle of a larger buffer, as in a received message. */
 function packed(entry: Entry): PackedEntry {

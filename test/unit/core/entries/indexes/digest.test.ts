@@ -3,8 +3,8 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { Digest } from "#core/entries/indexes/digest.ts";
-import { forAll } from "../../../../support/for-all.ts";
-import { cases } from "../../../../support/tier.ts";
+import { forAll } from "../../../../support/runner/for-all.ts";
+import { cases } from "../../../../support/runner/tier.ts";
 
 const entry: fc.Arbitrary<Entry> = fc.record({
   key: fc.string({ unit: "binary", minLength: 1, maxLength: 6 }),

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { Recent } from "#core/entries/indexes/recent.ts";
-import { forAll } from "../../../../support/for-all.ts";
+import { forAll } from "../../../../support/runner/for-all.ts";
 
 const KEYS = ["a", "b", "c"];
 

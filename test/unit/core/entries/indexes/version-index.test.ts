@@ -4,8 +4,8 @@ import fc from "fast-check";
 import { randomBelow } from "#base/random.ts";
 import { VersionIndex } from "#core/entries/indexes/version-index.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { forAll } from "../../../../support/for-all.ts";
-import { cases } from "../../../../support/tier.ts";
+import { forAll } from "../../../../support/runner/for-all.ts";
+import { cases } from "../../../../support/runner/tier.ts";
 
 interface Known {
   readonly sequence: number;

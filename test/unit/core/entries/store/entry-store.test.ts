@@ -7,8 +7,8 @@ import { compareKeys } from "#core/entries/keys/key-order.ts";
 import { EntryStore } from "#core/entries/store/entry-store.ts";
 import { NO_RECORD } from "#core/entries/store/places.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { forAll } from "../../../../support/for-all.ts";
-import { cases } from "../../../../support/tier.ts";
+import { forAll } from "../../../../support/runner/for-all.ts";
+import { cases } from "../../../../support/runner/tier.ts";
 
 const byKey = (a: Entry, b: Entry) => compareKeys(a.key, b.key);
 

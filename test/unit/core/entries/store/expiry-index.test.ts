@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { ExpiryIndex } from "#core/entries/store/expiry-index.ts";
-import { forAll } from "../../../../support/for-all.ts";
-import { FULL_SUITE } from "../../../../support/tier.ts";
+import { forAll } from "../../../../support/runner/for-all.ts";
+import { FULL_SUITE } from "../../../../support/runner/tier.ts";
 
 const DAY_MS = 86_400_000;
 

@@ -1,9 +1,9 @@
 /** TTLs across a restart of the whole group, with correct and wrong wall clocks. */
 import { describe, expect, test } from "bun:test";
 import { METADATA_KEY } from "#core/entries/group/group-metadata.ts";
-import { kvErrorOf } from "../../../../support/kv-error.ts";
-import type { Member } from "../../../../support/memory-cluster.ts";
-import { FULL_SUITE } from "../../../../support/tier.ts";
+import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
+import type { Member } from "../../../../support/in-process/memory-cluster.ts";
+import { FULL_SUITE } from "../../../../support/runner/tier.ts";
 import {
   HOUR_MS,
   MINUTE_MS,

@@ -1,7 +1,7 @@
 /** TTLs across a restart of all workers of a partitioned cluster. */
 import { expect, test } from "bun:test";
-import { keptStorages } from "../../../../support/kept-storages.ts";
-import { startPartitioned } from "../../../../support/memory-partitioned.ts";
+import { keptStorages } from "../../../../support/in-process/kept-storages.ts";
+import { startPartitioned } from "../../../../support/in-process/memory-partitioned.ts";
 import { MINUTE_MS } from "./restartable-group.ts";
 
 const newStorages = keptStorages();

@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import type { Freshness } from "#core/contracts/interfaces/service.ts";
 import type { ReadEntry } from "#core/entries/formats/reading.ts";
-import { followWatch } from "../../../../support/follow-watch.ts";
-import { heldAfter } from "../../../../support/held-after.ts";
-import type { Member } from "../../../../support/memory-cluster.ts";
+import { followWatch } from "../../../../support/checks/follow-watch.ts";
+import { heldAfter } from "../../../../support/checks/held-after.ts";
+import type { Member } from "../../../../support/in-process/memory-cluster.ts";
 import { MINUTE_MS, restartableGroups, shownAt, YEAR_MS } from "./restartable-group.ts";
 
 const startGroup = restartableGroups();

@@ -1,8 +1,8 @@
 import { KvError } from "#base/errors.ts";
 import { silentLogger } from "#base/logging/log.ts";
 import type { Transaction } from "#core/contracts/requests/transaction.ts";
-import { type KeptStorages, keptStorages } from "../../../../support/kept-storages.ts";
-import { type Member, MemoryCluster } from "../../../../support/memory-cluster.ts";
+import { type KeptStorages, keptStorages } from "../../../../support/in-process/kept-storages.ts";
+import { type Member, MemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
 
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;

@@ -4,7 +4,7 @@ import {
   type Member,
   type MemoryCluster,
   startWithKey,
-} from "../../../../support/memory-cluster.ts";
+} from "../../../../support/in-process/memory-cluster.ts";
 
 const FAILOVER_MS = 2_000;
 

@@ -5,7 +5,7 @@ import {
   type Member,
   MemoryCluster,
   startMemoryCluster,
-} from "../../../../support/memory-cluster.ts";
+} from "../../../../support/in-process/memory-cluster.ts";
 
 const FAILOVER_MS = 2_000;
 /** So long that the node campaigns only if it is asked to. */

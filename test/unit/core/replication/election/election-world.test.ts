@@ -2,7 +2,7 @@
 import { describe, expect, onTestFinished, test } from "bun:test";
 import fc from "fast-check";
 import { injectBug } from "#core/contracts/injected-bug.ts";
-import { cases, FULL_SUITE } from "../../../../support/tier.ts";
+import { cases, FULL_SUITE } from "../../../../support/runner/tier.ts";
 import { ElectionWorld, type Sabotage } from "./election-world.ts";
 
 /** There are few keys, so that most writes overwrite one. */

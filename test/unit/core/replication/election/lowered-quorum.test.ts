@@ -1,7 +1,7 @@
 /** What the next leader waits for when a leader fails right after its write quorum was lowered. */
 import { describe, expect, test } from "bun:test";
-import { MemoryCluster } from "../../../../support/memory-cluster.ts";
-import { putAt } from "../../../../support/writes.ts";
+import { MemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
+import { putAt } from "../../../../support/in-process/writes.ts";
 
 /** Starts a group of six in which every follower must acknowledge a write. */
 async function startGroup() {

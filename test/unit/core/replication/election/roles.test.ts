@@ -3,14 +3,14 @@
  */
 import { describe, expect, test } from "bun:test";
 import { type LogFields, silentLogger } from "#base/logging/log.ts";
-import { kvErrorOf } from "../../../../support/kv-error.ts";
+import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
 import {
   MemoryCluster,
   startMemoryCluster,
   startWithKey,
-} from "../../../../support/memory-cluster.ts";
-import { recordedLog } from "../../../../support/recorded-log.ts";
-import { putAt } from "../../../../support/writes.ts";
+} from "../../../../support/in-process/memory-cluster.ts";
+import { putAt } from "../../../../support/in-process/writes.ts";
+import { recordedLog } from "../../../../support/stand-ins/recorded-log.ts";
 
 const cluster = (followers: number, writeQuorum: number) =>
   startWithKey({ followers, writeQuorum });

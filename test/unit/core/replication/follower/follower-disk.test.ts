@@ -7,7 +7,7 @@ import fc from "fast-check";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
-import { cases } from "../../../../support/tier.ts";
+import { cases } from "../../../../support/runner/tier.ts";
 import { DiskModel } from "../disk-model.ts";
 
 const SEQUENCES = 12;

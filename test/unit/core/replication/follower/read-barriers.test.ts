@@ -8,7 +8,7 @@ import {
   type MemoryCluster,
   type MemoryClusterOptions,
   startMemoryCluster,
-} from "../../../../support/memory-cluster.ts";
+} from "../../../../support/in-process/memory-cluster.ts";
 
 const MOMENT_MS = 0.01;
 

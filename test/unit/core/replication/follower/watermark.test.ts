@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { Watermark } from "#core/replication/follower/watermark.ts";
-import { forAll } from "../../../../support/for-all.ts";
+import { forAll } from "../../../../support/runner/for-all.ts";
 
 /** The reference model: keeps every sequence number and scans them all each time. */
 class SortedSet {

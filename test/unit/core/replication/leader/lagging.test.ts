@@ -5,7 +5,7 @@ import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
 import { Leader } from "#core/replication/leader/leader.ts";
 import { NOTHING } from "#core/replication/leader/progress.ts";
-import { liveOf } from "../../../../support/live-entries.ts";
+import { liveOf } from "../../../../support/checks/live-entries.ts";
 
 const KEYS = 60;
 /** The minimum number of entries in a page, and how many are written while it is sent. */

@@ -1,7 +1,7 @@
 /** What a removal reports about a key that has expired, or that a queued request changes. */
 import { expect, test } from "bun:test";
-import { startMemoryCluster } from "../../../../support/memory-cluster.ts";
-import { deleteAt, putAt } from "../../../../support/writes.ts";
+import { startMemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
+import { deleteAt, putAt } from "../../../../support/in-process/writes.ts";
 
 const startedGroup = () => startMemoryCluster({ followers: 2, writeQuorum: 1 });
 

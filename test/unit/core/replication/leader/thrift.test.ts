@@ -4,7 +4,7 @@ import { THRIFT_AFTER_TURNS, THRIFT_WINDOW_MS } from "#core/replication/leader/t
 import {
   type MemoryClusterOptions,
   startMemoryCluster,
-} from "../../../../support/memory-cluster.ts";
+} from "../../../../support/in-process/memory-cluster.ts";
 
 const MOMENT_MS = 0.01;
 

@@ -1,8 +1,8 @@
 /** A temporary change of the quorum or the delays is undone by the server. */
 import { describe, expect, test } from "bun:test";
 import type { ConfigureOptions, LabConfig } from "#core/contracts/interfaces/service.ts";
-import { kvErrorOf } from "../../../../support/kv-error.ts";
-import { recordedLog } from "../../../../support/recorded-log.ts";
+import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
+import { recordedLog } from "../../../../support/stand-ins/recorded-log.ts";
 import { Changing } from "../changing-cluster.ts";
 
 const SLOW = { minDelayMs: 5, maxDelayMs: 9 };

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { Network } from "#core/links/network.ts";
 import { MembershipCheck } from "#core/replication/node/membership-check.ts";
-import { startMemoryCluster } from "../../../../support/memory-cluster.ts";
+import { startMemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
 
 test("a member whose machine was off is dialed again", async () => {
   const group = await startMemoryCluster({ followers: 1, writeQuorum: 1 });

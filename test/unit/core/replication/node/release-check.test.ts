@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { CHECK_MS } from "#core/contracts/protocol/old-release.ts";
 import { ReleaseCheck } from "#core/replication/node/release-check.ts";
-import { type Member, MemoryCluster } from "../../../../support/memory-cluster.ts";
+import { type Member, MemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
 
 const [RELEASE_5, RELEASE_6] = [{ featureLevelMax: 3 }, { featureLevelMax: 4 }];
 

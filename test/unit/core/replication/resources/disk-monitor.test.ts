@@ -1,7 +1,7 @@
 /** When a disk counts as slow, and when it no longer does. */
 import { describe, expect, test } from "bun:test";
 import { DiskMonitor, slowDiskAdvice } from "#core/replication/resources/disk-monitor.ts";
-import { recordedLog } from "../../../../support/recorded-log.ts";
+import { recordedLog } from "../../../../support/stand-ins/recorded-log.ts";
 
 const WINDOW_MS = 2_000;
 

@@ -7,7 +7,7 @@ import { Replica } from "#core/entries/replica.ts";
 import { type Image, Images } from "#core/replication/resources/images.ts";
 import { snapshotDirectory } from "#core/storage/snapshot-directory.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../../support/temporary-directory.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../../support/runner/temporary-directory.ts";
 import { entriesOf } from "../../storage/storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);

@@ -11,7 +11,7 @@ import { linkedForward } from "#core/routing/calls/caller.ts";
 import type { CalledService } from "#core/routing/calls/methods.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
-import { VirtualWorld } from "../../../../support/virtual-world.ts";
+import { VirtualWorld } from "../../../../support/in-process/virtual-world.ts";
 
 export const TO = "http://callee";
 export const TIMEOUT_MS = 2_500;

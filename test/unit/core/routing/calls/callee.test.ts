@@ -9,7 +9,7 @@ import { PIECE_BYTES, WINDOW_BYTES } from "#core/routing/calls/batch-stream.ts";
 import { SILENCE_MS } from "#core/routing/calls/incoming-calls.ts";
 import { EXECUTE } from "#core/routing/calls/methods.ts";
 import { UNANSWERED_MAX, writeCall } from "#core/routing/calls/records.ts";
-import { cases } from "../../../../support/tier.ts";
+import { cases } from "../../../../support/runner/tier.ts";
 import { CallWorld, DONE, MAX_VALUE_BYTES, put, TO } from "./call-world.ts";
 
 function batchOf(...ids: number[]): Uint8Array {

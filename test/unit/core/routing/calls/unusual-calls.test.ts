@@ -5,8 +5,8 @@ import fc from "fast-check";
 import { silentLogger } from "#base/logging/log.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Transaction } from "#core/contracts/requests/transaction.ts";
-import { startPartitioned } from "../../../../support/memory-partitioned.ts";
-import { byTier } from "../../../../support/tier.ts";
+import { startPartitioned } from "../../../../support/in-process/memory-partitioned.ts";
+import { byTier } from "../../../../support/runner/tier.ts";
 
 const key = fc.constantFrom("a", "b", "c");
 const count = fc.constantFrom(0, 1, 7, 2 ** 48, Number.MAX_SAFE_INTEGER);

@@ -7,7 +7,7 @@ import { RoutedWaits } from "#core/routing/blocking/routed-waits.ts";
 import { UNANSWERED_MAX } from "#core/routing/calls/records.ts";
 import { Router } from "#core/routing/router.ts";
 import type { Topology } from "#core/routing/topology.ts";
-import { kvErrorOf } from "../../../../support/kv-error.ts";
+import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
 import { CallWorld, DONE, TIMEOUT_MS, TO } from "./call-world.ts";
 
 const CALL: RedisCall = {

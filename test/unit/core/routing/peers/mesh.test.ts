@@ -6,10 +6,10 @@ import { CONGESTED_BYTES, RETRY_MS, SILENT_BYTES_MAX } from "#core/routing/peers
 import { type Directory, groupDirectory } from "#core/routing/peers/directory.ts";
 import { Mesh } from "#core/routing/peers/mesh.ts";
 import { ScriptCache, scriptOf } from "#server/redis/scripts/cache.ts";
-import { type Member, startMemoryCluster } from "../../../../support/memory-cluster.ts";
-import { startPartitioned } from "../../../../support/memory-partitioned.ts";
-import type { VirtualWorld } from "../../../../support/virtual-world.ts";
-import { withWallClock } from "../../../../support/wall-clock.ts";
+import { type Member, startMemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
+import { startPartitioned } from "../../../../support/in-process/memory-partitioned.ts";
+import type { VirtualWorld } from "../../../../support/in-process/virtual-world.ts";
+import { withWallClock } from "../../../../support/stand-ins/wall-clock.ts";
 import { Changing } from "../../replication/changing-cluster.ts";
 
 const MIB = 1024 * 1024;

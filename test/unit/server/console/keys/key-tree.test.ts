@@ -2,9 +2,9 @@
 import { afterAll, afterEach, beforeAll, expect, test } from "bun:test";
 import { KeyTree } from "#server/console/keys/key-tree.ts";
 import type { Ask } from "#server/console/net/requests.ts";
-import { call } from "../../../../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../../../../support/http-group.ts";
-import { waitUntil } from "../../../../support/wait-until.ts";
+import { call } from "../../../../support/http/call.ts";
+import { type HttpGroup, startHttpGroup } from "../../../../support/in-process/http-group.ts";
+import { waitUntil } from "../../../../support/runner/wait-until.ts";
 
 let group: HttpGroup;
 let tree: KeyTree;

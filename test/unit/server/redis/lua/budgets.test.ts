@@ -3,7 +3,7 @@ import { MAX_COMPILED_SCRIPTS, MAX_COMPILED_SOURCE_BYTES } from "#server/redis/l
 import { Lua, MAX_IDLE_BYTES } from "#server/redis/lua/lua.ts";
 import { BudgetExceeded } from "#server/redis/lua/run.ts";
 import { runningMs } from "#server/redis/lua/running-time.ts";
-import { FULL_SUITE } from "../../../../support/tier.ts";
+import { FULL_SUITE } from "../../../../support/runner/tier.ts";
 import { MIB, OK_HOST, run, scriptOf } from "./scripts.ts";
 
 /** Returns the budget that stops the work, and checks that the runtime still works. */

@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { brotliCompressSync, constants, gzipSync, zstdCompressSync } from "node:zlib";
 import { zipSync } from "fflate";
-import { importFiles } from "../../../../support/import-files.ts";
-import { has } from "../../../../support/needs.ts";
+import { importFiles } from "../../../../support/in-process/import-files.ts";
+import { has } from "../../../../support/runner/needs.ts";
 
 const { directory, read, refusal } = importFiles();
 

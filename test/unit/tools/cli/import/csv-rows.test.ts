@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { parse } from "csv-parse/sync";
 import fc from "fast-check";
 import { csvRows, QuoteError } from "#tools/cli/import/csv-rows.ts";
-import { cases } from "../../../../support/tier.ts";
+import { cases } from "../../../../support/runner/tier.ts";
 
 test("it reads what csv-parse reads, and rejects the same misplaced quotes", () => {
   const piece = fc.constantFrom(...['"', '""', "a", "é", " ", ",", ", ", "\t", "\n", "\r\n", "\r"]);

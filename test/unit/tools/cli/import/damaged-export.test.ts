@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { unpack } from "#tools/cli/import/unpack.ts";
 import { saveAs } from "#tools/cli/transfer/save-as.ts";
-import { temporaryDirectories } from "../../../../support/temporary-directory.ts";
+import { temporaryDirectories } from "../../../../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 

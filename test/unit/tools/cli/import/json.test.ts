@@ -1,7 +1,7 @@
 /** JSON input: the output of kvnode, etcd and Consul, selected fields, and syntax errors. */
 import { describe, expect, test } from "bun:test";
 import type { ReadOptions } from "#tools/cli/import/input-file.ts";
-import { importFiles } from "../../../../support/import-files.ts";
+import { importFiles } from "../../../../support/in-process/import-files.ts";
 
 const { read, notes, refusal } = importFiles();
 

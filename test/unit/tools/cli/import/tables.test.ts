@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import iconv from "iconv-lite";
 import type { ReadOptions } from "#tools/cli/import/input-file.ts";
-import { importFiles } from "../../../../support/import-files.ts";
+import { importFiles } from "../../../../support/in-process/import-files.ts";
 
 const { read, notes, refusal } = importFiles();
 

@@ -1,6 +1,6 @@
 /** Made-up results of `npm run bench`, for testing its tables and explanations. */
-import { summarize } from "../../bench/load/statistics.ts";
-import type { Results, Run, Setting } from "../../bench/quorum/results.ts";
+import { summarize } from "../../../bench/load/statistics.ts";
+import type { Results, Run, Setting } from "../../../bench/quorum/results.ts";
 
 export const SETTING: Setting = {
   followers: 5,

@@ -3,7 +3,7 @@
  * names exists, every synced write and every fsync blocks for the number of milliseconds in it.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { interceptSystemCalls } from "../unit/core/storage/emulated-disk/system-calls.ts";
+import { interceptSystemCalls } from "../../unit/core/storage/emulated-disk/system-calls.ts";
 
 const file = process.env.SLOW_FILE ?? "";
 const failure = interceptSystemCalls({

@@ -2,7 +2,7 @@
  * The real servers that kvnode is compared with. Redis 7.4 decides whatever it has, Redis 8 the
  * newer commands, options and reply fields, and Valkey its own commands.
  */
-import { has } from "./needs.ts";
+import { has } from "../runner/needs.ts";
 
 const { TEST_REDIS_7 = "redis-server" } = process.env;
 const { TEST_REDIS_8 = "redis-server", TEST_VALKEY = "valkey-server" } = process.env;

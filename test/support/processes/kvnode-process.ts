@@ -7,10 +7,10 @@ import { resolve } from "node:path";
 import type { FileSink, Subprocess } from "bun";
 import type { LinkRule } from "#server/contracts/link-rules.ts";
 import { LINK_RULES, STOP_WITH_STDIN } from "#tools/cli/parent.ts";
+import { waitUntil } from "../runner/wait-until.ts";
 import { freePorts } from "./free-port.ts";
-import { waitUntil } from "./wait-until.ts";
 
-const ROOT = resolve(import.meta.dir, "../..");
+const ROOT = resolve(import.meta.dir, "../../..");
 
 /** The command that starts kvnode. Paths are absolute, because tests run in any directory. */
 export const KVNODE_COMMAND: readonly string[] = process.env.KVNODE_BINARY

@@ -1,7 +1,7 @@
 /** Shows that every partition of a cluster accepts writes. */
 import { partitionOf } from "#core/contracts/protocol/placement.ts";
-import { call } from "./call.ts";
-import { waitUntil } from "./wait-until.ts";
+import { call } from "../http/call.ts";
+import { waitUntil } from "../runner/wait-until.ts";
 
 export interface EveryPartition {
   readonly partitions: number;

@@ -5,11 +5,11 @@ import type { ControllerStore } from "#core/contracts/interfaces/controller-stor
 import { Controller, type ControllerOptions } from "#core/controller/controller.ts";
 import { ControllerView } from "#core/controller/service.ts";
 import { createControllerApp } from "#server/http/controller/app.ts";
-import { call } from "./call.ts";
-import { firstEpochClock } from "./first-epoch-clock.ts";
+import { call } from "../http/call.ts";
+import { firstEpochClock } from "../stand-ins/first-epoch-clock.ts";
+import type { ScriptedWorker } from "../stand-ins/scripted-worker.ts";
 import { MAX_VALUE_BYTES, PENDING_BYTES } from "./http-group.ts";
 import { type HttpMember, HttpServer } from "./http-server.ts";
-import type { ScriptedWorker } from "./scripted-worker.ts";
 
 export interface HttpController extends HttpMember {
   readonly controller: Controller;

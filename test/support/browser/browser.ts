@@ -4,7 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
-import { has } from "./needs.ts";
+import { has } from "../runner/needs.ts";
 
 const PLACES = [
   process.env.CHROMIUM,

@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { connect } from "node:net";
-import { waitUntil } from "./wait-until.ts";
+import { waitUntil } from "../runner/wait-until.ts";
 
 export interface BlackHole {
   readonly address: string;

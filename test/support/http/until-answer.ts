@@ -1,6 +1,7 @@
 /** Repeats an HTTP request until it gets the expected response. */
+
+import { waitUntil } from "../runner/wait-until.ts";
 import { type Answer, call } from "./call.ts";
-import { waitUntil } from "./wait-until.ts";
 
 /** Resolves to the first response that has this status. */
 export function untilStatus(status: number, ...request: Parameters<typeof call>): Promise<Answer> {

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { listProcesses } from "#tools/cli/guard/process-tree.ts";
-import { waitUntil } from "./wait-until.ts";
+import { waitUntil } from "../runner/wait-until.ts";
 
 /** A child, an orphan and an orphan in its own session; the script then runs its arguments. */
 const SCRIPT = `

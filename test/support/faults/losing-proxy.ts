@@ -1,7 +1,7 @@
 /** A proxy in front of a node that drops responses and delays requests, like a bad network. */
 import { createServer, type IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
-import { listenLocally } from "./local-server.ts";
+import { listenLocally } from "../stand-ins/local-server.ts";
 
 export interface LosingProxy {
   readonly url: string;

@@ -6,8 +6,8 @@
 import type { Random } from "#base/random.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
+import { StallableNetwork } from "../faults/stallable-network.ts";
 import { createMemoryNetwork } from "./memory-network.ts";
-import { StallableNetwork } from "./stallable-network.ts";
 
 export class VirtualWorld {
   readonly clock = new VirtualClock();

@@ -1,12 +1,12 @@
 /** Real etcd servers on free ports. Tests that use them need `skipIf(!HAS_ETCD)`. */
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { call } from "./call.ts";
+import { call } from "../http/call.ts";
+import { has } from "../runner/needs.ts";
+import { waitUntil } from "../runner/wait-until.ts";
 import type { Credentials } from "./credentials.ts";
 import { freePorts } from "./free-port.ts";
 import { type KvnodeProcess, startKvnode } from "./kvnode-process.ts";
-import { has } from "./needs.ts";
-import { waitUntil } from "./wait-until.ts";
 
 export const HAS_ETCD = has("etcd");
 

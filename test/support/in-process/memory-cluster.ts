@@ -13,8 +13,8 @@ import type { NodeSettings } from "#core/replication/options.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { type GroupService, groupServiceOf } from "#playground/simulation/group-service.ts";
 import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
+import { withWallClock } from "../stand-ins/wall-clock.ts";
 import { VirtualWorld } from "./virtual-world.ts";
-import { withWallClock } from "./wall-clock.ts";
 import { putAt, type WriteAnswer } from "./writes.ts";
 
 export interface MemoryClusterOptions {

@@ -1,5 +1,5 @@
 /** Cleans up after the last test. Preloaded by bunfig.toml. */
 import { afterAll } from "bun:test";
-import { endProcesses } from "./kvnode-process.ts";
+import { endProcesses } from "../processes/kvnode-process.ts";
 
 afterAll(endProcesses);

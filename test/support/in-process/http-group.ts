@@ -12,9 +12,9 @@ import { createMemoryStorage } from "#core/storage/memory.ts";
 import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { createApp } from "#server/http/app.ts";
 import { createWebSocketNetwork } from "#server/transport/web-socket-network.ts";
-import { firstEpochClock } from "./first-epoch-clock.ts";
+import { waitUntil } from "../runner/wait-until.ts";
+import { firstEpochClock } from "../stand-ins/first-epoch-clock.ts";
 import { type HttpMember, HttpServer } from "./http-server.ts";
-import { waitUntil } from "./wait-until.ts";
 
 export const MAX_VALUE_BYTES = 64 * 1024;
 

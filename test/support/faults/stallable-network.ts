@@ -8,7 +8,7 @@ import type { Clock } from "#base/clock.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { AcceptLink, Link, LinkEvents } from "#core/links/network.ts";
 import { FrameEncoder } from "#server/transport/frames.ts";
-import type { MemoryNetwork } from "./memory-network.ts";
+import type { MemoryNetwork } from "../in-process/memory-network.ts";
 
 const encoder = new FrameEncoder();
 

@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 import type { Locator, Page } from "playwright-core";
 import { movesOf } from "#playground/course/moves.ts";
 import { gzippedPlayground } from "#server/http/pages/playground-file.ts";
-import { temporaryDirectories } from "./temporary-directory.ts";
+import { temporaryDirectories } from "../runner/temporary-directory.ts";
 
 /** Builds the page before a file's tests. The result gives its URL with a fragment. */
 export function playgroundFile(): (fragment?: string) => string {

@@ -1,8 +1,8 @@
 /** Three real nodes that hold the same data: a group, or the workers of a partitioned cluster. */
 import { afterEach } from "bun:test";
+import { FAST_ROOT, temporaryDirectories } from "../runner/temporary-directory.ts";
 import { freePort, freePorts } from "./free-port.ts";
 import { type GroupNode, startNode, stopAll, waitUntilReady } from "./kvnode-process.ts";
-import { FAST_ROOT, temporaryDirectories } from "./temporary-directory.ts";
 
 export type Env = Readonly<Record<string, string>>;
 export type Three = [GroupNode, GroupNode, GroupNode];

@@ -1,5 +1,6 @@
 /** Real nodes with TLS, tokens or a peer secret, and requests to them with a chosen token. */
-import { type Answer, answerOf } from "./call.ts";
+import { type Answer, answerOf } from "../http/call.ts";
+import { waitUntil } from "../runner/wait-until.ts";
 import type { Credentials, Holder } from "./credentials.ts";
 import { freePorts } from "./free-port.ts";
 import {
@@ -9,7 +10,6 @@ import {
   startNode,
   stopAll,
 } from "./kvnode-process.ts";
-import { waitUntil } from "./wait-until.ts";
 
 type Texts = Readonly<Record<string, string>>;
 

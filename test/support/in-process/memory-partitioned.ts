@@ -19,7 +19,7 @@ import { createMemoryStorage } from "#core/storage/memory.ts";
 import { Worker, type WorkerSettings } from "#core/worker/worker.ts";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
 import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
-import { liveOf } from "./live-entries.ts";
+import { liveOf } from "../checks/live-entries.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 
 export interface MemoryPartitionedOptions {

@@ -1,6 +1,6 @@
 /** A TCP proxy in front of a local port, which can lose what either side sends. */
 import { connect, createServer, type Socket } from "node:net";
-import { listenLocally } from "./local-server.ts";
+import { listenLocally } from "../stand-ins/local-server.ts";
 
 export class CuttingProxy implements Disposable {
   /** While set, the server's bytes are discarded. */

@@ -1,6 +1,6 @@
 /** Commands for `kvnode prove` that kill, start, freeze and resume a test's nodes. */
-import { type GroupNode, startNode, stopAll } from "./kvnode-process.ts";
-import { serveLocally } from "./local-server.ts";
+import { type GroupNode, startNode, stopAll } from "../processes/kvnode-process.ts";
+import { serveLocally } from "../stand-ins/local-server.ts";
 
 /** The fault actions. Each takes a node ID and resolves when it is done. */
 export type FaultActions = Readonly<Record<string, (id: string) => unknown>>;

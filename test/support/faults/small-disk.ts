@@ -2,7 +2,7 @@
 import { mkdtempSync, rmdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { has } from "./needs.ts";
+import { has } from "../runner/needs.ts";
 
 export interface SmallDisk {
   readonly path: string;

@@ -9,7 +9,7 @@ import { type RowStorage, type Storage, StorageError } from "#core/contracts/int
 import { snapshotDirectory } from "#core/storage/snapshot-directory.ts";
 import { StorageWithFiles } from "#core/storage/snapshot-files.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
-import { FAST_ROOT, temporaryDirectories } from "./temporary-directory.ts";
+import { FAST_ROOT, temporaryDirectories } from "../runner/temporary-directory.ts";
 
 export class KeptStorages {
   readonly root: string;

@@ -1,7 +1,7 @@
 /** Assertions on how a command or an HTTP request ended. */
 import { expect } from "bun:test";
-import type { Answer } from "./call.ts";
-import type { Finished } from "./kvnode-process.ts";
+import type { Answer } from "../http/call.ts";
+import type { Finished } from "../processes/kvnode-process.ts";
 
 /** Its standard error must contain each string and match each regular expression. */
 export function expectExit(finished: Finished, code: number, ...texts: (string | RegExp)[]): void {
