@@ -6,7 +6,6 @@
 import type { Random } from "#base/random.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
-import type { Node } from "#core/replication/node/node.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { CALL_MARKS } from "#server/redis/commands/scripting/functions.ts";
 import { Libraries } from "#server/redis/functions/libraries.ts";
@@ -21,7 +20,7 @@ const SHARE_OF_RUNS = 0.15;
 const REQUESTS_PER_SECOND = 10;
 const CONCLUDING_MS = 60_000;
 
-type Parts = Readonly<{ service: KvService; node: Node }>;
+type Parts = Readonly<{ service: KvService }>;
 
 /** One client's library. Its function returns its version, and 0 stands for no library. */
 interface Versions {
@@ -66,8 +65,7 @@ export class FunctionClients<M extends NodeMachine> {
   /** Called when the faults have healed. */
   conclude(): void {
     const [first] = this.#all;
-    // Functions are refused as long as a member runs the previous release.
-    if (first === undefined || !this.#world.upgrades.isComplete) return;
+    if (first === undefined) return;
     this.#untilAnswered((done) => this.#load(first, done));
     for (const library of this.#all) {
       const versions = Array.from({ length: this.#partitions }, (_, partition) =>
@@ -91,8 +89,7 @@ export class FunctionClients<M extends NodeMachine> {
   #load(library: Versions, done: (version?: number) => void): void {
     const version = ++library.sent;
     const text = libraryOf(library.name, { [library.name]: `return ${version}` });
-    const load = ({ service, node }: Parts) =>
-      new Libraries({ service, peers: node.builds }).change({ do: "replace", text });
+    const load = ({ service }: Parts) => new Libraries(service).change({ do: "replace", text });
     this.#send(load, (name, isRefused) => {
       if (name !== undefined) library.acknowledged = version;
       else if (!isRefused) library.inDoubt.add(version);

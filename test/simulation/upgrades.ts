@@ -58,11 +58,6 @@ export class Upgrades {
     this.#awaited = new Set(this.#old);
   }
 
-  /** After `complete`, it is false only if a machine could not restart without a loss. */
-  get isComplete(): boolean {
-    return this.#old.size === 0;
-  }
-
   /** The setting `featureLevelMax` of this machine. */
   levelMaxAt(slot: number): number {
     return this.#old.has(slot) ? PREVIOUS_LEVEL : FEATURE_LEVEL_MAX;

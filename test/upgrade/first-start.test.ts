@@ -15,7 +15,7 @@ import { waitUntil } from "../support/runner/wait-until.ts";
 import { Contents } from "./contents.ts";
 import { fleetFor, type Kind, newDirectory, useFleets } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
-import { commandOf, LEVELS, PREVIOUS, useReleases } from "./releases.ts";
+import { commandOf, LEVELS, PREVIOUS, TOO_OLD, useReleases } from "./releases.ts";
 
 const KILLS_MS = 300_000;
 const random = createSeededRandom(SEED);
@@ -57,15 +57,15 @@ async function tryOldRelease(fleet: Fleet, place: Place, version: Version): Prom
   await fleet.end(place, "SIGKILL");
 }
 
-const isAvailable = useReleases(["0.1", "0.5", PREVIOUS]);
+const isAvailable = useReleases(["0.1", TOO_OLD, PREVIOUS]);
 
 describe.if(isAvailable)("a kill during the first start loses nothing", () => {
   const cases: [Kind, Version, string][] = [
-    ["group", "0.5", "node1"],
+    ["group", TOO_OLD, "node1"],
     ["group", "0.1", "leader"],
     ["group", PREVIOUS, "node2"],
-    ["cluster", "0.5", "w1"],
-    ["cluster", "0.5", "controller"],
+    ["cluster", TOO_OLD, "w1"],
+    ["cluster", TOO_OLD, "controller"],
   ];
   const chosen = LONG_SUITE ? cases : cases.slice(0, 1);
 
@@ -140,8 +140,8 @@ describe.if(isAvailable).each(["group", "cluster"] as const)("the first start of
   });
 
   test.if(LONG_SUITE)("waits only briefly for a silent member", async () => {
-    const fleet = fleetFor(kind, "0.5");
-    const contents = await Contents.writtenBy("0.5", fleet);
+    const fleet = fleetFor(kind, TOO_OLD);
+    const contents = await Contents.writtenBy(TOO_OLD, fleet);
     const silent = fleet.replicas.at(-1) as Place;
     const others = fleet.without(silent);
     fleet.processOf(silent).kill("SIGSTOP");

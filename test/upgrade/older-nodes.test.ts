@@ -20,7 +20,7 @@ import {
   useFleets,
 } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
-import { commandOf, LEVELS, OLDER, PREVIOUS, useReleases } from "./releases.ts";
+import { commandOf, LEVELS, OLDER, PREVIOUS, TOO_OLD, useReleases } from "./releases.ts";
 import { promote } from "./rolling-upgrade.ts";
 
 const STORAGES = byTier<Storage[]>({ all: ["on disk"], long: ["on disk", "in memory"] });
@@ -133,30 +133,30 @@ describe.if(isAvailable).each(OLDER)("a node of release %s that returns", (versi
   });
 });
 
-describe.if(isAvailable && LONG_SUITE)("where 0.6 still waits for a member of 0.5", () => {
+describe.if(isAvailable && LONG_SUITE)(`where ${PREVIOUS} waits for a member of ${TOO_OLD}`, () => {
   test.each(["group", "cluster"] as const)("a %s is upgraded once it is down", async (kind) => {
-    const fleet = fleetFor(kind, "0.5");
-    const contents = await Contents.writtenBy("0.5", fleet);
+    const fleet = fleetFor(kind, TOO_OLD);
+    const contents = await Contents.writtenBy(TOO_OLD, fleet);
     const old = fleet.replicas.at(-1) as Place;
     const others = fleet.without(old);
-    for (const place of others.places) await fleet.restart(place, commandOf("0.6"));
+    for (const place of others.places) await fleet.restart(place, commandOf(PREVIOUS));
     for (const place of others.places.slice(0, 2)) {
       await fleet.entry();
       expectRefusal(await fleet.startRefused(place, KVNODE_COMMAND), [old]);
-      await fleet.restart(place, commandOf("0.6"), { waits: false });
+      await fleet.restart(place, commandOf(PREVIOUS), { waits: false });
     }
-    await fleet.untilLevel(LEVELS["0.5"]);
+    await fleet.untilLevel(LEVELS[TOO_OLD]);
 
     await fleet.end(old);
     const leader = await others.leader();
     for (const place of [...others.without(leader).places, leader]) {
       await others.restart(place, KVNODE_COMMAND);
       await contents.check(others);
-      await contents.add(others, "0.5");
+      await contents.add(others, TOO_OLD);
     }
-    await others.untilLevel(LEVELS["0.6"]);
-    await contents.add(others, "0.6");
-    await expectRejected(old, others, "0.5");
+    await others.untilLevel(LEVELS[PREVIOUS]);
+    await contents.add(others, PREVIOUS);
+    await expectRejected(old, others, TOO_OLD);
     await contents.check(others);
   });
 });
@@ -164,7 +164,7 @@ describe.if(isAvailable && LONG_SUITE)("where 0.6 still waits for a member of 0.
 test.if(isAvailable)("the refusal works with TLS, tokens and a peer secret", async () => {
   const credentials = new Credentials(newDirectory());
   const fleet = failoverGroupOf("on disk", credentials.env);
-  const [place, command] = [fleet.place("node3"), commandOf("0.5")];
+  const [place, command] = [fleet.place("node3"), commandOf(TOO_OLD)];
   const env = {
     KVNODE_URL: place.url.replace("http", "https"),
     KVNODE_CA: credentials.tls.TLS_CA,

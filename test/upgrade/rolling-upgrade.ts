@@ -1,7 +1,6 @@
 /** One rolling upgrade under load, with a downgrade on the way and another that comes too late. */
 import { expect } from "bun:test";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
-import { libraryOf, load } from "../redis/function-corpus.ts";
 import { Wire } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
@@ -63,13 +62,11 @@ export class RollingUpgrade {
       const { body } = await call("GET", `${url}/status`);
       expect(body).toMatchObject({ featureLevel: oldLevel, upgraded: !raisesLevel });
     }
-    await this.#loadLibrary(/^-ERR .* upgrade the others/);
     await this.#restart(first, "old");
     await this.#useEveryNode();
     await this.#restart(first, "new");
     await this.#restart(last, "new");
     await this.#fleet.untilLevel(FEATURE_LEVEL_MAX);
-    await this.#loadLibrary(/^\$3\r\nnew/);
     await this.#useEveryNode();
     // Without a new feature level, it is never too late to go back.
     if (!raisesLevel) await this.#restart(others[0] as Place, "old");
@@ -130,13 +127,6 @@ export class RollingUpgrade {
       this.#sha ??= (await wire.ask(["SCRIPT", "LOAD", "return 7"])).split("\r\n")[1];
       expect(await wire.ask(`EVALSHA ${this.#sha} 1 key`)).toBe(":7\r\n");
     }
-  }
-
-  /** The previous release has no functions, so they must wait until there is no way back. */
-  async #loadLibrary(reply: RegExp): Promise<void> {
-    const { redisPort } = this.#nodes.find((place) => this.#upgraded.has(place)) as Place;
-    using wire = new Wire(redisPort);
-    expect(await wire.ask(load(libraryOf("new", { f: "return 1" })))).toMatch(reply);
   }
 
   /** A directory is refused at the start. A node without one is rejected by the others. */

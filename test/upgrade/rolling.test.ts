@@ -73,7 +73,7 @@ describe.if(isAvailable)("a node of the previous release without data", () => {
       // The node can't learn the level until the leader or controller continues.
       leader.kill("SIGSTOP");
       fleet.start(old, command);
-      const lines = ["HSETEX h EX 99 FIELDS 1 a 1", "CLIENT TRACKING ON BCAST", "SUBSCRIBE news"];
+      const lines = ["GEOADD g 1 1 a", "CLIENT TRACKING ON BCAST", "SUBSCRIBE news"];
       const wires = await Promise.all(lines.map(() => connectTo(old)));
       const replies = wires.map((wire, index) => wire.ask(String(lines[index])));
       expect(await Promise.race([...replies, Bun.sleep(200)])).toBeUndefined();

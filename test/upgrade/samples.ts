@@ -2,6 +2,7 @@
 import { expect } from "bun:test";
 import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import type { Version } from "../../bench/guard/releases.ts";
+import { libraryOf, load } from "../redis/function-corpus.ts";
 import { bulk, OK, times, Wire } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
@@ -299,6 +300,33 @@ const FIELD_TTLS: Sample = {
   },
 };
 
+const functionOf = (name: string) => `get_${name.replaceAll("-", "_")}`;
+
+const FUNCTIONS: Sample = {
+  async store(at, name) {
+    await FIELD_TTLS.store(at, name);
+    const key = (kind: string) => keyOf(name, kind);
+    const bodies = { [functionOf(name)]: "return redis.call('get', keys[1])" };
+    using wire = new Wire(at.redisPort ?? 0);
+    const replies = await wire.oneByOne([
+      load(libraryOf(functionOf(name), bodies)),
+      `GEOADD ${key("places")} 13.4 52.5 berlin 2.35 48.85 paris`,
+      `SET ${key("dated")} 1 PXAT ${Date.now() + 3_600_000}`,
+    ]);
+    expect(replies.filter((reply) => reply.startsWith("-"))).toEqual([]);
+  },
+  async check(at, name, writer) {
+    await FIELD_TTLS.check(at, name, writer);
+    const key = (kind: string) => keyOf(name, kind);
+    await untilReplies(at, {
+      [`FCALL ${functionOf(name)} 1 ${key("lock")}`]: bulk("two"),
+      [`GEOSEARCH ${key("places")} FROMLONLAT 13 52 BYRADIUS 100 km`]: list("berlin"),
+      [`SORT ${key("list")} ALPHA DESC`]: list("c", "b"),
+      [`TTL ${key("dated")}`]: expect.stringMatching(/^:3\d{3}\r/),
+    });
+  },
+};
+
 /** What each release can store. */
 export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.1": PLAIN,
@@ -307,4 +335,5 @@ export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.4": CONSUMER_GROUPS,
   "0.5": CHUNKS,
   "0.6": FIELD_TTLS,
+  "0.7": FUNCTIONS,
 };

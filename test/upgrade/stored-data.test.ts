@@ -11,7 +11,7 @@ import { untilStatus } from "../support/http/until-answer.ts";
 import { HAS_ETCD, startEtcd } from "../support/processes/etcd.ts";
 import { KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.ts";
 import { startLocalCluster } from "../support/processes/local-cluster.ts";
-import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
+import { LONG_SUITE } from "../support/runner/tier.ts";
 import { Contents } from "./contents.ts";
 import {
   clusterOf,
@@ -25,7 +25,7 @@ import type { Fleet, Place } from "./fleet.ts";
 import { commandOf, LEVELS, OLDER, PREVIOUS, useReleases } from "./releases.ts";
 import { SAMPLES } from "./samples.ts";
 
-const VERSIONS = byTier({ all: OLDER, long: [...OLDER, PREVIOUS] });
+const VERSIONS = [...OLDER, PREVIOUS];
 const KINDS = ["group", "cluster"] as const;
 
 useFleets();
@@ -154,6 +154,7 @@ describe.if(isAvailable && LONG_SUITE)("directories of different releases open w
     ["0.3", "0.4"],
     ["0.4", "0.5"],
     ["0.5", "0.6"],
+    ["0.6", "0.7"],
   ];
   const cases = KINDS.flatMap((kind) => pairs.map((pair) => [kind, ...pair] as const));
 

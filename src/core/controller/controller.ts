@@ -98,7 +98,7 @@ export class Controller implements ControllerPort {
   #startedMs: number;
   #state: ClusterState | undefined;
   readonly #rounds: Readonly<Rounds>;
-  /** The last worker of a release before 0.6 that has sent a heartbeat. */
+  /** The last worker of a release before 0.7 that has sent a heartbeat. */
   #oldWorker: Heartbeat | undefined;
   #cancelTimer: Cancel = () => {};
 
@@ -349,8 +349,8 @@ export class Controller implements ControllerPort {
 
   #raiseLevel(state: ClusterState): void {
     if (this.#oldWorker !== undefined && !hasLeftOldReleases(state)) return;
-    const levelMin = this.#hasHeardAll ? FEATURE_LEVEL_MIN : 0;
-    const featureLevel = reachableLevel(state, levelMin, this.featureLevelMax);
+    const granted = this.#hasHeardAll ? FEATURE_LEVEL_MIN : 0;
+    const featureLevel = reachableLevel(state, granted, this.featureLevelMax);
     if (featureLevel > state.featureLevel) {
       this.#commit([levelRecord(featureLevel)]);
       state.featureLevel = featureLevel;

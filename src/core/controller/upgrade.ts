@@ -12,7 +12,7 @@ export function levelMaxOf({ featureLevelMax = 0, instance }: Heartbeat): number
 }
 
 /**
- * Whether the cluster has left the releases before 0.6 behind. A worker of this release shows that
+ * Whether the cluster has left the releases before 0.7 behind. A worker of this release shows that
  * too, because it has raised its own level before it sends a heartbeat.
  */
 export function hasLeftOldReleases(state: ClusterState | undefined): boolean {
@@ -22,13 +22,15 @@ export function hasLeftOldReleases(state: ClusterState | undefined): boolean {
 }
 
 /**
- * The level that the cluster may have now. `levelMin` needs no worker's support. A new cluster gets
+ * The level that the cluster may have now. `granted` needs no worker's support. A new cluster gets
  * no higher level before its first placement, because its workers are not known until then.
  */
-export function reachableLevel(state: ClusterState, levelMin: number, levelMax: number): number {
+export function reachableLevel(state: ClusterState, granted: number, levelMax: number): number {
   if (state.behind !== undefined) return state.featureLevel;
-  const waits = state.unplaced.size > 0 || state.workers.some((one) => isAwaited(one, levelMax));
-  return waits ? levelMin : levelMax;
+  if (state.unplaced.size > 0) return granted;
+  const isSupported = (level: number) => !state.workers.some((one) => isAwaited(one, level));
+  // Workers of the previous release hold some requests until they get their level.
+  return [levelMax, FEATURE_LEVEL_MIN].find(isSupported) ?? granted;
 }
 
 /**

@@ -11,7 +11,7 @@ import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "../contracts/protocol/prot
 /** How long a new group or cluster may take to start all of its nodes. */
 const FIRST_START_MS = 60_000;
 
-/** Every release from 0.4 on ends its `instance` like this. Release 0.6 requires the `~4~2`. */
+/** Every release from 0.4 on ends its `instance` like this. They all require the `~4~2`. */
 const LEVEL_MARK = /~L(\d+)~4~2$/;
 
 /** Returns this build's `instance` value for a random ID. */
@@ -24,7 +24,7 @@ export function buildOf(hello: HelloMessage | undefined): string | undefined {
   return hello?.instance.match(/~B(\d+)~/)?.[1];
 }
 
-/** Whether the sender of this `hello` is known to have a disk. Release 0.6 does not say. */
+/** Whether the sender of this `hello` has a disk. */
 export function hasDisk(hello: HelloMessage | undefined): boolean {
   return hello?.instance.includes("~D~") === true;
 }
@@ -81,11 +81,6 @@ export class Builds {
   /** Whether the level is the highest that this build supports. */
   get isUpgraded(): boolean {
     return this.#featureLevel === this.featureLevelMax;
-  }
-
-  /** Whether no node of the previous release is left, which the newest formats require. */
-  get hasNewFormats(): boolean {
-    return this.#featureLevel === FEATURE_LEVEL_MAX;
   }
 
   /** Whether a node that supports levels up to this one may have a link. */

@@ -105,8 +105,7 @@ export const NODE_SCHEMA: Schema = {
 
 /**
  * The schema of a controller's file. `records` holds each record as JSON, keyed by kind and ID (see
- * interfaces/controller-store.ts). All are read at startup, and none is queried by its
- * fields.
+ * interfaces/controller-store.ts). All are read at startup, and none is queried by its fields.
  */
 export const CONTROLLER_SCHEMA: Schema = {
   owner: "a controller",
@@ -119,6 +118,7 @@ export const CONTROLLER_SCHEMA: Schema = {
        checksum INTEGER NOT NULL,
        PRIMARY KEY (kind, id)
      ) STRICT, WITHOUT ROWID;`,
+    "",
     "",
     "",
     "",

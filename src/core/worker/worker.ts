@@ -212,7 +212,6 @@ export class Worker {
     const crashed = this.#missingPrimaries().filter((primary) => addresses.has(primary.address));
     const refusing = [...new Set(crashed.map(({ worker }) => worker))];
     return {
-      build: 2,
       featureLevelMax: this.node.builds.featureLevelMax,
       id: nodeId,
       address,

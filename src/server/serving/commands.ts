@@ -61,7 +61,7 @@ export function createCommands(options: CommandParts) {
     maxValueBytes: settings.maxValueBytes,
     requestTimeoutMs: requestTimeoutOf(settings),
     scripts: new Scripts(parts),
-    libraries: new Libraries(options),
+    libraries: new Libraries(options.service),
     channels,
     notifier,
     tracking: createTracking(options, budgets),

@@ -168,7 +168,7 @@ async function startNode<S extends PeerSettings>(
   const app = createApp({
     ...shared,
     service: served.service,
-    libraries: libraryService(server.libraries, peers),
+    libraries: libraryService(server.libraries),
     clock,
     budgets,
     metrics: metrics.sharing(counts),

@@ -283,8 +283,7 @@ export function decodeFrame(bytes: Uint8Array): PeerMessage {
   const reader = new ByteReader(bytes);
   const protocol = reader.byte();
   const kind = protocol === PROTOCOL || protocol === HANDSHAKE_PROTOCOL ? reader.byte() : undefined;
-  // Release 0.6 rejects a peer in the middle of a link with a `refuse` of version 4.
-  if (kind === undefined || protocol < protocolOf(kind)) {
+  if (kind === undefined || protocol !== protocolOf(kind)) {
     throw new FrameError(`protocol version ${protocol}, this node speaks ${PROTOCOL}`);
   }
   const codec = CODECS[kind];

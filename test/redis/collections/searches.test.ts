@@ -1,15 +1,13 @@
 /** Geo searches, SORT and LCS beside tokens, partitions, tracking, limits and older nodes. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { type GroupNode, KVNODE_COMMAND } from "../../support/processes/kvnode-process.ts";
+import type { GroupNode } from "../../support/processes/kvnode-process.ts";
 import { byTier, LONG_SUITE } from "../../support/runner/tier.ts";
-import { commandOf, PREVIOUS, useReleases } from "../../upgrade/releases.ts";
 import { dial, redisNodes } from "../nodes.ts";
 import { bulk, encode, OK, times, type Wire } from "../wire.ts";
 
 const { nodes, directory } = redisNodes();
 nodes.endWith("each test");
 const MILLION_MS = 900_000;
-const hasPrevious = useReleases([PREVIOUS]);
 const inScript = (line: string) => `EVAL return(redis.pcall(unpack(ARGV))) 0 ${line}`;
 
 describe("at a follower", () => {
@@ -115,19 +113,4 @@ test("BY, GET and STORE stay within the partition", async () => {
     expect(replies.join()).toContain("-CROSSSLOT ");
   }
   expect(await wire.ask("SORT {a}l BY {a}w* LIMIT 0 3")).toBe(encode("0 1 10"));
-});
-
-test.if(hasPrevious)("beside an older leader, they are refused with their MULTI", async () => {
-  const follower = nodes.start({ ROLE: "follower" });
-  nodes.command = commandOf(PREVIOUS);
-  const leader = nodes.start({ FOLLOWERS: follower.url });
-  nodes.command = KVNODE_COMMAND;
-  await nodes.ready(leader, follower);
-  using wire = dial(follower);
-  for (const line of ["GEOADD g 1 1 a", "GEOPOS g a", "SORT l", "SORT_RO l", "LCS a b"]) {
-    expect(await wire.ask(line)).toMatch(/^-ERR unknown command .* needs kvnode 0.7 on every node/);
-    const replies = await wire.pipelined(["MULTI", "SET a 1", line, "EXEC"]);
-    expect(replies.at(-1)).toStartWith("-EXECABORT ");
-  }
-  expect(await wire.ask("EXISTS a")).toBe(":0\r\n");
 });

@@ -56,8 +56,8 @@ export interface Peers {
   readonly isJoining: boolean;
   /** Whether the feature level may rise in a moment, because the node or group has just started. */
   readonly isLevelPending: boolean;
-  /** Whether no node of the previous release is left. */
-  readonly hasNewFormats: boolean;
+  /** The feature level of the group or cluster, as far as this node knows. */
+  readonly featureLevel: number;
   /** Sends a message to every other node: at most once, and in the order of the calls. */
   broadcast(topic: Topic, payload: readonly string[]): void;
   /**

@@ -37,7 +37,7 @@ export const LEVEL_GROUP = 2 ** 31 - 2;
 /** So is the list of snapshot files. */
 export const FILES_GROUP = 2 ** 31 - 3;
 
-/** Also migrates an older file. A node whose stored level is below 4 commits it before all else. */
+/** Also migrates an older file. A node whose stored level is too old commits it before all else. */
 export function levelChange(featureLevel: number) {
   return { group: LEVEL_GROUP, record: { ...emptyRecord(""), featureLevel } } satisfies GroupChange;
 }

@@ -39,9 +39,3 @@ export function toOldOperation(operation: Operation): OldOperation {
 function toOldHistory({ lastId, entriesAdded, maxDeletedId }: LoadedHistory): string {
   return entriesAdded === undefined ? lastId : `${lastId},${entriesAdded},${maxDeletedId}`;
 }
-
-/** A node of 0.6 that does not know its feature level yet forwards a `load` in this form. */
-export function fromOldHistory(text: string): LoadedHistory {
-  const [lastId = "", added, maxDeletedId = ""] = text.split(",");
-  return added === undefined ? { lastId } : { lastId, entriesAdded: Number(added), maxDeletedId };
-}

@@ -19,7 +19,7 @@ export type Operation =
   | Browse
   | Load;
 
-/** A TTL in ms, or the time by the leader's wall clock at which it ends (feature level 5). */
+/** A TTL in ms, or the time by the leader's wall clock at which it ends. */
 export type Expiry = number | { readonly unixMs: number };
 
 /** Null means no expiry. */

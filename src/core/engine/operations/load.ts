@@ -11,7 +11,6 @@ import {
   oneOf,
 } from "#base/codec.ts";
 import { COLLECTION_TYPES, hasIds, hasPositions } from "#base/collection-types.ts";
-import { fromOldHistory } from "../../contracts/legacy/old-operations.ts";
 import type { Load } from "../../contracts/requests/operations.ts";
 import { type GroupRecord, parseRecord } from "../../entries/collections/group-records.ts";
 import { isRecord } from "../../entries/collections/member-json.ts";
@@ -37,7 +36,7 @@ const HISTORY: Codec<LoadedHistory | undefined> = {
   },
   read(from) {
     const form = FORM.read(from);
-    return form && (form === "text" ? fromOldHistory(from.byteString()) : FIELDS.read(from));
+    return form && (form === "text" ? { lastId: from.byteString() } : FIELDS.read(from));
   },
 };
 

@@ -2,7 +2,7 @@
  * Completes a large snapshot once its entries are in memory: builds its ordered indexes in bulk,
  * and stages it if there is a disk. It counts only when it is adopted, so the delay risks nothing.
  *
- * Below feature level 5 it goes into rows, in key order. In the order of the pages, each entry
+ * Without a snapshot file it goes into rows, in key order. In the order of the pages, each entry
  * would rewrite an index page of its own, at five times the CPU time and thirty times the I/O.
  */
 import type { Storing } from "../../contracts/protocol/replica-state.ts";

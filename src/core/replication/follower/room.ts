@@ -38,16 +38,14 @@ interface RoomOptions extends Pick<Room, "build"> {
   readonly memory: Readonly<Record<"roomBytes" | "limitBytes", number>>;
   readonly durable: boolean;
   readonly storage: Pick<Storage, "files">;
-  readonly builds: { readonly hasNewFormats: boolean };
   readonly catchUpBytes?: number | undefined;
   readonly catchUpFits?: boolean | undefined;
   replicaCount(): number;
 }
 
 export function roomOf(options: RoomOptions): Room {
-  const { memory, durable, storage, builds, build, catchUpBytes, catchUpFits } = options;
-  const medium = () =>
-    !durable ? "none" : storage.files && builds.hasNewFormats ? "file" : "rows";
+  const { memory, durable, storage, build, catchUpBytes, catchUpFits } = options;
+  const medium = () => (!durable ? "none" : storage.files ? "file" : "rows");
   if (catchUpBytes !== undefined) {
     const fits = (extraBytes: number) => catchUpFits === true || extraBytes <= catchUpBytes;
     const sizes = { overlayBytes: catchUpBytes / 4, stagingBytes: catchUpBytes / 4 };

@@ -227,7 +227,7 @@ export class Group implements Participant {
     this.#cache?.review();
     const { tombstoneLimits, options, holding } = this.#state;
     tombstoneLimits.tick(options.clock.nowMs(), holding.commitWatermark);
-    if (options.builds.hasNewFormats) this.follower.reportStoring();
+    this.follower.reportStoring();
     this.roster.tick();
     this.roles.tick();
     this.#contact.check();

@@ -45,11 +45,11 @@ export class BulkSender {
 
   /** Called when a follower has reported its state, before its first page. */
   offer(follower: number): void {
-    const { group, leader, leadership, links, builds, bulkEntries = BULK_ENTRIES } = this.#parts;
+    const { group, leader, leadership, links, bulkEntries = BULK_ENTRIES } = this.#parts;
     const { replica } = leadership;
     this.end(follower);
     const { from, entries } = this.#unsent(follower);
-    if (!builds.hasNewFormats || entries < Math.max(1, bulkEntries)) return;
+    if (entries < Math.max(1, bulkEntries)) return;
     // A page tells a stale follower why it is rebuilt. It then reports its state again.
     if (from > 0 && from < replica.horizon) return;
     const { synced, learner } = leader.followers[follower] ?? {};

@@ -73,8 +73,8 @@ export class Mesh implements Peers {
     return directory.identity() === undefined && !directory.isRemoved?.();
   }
 
-  get hasNewFormats(): boolean {
-    return this.#options.node.builds.hasNewFormats;
+  get featureLevel(): number {
+    return this.#options.node.builds.featureLevel;
   }
 
   get isLevelPending(): boolean {

@@ -1,6 +1,5 @@
 /** Takes a change of the libraries from the client's node to every partition; see DESIGN.md. */
-import { KvError, refusal } from "#base/errors.ts";
-import type { Peers } from "#core/contracts/interfaces/peers.ts";
+import { KvError } from "#base/errors.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import type { RedisCall } from "#core/contracts/requests/operations.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
@@ -19,30 +18,19 @@ export interface LibraryChange {
   readonly text: string;
 }
 
-type Level = Pick<Peers, "hasNewFormats">;
-
 export class Libraries {
   readonly #service: KvService;
-  readonly #peers: Level;
 
-  constructor({ service, peers }: { readonly service: KvService; readonly peers: Level }) {
+  constructor(service: KvService) {
     this.#service = service;
-    this.#peers = peers;
-  }
-
-  #checkLevel(): void {
-    if (this.#peers.hasNewFormats) return;
-    throw refusal("upgrade_first", "Functions need kvnode 0.7 on every node; upgrade the others.");
   }
 
   async list(partition = FIRST, withSources = true): Promise<Library[]> {
-    this.#checkLevel();
     return (await this.#run(partition, "list", withSources ? ["sources"] : [])).libraries;
   }
 
   /** Resolves to the library's name once every partition has the change. It checks no token. */
   async change(change: LibraryChange): Promise<string> {
-    this.#checkLevel();
     checkLibraryBytes(change.text.length);
     const decision = await this.#run(FIRST, "decide", [change.do, change.text]);
     if (this.#service.partitioned === undefined) return decision.name;

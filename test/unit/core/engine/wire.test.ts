@@ -3,11 +3,7 @@ import fc from "fast-check";
 import { ByteReader, ByteWriter, type Codec, FrameError } from "#base/codec.ts";
 import { toOldOperation } from "#core/contracts/legacy/old-operations.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
-import {
-  type Transaction,
-  type TransactionAnswer,
-  transactionOf,
-} from "#core/contracts/requests/transaction.ts";
+import { type Transaction, type TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { OPERATION_NAMES } from "#core/engine/operations/table.ts";
 import { ANSWER, TRANSACTION } from "#core/engine/wire.ts";
 import { cases } from "../../../support/runner/tier.ts";
@@ -106,12 +102,8 @@ test("every operation and every field of a transaction and its answer cross the 
   expect(ANSWER.read(new ByteReader(encode(ANSWER, ANSWER_EXAMPLE)))).toEqual(ANSWER_EXAMPLE);
 });
 
-test("a stream's history is read in its old spelling, and keeps that in a fingerprint", () => {
+test("a stream's history keeps its old spelling in a fingerprint", () => {
   const load = TRANSACTION_EXAMPLE.operations.find((it) => it.do === "load") as Operation;
-  const old = { ...load, history: { lastId: "a5a0,7,a3a0" } };
-  const bytes = Buffer.from(encode(TRANSACTION, transactionOf(old)));
-  expect(bytes.includes("a5a0,7,a3a0")).toBe(true);
-  expect(TRANSACTION.read(new ByteReader(bytes)).operations).toEqual([load]);
   expect(JSON.stringify(toOldOperation(load))).toEndWith('true,"lastId":"a5a0,7,a3a0","ttlMs":5}');
 });
 

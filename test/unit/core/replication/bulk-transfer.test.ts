@@ -116,15 +116,6 @@ describe("who gets a snapshot", () => {
     expect(names).toContainEqual(expect.stringContaining("lost"));
   });
 
-  test("at feature level 4 there is no offer and no file", async () => {
-    const group = await lagging({ featureLevelMax: 4 });
-    group.storages.lose("follower2");
-    group.late.start({ featureLevelMax: 5 });
-    await group.untilHolds(() => group.late.service.status().synced);
-    expect([group.sent("offerSnapshot"), group.filesOf(group.late)]).toEqual([0, []]);
-    await group.expectStored();
-  });
-
   test("two followers are filled at once", async () => {
     const group = new BulkGroup(newStorages(), { writeQuorum: 0 });
     await group.startAndLeave();

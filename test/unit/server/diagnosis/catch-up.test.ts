@@ -2,7 +2,6 @@
 import { expect, spyOn, test } from "bun:test";
 import { delay } from "#base/clock.ts";
 import type { CatchUp } from "#core/contracts/api/status.ts";
-import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
 import { DeferredStaging } from "#core/replication/follower/deferred-staging.ts";
 import { clusterWait, groupWait } from "#server/diagnosis/catch-up.ts";
 import type { Group } from "#server/diagnosis/group.ts";
@@ -46,13 +45,10 @@ test("a leader's estimate follows the entries, however many were overwritten", a
   await cluster.untilHolds(() => catchUp() === undefined);
 });
 
-test.each([
-  ["reports how much it has stored", undefined],
-  ["is silent while the group has a node of the previous release", FEATURE_LEVEL_MIN],
-])("a follower with a large snapshot %s", async (_, featureLevelMax) => {
+test("a follower with a large snapshot reports how much it has stored", async () => {
   const cluster = new MemoryCluster({ followers: 1, writeQuorum: 1 });
   const [leader, follower] = [cluster.leader, cluster.follower(0)];
-  leader.start({ featureLevelMax });
+  leader.start();
   follower.start();
   await cluster.untilHolds(() => leader.service.readiness().ready);
   const writes = Array.from({ length: 500 }, (_, at) => cluster.write(`key${at}`, "1"));
@@ -71,7 +67,7 @@ test.each([
     if (stored !== undefined) shares.add(stored);
     return !follower.node.group.empty && leader.service.readiness().ready;
   });
-  expect(shares.size > 1).toBe(featureLevelMax === undefined);
+  expect(shares.size).toBeGreaterThan(1);
   expect([...shares]).toEqual([...shares].filter((share) => share < 1).sort());
   expect(leader.service.status().followers[0]?.catchUp).toBeUndefined();
 });

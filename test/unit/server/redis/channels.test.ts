@@ -21,7 +21,7 @@ function alone(pendingBytes = 64 * MIB, isJoining = false) {
   const peers: Peers = {
     isJoining,
     isLevelPending: false,
-    hasNewFormats: true,
+    featureLevel: 6,
     count: 0,
     isolation: undefined,
     broadcast() {},

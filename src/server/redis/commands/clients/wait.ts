@@ -9,7 +9,6 @@ import type { View } from "#core/engine/view.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, fail, integer, type Reply } from "../../resp/reply.ts";
 import type { Client, Commands, Session } from "../../session/client.ts";
-import { checkUpgraded } from "../toolkit/after-upgrade.ts";
 import { toBlockMs, toCount, toInteger } from "../toolkit/arguments.ts";
 import { evaluateAtLeader } from "../toolkit/at-leader.ts";
 import { atNode } from "../toolkit/shapes.ts";
@@ -26,7 +25,6 @@ export const WAITS: Commands = {
   waitaof: atNode(4, (args, client) => waitForDisks(args, client, true), {
     slowOnPurpose: true,
     runInMulti: (args, client) => waitForDisks(args, client, false),
-    check: checkUpgraded,
     evaluate: ([, sequence], { server }, view) =>
       `${Number(server.durable)} ${view.holdersOf(toInteger(sequence), true)}`,
   }),

@@ -59,9 +59,9 @@ function expiryTime(unitMs: number): Command {
 }
 
 function expire(name: string, unit: TimeUnit): Command {
-  return planWrite(-3, (key, [, , time = "", ...options], session) => {
+  return planWrite(-3, (key, [, , time = "", ...options]) => {
     const asked = testsOf(options);
-    const ttlMs = toExpiry(time, unit, name, session);
+    const ttlMs = toExpiry(time, unit, name);
     const tests = asked.map((is) => ({ key, is, ttlMs }));
     return { operations: guarded(tests, [renewal(key, ttlMs)]), reply: whetherDone };
   });

@@ -22,7 +22,6 @@ import {
 } from "../../resp/reply.ts";
 import type { Client, Command, Commands, Plan, Session } from "../../session/client.ts";
 import { auditOf } from "../keys/flush.ts";
-import { checkUpgraded } from "../toolkit/after-upgrade.ts";
 import { atNode } from "../toolkit/shapes.ts";
 import { kill, scriptPlan } from "./scripts.ts";
 
@@ -93,14 +92,13 @@ function changing(arity: number, changeOf: (args: Args) => LibraryChange): Comma
   });
 }
 
-function checkChange(args: Args, client: Client): void {
+function checkChange(_: Args, client: Client): void {
   const { token, queue, server } = client;
   // All tokens share the libraries.
   if (token?.prefix) throw beyondPrefix(token);
   if (queue !== undefined && server.service.partitioned !== undefined) {
     fail("A change of the libraries affects every partition; send it outside MULTI.");
   }
-  checkUpgraded(args, client);
 }
 
 async function list(args: Args, { server, protocol }: Client): Promise<Reply> {

@@ -92,7 +92,7 @@ function set(key: string, args: Args, session: Session): Plan {
   if (args.length === 3) return { operations: [put(key, args[2], session)], reply: done };
   const { only, compares, compared = "", gets, expiry, time } = readOptions(args, "set");
   const hasTime = expiry !== undefined && expiry !== "KEEPTTL" && expiry !== "PERSIST";
-  const ttlMs = hasTime ? expiryOf(time, expiry, "set", session) : undefined;
+  const ttlMs = hasTime ? expiryOf(time, expiry, "set") : undefined;
   const write = put(key, args[2], session, ttlMs);
   const steps: Operation[] = [expiry === "KEEPTTL" ? { ...write, keepsTtl: true } : write];
   // Removing a key that has expired sends `expired`, and no replica ever has the value.
@@ -110,7 +110,7 @@ function okOrNil(results: readonly Found[], { protocol }: Session): Reply {
 
 function setFor(name: string, unit: TimeUnit): Command {
   return planWrite(4, (key, [, , time, value], session) => {
-    const ttlMs = expiryOf(time, unit, name, session);
+    const ttlMs = expiryOf(time, unit, name);
     return { operations: [put(key, value, session, ttlMs)], reply: done };
   });
 }
@@ -144,7 +144,7 @@ function getAndRenew(key: string, args: Args, session: Session): Plan {
     return getAnd(key, guarded([{ key, is: "ending" }], [renewal(key, null)]));
   }
   try {
-    const ttlMs = expiryOf(time, expiry, "getex", session);
+    const ttlMs = expiryOf(time, expiry, "getex");
     return getAnd(key, guarded([{ key, is: "present" }], [renewal(key, ttlMs)]));
   } catch (error) {
     // Redis validates the expiry only if the key exists.
@@ -181,9 +181,9 @@ function setRange([, name, at, patch = ""]: Args, session: Session, view: View):
   return integer(string.bytes.length);
 }
 
-function expiryOf(arg: string | undefined, unit: TimeUnit, command: string, session: Session) {
+function expiryOf(arg: string | undefined, unit: TimeUnit, command: string) {
   if (arg === undefined || toInteger(arg) <= 0) throw invalidExpiry(command);
-  return toExpiry(arg, unit, command, session);
+  return toExpiry(arg, unit, command);
 }
 
 function forEachKey(

@@ -39,7 +39,6 @@ import { COUNTERS } from "../strings/counters.ts";
 import { HYPERLOGLOGS } from "../strings/hyperloglogs.ts";
 import { LCS } from "../strings/lcs.ts";
 import { STRINGS } from "../strings/strings.ts";
-import { afterUpgrade } from "../toolkit/after-upgrade.ts";
 
 export const COLLECTION_COMMANDS: Commands = {
   ...HASHES,
@@ -49,8 +48,8 @@ export const COLLECTION_COMMANDS: Commands = {
   ...SORTED_SETS,
   ...SORTED_RANGES,
   ...SORTED_UNIONS,
-  ...afterUpgrade(GEO),
-  ...afterUpgrade(SORTS),
+  ...GEO,
+  ...SORTS,
   ...STREAMS,
   ...STREAM_READS,
   ...STREAM_GROUPS,
@@ -60,7 +59,7 @@ export const COLLECTION_COMMANDS: Commands = {
 
 export const CATALOG: Commands = {
   ...STRINGS,
-  ...afterUpgrade(LCS),
+  ...LCS,
   ...CONDITIONAL_DELETES,
   ...COUNTERS,
   ...BITMAPS,
@@ -84,7 +83,7 @@ export const CATALOG: Commands = {
   ...COLLECTION_COMMANDS,
   ...KEYS,
   ...SCRIPTS,
-  ...afterUpgrade(FUNCTIONS),
+  ...FUNCTIONS,
 };
 
 /**

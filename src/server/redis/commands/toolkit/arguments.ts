@@ -69,7 +69,7 @@ export const TIME_UNITS = ["EX", "PX", "EXAT", "PXAT"] as const;
 export type TimeUnit = (typeof TIME_UNITS)[number];
 
 /** Returns 0 if the time has passed by this machine's clock, and at most the longest TTL. */
-export function toExpiry(arg: string, unit: TimeUnit, command: string, session: Session): Expiry {
+export function toExpiry(arg: string, unit: TimeUnit, command: string): Expiry {
   const unitMs = unit === "EX" || unit === "EXAT" ? 1_000 : 1;
   const isAbsolute = unit === "EXAT" || unit === "PXAT";
   const ms = toInteger(arg) * unitMs;
@@ -81,8 +81,7 @@ export function toExpiry(arg: string, unit: TimeUnit, command: string, session: 
   const leftMs = isAbsolute ? ms - Date.now() : ms;
   if (leftMs <= 0) return 0;
   if (leftMs > TTL_MS_MAX) return TTL_MS_MAX;
-  // A leader of 0.6 reads only durations, which grow by the time that they take to reach it.
-  return isAbsolute && session.server.peers.hasNewFormats ? { unixMs: ms } : leftMs;
+  return isAbsolute ? { unixMs: ms } : leftMs;
 }
 
 export function invalidExpiry(command: string): ReplyError {

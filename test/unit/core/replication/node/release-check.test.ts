@@ -4,7 +4,7 @@ import { CHECK_MS } from "#core/contracts/protocol/old-release.ts";
 import { ReleaseCheck } from "#core/replication/node/release-check.ts";
 import { type Member, MemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
 
-const [RELEASE_5, RELEASE_6] = [{ featureLevelMax: 3 }, { featureLevelMax: 4 }];
+const [RELEASE_6, RELEASE_7] = [{ featureLevelMax: 4 }, { featureLevelMax: 5 }];
 
 function newGroup() {
   const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
@@ -36,17 +36,17 @@ test("nodes that start together pass without waiting for each other", async () =
 
 test("nodes that start together do not vouch for each other beside an old member", async () => {
   const { group, addresses, checked } = newGroup();
-  group.follower(1).start(RELEASE_5);
+  group.follower(1).start(RELEASE_6);
   const all = [group.leader, group.follower(0)].map(checked);
   for (const { check } of all) void check.run(addresses);
   await group.clock.advance(CHECK_MS + 1);
   for (const { result } of all) expect(result).toStartWith("follower2 (http://follower2) runs");
 });
 
-test("a member at level 4 outweighs an old one", async () => {
+test("a member at level 5 outweighs an old one", async () => {
   const { group, addresses, checked } = newGroup();
-  group.follower(0).start(RELEASE_5);
-  group.follower(1).start(RELEASE_6);
+  group.follower(0).start(RELEASE_6);
+  group.follower(1).start(RELEASE_7);
   const seen = checked(group.leader);
   void seen.check.run(addresses);
   await group.clock.advance(50);
@@ -70,7 +70,7 @@ test("an empty follower checks when it is dialed, and then answers that link", a
   group.follower(0).node.start();
   await group.clock.advance(2 * CHECK_MS);
   expect(seen.result).toBe("open");
-  group.leader.start(RELEASE_6);
+  group.leader.start(RELEASE_7);
   group.follower(1).start();
   await group.clock.advance(500);
   expect([seen.result, group.synced]).toEqual(["passed", 2]);
@@ -83,7 +83,7 @@ test("an empty follower refuses an old leader without having stored anything", a
   let commits = 0;
   node.journal.observer = { committed: () => commits++, failed() {} };
   node.start();
-  group.leader.start(RELEASE_5);
+  group.leader.start(RELEASE_6);
   await group.clock.advance(2 * CHECK_MS);
   expect([seen.result, commits]).toEqual([expect.stringMatching(/^leader \(/), 0]);
 });
