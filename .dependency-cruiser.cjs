@@ -259,7 +259,7 @@ module.exports = {
       to: [
         inside("redis", "engine/operations", "engine/types", "security", "net", ...SHARED),
         // Scripts and the commands on collections are functions over the view.
-        "^src/core/engine/(view|work|key-events|legacy/old-features)\\.ts$",
+        "^src/core/engine/(view|work|key-events)\\.ts$",
         ...OUTSIDE,
       ],
     }),
