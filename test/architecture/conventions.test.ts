@@ -33,6 +33,22 @@ const PROCESS_CLOCK_IN = [
   ...["http", "security", "serving", "transport"].map((folder) => `src/server/${folder}/`),
 ];
 
+/** Code that reads an error's message, which may be reworded at any time. */
+const READS_MESSAGE =
+  /\.message\??\.(startsWith|endsWith|includes|match)\(|\.(test|exec)\([\w.]+\.message\)/;
+
+/** Where a node's code may do so. */
+const READS_MESSAGE_IN = [
+  // To understand a node of 0.7.
+  "src/core/contracts/requests/transaction.ts",
+  // The errors are etcd's.
+  "src/core/storage/etcd/",
+  // It looks for a command line in the advice.
+  "src/server/diagnosis/group-advice.ts",
+  // The first word of a Redis error is its code.
+  "src/server/redis/dispatch/dispatch.ts",
+];
+
 function nodeFilesOutside(places: readonly string[]): string[] {
   return ["base", "core", "server"]
     .flatMap((folder) => filesIn(`src/${folder}`))
@@ -77,6 +93,11 @@ describe("project conventions", () => {
     expect(linesWhere(files, (line) => UNOWNED_TIMER.test(line), false)).toEqual([]);
     const importsIt = (line: string) => line.includes('/system-clock.ts"');
     expect(linesWhere(nodeFilesOutside(PROCESS_CLOCK_IN), importsIt)).toEqual([]);
+  });
+
+  test("an error is recognized by its code or another field, never by its message", () => {
+    const files = nodeFilesOutside(READS_MESSAGE_IN);
+    expect(linesWhere(files, (line) => READS_MESSAGE.test(line), false)).toEqual([]);
   });
 
   test("the sliced work of an HTTP request stops with that request", () => {

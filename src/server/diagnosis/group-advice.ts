@@ -193,8 +193,8 @@ export function slowLeaderAdvice({ leader, members }: Group, flags: TlsFlags): N
 
 /** Moves the command that a waiting node suggests to a line of its own, and adds the TLS flags. */
 function withJoinCommand(report: Note, flags: TlsFlags): Note {
-  const suggestion = / To join it, run: kvnode member add (\S+) --node (\S+)/;
-  const [found, url = "", node = ""] = suggestion.exec(report.message) ?? [];
+  const sentenceWithCommand = /(?<=\.) [^.]*\bkvnode member add (\S+) --node (\S+)/;
+  const [found, url = "", node = ""] = sentenceWithCommand.exec(report.message) ?? [];
   if (found === undefined) return report;
   const message = `${report.message.replace(found, "")} To add it:`;
   return note(message, memberCommand({ ...flags, node }, "add", url));

@@ -24,7 +24,7 @@ export function reportsOf<Status extends { readonly node: string }>(
 export function notReady({ ready, reason }: Pick<StatusAnswer, "ready" | "reason">): string[] {
   if (ready !== false || typeof reason !== "string") return [];
   // A follower without a leader refers to the report that this note is part of.
-  return [`not ready: ${reason.replace(/: kvnode status shows .*/, ".")}`];
+  return [`not ready: ${reason.replace(/: kvnode status\b.*/, ".")}`];
 }
 
 /** Says how many keys a node has repaired, for `reportsOf`. */

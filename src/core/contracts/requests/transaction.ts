@@ -28,17 +28,21 @@ export const TOUCHED_BYTES_MAX = 80 * MIB;
 /** The same limit for every other transaction, which blocks the node while it is evaluated. */
 export const BATCH_TOUCHED_BYTES_MAX = 128 * MIB;
 
+/** A node of 0.7 recognizes this error by the start of its message, and adds no field. */
+const TOO_MUCH = "These values exceed";
+
 export function touchesTooMuch(bytesMax: number, bytes: number): KvError {
   const limit = `${Math.floor(bytesMax / MIB)} MiB`;
   return refusal(
     "too_large",
-    `These values exceed ${limit} in total, with at least ${bytes} bytes; request fewer at once.`,
+    `${TOO_MUCH} ${limit} in total, with at least ${bytes} bytes; request fewer at once.`,
+    { touchedBytesMax: bytesMax },
   );
 }
 
-/** The error is recognized by its message, because a leader sends no other mark of it. */
 export function isTouchesTooMuch(error: unknown): boolean {
-  return error instanceof KvError && error.message.startsWith("These values exceed");
+  if (!(error instanceof KvError) || error.code !== "too_large") return false;
+  return "touchedBytesMax" in error.details || error.message.startsWith(TOO_MUCH);
 }
 
 /** Throws `too_large` unless a value of this size may be stored. */

@@ -238,10 +238,12 @@ export class RunningCluster {
 /** Returns why a node is not ready, or undefined if it is. */
 async function whyNotReady({ address }: NodePlan): Promise<string | undefined> {
   try {
-    const reply = await new NodeClient(address, ASK_TIMEOUT_MS).request({ path: "/ready" });
-    const reason = String(reply.body.reason ?? reply.status);
+    const client = new NodeClient(address, ASK_TIMEOUT_MS);
+    const reply = await client.request({ path: "/ready" });
+    if (reply.ok) return undefined;
     // A removed node never becomes ready, and has said so in its log.
-    return reply.ok || reason.startsWith("This node was removed") ? undefined : reason;
+    const { body } = await client.request({ path: "/status?data=false" });
+    return body.removed === true ? undefined : String(reply.body.reason ?? reply.status);
   } catch (error) {
     return error instanceof UntrustedError ? error.message : "it is not responding";
   }

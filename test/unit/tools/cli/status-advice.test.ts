@@ -5,6 +5,7 @@ import { quorumRisk } from "#server/contracts/quorum-risk.ts";
 import { adviceOf } from "#server/diagnosis/cluster-notes.ts";
 import type { Member } from "#server/diagnosis/group.ts";
 import {
+  notesOf,
   quorumWarning,
   recoveryAdvice,
   sharedNameWarnings,
@@ -135,6 +136,16 @@ test("the advice for lost partitions depends on the workers' disks", () => {
   expect(adviceWith(true)).toMatch(/any one of a and b .* restore a backup/);
   expect(adviceWith(true, "b")).toContain("Wait for b to finish loading");
   expect(adviceWith(false)).toContain("Start or reconnect a and b.");
+});
+
+test.each(["To join it, run:", "Add it with"])("a command after %j gets its own line", (words) => {
+  const reason = `It is not a member. ${words} kvnode member add http://d.x --node http://a.x`;
+  const status = { node: "d", ready: false, reason, possibleLoss: [], members: [], blank: true };
+  const members = [{ address: "http://d.x", url: "http://d.x", status } as unknown as Member];
+  expect(notesOf({ members, leader: undefined, reportedLeader: null }, { ca: "c" })[0]).toEqual({
+    message: "not ready: It is not a member. (reported by d) To add it:",
+    commands: ["kvnode member add http://d.x --node http://a.x --ca c"],
+  });
 });
 
 test("an incomplete upgrade names the members that are old or down", () => {
