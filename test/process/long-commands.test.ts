@@ -3,6 +3,8 @@ import { expect, test } from "bun:test";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { bulk, type Line, OK } from "../redis/wire.ts";
+import { CuttingProxy } from "../support/faults/cutting-proxy.ts";
+import { freePorts } from "../support/processes/free-port.ts";
 import { logged } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
@@ -15,6 +17,8 @@ const SECURE = { ...tls, PEER_SECRET: access.PEER_SECRET, REPLICATION_TIMEOUT: "
 const SCRIPTS = { SCRIPT_TIMEOUT: "4s" };
 const MEMBERS = byTier({ all: 10_000, long: 100_000 });
 const FILL = `for i = 1, ${MEMBERS} do redis.call('zadd', KEYS[1], i, i) end return 1`;
+/** Less than the batch of `FILL`, and far more than the heartbeats before it. */
+const PART_BYTES = 20 * MEMBERS;
 const SLOW_READ = `ZINTERCARD 10${" large".repeat(10)}`;
 /** Short enough that each client has a write waiting during nearly all of a long command. */
 const WRITE_PAUSE_MS = 20;
@@ -50,12 +54,13 @@ function untilBlocked({ url }: GroupNode) {
   return waitUntil(fails, { what: "the command to start" });
 }
 
-async function startGroup() {
-  const group = await nodes.group(() => ({
+async function startGroup(ownEnv = (_index: number): Record<string, string> => ({})) {
+  const group = await nodes.group((index) => ({
     ...SECURE,
     ...SCRIPTS,
     FAILOVER_TIMEOUT: "1s",
     DATA_DIR: directory(),
+    ...ownEnv(index),
   }));
   for (const node of group) await node.untilPrinted(`"featureLevel":${FEATURE_LEVEL_MAX}`);
   return group;
@@ -99,18 +104,57 @@ test.if(LONG_SUITE)(
   },
 );
 
-test.if(LONG_SUITE)("a leader that is killed in the middle leaves all or nothing", async () => {
-  const [leader, ...followers] = await startGroup();
-  const reply = ask(leader, ["EVAL", FILL, "1", "large"]);
-  await Promise.race([reply, untilBlocked(followers[0])]);
-  leader.kill("SIGKILL");
-  expect(["", ":1\r\n"]).toContain(await reply);
-  await waitUntil(async () => (await ask(followers[0], "SET after 1")) === OK);
-  const count = ["EVAL", "return #redis.call('zrange', KEYS[1], 0, -1)", "1", "large"];
-  const size = await ask(followers[0], count);
-  expect([`:${MEMBERS}\r\n`, (await reply) === "" && ":0\r\n"]).toContain(size);
-  for (const node of followers) expect(await ask(node, "ZCARD large")).toBe(size);
-});
+/** Starts a group whose followers are reached through `proxies`. */
+async function startBehind(proxies: readonly CuttingProxy[]) {
+  const ports = freePorts(3);
+  const urls = await Promise.all(proxies.map((proxy, at) => proxy.listen(ports[at + 1]!)));
+  const addresses = [`127.0.0.1:${ports[0]}`, ...urls.map((url) => new URL(url).host)];
+  return await startGroup((at) => ({
+    PORT: String(ports[at]),
+    ADDRESS: addresses[at]!,
+    MEMBERS: addresses.join(),
+    // On a push, the proxies share the CPUs with other tests, which must not cause an election.
+    FAILOVER_TIMEOUT: byTier({ all: "3s", long: "1s" }),
+  }));
+}
+
+/** Passes on the start of the next batch, and resolves once some of its rest is lost. */
+function untilPartlySent(proxy: CuttingProxy) {
+  proxy.bytesLeft = PART_BYTES;
+  return waitUntil(() => proxy.bytesLeft < 0, { what: "a part of the batch to be sent" });
+}
+
+const NOBODY_HAS_ALL = "if both followers have a part";
+const ONE_HAS_ALL = "if one follower has all and the other a part";
+/** Only a large batch blocks a follower for long enough to be noticed. */
+const APPLYING = "while a follower applies it";
+const MOMENTS = [NOBODY_HAS_ALL, ONE_HAS_ALL];
+
+test.each(byTier({ all: MOMENTS, long: [...MOMENTS, APPLYING] }))(
+  "a leader that is killed in the middle leaves all or nothing, %s",
+  async (moment) => {
+    using first = new CuttingProxy();
+    using second = new CuttingProxy();
+    const [leader, ...followers] = await startBehind([first, second]);
+    const reply = ask(leader, ["EVAL", FILL, "1", "large"]);
+    if (moment === APPLYING) await Promise.race([reply, untilBlocked(followers[0])]);
+    else if (moment === ONE_HAS_ALL) await Promise.all([untilPartlySent(first), reply]);
+    else await Promise.all([first, second].map(untilPartlySent));
+    await leader.stop("SIGKILL");
+    for (const proxy of [first, second].filter(({ bytesLeft }) => bytesLeft < 0)) {
+      proxy.cut();
+      proxy.bytesLeft = Number.POSITIVE_INFINITY;
+    }
+
+    expect(["", ":1\r\n"]).toContain(await reply);
+    if (moment !== APPLYING) expect(await reply).toBe(moment === ONE_HAS_ALL ? ":1\r\n" : "");
+    await waitUntil(async () => (await ask(followers[0], "SET after 1")) === OK);
+    const count = ["EVAL", "return #redis.call('zrange', KEYS[1], 0, -1)", "1", "large"];
+    const size = await ask(followers[0], count);
+    expect([`:${MEMBERS}\r\n`, (await reply) === "" && ":0\r\n"]).toContain(size);
+    for (const node of followers) expect(await ask(node, "ZCARD large")).toBe(size);
+  },
+);
 
 test("the controller keeps a primary that works", async () => {
   const env = { ...SECURE, HEARTBEAT_TIMEOUT: "2s", CHECK_INTERVAL: "100ms" };

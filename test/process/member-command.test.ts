@@ -9,7 +9,7 @@ import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
 import { type GroupNode, runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
 import { runShell } from "../support/processes/shell.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
-import { LONG_SUITE } from "../support/runner/tier.ts";
+import { byTier } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const makeDirectory = temporaryDirectories(FAST_ROOT);
@@ -108,9 +108,11 @@ describe("without automatic failover", () => {
     });
   });
 
-  test.if(LONG_SUITE)("a new node waits, whatever its MEMBERS and WRITE_QUORUM", async () => {
+  test("a new node waits, whatever its MEMBERS and WRITE_QUORUM", async () => {
     const leader = await startAlone();
-    const shapes = ["OLD", "NEW,OLD", "OLD,NEW"].flatMap((shape) => [
+    // Only a node that is listed first could create a second group.
+    const lists = byTier({ all: ["NEW,OLD"], long: ["OLD", "NEW,OLD", "OLD,NEW"] });
+    const shapes = lists.flatMap((shape) => [
       { MEMBERS: shape },
       { MEMBERS: shape, FAILOVER_TIMEOUT: "5s" },
     ]);
@@ -123,11 +125,11 @@ describe("without automatic failover", () => {
       expect((await runPrinted(node)).code).toBe(0);
       expect(logged(node, "group.founded")).toEqual([]);
     }
-    expect(await rolesAt(leader)).toHaveLength(7);
+    expect(await rolesAt(leader)).toHaveLength(1 + shapes.length);
     for (const node of [leader, ...waiting]) node.kill("SIGKILL");
   });
 
-  test.if(LONG_SUITE)("add says how to resume or cancel if the node stalls", async () => {
+  test("add says how to resume or cancel if the node stalls", async () => {
     // The simulated delay keeps the learner from catching up before it is killed.
     const [leader, stalled, next] = await Promise.all([
       startAlone({ MIN_DELAY: "1s" }),
@@ -151,7 +153,7 @@ describe("without automatic failover", () => {
     expect(await rolesAt(leader)).toEqual(["leader leader"]);
   });
 
-  test.if(LONG_SUITE)("replace checks the old member first, and accepts its address", async () => {
+  test("replace checks the old member first, and accepts its address", async () => {
     const [leader, old, twin] = await Promise.all([
       startAlone({ DATA_DIR: makeDirectory() }),
       startEmpty("old"),

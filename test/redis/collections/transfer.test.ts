@@ -10,7 +10,7 @@ import {
   runKvnode,
 } from "../../support/processes/kvnode-process.ts";
 import { hasReference, REFERENCES } from "../../support/processes/references.ts";
-import { byTier, LONG_SUITE } from "../../support/runner/tier.ts";
+import { byTier } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { portOf, redisNodes } from "../nodes.ts";
 import { times } from "../wire.ts";
@@ -324,7 +324,7 @@ test("a chunk with an idempotency key is appended once, and a bad one is refused
   }
 });
 
-test.if(LONG_SUITE && hasReference())("all types are copied to and from Redis", async () => {
+test.if(hasReference())("all types are copied to and from Redis", async () => {
   const port = freePort();
   const flags = ["--port", String(port), "--bind", "127.0.0.1", "--save", ""];
   await using _server = Bun.spawn([REFERENCES["Redis 7.4"].program, ...flags], {
