@@ -49,7 +49,7 @@ type KeyHandlers = Readonly<Record<"GET" | "PUT" | "DELETE", Fetch>>;
 export function keyHandlers(parts: HttpParts): KeyHandlers {
   const { service } = parts;
   const { put, remove } = createKeyWrites(parts);
-  const ownNode = quote(service.nodeId);
+  const ownNodeField = nodeField(service.nodeId);
   const { answerFound, relayIfFollower } = createReadAnswers(parts);
   const { partitioned, readLevel } = service;
   const levelByDefault = readLevel ?? (partitioned === undefined ? "local" : "linearizable");
@@ -71,9 +71,9 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     const timing = partitioned && parts.slow.timingOf(request);
     const found = keysOf(request).service.readLocal(key, timing);
     if (found instanceof Promise) {
-      return found.then((entry) => answerFound(request, key, entry, nameOf(entry?.node)));
+      return found.then((entry) => answerFound(request, key, entry, servedBy(entry?.node)));
     }
-    return answerFound(request, key, found, ownName());
+    return answerFound(request, key, found, servedLocally());
   }
 
   /** Answers HEAD, or with 304, without reading a large value. */
@@ -83,8 +83,8 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     if (bytes > 0 && bytes <= CHUNKED_ABOVE) return getWhole(request, key, level);
     const timing = level === "local" ? undefined : parts.slow.timingOf(request);
     const { entry, moreBytes, node } = (await describe(request, keys, key, timing)) ?? {};
-    const name = node === undefined && level === "local" ? ownName() : nameOf(node);
-    const bare = entry && answerRead(request, key, entry, name);
+    const fields = node === undefined && level === "local" ? servedLocally() : servedBy(node);
+    const bare = entry && answerRead(request, key, entry, fields);
     const isEnough = bare?.status === 304 || (request.method === "HEAD" && moreBytes);
     if (!bare || !isEnough) return getWhole(request, key, level);
     parts.metrics.lookedUp(entry);
@@ -103,25 +103,25 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     } catch (error) {
       return relayIfFollower(request, key, error);
     }
-    return answerFound(request, key, entry, nameOf(entry?.node));
+    return answerFound(request, key, entry, servedBy(entry?.node));
   }
 
   /** A local read that first waits for a version or a change. */
   async function getBlocking(request: Request, key: string, query: Query): Promise<Response> {
     const entry = await blockingRead(request, keysOf(request), { key, query });
-    const node = entry?.node === undefined ? ownName() : quote(entry.node);
-    return answerFound(request, key, entry, node);
+    const fields = entry?.node === undefined ? servedLocally() : nodeField(entry.node);
+    return answerFound(request, key, entry, fields);
   }
 
-  /** The name of the node that served the read, as JSON text. */
-  function nameOf(node: string | undefined): string {
-    return node === undefined ? ownNode : quote(node);
+  /** The `node` field of a read that this or the named node has served. */
+  function servedBy(node: string | undefined): string {
+    return node === undefined ? ownNodeField : nodeField(node);
   }
 
-  /** This node's name as JSON text, plus a `warning` field if its replica may be stale. */
-  function ownName(): string {
+  /** This node's `node` field, plus a `warning` field if its replica may be stale. */
+  function servedLocally(): string {
     const { warning } = service;
-    return warning === undefined ? ownNode : `${ownNode},"warning":${quote(warning)}`;
+    return warning === undefined ? ownNodeField : `${ownNodeField},"warning":${quote(warning)}`;
   }
 
   return { GET: get, PUT: put, DELETE: remove };
@@ -193,18 +193,23 @@ function createReadAnswers(parts: HttpParts) {
     return readAtLeader(request, key).finally(() => timing.stop(performance.now()));
   }
 
-  function answerFound(request: Request, key: string, entry: FoundEntry | undefined, node: string) {
+  function answerFound(
+    request: Request,
+    key: string,
+    entry: FoundEntry | undefined,
+    lastFields: string,
+  ) {
     parts.metrics.lookedUp(entry);
     return entry !== undefined && isCollection(entry.type)
-      ? answerCollection(request, entry, node)
-      : answerRead(request, key, entry, node);
+      ? answerCollection(request, entry, lastFields)
+      : answerRead(request, key, entry, lastFields);
   }
 
-  async function answerCollection(request: Request, found: FoundEntry, node: string) {
+  async function answerCollection(request: Request, found: FoundEntry, lastFields: string) {
     const { key } = found;
     if (isRaw(request.url)) throw notRaw(key);
     // A failed precondition and a 304 need no members.
-    const bare = answerRead(request, key, found, node);
+    const bare = answerRead(request, key, found, lastFields);
     if (bare.status === 304) return bare;
     const timing = parts.slow.timingOf(request);
     const { service } = keysFor(request, parts, databaseIn(request.url));
@@ -215,8 +220,8 @@ function createReadAnswers(parts: HttpParts) {
       return relayIfFollower(request, key, error);
     }
     const { entry, page } = read;
-    const name = entry === found ? node : quote(entry?.node ?? parts.service.nodeId);
-    const fields = page === undefined ? name : `${name},${page.slice(1, -1)}`;
+    const served = entry === found ? lastFields : nodeField(entry?.node ?? parts.service.nodeId);
+    const fields = page === undefined ? served : `${served},${page.slice(1, -1)}`;
     const answer = answerRead(request, key, entry, fields);
     if (page?.includes('"ttl":')) answer.headers.set("cache-control", NO_STORE);
     return answer;
@@ -225,12 +230,16 @@ function createReadAnswers(parts: HttpParts) {
   return { answerFound, relayIfFollower };
 }
 
-/** `node` is the JSON text of that field, followed by any further fields. */
+function nodeField(name: string): string {
+  return `"node":${quote(name)}`;
+}
+
+/** `lastFields` is the JSON text of the fields that end the answer, starting with `node`. */
 function answerRead(
   request: Request,
   key: string,
   entry: FoundEntry | undefined,
-  node: string,
+  lastFields: string,
 ): Response {
   if (entry === undefined) throw notFound(key, undefined);
   const version = formatVersion(entry);
@@ -247,7 +256,7 @@ function answerRead(
   if (request.url.includes("?") && isRaw(request.url)) return rawAnswer(entry, tag);
   const answer = taggedText(
     `{${keyField(key)},${valueField(entry)},"version":"${version}"${ttlField(entry)},` +
-      `"node":${node}}`,
+      `${lastFields}}`,
     tag,
   );
   if (caching !== REVALIDATE) answer.headers.set("cache-control", caching);
