@@ -143,7 +143,7 @@ export function checked<T>(codec: Codec<T>, isValid: (value: T) => boolean, why:
 }
 
 /** A list with a length prefix. A length that the remaining bytes cannot hold is rejected. */
-export function list<T>(codec: Codec<T>, bytesEach: number): Codec<readonly T[]> {
+export function listCodec<T>(codec: Codec<T>, bytesEach: number): Codec<readonly T[]> {
   return {
     write(to, values) {
       to.uint32(values.length);

@@ -79,7 +79,7 @@ interface Head {
   readonly bodyBytes: number;
   readonly last: boolean;
   /** The body received so far, if it is chunked. */
-  readonly chunked: { readonly chunks: Chunks; readonly body: Buffer[] } | undefined;
+  readonly chunked: { readonly chunks: ChunkedDecoder; readonly body: Buffer[] } | undefined;
 }
 
 export class HttpConnection {
@@ -207,7 +207,7 @@ export class HttpConnection {
     }
     const bodyStart = end + HEAD_END.length;
     const bodyBytes = Number(length ?? 0);
-    const chunked = isOpenEnded ? { chunks: new Chunks(), body: [] } : undefined;
+    const chunked = isOpenEnded ? { chunks: new ChunkedDecoder(), body: [] } : undefined;
     return { status, text, bodyStart, bodyBytes, chunked, last: CLOSES.test(text) };
   }
 
@@ -225,7 +225,7 @@ export class HttpConnection {
 const LINE_END = "\r\n";
 
 /** Decodes chunked encoding (RFC 9112, 7.1): `hex length · CRLF · bytes · CRLF`, until length 0. */
-export class Chunks {
+export class ChunkedDecoder {
   #rest = Buffer.alloc(0);
   /** Bytes left in the current chunk, including its CRLF. 0 means that a length comes next. */
   #left = 0;

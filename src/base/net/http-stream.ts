@@ -5,7 +5,7 @@
 
 import type { Socket } from "node:net";
 import { dial } from "./dial.ts";
-import { Chunks, type HttpRequest, requestTo, writeRequest } from "./http-connection.ts";
+import { ChunkedDecoder, type HttpRequest, requestTo, writeRequest } from "./http-connection.ts";
 
 const LINE_END = "\r\n";
 const HEAD_END = "\r\n\r\n";
@@ -36,7 +36,7 @@ export async function* streamFrom(
 }
 
 async function* bodyFrom(socket: Socket): AsyncGenerator<Buffer, void> {
-  const chunks = new Chunks();
+  const chunks = new ChunkedDecoder();
   let head: Buffer | undefined = Buffer.alloc(0);
   for await (const bytes of socket as AsyncIterable<Buffer>) {
     let received = bytes;

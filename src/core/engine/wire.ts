@@ -11,7 +11,7 @@ import {
   FLAG,
   FrameError,
   fields,
-  list,
+  listCodec,
   NAME,
   NUMBER,
   oneOf,
@@ -37,7 +37,7 @@ import { absent, type DraftResult } from "./results.ts";
 
 const OPERATION_NAME = oneOf(OPERATION_NAMES);
 
-const OPERATIONS = list<Operation>(
+const OPERATIONS = listCodec<Operation>(
   {
     write(to, operation) {
       OPERATION_NAME.write(to, operation.do);
@@ -50,9 +50,9 @@ const OPERATIONS = list<Operation>(
 
 const JSON_TEXT = checked(TEXT, (text) => tryParse(text) !== undefined, "a value is not JSON");
 
-const VERSION_TEXTS = optional(list(TEXT, 4));
+const VERSION_TEXTS = optional(listCodec(TEXT, 4));
 
-const CONDITIONS = list(
+const CONDITIONS = listCodec(
   fields<Condition>({
     key: KEY,
     version: optional(TEXT),
@@ -131,7 +131,7 @@ export const VERSION: Codec<Version> = {
 };
 
 export const OPTIONAL_VERSION = optional(VERSION);
-const MESSAGES = list(BYTE_STRING, 4);
+const MESSAGES = listCodec(BYTE_STRING, 4);
 const FAILURE = oneOf(FAILURES);
 
 /** The bits that say which fields a result has. */
@@ -183,7 +183,7 @@ export function readResult(from: ByteReader, key: string): DraftResult {
   return result;
 }
 
-const RESULTS = list<Result>(
+const RESULTS = listCodec<Result>(
   {
     write(to, result) {
       to.key(result.key);

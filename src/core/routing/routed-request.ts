@@ -11,9 +11,9 @@ import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Recovery } from "../contracts/interfaces/engine.ts";
 import {
+  type CallSender,
   FORWARD_MARGIN_MS,
   type ForwardPort,
-  type Sender,
   type Sent,
 } from "../contracts/interfaces/forward-port.ts";
 import type { SlotAttempt, SlotUse } from "../contracts/requests/retry-slot.ts";
@@ -24,7 +24,7 @@ import { outcomeOf } from "./attempt-outcome.ts";
 import type { WriteAttempt } from "./outages.ts";
 import { ABANDONED, readLost, writeLost } from "./refusals.ts";
 import type { Router } from "./router.ts";
-import type { Route } from "./topology.ts";
+import type { PartitionRoute } from "./topology.ts";
 
 /** The pause between attempts starts here and doubles. */
 const FIRST_PAUSE_MS = 4;
@@ -54,10 +54,10 @@ export interface LeaderCall<Request, Answer> {
     recovery?: Recovery<Answer>,
   ): Promise<Answer>;
   /** Forwards the request to the leader at this URL. */
-  there(port: ForwardPort, to: string, request: Request, sender: Sender): Promise<Sent<Answer>>;
+  there(port: ForwardPort, to: string, request: Request, sender: CallSender): Promise<Sent<Answer>>;
 }
 
-export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender {
+export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSender {
   readonly #router: Router;
   readonly #partition: number;
   readonly #call: LeaderCall<Request, Answer>;
@@ -237,7 +237,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender 
     void sending.then(end);
   }
 
-  #onSent(sent: Sent<Answer>, to: string, where: Route): void {
+  #onSent(sent: Sent<Answer>, to: string, where: PartitionRoute): void {
     const { topology, clock } = this.#router.parts;
     this.#timing?.stop(clock.nowMs());
     switch (sent.kind) {

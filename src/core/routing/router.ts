@@ -8,7 +8,7 @@ import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node/node.ts";
 import { InFlight } from "./in-flight.ts";
 import { Outages } from "./outages.ts";
-import type { Route, Topology } from "./topology.ts";
+import type { PartitionRoute, Topology } from "./topology.ts";
 
 export interface RouterParts {
   readonly node: Node;
@@ -18,7 +18,7 @@ export interface RouterParts {
 }
 
 /** This node's leadership, or the URL of another node. */
-export type Target = GroupLeader | string;
+export type NextHop = GroupLeader | string;
 
 export class Router {
   readonly parts: RouterParts;
@@ -27,7 +27,7 @@ export class Router {
   sentOn = 0;
   onWake: (partition: number) => void = () => {};
   /** Leaders learned from refusals that are newer than the topology's, by partition. */
-  readonly #hints = new Map<number, Route>();
+  readonly #hints = new Map<number, PartitionRoute>();
   /** The requests that are waiting for a leader, by partition. */
   readonly #waiting = new Map<number, Set<() => void>>();
   readonly #inFlight: InFlight[] = [];
@@ -73,7 +73,7 @@ export class Router {
   }
 
   /** Where to send a request now. Undefined if no leader is known. */
-  target(partition: number): Target | undefined {
+  target(partition: number): NextHop | undefined {
     const { groups, settings } = this.parts.node;
     const leader = groups.get(partition)?.leader;
     if (leader !== undefined && !this.isReplaced(partition, leader)) return leader;
@@ -82,7 +82,7 @@ export class Router {
   }
 
   /** The partition's leader, as far as this node knows. */
-  route(partition: number): Route {
+  route(partition: number): PartitionRoute {
     const known = this.parts.topology.route(partition);
     const hint = this.#hints.get(partition);
     if (hint === undefined) return known;

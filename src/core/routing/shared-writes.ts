@@ -3,7 +3,7 @@
 import { minOf } from "#base/arrays.ts";
 import { refusal } from "#base/errors.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { Sender } from "../contracts/interfaces/forward-port.ts";
+import type { CallSender } from "../contracts/interfaces/forward-port.ts";
 import type { Operation } from "../contracts/requests/operations.ts";
 import type { Timing } from "../contracts/requests/timing.ts";
 import {
@@ -85,7 +85,7 @@ export class SharedWrites {
     // Clients may leave during an outage, so only the first attempt can write.
     let isFirst = true;
     const next = (it: Transaction) => (isFirst ? it : probeOf(it));
-    const clients: Sender = {
+    const clients: CallSender = {
       withdraws: () => members.some(({ request }) => request.withdraws()),
       isUnwanted: (nowMs) => members.every(({ request }) => request.isUnwanted(nowMs)),
     };

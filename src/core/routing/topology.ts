@@ -3,7 +3,7 @@ import type { KvError } from "#base/errors.ts";
 import type { Group } from "../replication/group/group.ts";
 
 /** A partition's leader. A worker's refusals include it, to correct the sender's route. */
-export interface Route {
+export interface PartitionRoute {
   readonly partition: number;
   /** The leader's URL. */
   readonly primary?: string;
@@ -17,7 +17,7 @@ export interface Topology {
   partitionToWrite(key: string): number;
   /** The partitions that may have keys with this prefix. Throws like `partitionOf`. */
   partitionsWith(prefix: string): readonly number[];
-  route(partition: number): Route;
+  route(partition: number): PartitionRoute;
   /** Called while requests wait for a leader, because `route` may be out of date. */
   outdated(): void;
   /** Whether this node hears from others in time, and in a group has a leader with a quorum. */
@@ -34,7 +34,7 @@ export interface Topology {
   /** The error for a request that is not forwarded, although this node does not lead. */
   notLeader(partition: number): KvError;
   /** The error when no leader is known, it is this node but not elected yet, or it is down. */
-  noLeader(where: Route): KvError;
+  noLeader(where: PartitionRoute): KvError;
   /** The fields that name the leader in a `forward_lost` error. */
-  leaderFields(where: Route): KvError["details"];
+  leaderFields(where: PartitionRoute): KvError["details"];
 }

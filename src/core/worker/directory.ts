@@ -1,9 +1,9 @@
 /** The workers of the cluster: those in the map, and those that the controller reports as spare. */
 import { replicasOf } from "../contracts/protocol/assignment.ts";
-import type { Directory } from "../routing/peers/directory.ts";
+import type { PeerDirectory } from "../routing/peers/directory.ts";
 import type { WorkerMap } from "./worker-map.ts";
 
-export class WorkerDirectory implements Directory {
+export class WorkerDirectory implements PeerDirectory {
   readonly #map: WorkerMap;
   readonly #nodeId: string;
   #spares: Readonly<Record<string, string>> = {};

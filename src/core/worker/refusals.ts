@@ -2,11 +2,11 @@
 
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Assignment } from "../contracts/protocol/assignment.ts";
-import type { Route } from "../routing/topology.ts";
+import type { PartitionRoute } from "../routing/topology.ts";
 import type { Contact } from "./heartbeats.ts";
 
 /** The partition's primary according to this assignment. */
-export function routeOf(partition: number, assignment: Assignment | undefined): Route {
+export function routeOf(partition: number, assignment: Assignment | undefined): PartitionRoute {
   if (assignment === undefined) {
     return { partition };
   }
@@ -16,7 +16,7 @@ export function routeOf(partition: number, assignment: Assignment | undefined): 
 }
 
 /** The partition has no primary now, or this worker does not know it. */
-export function noPrimary(where: Route, why: string): KvError {
+export function noPrimary(where: PartitionRoute, why: string): KvError {
   return refusal(
     "recovering",
     `Partition ${where.partition} has no available primary (${why}); try again, and run ` +

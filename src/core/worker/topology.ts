@@ -9,7 +9,7 @@ import type { Group } from "../replication/group/group.ts";
 import { overloaded } from "../replication/leader/refusals.ts";
 import { stopping } from "../routing/refusals.ts";
 import { sumOver } from "../routing/replicas.ts";
-import type { Route, Topology } from "../routing/topology.ts";
+import type { PartitionRoute, Topology } from "../routing/topology.ts";
 import type { ReadinessOptions } from "./readiness.ts";
 import { noPrimary, notMember, notRegistered, routeOf } from "./refusals.ts";
 import { WriteGate } from "./write-gate.ts";
@@ -55,7 +55,7 @@ export class WorkerTopology implements Topology {
     return Array.from({ length: cluster.partitions }, (_, partition) => partition);
   }
 
-  route(partition: number): Route {
+  route(partition: number): PartitionRoute {
     return routeOf(partition, this.#parts.map.get(partition));
   }
 
@@ -127,7 +127,7 @@ export class WorkerTopology implements Topology {
     return refusal("recovering", message, { ...this.route(partition) });
   }
 
-  noLeader(where: Route): KvError {
+  noLeader(where: PartitionRoute): KvError {
     const { primary } = where;
     if (primary === undefined) return noPrimary(where, "the controller has not assigned one yet");
     return primary === this.#parts.node.settings.address
@@ -135,7 +135,7 @@ export class WorkerTopology implements Topology {
       : noPrimary(where, `${primary} can't be reached`);
   }
 
-  leaderFields({ partition, primary }: Route): KvError["details"] {
+  leaderFields({ partition, primary }: PartitionRoute): KvError["details"] {
     return { partition, primary };
   }
 }

@@ -64,7 +64,7 @@ export type AtLeader = (
   body?: string,
 ) => Response | Promise<Response>;
 
-export interface ControllerParts extends Parts<ControllerService, ControllerMetrics> {
+export interface ControllerHttpParts extends Parts<ControllerService, ControllerMetrics> {
   readonly atLeader: AtLeader;
 }
 

@@ -26,7 +26,7 @@ import { ReleaseCheck } from "#core/replication/node/release-check.ts";
 import { requestTimeoutOf } from "#core/replication/options.ts";
 import { Callee } from "#core/routing/calls/callee.ts";
 import { PacedCalls } from "#core/routing/calls/paced-calls.ts";
-import type { Directory } from "#core/routing/peers/directory.ts";
+import type { PeerDirectory } from "#core/routing/peers/directory.ts";
 import { Mesh } from "#core/routing/peers/mesh.ts";
 import { filesIn } from "#core/storage/draft-file.ts";
 import { version } from "../../../package.json";
@@ -66,7 +66,7 @@ type PeerSettings = GroupNodeSettings | WorkerSettings;
 
 export interface Served {
   readonly node: Node;
-  readonly directory: Directory;
+  readonly directory: PeerDirectory;
   /** The addresses of a worker's controllers. */
   readonly controllers?: readonly string[];
   /** The service for forwarded requests, which never forwards them again. */
@@ -84,13 +84,13 @@ export interface Served {
   end(): Promise<void>;
 }
 
-export interface ServeOptions<S> extends ServeInput<S> {
+export interface PeerNodeOptions<S> extends ServeInput<S> {
   create(parts: Omit<NodeParts, "settings"> & { readonly settings: S }): Served;
 }
 
 /** Serves until asked to stop. Throws CommandError if a port, directory or setting is unusable. */
 export async function servePeerNode<S extends PeerSettings>(
-  options: ServeOptions<S>,
+  options: PeerNodeOptions<S>,
 ): Promise<void> {
   const { configured, logger } = options;
   sharpenSleeps();
@@ -127,7 +127,7 @@ interface Host {
 }
 
 async function startNode<S extends PeerSettings>(
-  { configured, logger, embedder, create }: ServeOptions<S>,
+  { configured, logger, embedder, create }: PeerNodeOptions<S>,
   host: Host,
   { port, connections, security, stalls, stopping: signal, closeLast, fail }: ProcessParts,
 ): Promise<Application> {

@@ -8,7 +8,7 @@ import {
   FLAG,
   FrameError,
   fields,
-  list,
+  listCodec,
   NAME,
   NUMBER,
   optional,
@@ -117,17 +117,17 @@ export const MEMBERSHIP = optional<Membership>({
   },
 });
 
-export const ENTRIES = list(ENTRY, SMALLEST_ENTRY_BYTES);
+export const ENTRIES = listCodec(ENTRY, SMALLEST_ENTRY_BYTES);
 
 /** The empty key is the quorum entry's; see entries/group/quorum-entry.ts. */
 const KEY = checked(PACKED_KEY, (key) => key.length <= STORED_KEY_UNITS_MAX, KEY_TOO_LONG);
 
 /** A list of keys or other short strings. */
-export const TEXTS = list(KEY, SMALLEST_TEXT_BYTES);
+export const TEXTS = listCodec(KEY, SMALLEST_TEXT_BYTES);
 
 export const USAGE = {
-  databases: list(UINT32, 4),
-  uses: list(fields<KeyUse>({ key: KEY, mark: UINT32 }), SMALLEST_TEXT_BYTES + 4),
+  databases: listCodec(UINT32, 4),
+  uses: listCodec(fields<KeyUse>({ key: KEY, mark: UINT32 }), SMALLEST_TEXT_BYTES + 4),
 };
 
 export const IDENTITY = checked(
@@ -141,7 +141,7 @@ export const IDENTITY = checked(
   "the quorum is larger than its group",
 );
 
-export const INCARNATION_RECORDS = list(
+export const INCARNATION_RECORDS = listCodec(
   fields<IncarnationRecord>({ slot: UINT32, incarnation: NAME, epoch: EPOCH, sequence: COUNT }),
   SMALLEST_INCARNATION_RECORD_BYTES,
 );
@@ -151,7 +151,7 @@ export const COUNT_OR_ZERO: Codec<number | undefined> = {
   read: COUNT.read,
 };
 
-const POSITIONS = list(
+const POSITIONS = listCodec(
   fields<MemberPosition>({
     slot: UINT32,
     incarnation: NAME,
@@ -164,7 +164,7 @@ const POSITIONS = list(
 
 export const KNOWN_POSITIONS = fields<KnownPositions>({ groupId: NAME, members: POSITIONS });
 
-export const HISTORY = list(
+export const HISTORY = listCodec(
   fields<EndedEpoch>({ epoch: EPOCH, complete: COUNT, last: COUNT }),
   ENDED_EPOCH_BYTES,
 );
@@ -218,7 +218,7 @@ export const PAGE = fields<CatchUpPage>({
   commitWatermark: COUNT_OR_ZERO,
 });
 
-const ABOVE = list(COUNT, COUNT_BYTES);
+const ABOVE = listCodec(COUNT, COUNT_BYTES);
 
 /** Written by hand for speed, because every write is acknowledged. */
 export const ACK: Codec<Acknowledgement> = {

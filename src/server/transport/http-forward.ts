@@ -15,7 +15,7 @@ import { renamedPage } from "../contracts/database-service.ts";
 import { dumpOverHttp } from "./http-dump.ts";
 import type { HttpSender } from "./http-sender.ts";
 import { watchOverHttp } from "./http-watch.ts";
-import { readEntry } from "./read-entry.ts";
+import { parseFoundEntry } from "./read-entry.ts";
 
 export function createHttpForward(http: HttpSender): Omit<LeaderForward, keyof KeyForward> {
   const post = (to: string, path: string, call: object) =>
@@ -75,7 +75,7 @@ function readListPage(body: string, database: number): ListPage {
   const items = elementTexts(members.get("items") ?? "[]").map((item) => {
     const fields = memberTexts(item);
     const bytes = fields.get("bytes");
-    const entry = readEntry(fields);
+    const entry = parseFoundEntry(fields);
     const isWhole = bytes === undefined || fields.has("type");
     return isWhole ? entry : { ...entry, value: "", valueBytes: Number(bytes) };
   });

@@ -11,7 +11,7 @@ import type {
 import type { ReadEntry } from "#core/entries/formats/reading.ts";
 import { EVERY_DATABASE } from "#core/entries/keys/internal-keys.ts";
 import type { HttpSender } from "./http-sender.ts";
-import { readEntry } from "./read-entry.ts";
+import { parseFoundEntry } from "./read-entry.ts";
 
 /** The other worker sends a keep-alive every 2 s. */
 const SILENCE_MS_MAX = 10_000;
@@ -86,7 +86,7 @@ function readEvent(line: string): ReplicaEvent {
 function readItem(text: string): ReadEntry {
   const members = memberTexts(text);
   const type = members.get("metadataOf");
-  const stored = readEntry(members);
+  const stored = parseFoundEntry(members);
   const entry = type === undefined ? stored : { ...stored, type: JSON.parse(type) };
   return members.has("initial") ? { ...entry, isInitial: true } : entry;
 }

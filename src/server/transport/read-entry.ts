@@ -7,7 +7,7 @@ import type { FoundEntry } from "#core/contracts/interfaces/service.ts";
 import { collectionId, formatMetadata } from "#core/entries/collections/metadata.ts";
 import { type Value, valueIn } from "#core/entries/formats/value.ts";
 
-export function readEntry(members: ReadonlyMap<string, string>): FoundEntry {
+export function parseFoundEntry(members: ReadonlyMap<string, string>): FoundEntry {
   const text = (name: string): string => JSON.parse(members.get(name) ?? "");
   const ttlMs = members.has("ttl") ? readMs(text("ttl")) : undefined;
   const expiry = ttlMs === undefined ? {} : { ttlMs };

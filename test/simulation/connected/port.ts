@@ -4,7 +4,7 @@ import { silentLogger } from "#base/logging/log.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { SlowLog } from "#core/contracts/requests/slow-log.ts";
 import type { Node } from "#core/replication/node/node.ts";
-import type { Directory } from "#core/routing/peers/directory.ts";
+import type { PeerDirectory } from "#core/routing/peers/directory.ts";
 import { Mesh } from "#core/routing/peers/mesh.ts";
 import type { Process } from "#playground/simulation/machine.ts";
 import { readSettings } from "#server/config/read-settings.ts";
@@ -22,7 +22,7 @@ const NO_TLS = { server: undefined, onRenewal() {} } as unknown as Certificates;
 export interface Served {
   readonly node: Node;
   readonly service: KvService;
-  readonly directory: Directory;
+  readonly directory: PeerDirectory;
 }
 
 export interface Port extends Served {

@@ -52,7 +52,7 @@ export type Sent<T> =
   /** The request was at least partly sent but got no response, so it may have been applied. */
   | { readonly kind: "lost" };
 
-export interface Sender {
+export interface CallSender {
   /** Asked just before a call leaves the node. If it returns true, the call ends as `unsent`. */
   withdraws(): boolean;
   /** Asked while a call has no reply. If it returns true, the leader is told not to start it. */
@@ -71,7 +71,11 @@ export interface ForwardedWait extends Waiting<SentWait> {
 
 /** Forwards the requests on keys. `to` is the other node's URL. The promises never reject. */
 export interface KeyForward {
-  execute(to: string, transaction: Transaction, sender?: Sender): Promise<Sent<TransactionAnswer>>;
+  execute(
+    to: string,
+    transaction: Transaction,
+    sender?: CallSender,
+  ): Promise<Sent<TransactionAnswer>>;
   settle(to: string, request: InDoubtRequest): Promise<Sent<Settled>>;
   read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>>;
   /** Makes one attempt of a blocking command. It lasts while the other node responds. */

@@ -6,7 +6,7 @@ import {
   constant,
   FLAG,
   fields,
-  list,
+  listCodec,
   NUMBER,
   oneOf,
 } from "#base/codec.ts";
@@ -42,12 +42,12 @@ const HISTORY: Codec<LoadedHistory | undefined> = {
 
 /** A "timed hash" is followed by the TTL of each field, or 0. */
 const TYPES = [...COLLECTION_TYPES, "timed hash"] as const;
-const TTLS = list(NUMBER, 8);
+const TTLS = listCodec(NUMBER, 8);
 const LOAD = fields<Omit<Load, "type"> & { type: (typeof TYPES)[number] }>({
   do: constant("load"),
   key: KEY,
   type: oneOf(TYPES),
-  members: list(fields({ name: BYTE_STRING, value: BYTE_STRING }), 8),
+  members: listCodec(fields({ name: BYTE_STRING, value: BYTE_STRING }), 8),
   replaces: FLAG,
   history: HISTORY,
   ttlMs: TTL,

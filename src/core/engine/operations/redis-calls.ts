@@ -9,7 +9,7 @@ import {
   FLAG,
   FrameError,
   fields,
-  list,
+  listCodec,
   NAME,
   oneOf,
   optional,
@@ -20,8 +20,8 @@ import { DATABASES } from "../../entries/keys/databases.ts";
 import { absent } from "../results.ts";
 import { type Handlers, KEY } from "./handler.ts";
 
-export const KEYS = list(KEY, 5);
-const ARGS = list(BYTE_STRING, 4);
+export const KEYS = listCodec(KEY, 5);
+const ARGS = listCodec(BYTE_STRING, 4);
 const PROTOCOL = oneOf([2, 3]);
 const SOURCE = optional(BYTE_STRING);
 

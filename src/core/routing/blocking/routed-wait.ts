@@ -15,7 +15,7 @@ import {
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import { requestTimeoutOf } from "../../replication/options.ts";
 import { PAUSED } from "../refusals.ts";
-import type { Router, Target } from "../router.ts";
+import type { NextHop, Router } from "../router.ts";
 import type { Topology } from "../topology.ts";
 
 /** A leader evaluates or refuses an attempt within REPLICATION_TIMEOUT. This is added to it. */
@@ -37,7 +37,7 @@ export class RoutedWait implements Waiting {
   readonly #answer = Promise.withResolvers<WaitAnswer>();
   readonly answer = this.#answer.promise;
   readonly #deadlineMs: number;
-  #attempt: { target: Target; cancel(): void; abandon(): void } | undefined;
+  #attempt: { target: NextHop; cancel(): void; abandon(): void } | undefined;
   #tried = false;
   #resumes = false;
   /** If an attempt may have taken an element, the earliest time at which it did. */
@@ -64,7 +64,7 @@ export class RoutedWait implements Waiting {
   }
 
   /** Makes an attempt if there is a leader and time is left. None may be in progress. */
-  proceed(target: Target | undefined, isWanted = false): void {
+  proceed(target: NextHop | undefined, isWanted = false): void {
     // However short its timeout is, it is tried once if there is a leader.
     const isFirst = !this.#tried && target !== undefined;
     if (this.#ended || (!isFirst && this.#endIfOver())) return;
@@ -92,12 +92,12 @@ export class RoutedWait implements Waiting {
   }
 
   /** Gives up an attempt at another leader than this one, which may be frozen or cut off. */
-  leaveUnless(target: Target): void {
+  leaveUnless(target: NextHop): void {
     if (this.#attempt !== undefined && this.#attempt.target !== target) this.#attempt.abandon();
   }
 
   /** After an outage, a command that takes an element first checks that its client is there. */
-  #waitsForCheck(target: Target): boolean {
+  #waitsForCheck(target: NextHop): boolean {
     const { router, partition } = this.#room;
     const { origin, call } = this.#wait;
     const epoch = typeof target === "string" ? undefined : target.epoch;

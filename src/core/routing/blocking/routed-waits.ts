@@ -3,7 +3,7 @@
 import type { Cancel } from "#base/clock.ts";
 import type { Wait, Waiting } from "../../contracts/requests/wait.ts";
 import { RetrySlots } from "../retry-slots.ts";
-import type { Router, Target } from "../router.ts";
+import type { NextHop, Router } from "../router.ts";
 import { RoutedWait, type WaitRoom } from "./routed-wait.ts";
 
 /** The pause between attempts starts here, and doubles while they keep failing. */
@@ -37,7 +37,7 @@ class Room implements WaitRoom {
   readonly #waits = new Set<RoutedWait>();
   readonly #paused = new Set<RoutedWait>();
   /** The leader that `wake` saw last. */
-  #target: Target | undefined;
+  #target: NextHop | undefined;
   #pauseMs = FIRST_PAUSE_MS;
   #retriedAtMs = Number.NEGATIVE_INFINITY;
   #cancelTimer: Cancel | undefined;

@@ -14,15 +14,15 @@ import type { Link } from "../../links/network.ts";
 /** A batch takes no more records once it has this size. */
 const BATCH_BYTES = 256 * 1024;
 /** The size of each piece of a batch, except the last. */
-export const PIECE_BYTES = 1024 * 1024;
+export const CALL_PIECE_BYTES = 1024 * 1024;
 /** Sending pauses while the peer has not confirmed this many bytes. */
-export const WINDOW_BYTES = 8 * PIECE_BYTES;
+export const WINDOW_BYTES = 8 * CALL_PIECE_BYTES;
 /** Every message confirms what has arrived. After this many bytes, an empty one does. */
 const CONFIRM_BYTES = WINDOW_BYTES / 4;
 
 const NO_BYTES = new Uint8Array(0);
 
-export interface Records {
+export interface RecordSource {
   /** Encodes the next record. Returns false if there is none to send now. */
   write(to: ByteWriter): boolean;
   /** Decodes and handles one record. Throws FrameError if it is malformed. */
@@ -32,7 +32,7 @@ export interface Records {
 export class BatchStream {
   readonly #link: Link;
   readonly #clock: Clock;
-  readonly #records: Records;
+  readonly #records: RecordSource;
   readonly #writer = new ByteWriter();
   /** The part of the current batch that has not been sent. */
   #unsent: Uint8Array = NO_BYTES;
@@ -47,7 +47,7 @@ export class BatchStream {
   #flushScheduled = false;
   #paused = false;
 
-  constructor(link: Link, clock: Clock, records: Records) {
+  constructor(link: Link, clock: Clock, records: RecordSource) {
     this.#link = link;
     this.#clock = clock;
     this.#records = records;
@@ -55,7 +55,7 @@ export class BatchStream {
 
   /** The size of the incomplete batch that is held in memory. */
   get heldBytes(): number {
-    return this.#pieces.length * PIECE_BYTES;
+    return this.#pieces.length * CALL_PIECE_BYTES;
   }
 
   /** Sends the available records at the end of this turn. */
@@ -100,7 +100,7 @@ export class BatchStream {
       this.#readBatch(
         this.#pieces.length === 0 ? bytes : Buffer.concat([...this.#pieces.splice(0), bytes]),
       );
-    } else if (bytes.length === PIECE_BYTES) {
+    } else if (bytes.length === CALL_PIECE_BYTES) {
       this.#pieces.push(bytes);
     } else if (bytes.length > 0) {
       throw new FrameError("a piece has the wrong size");
@@ -121,9 +121,9 @@ export class BatchStream {
     while (this.#hasRoom) {
       const unsent = this.#unsent.length > 0 ? this.#unsent : this.#nextBatch();
       if (unsent.length === 0) return;
-      const last = unsent.length <= PIECE_BYTES;
-      this.#unsent = last ? NO_BYTES : unsent.subarray(PIECE_BYTES);
-      this.#send(last ? unsent : unsent.subarray(0, PIECE_BYTES), last);
+      const last = unsent.length <= CALL_PIECE_BYTES;
+      this.#unsent = last ? NO_BYTES : unsent.subarray(CALL_PIECE_BYTES);
+      this.#send(last ? unsent : unsent.subarray(0, CALL_PIECE_BYTES), last);
     }
   };
 

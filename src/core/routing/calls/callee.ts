@@ -10,13 +10,13 @@ import type { SlowLog } from "../../contracts/requests/slow-log.ts";
 import type { Link, LinkEvents } from "../../links/network.ts";
 import type { Node } from "../../replication/node/node.ts";
 import { IncomingCalls } from "./incoming-calls.ts";
-import type { Method, Target } from "./methods.ts";
+import type { CallContext, Method } from "./methods.ts";
 import type { PacedCalls } from "./paced-calls.ts";
 
 /** Two links from every worker of the largest cluster, as one may be replacing the other. */
 export const LINKS_MAX = 2_000;
 
-export interface CalleeOptions extends Target {
+export interface CalleeOptions extends CallContext {
   /** The node whose call links are served. */
   readonly node: Pick<Node, "acceptors" | "groups" | "settings">;
   readonly clock: ProcessClock;

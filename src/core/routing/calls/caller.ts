@@ -4,7 +4,7 @@
  */
 
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { KeyForward, Sender, Sent } from "../../contracts/interfaces/forward-port.ts";
+import type { CallSender, KeyForward, Sent } from "../../contracts/interfaces/forward-port.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node/node.ts";
@@ -36,7 +36,7 @@ export function linkedForward(options: CallerOptions): KeyForward {
     });
   }
 
-  function call<Q, A>(to: string, method: Method<Q, A>, request: Q, sender?: Sender) {
+  function call<Q, A>(to: string, method: Method<Q, A>, request: Q, sender?: CallSender) {
     const madeAtMs = clock.nowMs();
     const link = links.getOrInsertComputed(to, dial);
     const deadlineMs = clock.longWork.sharedClock.at(madeAtMs) + timeoutMs;

@@ -10,7 +10,7 @@ import type { LinkEvents } from "../../links/network.ts";
 import { BatchStream } from "./batch-stream.ts";
 import { IncomingWaits, type IncomingWaitsOptions } from "./incoming-waits.ts";
 import type { Method } from "./methods.ts";
-import { type Reply, readCall, UNANSWERED_MAX, writeReply } from "./records.ts";
+import { type ReplyRecord, readCall, UNANSWERED_MAX, writeReply } from "./records.ts";
 
 /** A silent link is closed after this time. A live caller closes its idle link much sooner. */
 export const SILENCE_MS = 60_000;
@@ -34,7 +34,7 @@ export class IncomingCalls implements LinkEvents {
   readonly #cancelCheck: Cancel;
   readonly #withdrawn = new Set<number>();
   /** The replies that wait to be encoded, from `#nextReply` on. */
-  #replies: (Reply | undefined)[] = [];
+  #replies: (ReplyRecord | undefined)[] = [];
   #nextReply = 0;
   /** The number of the last call that was started. */
   #lastStarted = 0;
@@ -135,7 +135,7 @@ export class IncomingCalls implements LinkEvents {
     }
   }
 
-  #finish(reply: Reply, method: Method, request: unknown, timing: Timing | undefined): void {
+  #finish(reply: ReplyRecord, method: Method, request: unknown, timing: Timing | undefined): void {
     const { slowLog, clock } = this.#options;
     if (slowLog !== undefined && timing !== undefined) {
       const totalMs = clock.nowMs() - timing.startedAtMs;
@@ -151,7 +151,7 @@ export class IncomingCalls implements LinkEvents {
   }
 
   /** A call for the callee's slow log. Only the leader knows what it waited for. */
-  #describe(reply: Reply, method: Method, request: unknown, timing: Timing) {
+  #describe(reply: ReplyRecord, method: Method, request: unknown, timing: Timing) {
     const { from } = this.#options;
     // The client's command is not forwarded, only the operations that it consists of.
     const kinds = new Set(timing.transaction?.operations.map((operation) => operation.do));
@@ -165,7 +165,7 @@ export class IncomingCalls implements LinkEvents {
     };
   }
 
-  #reply(reply: Reply): void {
+  #reply(reply: ReplyRecord): void {
     this.#replies.push(reply);
     this.#stream.flushSoon();
   }

@@ -19,7 +19,7 @@ export type CalledService = Pick<
   "execute" | "block" | "settle" | "readLocal" | "readLinearizable"
 >;
 
-export interface Target {
+export interface CallContext {
   /** The service that never forwards. */
   readonly service: CalledService;
   /** The callee's limit, which may be lower than the caller's. */
@@ -33,7 +33,7 @@ export interface Method<Request = unknown, Answer = unknown> {
   readonly request: Codec<Request>;
   readonly answer: Codec<Answer>;
   /** Runs at the callee. It may throw a refusal synchronously. */
-  run(target: Target, request: Request, timing?: Timing): Answer | Promise<Answer>;
+  run(target: CallContext, request: Request, timing?: Timing): Answer | Promise<Answer>;
   /** Adds the callee's name to an answer that was just decoded. */
   servedBy(answer: Answer, node: string): Answer;
 }

@@ -7,7 +7,7 @@ import type { Cancel } from "#base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "#base/codec.ts";
 import type { KvError } from "#base/errors.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
-import type { ForwardedWait, Sender, Sent } from "../../contracts/interfaces/forward-port.ts";
+import type { CallSender, ForwardedWait, Sent } from "../../contracts/interfaces/forward-port.ts";
 import type { HelloMessage } from "../../contracts/protocol/messages.ts";
 import type { Receipt } from "../../contracts/requests/retry-slot.ts";
 import type { Wait } from "../../contracts/requests/wait.ts";
@@ -40,7 +40,7 @@ const UNSENT = { kind: "unsent" } as const;
 const LOST = { kind: "lost" } as const;
 
 export interface Call extends Invocation {
-  readonly sender: Sender | undefined;
+  readonly sender: CallSender | undefined;
   readonly madeAtMs: number;
   /** On the clock that leaves out long commands. */
   readonly deadlineMs: number;

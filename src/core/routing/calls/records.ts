@@ -67,7 +67,7 @@ export type WaitReply = { readonly id: number } & (
   | { readonly kind: "failed"; readonly error: KvError }
 );
 
-export type Reply = WaitReply | CallReply;
+export type ReplyRecord = WaitReply | CallReply;
 
 type CallReply = { readonly id: number } & (
   | { readonly kind: "answer"; readonly method: Method; readonly answer: unknown }
@@ -122,7 +122,7 @@ export function readCall(from: ByteReader): CallRecord | WaitRecord {
   return { id, method, request: method.request.read(from) };
 }
 
-export function writeReply(to: ByteWriter, reply: Reply): void {
+export function writeReply(to: ByteWriter, reply: ReplyRecord): void {
   to.count(reply.id);
   if (reply.kind === "answer") {
     const isReplayed = reply.method === EXECUTE && (reply.answer as TransactionAnswer).replayed;
@@ -142,7 +142,7 @@ export function writeReply(to: ByteWriter, reply: Reply): void {
 }
 
 /** Names `node` in an answer as the one that served it. Throws FrameError for malformed bytes. */
-export function readReply(from: ByteReader, node: string): Reply {
+export function readReply(from: ByteReader, node: string): ReplyRecord {
   const id = from.count();
   const tag = from.byte();
   if (tag === STOPPING) return { kind: "stopping", id };

@@ -7,7 +7,7 @@ import { REMOVED } from "../../replication/membership/roster.ts";
 import type { Node } from "../../replication/node/node.ts";
 import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
 import { stopping } from "../refusals.ts";
-import type { Route, Topology } from "../topology.ts";
+import type { PartitionRoute, Topology } from "../topology.ts";
 import { readinessOf } from "./status.ts";
 
 /** The number of a group's only partition. */
@@ -43,7 +43,7 @@ export class GroupTopology implements Topology {
   }
 
   /** Uses only a connected leader. One that is merely remembered may be frozen. */
-  route(): Route {
+  route(): PartitionRoute {
     const { leadership } = this.#group.follower;
     return leadership ? { partition: ONLY, primary: leadership.address } : { partition: ONLY };
   }
@@ -113,7 +113,7 @@ export class GroupTopology implements Topology {
     return refusal("not_leader", `This node is a follower${advice}`, { leader });
   }
 
-  noLeader({ primary }: Route): KvError {
+  noLeader({ primary }: PartitionRoute): KvError {
     if (primary !== undefined && primary !== this.#node.settings.address) {
       const advice = "try again, or see kvnode status.";
       return refusal("recovering", `The leader at ${primary} can't be reached; ${advice}`);
@@ -123,7 +123,7 @@ export class GroupTopology implements Topology {
     return refusal("recovering", `No leader is available. ${why}`);
   }
 
-  leaderFields({ primary }: Route): KvError["details"] {
+  leaderFields({ primary }: PartitionRoute): KvError["details"] {
     return { leader: primary };
   }
 }

@@ -11,7 +11,7 @@ export interface Identity {
   readonly slot: number;
 }
 
-export interface Directory {
+export interface PeerDirectory {
   /** Undefined while this node belongs to no group or cluster. */
   identity(): Identity | undefined;
   addresses(): readonly string[];
@@ -23,12 +23,12 @@ export interface Directory {
   isInContact?(): boolean;
 }
 
-export function admits(directory: Directory, { id, slot }: Identity): boolean {
+export function admits(directory: PeerDirectory, { id, slot }: Identity): boolean {
   return directory.identity()?.id === id && !directory.hasRemoved(slot);
 }
 
 /** The members of a group without a controller, in any role. */
-export function groupDirectory({ group }: Pick<Node, "group">): Directory {
+export function groupDirectory({ group }: Pick<Node, "group">): PeerDirectory {
   return {
     identity() {
       const { identity, slot } = group.record;

@@ -18,7 +18,7 @@ import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node/node.ts";
 import { holdTooMuch, LINKS_MAX } from "../calls/callee.ts";
 import { Destination, type DestinationParts, SILENT_BYTES_MAX } from "./destination.ts";
-import type { Directory } from "./directory.ts";
+import type { PeerDirectory } from "./directory.ts";
 import { IncomingLink } from "./incoming-link.ts";
 import { type Answer, type Message, PROBE } from "./records.ts";
 
@@ -27,7 +27,7 @@ const UNANSWERED_PROBES_MAX = 3;
 
 export interface MeshOptions {
   readonly node: Pick<Node, "hello" | "settings" | "acceptors" | "builds">;
-  readonly directory: Directory;
+  readonly directory: PeerDirectory;
   readonly network: Network;
   readonly clock: ProcessClock;
   readonly logger: Logger;

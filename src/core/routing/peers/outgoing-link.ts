@@ -12,7 +12,7 @@ import { dial, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
 import { IDLE_MS } from "../calls/outgoing-calls.ts";
-import { admits, type Directory } from "./directory.ts";
+import { admits, type PeerDirectory } from "./directory.ts";
 import { ANSWER, type Answer, IDENTITY, MESSAGE, type Message } from "./records.ts";
 
 const CHECK_EVERY_MS = 250;
@@ -21,7 +21,7 @@ export const PATIENCE_MS = 10_000;
 
 export interface LinkParts {
   readonly hello: HelloMessage;
-  readonly directory: Directory;
+  readonly directory: PeerDirectory;
   readonly network: Network;
   readonly clock: ProcessClock;
   /** How long a node may take to respond. */

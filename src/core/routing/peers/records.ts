@@ -3,7 +3,16 @@
  * messages, and the other end sends answers.
  */
 
-import { BYTE_STRING, COUNT, fields, list, NAME, oneOf, optional, UINT32 } from "#base/codec.ts";
+import {
+  BYTE_STRING,
+  COUNT,
+  fields,
+  listCodec,
+  NAME,
+  oneOf,
+  optional,
+  UINT32,
+} from "#base/codec.ts";
 import { TOPICS, type Topic } from "../../contracts/interfaces/peers.ts";
 import type { Identity } from "./directory.ts";
 
@@ -22,7 +31,7 @@ export interface Answer {
 /** Only makes a link ping its peer. Every release that has topic links ignores it. */
 export const PROBE: Message = { topic: "subscriptions", question: 0, payload: [] };
 
-const PAYLOAD = list(BYTE_STRING, 4);
+const PAYLOAD = listCodec(BYTE_STRING, 4);
 
 export const IDENTITY = fields<Identity>({ id: NAME, slot: UINT32 });
 export const MESSAGE = fields<Message>({ topic: oneOf(TOPICS), question: COUNT, payload: PAYLOAD });

@@ -8,7 +8,7 @@ import type { ElectionStatus } from "#core/contracts/api/status.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { ERROR, exampleError } from "../openapi/error-docs.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
-import type { ControllerParts, HttpParts } from "../parts.ts";
+import type { ControllerHttpParts, HttpParts } from "../parts.ts";
 import { jsonOf } from "../response/answers.ts";
 import { rawRoute } from "../route.ts";
 
@@ -23,7 +23,7 @@ export function health({ service }: HttpParts) {
   ];
 }
 
-export function controllerHealth({ service }: ControllerParts) {
+export function controllerHealth({ service }: ControllerHttpParts) {
   const [status, role] = ["controller up", "controller"];
   const alive = aliveDoc(
     { status, role, workers_count: 4, node: "controller" },

@@ -1,5 +1,5 @@
 /** `GET /metrics`: current metrics in the Prometheus text format. */
-import type { ControllerParts, HttpParts } from "../parts.ts";
+import type { ControllerHttpParts, HttpParts } from "../parts.ts";
 import { NO_STORE } from "../response/answers.ts";
 import { rawRoute } from "../route.ts";
 
@@ -15,7 +15,7 @@ export function metricsRoute({ service, metrics, connections, stalls }: HttpPart
   );
 }
 
-export function controllerMetricsRoute({ service, metrics, stalls }: ControllerParts) {
+export function controllerMetricsRoute({ service, metrics, stalls }: ControllerHttpParts) {
   return exposition('kvnode_workers{status="up"} 4', () => metrics.render(service, stalls?.()));
 }
 

@@ -19,11 +19,11 @@ import { type MemberFormat, streamMembers } from "../response/stream.ts";
 import {
   bodyWith,
   type CompatDoc,
+  type CompatItem,
   dialect,
   type ErrorForm,
   ITEM,
   ITEM_IN_QUERY,
-  type Item,
   readItemAt,
   readItemOrQuery,
   VALUE_FAILURES,
@@ -95,7 +95,10 @@ export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" 
   ];
 }
 
-async function insert({ service }: HttpParts, { key, value, fields }: Item): Promise<Response> {
+async function insert(
+  { service }: HttpParts,
+  { key, value, fields }: CompatItem,
+): Promise<Response> {
   const given = fields.get("version");
   const version = given === undefined ? undefined : (wholeNumberOf(given) ?? 0);
   if (version !== undefined && version < 1) {

@@ -94,13 +94,13 @@ export function isQuorumFailure(error: KvError): boolean {
 }
 
 /** The value and all fields are raw JSON text. */
-export interface Item {
+export interface CompatItem {
   readonly key: string;
   readonly value: string;
   readonly fields: ReadonlyMap<string, string>;
 }
 
-export async function readItem(request: Request, parts: HttpParts): Promise<Item> {
+export async function readItem(request: Request, parts: HttpParts): Promise<CompatItem> {
   const fields = parseFields(await readBody(request, valueLimits(parts)));
   const key: unknown = JSON.parse(required(fields, "key", "the body"));
   if (typeof key !== "string") throw invalidField("key", 'The field "key" must be a string.');
@@ -112,14 +112,14 @@ export async function readItemAt(
   prefix: string,
   request: Request,
   parts: HttpParts,
-): Promise<Item> {
+): Promise<CompatItem> {
   const key = keyOfPath(request.url, prefix);
   const fields = parseFields(await readBody(request, valueLimits(parts)));
   return { key, value: valueField(fields, parts), fields };
 }
 
 /** A value in the query is always a string. */
-export async function readItemOrQuery(request: Request, parts: HttpParts): Promise<Item> {
+export async function readItemOrQuery(request: Request, parts: HttpParts): Promise<CompatItem> {
   const query = queryOf(request.url, ["key", "value", "version"]);
   if (!query.has("key") && !query.has("value")) return await readItem(request, parts);
   const value = JSON.stringify(required(query, "value", "the query"));
@@ -127,11 +127,11 @@ export async function readItemOrQuery(request: Request, parts: HttpParts): Promi
   return { key, value: checkValue(value, parts.maxValueBytes), fields: query };
 }
 
-function valueField(fields: Item["fields"], parts: HttpParts): string {
+function valueField(fields: CompatItem["fields"], parts: HttpParts): string {
   return checkValue(required(fields, "value", "the body"), parts.maxValueBytes);
 }
 
-export function required(fields: Item["fields"], name: string, where: string): string {
+export function required(fields: CompatItem["fields"], name: string, where: string): string {
   const value = fields.get(name);
   if (value !== undefined) return value;
   throw invalidField(name, `The field "${name}" is missing in ${where}.`);

@@ -11,7 +11,7 @@ import {
 import { choice, object, text } from "#core/contracts/schema.ts";
 import { noteAudited } from "../access/audit.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
-import type { ControllerParts } from "../parts.ts";
+import type { ControllerHttpParts } from "../parts.ts";
 import { invalidField, invalidRequest, parseObject, readBody } from "../request/body.ts";
 import { checkBody, show, withFallbacks } from "../request/json-body.ts";
 import { jsonOf } from "../response/answers.ts";
@@ -22,7 +22,7 @@ const HEARTBEAT_BYTES_MAX = 64 * 1024 ** 2;
 const PRESENCE_BYTES_MAX = 4_096;
 const ADDRESS_CHARACTERS_MAX = 300;
 
-export function heartbeat({ service, bodies, atLeader }: ControllerParts) {
+export function heartbeat({ service, bodies, atLeader }: ControllerHttpParts) {
   return [
     rawRoute("POST /heartbeat", HEARTBEAT_DOC, async (request) => {
       const limits = { maxValueBytes: 0, encodedBytesMax: HEARTBEAT_BYTES_MAX, bodies };

@@ -31,7 +31,7 @@ import { noteAudited } from "../access/audit.ts";
 import { AFTER_IN_QUERY } from "../admin/activity.ts";
 import { IGNORED_DATA } from "../admin/status.ts";
 import { inQuery, KEY_ENCODING_IN_QUERY, type RouteDoc } from "../openapi/openapi.ts";
-import type { ControllerParts } from "../parts.ts";
+import type { ControllerHttpParts } from "../parts.ts";
 import { readBody } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
 import { keyReaderOf } from "../request/key-encoding.ts";
@@ -39,7 +39,7 @@ import { countOf } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 import { route } from "../route.ts";
 
-export function cluster(parts: ControllerParts) {
+export function cluster(parts: ControllerHttpParts) {
   const { service, atLeader } = parts;
   return [
     route("GET /map", MAP_DOC, (request, query) =>

@@ -38,7 +38,7 @@ const BODY_MS_MAX = 120_000;
 /** Marks a proxied request so that it is not proxied again. It grants no privileges. */
 export const PROXIED_HEADER = "x-kvnode-passed-on";
 
-export interface Target {
+export interface Upstream {
   readonly address: string;
   /** The subject of error messages, such as `The worker w1`. */
   readonly name: string;
@@ -49,7 +49,7 @@ export interface Target {
 }
 
 /** Sends the request to `path` on the target. `path` has no leading slash. */
-export type ProxyRequest = (request: Request, target: Target, path: string) => Promise<Response>;
+export type ProxyRequest = (request: Request, target: Upstream, path: string) => Promise<Response>;
 
 /**
  * The proxy has a timeout and follows no redirects. A request that never reached the target is
@@ -104,12 +104,12 @@ function chosen(headers: Headers, names: readonly string[], byDefault = {}): Hea
   return picked;
 }
 
-function lost({ name, address, details }: Target): KvError {
+function lost({ name, address, details }: Upstream): KvError {
   const message = `${name} at ${address} did not respond; it may have applied the request.`;
   return new KvError({ code: "forward_lost", message, outcome: "indeterminate", details });
 }
 
-function notReached({ name, address, details, unreachable }: Target, method: string): KvError {
+function notReached({ name, address, details, unreachable }: Upstream, method: string): KvError {
   const message = `${name} at ${address} did not respond; check that it is running.`;
   const outcome = method === "GET" ? undefined : "refused";
   return new KvError({ code: unreachable, message, outcome, details });
@@ -132,11 +132,11 @@ function relayed(body: ReadableStream<Uint8Array>, onEnd: () => void): ReadableS
 }
 
 /** Any other node, which `details` identify in an error. */
-export function nodeAt(address: string, name: string, details: Target["details"] = {}): Target {
+export function nodeAt(address: string, name: string, details: Upstream["details"] = {}): Upstream {
   return { address, name, details: { ...details, address }, unreachable: "worker_unreachable" };
 }
 
-export function leaderAt(leader: string): Target {
+export function leaderAt(leader: string): Upstream {
   const unreachable = "leader_unreachable";
   return { address: leader, name: "The leader", details: { leader }, unreachable };
 }

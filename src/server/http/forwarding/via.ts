@@ -7,15 +7,15 @@ import type { Connections } from "../connections.ts";
 import { INDETERMINATE, UNAVAILABLE } from "../openapi/error-docs.ts";
 import { inPath, type RouteDoc } from "../openapi/openapi.ts";
 import type { Route } from "../route.ts";
-import { createProxy, type Target } from "./proxy.ts";
+import { createProxy, type Upstream } from "./proxy.ts";
 
 const PREFIX = "/via/";
 
 /** Where a request goes. `prefix` is put before its path. */
-export type Destination = "here" | { readonly target: Target; readonly prefix?: string };
+export type ViaDestination = "here" | { readonly target: Upstream; readonly prefix?: string };
 
 /** Finds the node with this name or alias. Throws `not_found` if there is none. */
-export type FindNode = (request: Request, name: string) => Destination | Promise<Destination>;
+export type FindNode = (request: Request, name: string) => ViaDestination | Promise<ViaDestination>;
 
 /** Only a node's client endpoints are allowed, so that the proxy can't reach other services. */
 const PROXIED_ROUTES = new Set([

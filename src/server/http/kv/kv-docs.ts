@@ -28,7 +28,7 @@ import {
 } from "../openapi/openapi.ts";
 
 /** Accepted by every write. */
-export const IDEMPOTENCY_KEY = {
+export const IDEMPOTENCY_KEY_PARAMETER = {
   name: "idempotency-key",
   in: "header",
   description:
@@ -59,7 +59,7 @@ export const WRITE_PARAMETERS = [
       "Proceed only if the key has none of these versions, or with `*`, if it does not exist.",
     example: "*",
   } as const,
-  IDEMPOTENCY_KEY,
+  IDEMPOTENCY_KEY_PARAMETER,
 ];
 
 export const WRITE_ERRORS = [

@@ -22,7 +22,7 @@ import { OPERATIONS_MAX } from "../request/batch-body.ts";
 import {
   BASE64,
   CONFIRMED,
-  IDEMPOTENCY_KEY,
+  IDEMPOTENCY_KEY_PARAMETER,
   KEY,
   KEY_FIELDS,
   PRECONDITION_ERRORS,
@@ -124,7 +124,7 @@ export const BATCH_DOC: RouteDoc = {
     "1,000 operations. In a partitioned cluster all keys must be in one " +
     "partition; give them the same tag in braces. With `Prefer: return=minimal`, a batch " +
     "without a `get` has no results.",
-  parameters: [...KEY_OPTIONS, IDEMPOTENCY_KEY],
+  parameters: [...KEY_OPTIONS, IDEMPOTENCY_KEY_PARAMETER],
   body: {
     schema: closed({
       if: optional(list(CONDITION, { maxItems: OPERATIONS_MAX })),
@@ -143,7 +143,7 @@ export const BATCH_DOC: RouteDoc = {
 const OUTCOMES = ["applied", "void", "unknown"] satisfies Settled["outcome"][];
 
 export const IN_DOUBT = closed({
-  idempotencyKey: text(IDEMPOTENCY_KEY.example),
+  idempotencyKey: text(IDEMPOTENCY_KEY_PARAMETER.example),
   key: about(KEY, "Any key used in the request."),
   age: rare(text("5s")),
 });

@@ -6,9 +6,9 @@ import type { ControllerService } from "#core/contracts/interfaces/controller-se
 import type { PartitionedService } from "#core/contracts/interfaces/service.ts";
 import { ownStatus } from "../admin/status.ts";
 import { leaderAt, nodeAt, noLeader, PROXIED_HEADER } from "../forwarding/proxy.ts";
-import type { Destination, ViaTargets } from "../forwarding/via.ts";
+import type { ViaDestination, ViaTargets } from "../forwarding/via.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
-import type { ControllerParts, HttpParts } from "../parts.ts";
+import type { ControllerHttpParts, HttpParts } from "../parts.ts";
 import { jsonOf } from "../response/answers.ts";
 import { route } from "../route.ts";
 import { Survey } from "./survey.ts";
@@ -16,15 +16,15 @@ import { Survey } from "./survey.ts";
 /** Looks at all nodes, with the token of this request. */
 type Look = (request: Request) => Promise<Overview>;
 
-export interface Directory extends ViaTargets {
+export interface NodeDirectory extends ViaTargets {
   readonly look: Look;
 }
 
-export function overview({ look }: Directory) {
+export function overview({ look }: NodeDirectory) {
   return route("GET /overview", DOC, async (request) => jsonOf(await look(request)));
 }
 
-export function memberDirectory(parts: HttpParts): Directory {
+export function memberDirectory(parts: HttpParts): NodeDirectory {
   const { service } = parts;
   const survey = new Survey();
   const look: Look = (request) => survey.group(request, { own: ownStatus(parts) });
@@ -41,7 +41,7 @@ export function memberDirectory(parts: HttpParts): Directory {
   };
 }
 
-export function workerDirectory(parts: HttpParts, partitioned: PartitionedService): Directory {
+export function workerDirectory(parts: HttpParts, partitioned: PartitionedService): NodeDirectory {
   const { service, address = "" } = parts;
   const survey = new Survey();
   const look: Look = async (request) => {
@@ -71,7 +71,7 @@ export function workerDirectory(parts: HttpParts, partitioned: PartitionedServic
 }
 
 /** The directory of a controller. Only the leading one knows the workers' addresses. */
-export function controllerDirectory({ service }: ControllerParts): Directory {
+export function controllerDirectory({ service }: ControllerHttpParts): NodeDirectory {
   const survey = new Survey();
   const otherLeader = () => {
     const { leads, leader } = service.election() ?? {};
@@ -124,7 +124,7 @@ export interface LabNodes {
 const RECENT_MS = 1_500;
 
 /** The directory of `kvnode cluster`. Its alias `leader` is the controller, if there is one. */
-export function labDirectory(lab: LabNodes): Directory {
+export function labDirectory(lab: LabNodes): NodeDirectory {
   const survey = new Survey();
   let lookedAtMs = Number.NEGATIVE_INFINITY;
   const look: Look = async (request) => {
@@ -157,7 +157,7 @@ async function named(
   name: string,
   last: Overview | undefined,
   look: () => Promise<Overview>,
-): Promise<Destination> {
+): Promise<ViaDestination> {
   const find = (seen: Overview | undefined) => seen?.nodes.find((node) => node.name === idOf(name));
   const { address } = find(last) ?? find(await look()) ?? {};
   if (address === undefined) {

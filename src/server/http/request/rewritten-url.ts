@@ -11,7 +11,7 @@ import { errorAnswer } from "../response/answers.ts";
 import { invalidRequest } from "./body.ts";
 
 /** The decoded segments of the original path: `s0`, `s1` and so on. `/kv/{key}` has no `s0`. */
-export type Segments = Readonly<Record<string, string>>;
+export type PathSegments = Readonly<Record<string, string>>;
 
 /** The maximum number of segments to compare. Deeper paths are not checked. */
 const SEGMENTS_MAX = 32;
@@ -45,7 +45,7 @@ export function routesBySegments<Handler>(handler: Handler): Record<string, Hand
 /** Returns an error response if the URL differs from what the client sent, or else undefined. */
 export function refuseRewrittenUrl(
   request: Request,
-  segments: Segments | undefined,
+  segments: PathSegments | undefined,
 ): Response | undefined {
   const { url } = request;
   const start = url.indexOf("/", url.indexOf("://") + 3);
@@ -59,7 +59,7 @@ export function refuseRewrittenUrl(
 }
 
 /** Fast path for `/kv/{key}`: two segments before and after, with no backslash or escape. */
-function isPlain(url: string, start: number, { s0, s1 }: Segments): boolean {
+function isPlain(url: string, start: number, { s0, s1 }: PathSegments): boolean {
   if (s0 !== undefined || s1 === undefined || s1.includes("\\")) return false;
   const second = url.indexOf("/", start + 1);
   const isLast = second < url.length - 1 && !url.includes("/", second + 1);
@@ -73,7 +73,7 @@ function misreadUnrouted(path: string): string | undefined {
   return isUnknown || path.startsWith("//") ? undefined : DOTS;
 }
 
-function misreadRouted(path: string, segments: Segments): string | undefined {
+function misreadRouted(path: string, segments: PathSegments): string | undefined {
   const sent = Object.values(segments.s1 === undefined ? segments : { s0: "kv", ...segments });
   const backslashes = sent.join("").split("\\").length - 1;
   if (backslashes > 0 && backslashes > (path.match(BACKSLASHES)?.length ?? 0)) return BACKSLASH;

@@ -4,7 +4,7 @@ import { silentLogger as logger } from "#base/logging/log.ts";
 import type { Membership } from "#core/entries/group/membership.ts";
 import { QUORUM_KEY, quorumToValue, stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import type { Node } from "#core/replication/node/node.ts";
-import { type Directory, groupDirectory } from "#core/routing/peers/directory.ts";
+import { groupDirectory, type PeerDirectory } from "#core/routing/peers/directory.ts";
 import { Mesh } from "#core/routing/peers/mesh.ts";
 import { parseRedisAddress } from "#server/config/address.ts";
 import { commandOf } from "#server/redis/commands/table/table.ts";
@@ -27,7 +27,7 @@ const NOBODY = "-";
 const portAt = (host = "", isLocal = false) => (host ? { host, port: "1", isLocal } : undefined);
 
 /** Gives a node discovery, with a subscriber at each of `IPS`. */
-function attach(world: VirtualWorld, node: Node, directory: Directory, own?: Endpoint) {
+function attach(world: VirtualWorld, node: Node, directory: PeerDirectory, own?: Endpoint) {
   const { clock, network } = world;
   const peers = new Mesh({ node, directory, network, clock, logger });
   const events = IPS.map((): string[] => []);

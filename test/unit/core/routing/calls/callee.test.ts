@@ -5,7 +5,7 @@ import { ByteWriter } from "#base/codec.ts";
 import type { CallsMessage } from "#core/contracts/protocol/messages.ts";
 import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { helloFor } from "#core/links/builds.ts";
-import { PIECE_BYTES, WINDOW_BYTES } from "#core/routing/calls/batch-stream.ts";
+import { CALL_PIECE_BYTES, WINDOW_BYTES } from "#core/routing/calls/batch-stream.ts";
 import { SILENCE_MS } from "#core/routing/calls/incoming-calls.ts";
 import { EXECUTE } from "#core/routing/calls/methods.ts";
 import { UNANSWERED_MAX, writeCall } from "#core/routing/calls/records.ts";
@@ -119,11 +119,11 @@ describe("a callee", () => {
 
   test("sends little to a caller that does not read, and closes its link", () => {
     const { world, callee } = started();
-    const value = `"${"x".repeat(PIECE_BYTES)}"`;
+    const value = `"${"x".repeat(CALL_PIECE_BYTES)}"`;
     world.serve = async () => ({ ...DONE, results: [{ key: "k", value, version: null }] });
     const peer = dialByHand(world);
     peer.send(batchOf(...Array.from({ length: 100 }, (_, at) => at + 1)));
-    expect(peer.receivedBytes).toBeWithin(WINDOW_BYTES, WINDOW_BYTES + PIECE_BYTES + 1);
+    expect(peer.receivedBytes).toBeWithin(WINDOW_BYTES, WINDOW_BYTES + CALL_PIECE_BYTES + 1);
     world.clock.advanceNow(2 * SILENCE_MS);
     expect([peer.closed, callee.links]).toEqual([expect.stringContaining("silent"), 0]);
   });

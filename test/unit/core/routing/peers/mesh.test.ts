@@ -3,7 +3,7 @@ import { silentLogger } from "#base/logging/log.ts";
 import { withScheduling } from "#base/scheduling/process-clock.ts";
 import type { Node } from "#core/replication/node/node.ts";
 import { CONGESTED_BYTES, RETRY_MS, SILENT_BYTES_MAX } from "#core/routing/peers/destination.ts";
-import { type Directory, groupDirectory } from "#core/routing/peers/directory.ts";
+import { groupDirectory, type PeerDirectory } from "#core/routing/peers/directory.ts";
 import { Mesh } from "#core/routing/peers/mesh.ts";
 import { ScriptCache, scriptOf } from "#server/redis/scripts/cache.ts";
 import { type Member, startMemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
@@ -16,7 +16,7 @@ const MIB = 1024 * 1024;
 const LARGE = "\xff".repeat(MIB);
 
 /** A mesh that records the messages it receives, counts its frames, and answers with its name. */
-function join(world: VirtualWorld, node: Node, directory: Directory) {
+function join(world: VirtualWorld, node: Node, directory: PeerDirectory) {
   const seen = { received: [] as (readonly string[])[], frames: 0, dials: 0 };
   const mesh = new Mesh({
     node,
@@ -42,7 +42,7 @@ function join(world: VirtualWorld, node: Node, directory: Directory) {
   return Object.assign(seen, { mesh, names });
 }
 
-async function group(change: Partial<Directory> = {}) {
+async function group(change: Partial<PeerDirectory> = {}) {
   const world = await startMemoryCluster({ followers: 2, writeQuorum: 1 });
   const members = [world.leader, ...world.followers];
   await world.untilHolds(() => members.every(({ node }) => groupDirectory(node).identity()));
