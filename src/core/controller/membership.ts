@@ -6,18 +6,18 @@
 import { type AssignedReplica, replicasOf } from "../contracts/protocol/assignment.ts";
 import { isWorthKeeping, nextGeneration, revise, type Step } from "./step.ts";
 import {
+  type ControllerView,
   canElect,
   inIdealOrder,
   isFit,
   isSynced,
   livingMembers,
   membersUp,
-  type View,
   workerOf,
 } from "./view.ts";
 
 /** Removes learners that are down or no longer in the ideal placement. */
-export function withoutLearners(view: View): Step | undefined {
+export function withoutLearners(view: ControllerView): Step | undefined {
   const { assignment } = view;
   const learners = assignment.learners.filter((copy) => isWanted(view, copy));
   if (learners.length === assignment.learners.length) {
@@ -31,7 +31,7 @@ export function withoutLearners(view: View): Step | undefined {
 }
 
 /** Promotes synced learners to members, in a new generation. */
-export function promote(view: View): Step | undefined {
+export function promote(view: ControllerView): Step | undefined {
   const { assignment, state } = view;
   const ready = inIdealOrder(view, assignment.learners).filter((copy) => isSynced(view, copy));
   if (ready.length === 0 || !mayChangeMembers(view)) {
@@ -74,7 +74,7 @@ export function promote(view: View): Step | undefined {
  * copy number: a retained replica saves work, and one from an earlier generation may be needed for
  * an election.
  */
-export function addLearner(view: View): Step | undefined {
+export function addLearner(view: ControllerView): Step | undefined {
   const { assignment, state } = view;
   const slot = view.ideal.find((candidate) => isMissing(view, candidate));
   if (slot === undefined || !mayChangeMembers(view)) {
@@ -99,11 +99,11 @@ export function addLearner(view: View): Step | undefined {
   };
 }
 
-function isWanted(view: View, copy: AssignedReplica): boolean {
+function isWanted(view: ControllerView, copy: AssignedReplica): boolean {
   return workerOf(view, copy).liveness !== "down" && view.ideal.includes(copy.slot);
 }
 
-function isMissing({ assignment, state }: View, slot: number): boolean {
+function isMissing({ assignment, state }: ControllerView, slot: number): boolean {
   return (
     state.workers[slot]?.liveness !== "down" &&
     ![...assignment.members, ...assignment.learners].some((copy) => copy.slot === slot)
@@ -115,7 +115,7 @@ function isMissing({ assignment, state }: View, slot: number): boolean {
  * few members are up for that, new members are the only way out, and the old ones stay in
  * `earlier`.
  */
-function mayChangeMembers(view: View): boolean {
+function mayChangeMembers(view: ControllerView): boolean {
   const { assignment, lead, state } = view;
   if (lead === undefined) {
     return false;
@@ -128,7 +128,10 @@ function mayChangeMembers(view: View): boolean {
  * Picks the member to replace: first one that is down, then one that is draining, then any other
  * outside the ideal placement. The primary comes last.
  */
-function leaverOf(view: View, members: readonly AssignedReplica[]): AssignedReplica | undefined {
+function leaverOf(
+  view: ControllerView,
+  members: readonly AssignedReplica[],
+): AssignedReplica | undefined {
   const unwanted = members.filter((copy) => !view.ideal.includes(copy.slot));
   const weight = (copy: AssignedReplica) => {
     const { liveness, record } = workerOf(view, copy);
@@ -142,7 +145,10 @@ function leaverOf(view: View, members: readonly AssignedReplica[]): AssignedRepl
  * Picks the next primary: the ideal one if it is synced, otherwise the current one, otherwise any
  * member that can lead.
  */
-function primaryOf(view: View, members: readonly AssignedReplica[]): AssignedReplica | undefined {
+function primaryOf(
+  view: ControllerView,
+  members: readonly AssignedReplica[],
+): AssignedReplica | undefined {
   const able = inIdealOrder(view, members).filter((copy) => isSynced(view, copy));
   const fit = able.filter((copy) => isFit(view, copy));
   const first = fit.find((copy) => copy.slot === view.ideal[0]);
@@ -151,7 +157,7 @@ function primaryOf(view: View, members: readonly AssignedReplica[]): AssignedRep
 }
 
 /** Whether an election can succeed and enough of the new members are synced for a write quorum. */
-function canServe(view: View, members: readonly AssignedReplica[]): boolean {
+function canServe(view: ControllerView, members: readonly AssignedReplica[]): boolean {
   const synced = members.filter((copy) => isSynced(view, copy));
   return synced.length >= view.state.identity.writeQuorum && canElect(view, { members });
 }

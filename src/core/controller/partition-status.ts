@@ -10,6 +10,7 @@ import type {
 import type { AssignedReplica } from "../contracts/protocol/assignment.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import {
+  type ControllerView,
   hasData,
   isCopy,
   isLost,
@@ -17,7 +18,6 @@ import {
   livingMembers,
   missingForElection,
   reportsEmpty,
-  type View,
   viewOf,
   workerOf,
 } from "./view.ts";
@@ -60,7 +60,7 @@ export function workerStatus(state: ClusterState, worker: Worker, nowMs: number)
   };
 }
 
-function conditionOf(view: View): PartitionState {
+function conditionOf(view: ControllerView): PartitionState {
   const { assignment, lead, ideal, state } = view;
   if (lead?.open !== true) {
     return lead === undefined && isLost(view) ? "lost" : "taking over";
@@ -76,7 +76,7 @@ function conditionOf(view: View): PartitionState {
   return stable && ideal.every(member) ? "ok" : "moving";
 }
 
-function missingOf(view: View): string[] {
+function missingOf(view: ControllerView): string[] {
   const { assignment } = view;
   const copies = [assignment, ...assignment.earlier].flatMap((one) => one.members);
   const missing = copies.filter((copy) => {
@@ -86,7 +86,7 @@ function missingOf(view: View): string[] {
   return [...new Set(missing.map((copy) => copy.worker))];
 }
 
-function neededOf(view: View, condition: PartitionState): number {
+function neededOf(view: ControllerView, condition: PartitionState): number {
   const { assignment, lead, state } = view;
   if (condition === "lost") {
     return missingForElection(view).needed;
@@ -95,7 +95,7 @@ function neededOf(view: View, condition: PartitionState): number {
   return lead === undefined ? 0 : Math.max(0, state.identity.writeQuorum - synced);
 }
 
-function membersOf(view: View): MemberView[] {
+function membersOf(view: ControllerView): MemberView[] {
   const { assignment } = view;
   const former = assignment.earlier
     .flatMap((one) => one.members)
@@ -111,7 +111,11 @@ function membersOf(view: View): MemberView[] {
   ];
 }
 
-function memberOf(view: View, copy: AssignedReplica, role: MemberView["role"]): MemberView {
+function memberOf(
+  view: ControllerView,
+  copy: AssignedReplica,
+  role: MemberView["role"],
+): MemberView {
   const { lead } = view;
   const { id, address } = workerOf(view, copy).record;
   const followed = lead?.followers.find((one) => isCopy(one, copy));
@@ -125,7 +129,7 @@ function memberOf(view: View, copy: AssignedReplica, role: MemberView["role"]): 
   };
 }
 
-function memberState(view: View, copy: AssignedReplica): MemberView["state"] {
+function memberState(view: ControllerView, copy: AssignedReplica): MemberView["state"] {
   if (workerOf(view, copy).liveness === "down") {
     return "down";
   }

@@ -22,7 +22,7 @@ export interface DialParts {
 }
 
 /** Makes one attempt. No event is called from within this call. */
-export function dial(
+export function dialLink(
   address: string,
   { network, hello, refusals }: DialParts,
   events: DialEvents,

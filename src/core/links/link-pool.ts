@@ -20,7 +20,7 @@ const LINGER_MS = 1_000;
 const CHECK_MS = 1_000;
 
 /** A group that uses a connection. */
-export interface Subscriber {
+export interface LinkSubscriber {
   readonly group: number;
   /**
    * Called when the connection comes up, but not if it was already up when the group subscribed.
@@ -36,7 +36,7 @@ export class PooledConnection implements PeerEvents {
   /** Cancels the timer that closes it while it is not wanted. */
   cancelEnd: Cancel = () => {};
   /** Indexed by group, to route replies quickly. A group almost always has one subscriber. */
-  readonly #subscribers = new Map<number, readonly Subscriber[]>();
+  readonly #subscribers = new Map<number, readonly LinkSubscriber[]>();
   readonly #unwanted: () => void;
 
   constructor(address: string, options: ConnectionParts, unwanted: () => void) {
@@ -77,12 +77,12 @@ export class PooledConnection implements PeerEvents {
     return this.#subscribers.get(group)?.length ?? 0;
   }
 
-  add(subscriber: Subscriber): void {
+  add(subscriber: LinkSubscriber): void {
     const { group } = subscriber;
     this.#subscribers.set(group, [...(this.#subscribers.get(group) ?? []), subscriber]);
   }
 
-  remove(subscriber: Subscriber): void {
+  remove(subscriber: LinkSubscriber): void {
     const { group } = subscriber;
     const others = this.#subscribers.get(group)?.filter((other) => other !== subscriber) ?? [];
     if (others.length > 0) {
@@ -93,7 +93,7 @@ export class PooledConnection implements PeerEvents {
   }
 
   /** Notifies the subscribers that remain, because one callback may add or remove others. */
-  #notify(what: (subscriber: Subscriber) => void): void {
+  #notify(what: (subscriber: LinkSubscriber) => void): void {
     const { connected } = this.connection;
     for (const subscriber of [...this.#subscribers.values()].flat()) {
       const there = this.#subscribers.get(subscriber.group)?.includes(subscriber) === true;
@@ -120,7 +120,7 @@ export class LinkPool {
     return this.#kept.size;
   }
 
-  subscribe(address: string, subscriber: Subscriber): PooledConnection {
+  subscribe(address: string, subscriber: LinkSubscriber): PooledConnection {
     const pooled = this.#kept.get(address) ?? this.#open(address);
     pooled.add(subscriber);
     return pooled;

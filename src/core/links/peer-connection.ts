@@ -21,7 +21,7 @@ import type {
 } from "../contracts/protocol/messages.ts";
 import { LOADING, REFUSED } from "../contracts/protocol/protocol.ts";
 import { type Builds, levelMaxOf } from "./builds.ts";
-import { type DialParts, dial, type LinkTraffic } from "./handshake.ts";
+import { type DialParts, dialLink, type LinkTraffic } from "./handshake.ts";
 import { FIRST_PROBE, LATER_PROBE } from "./mtu-probe.ts";
 import type { Link } from "./network.ts";
 
@@ -210,7 +210,7 @@ export class PeerConnection {
     this.#pings = 0;
     this.#roundTripsMs = [];
     this.#greeted = false;
-    this.#link = dial(this.address, this.#options, {
+    this.#link = dialLink(this.address, this.#options, {
       greeted: (peer, helloBytes) => this.#onHello(peer, helloBytes),
       message: (message) => this.#onMessage(message),
       transferring: () => {

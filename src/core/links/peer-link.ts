@@ -7,7 +7,7 @@
 import type { Cancel } from "#base/clock.ts";
 import type { DiskStatus } from "../contracts/protocol/disk.ts";
 import type { AnswerMessage, DialerMessage, HelloMessage } from "../contracts/protocol/messages.ts";
-import type { LinkPool, PooledConnection, Subscriber } from "./link-pool.ts";
+import type { LinkPool, LinkSubscriber, PooledConnection } from "./link-pool.ts";
 import { BACKOFF_FIRST_MS, BACKOFF_MAX_MS, SILENCE_MAX_MS } from "./peer-connection.ts";
 
 /** A group's callbacks for its peers, which are identified by index. */
@@ -37,7 +37,7 @@ interface Unanswered {
   receivedMs: number | undefined;
 }
 
-export class PeerLink implements Subscriber {
+export class PeerLink implements LinkSubscriber {
   readonly address: string;
   readonly slot: number;
   /** The expected worker ID, in a partitioned cluster. */

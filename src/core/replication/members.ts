@@ -74,7 +74,7 @@ export function howToMove(members: readonly string[]): string {
 }
 
 /** The settings of a group, either configured on a node or stored in the group. */
-export interface GroupSettings {
+export interface MembershipSettings {
   /** The members' URLs. */
   readonly members: readonly string[];
   readonly writeQuorum: number;
@@ -85,8 +85,8 @@ export interface GroupSettings {
  * members' new addresses if they seem to have moved; see configuredMembers.
  */
 export function settingsThatDiffer(
-  configured: GroupSettings,
-  group: GroupSettings,
+  configured: MembershipSettings,
+  group: MembershipSettings,
   moved?: readonly string[],
 ): string[] {
   const sentences: string[] = [];

@@ -12,7 +12,7 @@ import { allocateAligned, BLOCK_BYTES, DirectFile } from "./direct-file.ts";
 import { DamagedRow, RECOVERY_ADVICE } from "./disk-error.ts";
 import { syncPath } from "./drive.ts";
 import {
-  findRecord,
+  findLogRecord,
   finishRecord,
   type LoggedChange,
   type LogStart,
@@ -162,7 +162,7 @@ export function* readLog(databasePath: string, start: LogStart): Generator<Logge
     checkNotNewer(bytes, spanId, `${path} and ${databasePath} are from different points in time`);
     let at = 0;
     for (;;) {
-      const found = findRecord(bytes, at, spanId);
+      const found = findLogRecord(bytes, at, spanId);
       if (found === undefined) break;
       if (found.number !== number) throw new DamagedRow("the log");
       yield readChanges(bytes, at);
@@ -176,7 +176,7 @@ export function* readLog(databasePath: string, start: LogStart): Generator<Logge
 /** A file that does not have this span yet must hold an earlier one, or nothing readable. */
 function checkNotNewer(bytes: Buffer, { salt, span }: SpanId, otherwise: string): void {
   const first = spanIdAt(bytes, 0);
-  if (first === undefined || findRecord(bytes, 0, first) === undefined) return;
+  if (first === undefined || findLogRecord(bytes, 0, first) === undefined) return;
   if (first.salt !== salt || first.span > span)
     throw new StorageError(`${otherwise}; ${RECOVERY_ADVICE}.`);
 }
@@ -184,7 +184,7 @@ function checkNotNewer(bytes: Buffer, { salt, span }: SpanId, otherwise: string)
 /** A torn record can only be the last one, so no valid record may follow it. */
 function checkEnd(bytes: Buffer, end: number, spanId: SpanId): void {
   for (let at = end + BLOCK_BYTES; at < bytes.length; at += BLOCK_BYTES) {
-    if (findRecord(bytes, at, spanId) !== undefined) throw new DamagedRow("the log");
+    if (findLogRecord(bytes, at, spanId) !== undefined) throw new DamagedRow("the log");
   }
 }
 

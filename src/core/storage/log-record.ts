@@ -151,7 +151,7 @@ export function spanIdAt(bytes: Buffer, at: number): SpanId | undefined {
 }
 
 /** Returns the number and end of the record at this offset, if it is intact and in this span. */
-export function findRecord(
+export function findLogRecord(
   bytes: Buffer,
   at: number,
   { salt, span }: SpanId,
@@ -164,7 +164,7 @@ export function findRecord(
   return { number: bytes.readDoubleLE(at + 16), end };
 }
 
-/** Decodes the changes of a record that `findRecord` has verified. */
+/** Decodes the changes of a record that `findLogRecord` has verified. */
 export function readChanges(bytes: Buffer, at: number): LoggedChange[] {
   const from = new ByteReader(bytes);
   from.skip(at + HEADER_BYTES);

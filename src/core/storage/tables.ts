@@ -20,10 +20,10 @@ type RecordColumns = [number, string, number];
 type LogColumns = [number, number, number, number];
 
 /** The statements that change entries, other than those of dropped sides. */
-export type RowWriter = Pick<EntryRows, "put" | "putUnlessNewer" | "remove">;
+export type RowStatements = Pick<EntryRows, "put" | "putUnlessNewer" | "remove">;
 
 /** Writes to the tables, and repeats the writes in a copy of them (see rewrite.ts). */
-export interface Mirror extends RowWriter {
+export interface Mirror extends RowStatements {
   /** Called after a rollback or a migration, which the copy can't follow. */
   cancel(): void;
 }
@@ -94,7 +94,7 @@ export class Tables {
   }
 
   /** Entries must be written through this, so that a rewrite in progress gets them too. */
-  get writer(): RowWriter {
+  get writer(): RowStatements {
     return this.mirror ?? this.rows;
   }
 

@@ -39,12 +39,12 @@ export interface HeartbeatsOptions {
 }
 
 /** The state of the connection to the controller. `reason` is a message for the operator. */
-export type Contact =
+export type ControllerContact =
   | { readonly state: "none" | "heard"; readonly reason?: undefined }
   | { readonly state: "lost" | "refused"; readonly reason: string };
 
 export class Heartbeats {
-  contact: Contact = { state: "none" };
+  contact: ControllerContact = { state: "none" };
   readonly #options: HeartbeatsOptions;
   /** The last acknowledged report of each partition. If undefined, the next heartbeat sends all. */
   #acknowledged: ReadonlyMap<number, string> | undefined;

@@ -4,7 +4,7 @@ import type { Readiness } from "../contracts/interfaces/service.ts";
 import { replicasOf } from "../contracts/protocol/assignment.ts";
 import type { Node } from "../replication/node/node.ts";
 import { notReady } from "../routing/refusals.ts";
-import type { Contact } from "./heartbeats.ts";
+import type { ControllerContact } from "./heartbeats.ts";
 import { firstFew, notRegistered } from "./refusals.ts";
 import type { WorkerMap } from "./worker-map.ts";
 
@@ -13,7 +13,7 @@ export interface ReadinessOptions {
   readonly map: WorkerMap;
   /** The controller's URL, for messages. */
   readonly controller: () => string;
-  readonly contact: () => Contact;
+  readonly contact: () => ControllerContact;
 }
 
 /** Learners count too, so that a rolling restart waits until each worker has fully caught up. */

@@ -3,7 +3,7 @@
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Assignment } from "../contracts/protocol/assignment.ts";
 import type { PartitionRoute } from "../routing/topology.ts";
-import type { Contact } from "./heartbeats.ts";
+import type { ControllerContact } from "./heartbeats.ts";
 
 /** The partition's primary according to this assignment. */
 export function routeOf(partition: number, assignment: Assignment | undefined): PartitionRoute {
@@ -26,7 +26,7 @@ export function noPrimary(where: PartitionRoute, why: string): KvError {
 }
 
 /** No controller has accepted this worker yet. A reason replaces the default message. */
-export function notRegistered(controller: string, { reason }: Contact): KvError {
+export function notRegistered(controller: string, { reason }: ControllerContact): KvError {
   return refusal(
     "recovering",
     reason ?? `This worker is waiting to register with its controller at ${controller}; try again.`,

@@ -1,6 +1,6 @@
 /** Logging in to a real etcd that has authentication enabled. */
 import { describe, expect, test } from "bun:test";
-import type { Leadership } from "#core/contracts/interfaces/shared-store.ts";
+import type { ControllerLeadership } from "#core/contracts/interfaces/shared-store.ts";
 import { EtcdStore } from "#core/storage/etcd/store.ts";
 import { call } from "../../support/http/call.ts";
 import { untilBody } from "../../support/http/until-answer.ts";
@@ -39,7 +39,8 @@ describe.skipIf(!HAS_ETCD)("with a user, a controller", () => {
       { endpoints: [etcd.url], user: "kv", password: PASSWORD },
       "kvnode",
     );
-    const lead = async () => (await (await store.observe()).acquire(LEADER, 60_000)) as Leadership;
+    const lead = async () =>
+      (await (await store.observe()).acquire(LEADER, 60_000)) as ControllerLeadership;
     const leadership = await lead();
     await leadership.load();
     const commit = (id: string) => leadership.commit([{ kind: "worker", id, value: 1 }]);

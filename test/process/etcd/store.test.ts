@@ -1,7 +1,7 @@
 /** The controllers' store against a real etcd: atomic commits, fencing, failover and bad input. */
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import type { RecordChange } from "#core/contracts/interfaces/controller-store.ts";
-import type { Leadership } from "#core/contracts/interfaces/shared-store.ts";
+import type { ControllerLeadership } from "#core/contracts/interfaces/shared-store.ts";
 import { EtcdClient } from "#core/storage/etcd/client.ts";
 import { EtcdStore } from "#core/storage/etcd/store.ts";
 import { Credentials } from "../../support/processes/credentials.ts";
@@ -25,7 +25,9 @@ const worker = (id: string, value = 1): RecordChange => ({ kind: "worker", id, v
 
 /** Takes the lead from whoever has it. */
 async function lead(store: EtcdStore) {
-  const leadership = (await (await store.observe()).acquire(leader(), 60_000)) as Leadership;
+  const leadership = (await (
+    await store.observe()
+  ).acquire(leader(), 60_000)) as ControllerLeadership;
   return { leadership, records: await leadership.load() };
 }
 

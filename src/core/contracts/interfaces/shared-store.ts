@@ -38,10 +38,10 @@ export interface Observation {
    * Takes the leadership, even from a current leader. Resolves to undefined if the store has
    * changed since this observation.
    */
-  acquire(leader: LeaderRecord, leaseMs: number): Promise<Leadership | undefined>;
+  acquire(leader: LeaderRecord, leaseMs: number): Promise<ControllerLeadership | undefined>;
 }
 
-export interface Leadership {
+export interface ControllerLeadership {
   /** How long the leadership lasts after it was acquired or renewed. */
   readonly leaseMs: number;
   /** The store's version after the last commit that is known to have succeeded. */

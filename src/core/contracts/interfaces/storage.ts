@@ -30,7 +30,7 @@ export interface GroupChange {
   readonly urgent?: boolean;
 }
 
-export type Change = Omit<GroupChange, "group" | "record">;
+export type ReplicaChange = Omit<GroupChange, "group" | "record">;
 
 /** The feature level is stored as an empty group whose number no partition can have. */
 export const LEVEL_GROUP = 2 ** 31 - 2;

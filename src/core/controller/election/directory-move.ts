@@ -5,8 +5,8 @@
  */
 
 import type {
+  ControllerLeadership,
   FormerStore,
-  Leadership,
   Observation,
 } from "../../contracts/interfaces/shared-store.ts";
 import type { ClusterIdentity } from "../../contracts/protocol/assignment.ts";
@@ -52,7 +52,7 @@ export class DirectoryMove {
   }
 
   /** The leadership must have been loaded from an empty store. */
-  async copyTo(leadership: Leadership): Promise<FormerStore["records"]> {
+  async copyTo(leadership: ControllerLeadership): Promise<FormerStore["records"]> {
     const records = this.#former.records.filter(({ kind }) => kind !== "moved");
     this.#mark("started");
     await leadership.commit(records);

@@ -10,8 +10,8 @@ import type { ControllerName } from "../../contracts/api/status.ts";
 import { ControllerCounters } from "../../contracts/interfaces/controller-service.ts";
 import type { StoredRecord } from "../../contracts/interfaces/controller-store.ts";
 import type {
+  ControllerLeadership,
   FormerStore,
-  Leadership,
   Observation,
   SharedStore,
 } from "../../contracts/interfaces/shared-store.ts";
@@ -184,7 +184,7 @@ export class Election {
     await this.#renew(term);
   }
 
-  async #load(leadership: Leadership, moves: boolean): Promise<readonly StoredRecord[]> {
+  async #load(leadership: ControllerLeadership, moves: boolean): Promise<readonly StoredRecord[]> {
     const stored = await leadership.load();
     if (!moves || this.#move === undefined) return stored;
     const records = await this.#move.copyTo(leadership);

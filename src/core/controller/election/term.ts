@@ -7,18 +7,18 @@
 
 import type { Logger } from "#base/logging/log.ts";
 import type { RecordChange, StoredRecord } from "../../contracts/interfaces/controller-store.ts";
-import type { Leadership } from "../../contracts/interfaces/shared-store.ts";
+import type { ControllerLeadership } from "../../contracts/interfaces/shared-store.ts";
 import { Controller, type ControllerParts } from "../controller.ts";
 import { ControllerView } from "../service.ts";
 
 export interface TermParts extends Omit<ControllerParts, "store"> {
-  readonly leadership: Leadership;
+  readonly leadership: ControllerLeadership;
   readonly records: readonly StoredRecord[];
   onFailure(error: unknown): void;
 }
 
 export class Term {
-  readonly leadership: Leadership;
+  readonly leadership: ControllerLeadership;
   readonly controller: Controller;
   readonly view: ControllerView;
   /** Resolves when every decision so far is stored, and rejects if that will never be known. */

@@ -10,7 +10,7 @@ import { assertRule } from "../assert-rule.ts";
 import { LeaderClock } from "../clock/leader-clock.ts";
 import { REMOVED } from "../membership/roster.ts";
 import { type Campaign, newGroup } from "./campaign.ts";
-import { Candidate, type Outcome } from "./candidate.ts";
+import { type CampaignOutcome, Candidate } from "./candidate.ts";
 import type { CandidateRoleHost } from "./hosts.ts";
 import type { Elected, RoleParts } from "./leader-role.ts";
 import { superseded } from "./refusals.ts";
@@ -114,7 +114,7 @@ export class CandidateRole {
     this.#inherit(epoch, stateMerge.finish(), false);
   }
 
-  #onOutcome(outcome: Outcome): void {
+  #onOutcome(outcome: CampaignOutcome): void {
     const state = this.#state;
     switch (outcome.step) {
       case "lead":

@@ -54,14 +54,14 @@ const HURRY_FIRST_MS = 25;
 const HURRY_LAST_MS = 200;
 
 /** How a campaign ends: with a victory, or with a result of the pre-vote. */
-export type Outcome = ({ readonly step: "lead" } & Victory) | PreVoteEnd;
+export type CampaignOutcome = ({ readonly step: "lead" } & Victory) | PreVoteEnd;
 
 export interface CandidateOptions extends PreVoteOptions {
   readonly state: CandidateHost;
   /** Collects the members' reports of the time. */
   readonly leaderClock: LeaderClock;
   /** Called at most once. */
-  onOutcome(outcome: Outcome): void;
+  onOutcome(outcome: CampaignOutcome): void;
 }
 
 export class Candidate {

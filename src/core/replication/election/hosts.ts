@@ -4,7 +4,7 @@
  * the leader.
  */
 
-import type { Change } from "../../contracts/interfaces/storage.ts";
+import type { ReplicaChange } from "../../contracts/interfaces/storage.ts";
 import type { Assignment, ClusterIdentity } from "../../contracts/protocol/assignment.ts";
 import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
 import type { IncarnationRecord } from "../../entries/group/membership.ts";
@@ -52,7 +52,7 @@ export interface AcceptorHost extends TurnHost {
 }
 
 export interface CandidateHost extends TurnHost {
-  stage(change: Change | undefined): void;
+  stage(change: ReplicaChange | undefined): void;
   possibleLoss(sentence: string, absent?: readonly number[]): void;
 }
 

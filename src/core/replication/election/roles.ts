@@ -18,7 +18,7 @@ import { generationOf } from "../../entries/formats/epoch.ts";
 import type { Link } from "../../links/network.ts";
 import type { Member } from "../../links/peer-link.ts";
 import { PeerLinks } from "../../links/peer-links.ts";
-import type { Leadership } from "../follower/group-follower.ts";
+import type { FollowedLeader } from "../follower/group-follower.ts";
 import { givesWay } from "../founding.ts";
 import { settingsThatDiffer } from "../members.ts";
 import { REMOVED } from "../membership/roster.ts";
@@ -46,7 +46,7 @@ export class Roles {
   /** Set from the naming of a successor until the leader's link closes or another node leads. */
   #expectsSuccessor = false;
   /** The leader, or the candidate with this node's vote, that the election timer waits for. */
-  #awaited: Leadership | undefined;
+  #awaited: FollowedLeader | undefined;
   #settingsChecked = false;
   #stopped = false;
 
@@ -271,7 +271,7 @@ export class Roles {
   }
 
   /** Ends every role in an older epoch, because another node leads this one or has this vote. */
-  yieldTo(rival: Leadership): void {
+  yieldTo(rival: FollowedLeader): void {
     const { epoch } = rival;
     const { leader } = this.#state;
     if (leader !== undefined && leader.epoch < epoch) {

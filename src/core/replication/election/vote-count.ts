@@ -40,7 +40,7 @@ import { compareProgress } from "../rollback/positions.ts";
 import { newestIncarnationRecords } from "../votes.ts";
 
 /** What a new leader starts with, besides the entries. */
-export interface StateMerge {
+export interface MergedState {
   /** Everything up to this sequence number is committed and present in the merged state. */
   readonly commitWatermark: number;
   /** The highest sequence number that any member reported. The next one is free. */
@@ -72,7 +72,7 @@ export type ElectionDecision =
       readonly unused: boolean;
     }
   /** This node was the last leader and no other has led since, so its state is the group's. */
-  | ({ readonly step: "again" } & StateMerge)
+  | ({ readonly step: "again" } & MergedState)
   | ({
       readonly step: "merge";
       /** The sources' synced epoch. */
@@ -83,7 +83,7 @@ export type ElectionDecision =
       readonly mayLoseWrites: boolean;
       /** The slots that have not replied, or whose vote is in doubt. */
       readonly missing: readonly number[];
-    } & StateMerge);
+    } & MergedState);
 
 interface Received {
   readonly answer: VoteState;
@@ -391,7 +391,7 @@ export class VoteCount {
     );
   }
 
-  #stateMerge(sources: readonly VoteState[]): StateMerge {
+  #stateMerge(sources: readonly VoteState[]): MergedState {
     const received = [...this.#received.values()].map(({ answer }) => answer.sequence);
     return {
       commitWatermark: maxOf(sources.map((source) => source.commitWatermark)),

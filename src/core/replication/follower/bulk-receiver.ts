@@ -5,13 +5,13 @@ import { checksumOf, IncomingImage } from "./incoming-image.ts";
 import { Overlay } from "./overlay.ts";
 import type { Room } from "./room.ts";
 import { Snapshot } from "./snapshot.ts";
-import type { Target } from "./watermark.ts";
+import type { ReceivingState } from "./watermark.ts";
 
 /** What this needs from its Follower. */
 interface BulkHost {
   readonly room: Room;
   createReplica(): Replica;
-  targetOf(epoch: number): Target | undefined;
+  targetOf(epoch: number): ReceivingState | undefined;
   beginSnapshot(epoch: number, since: number): Snapshot;
   /** Makes the leader start over from what the follower has. */
   reportState(): void;

@@ -1,5 +1,5 @@
 /** Collects a follower's changes for the next storage transaction. */
-import type { Change } from "../../contracts/interfaces/storage.ts";
+import type { ReplicaChange } from "../../contracts/interfaces/storage.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { toBlock } from "../../entries/formats/entry-block.ts";
 
@@ -11,7 +11,7 @@ type Collected = Record<"clearIncoming" | "adopt", boolean> &
     blocks: Uint8Array[];
   };
 
-export class Changes {
+export class UnstoredChanges {
   #next = noChange();
   /** A transaction stages before it adopts, so a snapshot that begins later waits for the next. */
   #staging = this.#next;
@@ -52,7 +52,7 @@ export class Changes {
   }
 
   /** Returns the changes and starts anew, or returns undefined if nothing has changed. */
-  take(): Change | undefined {
+  take(): ReplicaChange | undefined {
     const change = this.#next;
     if (change.unpacked.length > 0) change.blocks.push(toBlock(change.unpacked.splice(0)));
     const count = change.incoming.length + change.forgotten.length + change.entries.length;

@@ -9,7 +9,7 @@ import type { Storing } from "../../contracts/protocol/replica-state.ts";
 import { sizeOf } from "../../entries/formats/packed-entry.ts";
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import type { Replica } from "../../entries/replica.ts";
-import type { Changes, Medium } from "./changes.ts";
+import type { Medium, UnstoredChanges } from "./changes.ts";
 
 /** A step of indexing takes about as long as staging this much in rows. */
 export const INDEXING_STEP_BYTES = 16 * 1024;
@@ -26,7 +26,7 @@ export class DeferredStaging {
   readonly #medium: Medium;
   readonly #steps: Iterator<number>;
 
-  constructor(replica: Replica, medium: Medium, changes: Changes) {
+  constructor(replica: Replica, medium: Medium, changes: UnstoredChanges) {
     replica.deferIndexes("version");
     this.replica = replica;
     this.#medium = medium;
@@ -52,7 +52,7 @@ export class DeferredStaging {
   }
 
   /** Yields the cost of each step. */
-  *#staging(changes: Changes): Generator<number> {
+  *#staging(changes: UnstoredChanges): Generator<number> {
     for (const block of this.replica.indexing({ withBlocks: this.#medium === "file" })) {
       if (block !== undefined) changes.stageBlock(block);
       yield block === undefined ? INDEXING_STEP_BYTES : BLOCK_COST * block.length;

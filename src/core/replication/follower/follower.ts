@@ -19,7 +19,7 @@
  */
 
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { Change } from "../../contracts/interfaces/storage.ts";
+import type { ReplicaChange } from "../../contracts/interfaces/storage.ts";
 import type { HeartbeatMessage } from "../../contracts/protocol/messages.ts";
 import type {
   Acknowledgement,
@@ -36,14 +36,14 @@ import type { Holding } from "../holding.ts";
 import type { Lookup } from "../rollback/missing-writes.ts";
 import { TombstoneDropper } from "../tombstone-dropper.ts";
 import { BulkReceiver } from "./bulk-receiver.ts";
-import { Changes } from "./changes.ts";
+import { UnstoredChanges } from "./changes.ts";
 import { KeptRemovals } from "./kept-removals.ts";
 import { Overlay } from "./overlay.ts";
 import { OwnState } from "./own-state.ts";
 import { AMPLE_ROOM, type Room } from "./room.ts";
 import { Snapshot } from "./snapshot.ts";
 import { UncommittedTail } from "./uncommitted-tail.ts";
-import type { Target } from "./watermark.ts";
+import type { ReceivingState } from "./watermark.ts";
 
 type Destination = "uncommitted tail" | "kept removals" | "own state" | "snapshot" | "overlay";
 
@@ -53,7 +53,7 @@ export class Follower {
   restartReason: "stale" | "snapshot" = "stale";
   readonly #createReplica: () => Replica;
   readonly #room: Room;
-  readonly #changes = new Changes();
+  readonly #changes = new UnstoredChanges();
   readonly #dropper = new TombstoneDropper();
   readonly #own: OwnState;
   /** The state that will replace `#own`, while it is being built. */
@@ -362,7 +362,7 @@ export class Follower {
   }
 
   /** Returns what must be stored before any reply is sent, or undefined if nothing changed. */
-  takeChange(): Change | undefined {
+  takeChange(): ReplicaChange | undefined {
     const snapshot = this.#hasLeader ? this.#snapshot : undefined;
     const outcome = snapshot?.continue(this.#room.stagingBytes, this.#changes);
     if (snapshot !== undefined && outcome === "invalid") {
@@ -433,7 +433,7 @@ export class Follower {
   }
 
   /** Whether the next vote would use this state. Votes wait for a snapshot that is loading. */
-  #votesWith(target: Target): boolean {
+  #votesWith(target: ReceivingState): boolean {
     return target === this.#own.target || this.loading;
   }
 
@@ -441,7 +441,7 @@ export class Follower {
    * Chooses where an entry of a page goes; DESIGN.md has the reasons as a table. Entries up to
    * `bypassUpTo` may bypass the overlay.
    */
-  #destinationOf(target: Target, entry: Entry, bypassUpTo: number): Destination {
+  #destinationOf(target: ReceivingState, entry: Entry, bypassUpTo: number): Destination {
     const isCommitted = entry.sequence <= target.commitWatermark;
     if (!isCommitted && this.#votesWith(target) && INJECTED_BUG !== "half-inherited") {
       return "uncommitted tail";
@@ -456,13 +456,13 @@ export class Follower {
     return bypasses ? "own state" : "overlay";
   }
 
-  #isKeptRemoval(target: Target, entry: Entry): boolean {
+  #isKeptRemoval(target: ReceivingState, entry: Entry): boolean {
     const removals = this.#removals;
     return target === this.#own.target && removals.shouldWait(entry, this.replica, removals.bytes);
   }
 
   /** Puts each entry of a page in its destination. */
-  #distribute(target: Target, entries: readonly Entry[], bypassUpTo: number): void {
+  #distribute(target: ReceivingState, entries: readonly Entry[], bypassUpTo: number): void {
     this.#applyTail(target, target.commitWatermark);
     const uncommitted: Entry[] = [];
     for (const entry of entries) {
@@ -480,7 +480,7 @@ export class Follower {
     this.#tail.keep(uncommitted);
   }
 
-  #applyTail(target: Target, upTo: number): void {
+  #applyTail(target: ReceivingState, upTo: number): void {
     for (const entry of this.#votesWith(target) ? this.#tail.take(upTo) : []) {
       if (entry.sequence <= target.watermark.value) continue;
       if (this.#isKeptRemoval(target, entry)) this.#removals.keep(entry);
@@ -494,7 +494,7 @@ export class Follower {
     }
   }
 
-  #apply(target: Target, entry: Entry): void {
+  #apply(target: ReceivingState, entry: Entry): void {
     if (target === this.#own.target) {
       this.#own.apply(entry);
     } else if (target instanceof Snapshot) {
@@ -507,7 +507,7 @@ export class Follower {
   /**
    * Raises the watermark after the last page, and switches to the new state once it is complete.
    */
-  #advance(target: Target): void {
+  #advance(target: ReceivingState): void {
     const { jump } = target;
     if (jump !== undefined) {
       const filled = target.watermark.wouldReach(jump.to, jump.needs);
@@ -558,14 +558,14 @@ export class Follower {
     this.bulk.synced();
   }
 
-  #targetOf(epoch: number): Target | undefined {
+  #targetOf(epoch: number): ReceivingState | undefined {
     const target = this.#incoming ?? this.#own.target;
     return target.epoch === epoch && epoch > 0 ? target : undefined;
   }
 }
 
 /** Whether the page should have brought tombstones that the leader has purged. */
-function needsSnapshot(target: Target, { horizon = 0, upTo }: CatchUpPage): boolean {
+function needsSnapshot(target: ReceivingState, { horizon = 0, upTo }: CatchUpPage): boolean {
   const has = Math.max(target.watermark.value, target.pagedTo, target.since);
   // It may have received the purged range as new entries.
   const isStale =

@@ -18,7 +18,7 @@ import type { Holding } from "../holding.ts";
 import { Follower } from "./follower.ts";
 import type { Room } from "./room.ts";
 
-export interface Leadership {
+export interface FollowedLeader {
   readonly link: Link;
   readonly epoch: number;
   /** URL of the leader. */
@@ -37,7 +37,7 @@ export type FlowMessage =
 export class GroupFollower {
   readonly core: Follower;
   readonly #group: number;
-  #leadership: Leadership | undefined;
+  #leadership: FollowedLeader | undefined;
   /** The leader's incarnation records, held until this follower is synced. */
   #incarnationRecords: readonly IncarnationRecord[] = [];
   #leaves = false;
@@ -49,7 +49,7 @@ export class GroupFollower {
     this.core = new Follower(() => new Replica(), holding, room);
   }
 
-  get leadership(): Leadership | undefined {
+  get leadership(): FollowedLeader | undefined {
     return this.#leadership;
   }
 
@@ -62,7 +62,7 @@ export class GroupFollower {
   }
 
   /** Starts following this leader. For `sharedUpTo`, see Follower.ledBy. */
-  follow(leadership: Leadership, sharedUpTo: number): void {
+  follow(leadership: FollowedLeader, sharedUpTo: number): void {
     this.#leadership = leadership;
     this.#silent = this.#leaves;
     this.#incarnationRecords = [];

@@ -7,7 +7,7 @@ import { roundBytes } from "#base/bytes.ts";
 import type { PauseMessage } from "../../contracts/protocol/messages.ts";
 import type { Link } from "../../links/network.ts";
 import { marginOf } from "../resources/memory.ts";
-import type { Leadership } from "./group-follower.ts";
+import type { FollowedLeader } from "./group-follower.ts";
 import type { FollowerHost } from "./host.ts";
 
 /** A report is due when the room has changed by this share of the margin. */
@@ -16,9 +16,9 @@ const STEP_SHARE = 1 / 4;
 export class MemoryReports {
   readonly #state: FollowerHost;
   readonly #stepBytes: number;
-  #reportedTo: Leadership | undefined;
+  #reportedTo: FollowedLeader | undefined;
   #roomBytes = 0;
-  #pause: { readonly by: Leadership; readonly reason: string } | undefined;
+  #pause: { readonly by: FollowedLeader; readonly reason: string } | undefined;
 
   constructor(state: FollowerHost) {
     this.#state = state;

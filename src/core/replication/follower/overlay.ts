@@ -16,7 +16,7 @@ import type { Entry } from "../../entries/formats/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Holding } from "../holding.ts";
 import type { Room } from "./room.ts";
-import { type Jump, type Target, Watermark } from "./watermark.ts";
+import { type Jump, type ReceivingState, Watermark } from "./watermark.ts";
 
 /** The number of keys per comparison, which limits the size of the request and the reply. */
 const KEYS_AT_ONCE = 500;
@@ -27,7 +27,7 @@ interface OverlayLimits extends Pick<Room, "divergentBytes"> {
 }
 
 /** The new state of a follower that has a state from an earlier epoch. */
-export class Overlay implements Target {
+export class Overlay implements ReceivingState {
   readonly epoch: number;
   /** Only the entries received from the new leader. */
   readonly replica: Replica;
@@ -141,7 +141,7 @@ export class Overlay implements Target {
   }
 
   /** Returns the follower's new state, with `base` as its replica. */
-  over(base: Replica): Target {
+  over(base: Replica): ReceivingState {
     const { epoch, watermark, since, pagedTo, commitWatermark, jump, jumped } = this;
     return { epoch, replica: base, watermark, since, pagedTo, commitWatermark, jump, jumped };
   }

@@ -10,14 +10,14 @@ import { QUORUM_KEY } from "../../entries/group/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { assertRule } from "../assert-rule.ts";
 import type { Holding } from "../holding.ts";
-import type { Changes } from "./changes.ts";
+import type { UnstoredChanges } from "./changes.ts";
 import type { Overlay } from "./overlay.ts";
 import { ReadView, type Shown } from "./read-view.ts";
 import type { Snapshot } from "./snapshot.ts";
-import { type Target, Watermark } from "./watermark.ts";
+import { type ReceivingState, Watermark } from "./watermark.ts";
 
 export class OwnState {
-  target: Target;
+  target: ReceivingState;
   /**
    * Catch-up sends only the newest entry of each key, so the group's states before this sequence
    * number cannot be reconstructed here.
@@ -26,11 +26,15 @@ export class OwnState {
   /** The view is lost, after a restart or for lack of memory, so a batch may show in part. */
   showsPartlyApplied: boolean;
   readonly #createReplica: () => Replica;
-  readonly #changes: Changes;
+  readonly #changes: UnstoredChanges;
   /** What clients read while catch-up is incomplete. */
   #readView: ReadView | undefined;
 
-  constructor(createReplica: () => Replica, changes: Changes, holding: Holding | undefined) {
+  constructor(
+    createReplica: () => Replica,
+    changes: UnstoredChanges,
+    holding: Holding | undefined,
+  ) {
     this.#createReplica = createReplica;
     this.#changes = changes;
     this.showsPartlyApplied = holding?.partlyApplied ?? false;
@@ -165,7 +169,7 @@ export class OwnState {
     this.#readView = undefined;
   }
 
-  #switchTo(target: Target, horizon: number): void {
+  #switchTo(target: ReceivingState, horizon: number): void {
     this.target = target;
     if (INJECTED_BUG !== "horizon-forgotten") {
       target.replica.raiseHorizon(horizon);

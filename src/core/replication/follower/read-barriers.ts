@@ -13,7 +13,7 @@ import type { BarrierReader, Freshness } from "../../contracts/interfaces/servic
 import type { BarrierMessage } from "../../contracts/protocol/messages.ts";
 import type { Link } from "../../links/network.ts";
 import { assertRule } from "../assert-rule.ts";
-import type { Leadership } from "./group-follower.ts";
+import type { FollowedLeader } from "./group-follower.ts";
 import type { FollowerHost } from "./host.ts";
 import { LeaderWait } from "./leader-wait.ts";
 
@@ -24,7 +24,7 @@ const SWEEP_EVERY_MS = 20;
 
 interface Barrier {
   readonly number: number;
-  readonly leadership: Leadership;
+  readonly leadership: FollowedLeader;
   readonly deadlineMs: number;
   readonly readers: BarrierReader[];
   answer: BarrierMessage | undefined;

@@ -6,12 +6,12 @@
 import type { Storing } from "../../contracts/protocol/replica-state.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
-import type { Changes, Medium } from "./changes.ts";
+import type { Medium, UnstoredChanges } from "./changes.ts";
 import { DeferredStaging } from "./deferred-staging.ts";
 import type { IncomingImage } from "./incoming-image.ts";
-import { type Jump, type Target, Watermark } from "./watermark.ts";
+import { type Jump, type ReceivingState, Watermark } from "./watermark.ts";
 
-export class Snapshot implements Target {
+export class Snapshot implements ReceivingState {
   readonly epoch: number;
   /** Unused while `place` is "disk". */
   replica: Replica;
@@ -67,7 +67,7 @@ export class Snapshot implements Target {
     return this.complete ? this.unstaged?.progress : undefined;
   }
 
-  apply(entry: Entry, changes: Changes): void {
+  apply(entry: Entry, changes: UnstoredChanges): void {
     this.#received += 1;
     const isNew = this.place === "disk" || this.replica.apply(entry, true);
     if (isNew && this.unstaged?.collecting !== true) {
@@ -76,7 +76,7 @@ export class Snapshot implements Target {
   }
 
   /** Stops indexing and staging entries as they arrive. */
-  deferStaging(medium: Medium, changes: Changes): void {
+  deferStaging(medium: Medium, changes: UnstoredChanges): void {
     if (this.place !== "memory" || this.#deferredTo !== undefined) return;
     this.#deferredTo = medium;
     if (medium === "file") changes.clearStaged();
@@ -84,7 +84,7 @@ export class Snapshot implements Target {
   }
 
   /** Does about this much of the work on its image or its deferred entries. */
-  continue(bytes: number, changes: Changes): "done" | "invalid" | undefined {
+  continue(bytes: number, changes: UnstoredChanges): "done" | "invalid" | undefined {
     const { image } = this;
     if (image === undefined) {
       if (!this.unstaged?.continue(bytes)) return undefined;

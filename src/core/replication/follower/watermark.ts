@@ -78,7 +78,7 @@ export class Watermark {
 }
 
 /** The state that the leader's entries are applied to: the follower's own, or its replacement. */
-export interface Target {
+export interface ReceivingState {
   readonly epoch: number;
   readonly replica: Replica;
   readonly watermark: Watermark;

@@ -12,7 +12,7 @@ import type { Evictor } from "../../contracts/api/memory.ts";
 import type { ReportUsageMessage, UsageMessage } from "../../contracts/protocol/messages.ts";
 import type { KeyUsage, KeyUse } from "../../entries/indexes/key-usage.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
-import type { Leadership } from "../follower/group-follower.ts";
+import type { FollowedLeader } from "../follower/group-follower.ts";
 import { overdraftOf } from "../resources/memory.ts";
 import type { GroupState } from "./group-state.ts";
 
@@ -25,7 +25,7 @@ export class GroupCache implements Evictor {
   readonly #state: GroupState;
   readonly #links: () => PeerLinks | undefined;
   /** The leader that knows this node's setting. */
-  #greeted: Leadership | undefined;
+  #greeted: FollowedLeader | undefined;
   /** The marks for which this node has asked a leader, or which it has had as one. */
   #filled: KeyUsage | undefined;
   #neededBytes = 0;

@@ -7,7 +7,7 @@
 import { printableKey } from "#base/binary-keys.ts";
 import { randomId } from "#base/random.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { Change, GroupChange } from "../../contracts/interfaces/storage.ts";
+import type { GroupChange, ReplicaChange } from "../../contracts/interfaces/storage.ts";
 import type { Assignment, ClusterIdentity } from "../../contracts/protocol/assignment.ts";
 import {
   emptyRecord,
@@ -308,7 +308,7 @@ export class GroupState {
   }
 
   /** Adds a change to this turn's storage transaction. */
-  stage(change: Change | undefined): void {
+  stage(change: ReplicaChange | undefined): void {
     this.#keeper.stage(change);
   }
 

@@ -7,7 +7,7 @@
 
 import type { Clock } from "#base/clock.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { Change, GroupChange } from "../../contracts/interfaces/storage.ts";
+import type { GroupChange, ReplicaChange } from "../../contracts/interfaces/storage.ts";
 import type { ClockReading, GroupRecord } from "../../contracts/protocol/group-record.ts";
 import { isMetadata } from "../../entries/group/group-metadata.ts";
 import { assertRule } from "../assert-rule.ts";
@@ -32,7 +32,7 @@ export class RecordKeeper {
   #changed = false;
   #refreshes = false;
   #storedMs = Number.NEGATIVE_INFINITY;
-  #staged: Change[] = [];
+  #staged: ReplicaChange[] = [];
   readonly #readClock: () => ClockReading | undefined;
   #writtenMs = Number.NEGATIVE_INFINITY;
   /** How many transactions there have been since the last pause of RECORD_EVERY_MS. */
@@ -83,7 +83,7 @@ export class RecordKeeper {
     }
   }
 
-  stage(change: Change | undefined): void {
+  stage(change: ReplicaChange | undefined): void {
     if (change !== undefined) {
       this.#staged.push(change);
     }

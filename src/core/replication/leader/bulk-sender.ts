@@ -5,7 +5,7 @@
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import { buildOf } from "../../links/builds.ts";
 import { checksumOf } from "../follower/incoming-image.ts";
-import type { Image } from "../resources/images.ts";
+import type { OutgoingImage } from "../resources/images.ts";
 import type { SendingParts } from "./sender.ts";
 
 /** Fewer entries take a fraction of a second in any case. */
@@ -27,7 +27,7 @@ interface Transfer {
 }
 
 interface Sending {
-  readonly image: Image;
+  readonly image: OutgoingImage;
   readonly upTo: number;
   readonly sinceMs: number;
   sent: number;

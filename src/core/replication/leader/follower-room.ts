@@ -8,7 +8,7 @@
 import type { MemoryMessage } from "../../contracts/protocol/messages.ts";
 import { dataLimitOf, marginOf, overdraftOf } from "../resources/memory.ts";
 
-export type Report = Pick<MemoryMessage, "limitBytes" | "dataBytes" | "replicaBytes">;
+export type MemoryReport = Pick<MemoryMessage, "limitBytes" | "dataBytes" | "replicaBytes">;
 
 /**
  * By how many margins a follower may exceed its limit. One that has restarted must be able to get
@@ -21,7 +21,7 @@ const RESUME_MARGINS = 0.5;
 const LEVEL_SHARE = 1 / 16;
 
 /** The follower's room once its replica has `leaderBytes`. It is negative above its limit. */
-export function roomAt({ limitBytes, dataBytes, replicaBytes }: Report, leaderBytes: number) {
+export function roomAt({ limitBytes, dataBytes, replicaBytes }: MemoryReport, leaderBytes: number) {
   return dataLimitOf(limitBytes) - (dataBytes - replicaBytes + leaderBytes);
 }
 
@@ -39,7 +39,7 @@ export interface PauseInput {
 }
 
 /** Whether sending the follower more data would take it too far above its limit. */
-export function mustPause(report: Report, input: PauseInput): boolean {
+export function mustPause(report: MemoryReport, input: PauseInput): boolean {
   const { leaderBytes, excessBytes, learner, needed, refuses, paused } = input;
   // Even far above its limit, a follower gets the deletes that make its replica smaller.
   const lackedBytes = leaderBytes - report.replicaBytes;

@@ -12,7 +12,7 @@ import { type KvError, refusal } from "#base/errors.ts";
 import type { Eviction, Evictor, MemoryPressure } from "../../contracts/api/memory.ts";
 import type { EvictionScope } from "../../entries/keys/databases.ts";
 import { dataLimitOf, limitFor, type Memory, marginOf, overdraftOf } from "../resources/memory.ts";
-import { mustPause, type Report, roomAt } from "./follower-room.ts";
+import { type MemoryReport, mustPause, roomAt } from "./follower-room.ts";
 import type { SendingParts } from "./sender.ts";
 
 /** Another partition evicts instead of this one if it has this many times as many keys. */
@@ -21,7 +21,7 @@ const LARGER_FACTOR = 1.25;
 /** A follower that has reported its memory on the current connection. */
 interface Reporter {
   readonly index: number;
-  report: Report;
+  report: MemoryReport;
   /** A pause before its first acknowledgement would leave it unable to answer heartbeats. */
   acknowledged: boolean;
   paused: boolean;
@@ -150,7 +150,7 @@ export class GroupMemory implements MemoryPressure {
     return reporter !== undefined && this.#roomOf(reporter) <= 0;
   }
 
-  reported(index: number, report: Report): void {
+  reported(index: number, report: MemoryReport): void {
     const reporter = this.#find(index) ?? { index, report, acknowledged: false, paused: false };
     reporter.report = report;
     if (!this.#reporters.includes(reporter)) {

@@ -43,7 +43,7 @@ import {
   PendingWrites,
   type ReleasedWrite,
 } from "./pending-writes.ts";
-import { type Held, Progress } from "./progress.ts";
+import { type HeldState, Progress } from "./progress.ts";
 
 export interface InitialState {
   readonly epoch: number;
@@ -335,7 +335,7 @@ export class Leader<Waiter> {
   }
 
   /** Starts catch-up for a follower that has connected and reported its state. */
-  joined(follower: number, held: Held): void {
+  joined(follower: number, held: HeldState): void {
     const progress = this.#progress(follower);
     progress.join(held, this.#sequence);
     assertRule(progress.watermark <= this.#sequence, "no follower is ahead of its leader");

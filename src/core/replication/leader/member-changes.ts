@@ -15,11 +15,11 @@ import { assertRule } from "../assert-rule.ts";
 import * as refusals from "../membership/refusals.ts";
 import {
   assertStep,
-  type Configuration,
   completed,
   founders,
   isAlmostDone,
   joint,
+  type MembershipConfiguration,
   withChanged,
   withMember,
 } from "../membership/steps.ts";
@@ -111,7 +111,7 @@ export class MemberChanges {
   }
 
   /** The quorum entry as it is, or as it would be if the group had one. */
-  get #current(): Configuration {
+  get #current(): MembershipConfiguration {
     const { leader, leadership } = this.#parts;
     const { members, defaultQuorum } = leadership.identity;
     const isDefault = leader.hasDefaultQuorum(defaultQuorum);
@@ -193,7 +193,7 @@ export class MemberChanges {
     return hasCaughtUp && availableCount + 1 >= this.#quorumFor(voters + 1);
   }
 
-  #beginJoint(current: Configuration, member: GroupMember): void {
+  #beginJoint(current: MembershipConfiguration, member: GroupMember): void {
     const { leader, leadership, links, host, logger } = this.#parts;
     const { slot, address, role } = member;
     assertRule(slot !== leadership.slot, "a leader stays among the new voters");
@@ -227,7 +227,7 @@ export class MemberChanges {
   }
 
   /** Stores the addresses that have changed. Names are refreshed with every other entry. */
-  #recordMoves(current: Configuration): void {
+  #recordMoves(current: MembershipConfiguration): void {
     if (this.#active) return;
     const { leader, host } = this.#parts;
     const { roster } = host;
@@ -239,7 +239,7 @@ export class MemberChanges {
     if (moved.length > 0) this.#propose(withChanged(current, moved));
   }
 
-  #propose({ membership, ...quorum }: Configuration): number {
+  #propose({ membership, ...quorum }: MembershipConfiguration): number {
     const { leader, links, leadership, hello, sender, clock } = this.#parts;
     assertStep(this.#current.membership, membership, leader);
     const members = membership.members.map((member) => {

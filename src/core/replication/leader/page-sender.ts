@@ -9,7 +9,7 @@ import { withExtents } from "../../entries/extents.ts";
 import { QUORUM_KEY } from "../../entries/group/quorum-entry.ts";
 import { BulkSender } from "./bulk-sender.ts";
 import { MESSAGE_UNITS_MAX } from "./message-batches.ts";
-import type { Held } from "./progress.ts";
+import type { HeldState } from "./progress.ts";
 import type { SendingParts } from "./sender.ts";
 
 /** The dependencies of the components that bring followers up to date. */
@@ -42,7 +42,7 @@ export class PageSender {
   }
 
   /** Starts catch-up for a follower that has connected and reported its state. */
-  begin(follower: number, held: Held): void {
+  begin(follower: number, held: HeldState): void {
     this.#parts.leader.joined(follower, held);
     this.#sent.delete(follower);
     this.#storing.delete(follower);

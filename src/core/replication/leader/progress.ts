@@ -17,7 +17,7 @@ import type { Acknowledgement } from "../../contracts/protocol/replica-state.ts"
 import { Quota } from "../../entries/quota.ts";
 
 /** What a follower has of this leader's epoch when it connects. */
-export interface Held {
+export interface HeldState {
   /**
    * Whether it has a complete (`synced`) or partial state of this epoch. If not, it starts over.
    */
@@ -28,7 +28,7 @@ export interface Held {
 }
 
 /** The state of a follower that starts from nothing. */
-export const NOTHING: Held = { usable: false, synced: false, watermark: 0, pagedTo: 0 };
+export const NOTHING: HeldState = { usable: false, synced: false, watermark: 0, pagedTo: 0 };
 
 /** The sequence numbers that the next catch-up page covers. */
 export interface PageRange {
@@ -165,7 +165,7 @@ export class Progress {
    * Handles the state that it reports on connecting. `newest` is the leader's newest sequence
    * number.
    */
-  join(held: Held, newest: number): void {
+  join(held: HeldState, newest: number): void {
     const { usable, synced, watermark, pagedTo } = held;
     this.#replica = usable ? (synced ? "synced" : "building") : "empty";
     this.watermark = usable ? watermark : 0;

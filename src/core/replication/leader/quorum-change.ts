@@ -3,7 +3,7 @@
 import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import { isStable, type QuorumTerms } from "../../entries/group/quorum-entry.ts";
-import type { Wait as ClientWait } from "./reads.ts";
+import type { ClientWait } from "./reads.ts";
 import { FORCED_QUORUM_RISK, tooFewCanConfirm } from "./refusals.ts";
 import type { SendingParts } from "./sender.ts";
 

@@ -21,7 +21,7 @@ const FAILURES = {
 };
 
 /** A client that waits at the leader. */
-export interface Wait {
+export interface ClientWait {
   readonly deadlineMs: number;
   resolve(): void;
   reject(error: KvError): void;
@@ -29,13 +29,13 @@ export interface Wait {
 
 interface RoundWaits {
   readonly round: number;
-  waits: Wait[];
+  waits: ClientWait[];
 }
 
 export class Reads {
   readonly #parts: SendingParts;
   /** The reads that wait for an entry to commit, by its sequence number. */
-  readonly #commits = new Map<number, Wait[]>();
+  readonly #commits = new Map<number, ClientWait[]>();
   /**
    * The reads that wait for a heartbeat, in order of rounds. This is not a `Map`, which leaves
    * long-lived garbage when it is constantly filled and emptied (see sequence-window.ts).
@@ -129,7 +129,7 @@ export class Reads {
 }
 
 /** Rejects the reads that have timed out and returns the others. */
-function stillWaiting(waits: Wait[], nowMs: number, error: () => KvError): Wait[] {
+function stillWaiting(waits: ClientWait[], nowMs: number, error: () => KvError): ClientWait[] {
   for (const wait of waits) {
     if (wait.deadlineMs <= nowMs) {
       wait.reject(error());
@@ -138,13 +138,13 @@ function stillWaiting(waits: Wait[], nowMs: number, error: () => KvError): Wait[
   return waits.filter(({ deadlineMs }) => deadlineMs > nowMs);
 }
 
-function enlist(waits: Wait[], deadlineMs: number): Promise<void> {
+function enlist(waits: ClientWait[], deadlineMs: number): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   waits.push({ deadlineMs, resolve, reject });
   return promise;
 }
 
-function resolveAll(waits: readonly Wait[]): void {
+function resolveAll(waits: readonly ClientWait[]): void {
   for (const wait of waits) {
     wait.resolve();
   }

@@ -4,7 +4,7 @@ import type { Clock } from "#base/clock.ts";
 import type { HelloMessage, StateMessage } from "../../contracts/protocol/messages.ts";
 import { hasData } from "../../contracts/protocol/replica-state.ts";
 import { type Builds, levelMaxOf } from "../../links/builds.ts";
-import { dial } from "../../links/handshake.ts";
+import { dialLink } from "../../links/handshake.ts";
 import type { Network } from "../../links/network.ts";
 import { cannotJoin } from "./refusals.ts";
 
@@ -34,7 +34,7 @@ export function probe(address: string, parts: ProbeParts): Promise<Probed> {
     fail(
       `can't be reached from the leader (${reason}); start it, or check the URL and PEER_SECRET`,
     );
-  const link = dial(address, parts, {
+  const link = dialLink(address, parts, {
     greeted(peer) {
       hello = peer;
       link.send(PRE_VOTE);

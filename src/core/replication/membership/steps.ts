@@ -21,7 +21,7 @@ import { newestIncarnationRecords } from "../votes.ts";
 const FORMER_MAX = 32;
 
 /** The content of a quorum entry that lists the members. */
-export interface Configuration extends QuorumState {
+export interface MembershipConfiguration extends QuorumState {
   readonly membership: Membership;
 }
 
@@ -39,13 +39,19 @@ export function founders(addresses: readonly string[], defaultQuorum: boolean): 
 }
 
 /** Adds a member that does not vote yet. */
-export function withMember(from: Configuration, member: Omit<GroupMember, "slot">): Configuration {
+export function withMember(
+  from: MembershipConfiguration,
+  member: Omit<GroupMember, "slot">,
+): MembershipConfiguration {
   const { members, nextSlot: slot } = from.membership;
   return revised(from, { members: [...members, { ...member, slot }], nextSlot: slot + 1 });
 }
 
 /** Replaces the members that have the same slots as these. */
-export function withChanged(from: Configuration, changed: readonly GroupMember[]): Configuration {
+export function withChanged(
+  from: MembershipConfiguration,
+  changed: readonly GroupMember[],
+): MembershipConfiguration {
   const members = from.membership.members.map(
     (member) => changed.find(({ slot }) => slot === member.slot) ?? member,
   );
@@ -61,7 +67,11 @@ export interface JointFacts {
 }
 
 /** Makes a joining member a voter, or a leaving one a non-voter, in a joint configuration. */
-export function joint(from: Configuration, member: GroupMember, facts: JointFacts): Configuration {
+export function joint(
+  from: MembershipConfiguration,
+  member: GroupMember,
+  facts: JointFacts,
+): MembershipConfiguration {
   const role = member.role === "joining" ? "voter" : "removing";
   const { membership } = withChanged(from, [{ ...member, role }]);
   const outgoing = { slots: votersOf(from.membership), writeQuorum: from.writes };
@@ -80,9 +90,9 @@ export function joint(from: Configuration, member: GroupMember, facts: JointFact
 
 /** Ends a joint configuration, and drops the member that is being removed. */
 export function completed(
-  from: Configuration,
+  from: MembershipConfiguration,
   records: readonly IncarnationRecord[],
-): Configuration {
+): MembershipConfiguration {
   const members = from.membership.members.filter(({ role }) => role !== "removing");
   const incarnationRecords = newestIncarnationRecords([
     ...from.membership.incarnationRecords,
@@ -113,7 +123,10 @@ export function assertStep(
   assertRule(isSafe, "a joint configuration ends only when the new voters hold every write");
 }
 
-function revised(from: Configuration, change: Partial<Membership>): Configuration {
+function revised(
+  from: MembershipConfiguration,
+  change: Partial<Membership>,
+): MembershipConfiguration {
   const { membership } = from;
   const next = { ...membership, ...change, revision: membership.revision + 1 };
   const former = (field: "address" | "name", known: readonly string[]) =>

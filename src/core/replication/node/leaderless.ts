@@ -12,7 +12,7 @@ import { configuredMembers, howToMove } from "../members.ts";
 const WARN_AFTER_MS = 3_000;
 
 /** The follower's state, as far as the warning depends on it. */
-export interface Follower {
+export interface LeaderlessState {
   /** The follower's URL. */
   readonly address: string;
   /** URL of its most recent leader. */
@@ -39,7 +39,7 @@ export class Leaderless {
    * Called periodically. Returns true once when the warning should be logged, unless `logged` was
    * called.
    */
-  check(follower: Follower, nowMs: number): boolean {
+  check(follower: LeaderlessState, nowMs: number): boolean {
     if (follower.led || follower.empty) {
       this.#sinceMs = undefined;
       this.warning = undefined;
@@ -56,7 +56,7 @@ export class Leaderless {
 }
 
 /** Explains why the follower has no leader and what to do. */
-export function whyLeaderless({ address, leaderAddress, record }: Follower): string {
+export function whyLeaderless({ address, leaderAddress, record }: LeaderlessState): string {
   const moved = configuredMembers(record, address);
   if (moved !== undefined) {
     return (

@@ -13,7 +13,7 @@ import type { Logger } from "#base/logging/log.ts";
 import { isLoopback, isSamePlace, withHttps } from "#base/loopback.ts";
 import type { StateMessage } from "../../contracts/protocol/messages.ts";
 import { memberAt } from "../../entries/group/membership.ts";
-import { dial } from "../../links/handshake.ts";
+import { dialLink } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
 import { addressesIn } from "../election/pre-vote.ts";
@@ -132,7 +132,7 @@ export class MembershipCheck {
 
   #dial(address: string): void {
     const { node, network, clock } = this.#parts;
-    const link = dial(
+    const link = dialLink(
       address,
       { network, hello: node.hello, refusals: node.refusals },
       {

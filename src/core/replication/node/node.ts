@@ -40,7 +40,7 @@ import { Memory } from "../resources/memory.ts";
 import { Pace } from "../resources/pace.ts";
 import { ConfigRevert } from "./config-revert.ts";
 import { InboundLinks, type LinkAcceptors } from "./inbound-links.ts";
-import { type Follower, Leaderless } from "./leaderless.ts";
+import { Leaderless, type LeaderlessState } from "./leaderless.ts";
 import { RowWriter } from "./row-writer.ts";
 import { Urgency } from "./urgency.ts";
 
@@ -426,7 +426,7 @@ export class Node {
   }
 
   /** Returns the state that the warning about a missing leader depends on. Not for workers. */
-  asFollower(): Follower {
+  asFollower(): LeaderlessState {
     const { leader, follower, waitsFor, record, empty, leaderAddress } = this.group;
     const led = (leader ?? waitsFor ?? follower.leadership) !== undefined;
     return { address: this.settings.address, leaderAddress, record, led, empty };

@@ -20,7 +20,7 @@ import {
 } from "../../contracts/protocol/old-release.ts";
 import { FEATURE_LEVEL_MIN, isOldLevel } from "../../contracts/protocol/protocol.ts";
 import { levelMaxOf } from "../../links/builds.ts";
-import { dial } from "../../links/handshake.ts";
+import { dialLink } from "../../links/handshake.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import { addressesIn } from "../election/pre-vote.ts";
 import { PRE_VOTE } from "../membership/probe.ts";
@@ -131,7 +131,7 @@ export class ReleaseCheck {
     this.#awaited.add(address);
     const hello = { ...node.hello, instance: CHECKING_MARK + node.hello.instance };
     let report: ReleaseReport | undefined;
-    const link = dial(
+    const link = dialLink(
       address,
       { network, hello },
       {

@@ -18,7 +18,7 @@ const TRIAL_MS = 50;
 const REST_FACTOR = 2;
 const PIECE_BYTES = 256 * 1024;
 
-export interface Image {
+export interface OutgoingImage {
   readonly count: number;
   /** Undefined if the image has become unusable, or its room is needed. */
   nextPiece(): Uint8Array | undefined;
@@ -59,7 +59,7 @@ export class Images {
   }
 
   /** Returns undefined without room, or if it would take too long unless `mayTakeLong` is set. */
-  take(replica: Replica, mayTakeLong: boolean): Image | undefined {
+  take(replica: Replica, mayTakeLong: boolean): OutgoingImage | undefined {
     const place = this.placeFor(replica);
     if (place === undefined) return undefined;
     const { clock, pieceBytes = PIECE_BYTES } = this.#parts;

@@ -11,7 +11,7 @@ import type { CallSender, ForwardedWait, Sent } from "../../contracts/interfaces
 import type { HelloMessage } from "../../contracts/protocol/messages.ts";
 import type { Receipt } from "../../contracts/requests/retry-slot.ts";
 import type { Wait } from "../../contracts/requests/wait.ts";
-import { dial, type LinkTraffic } from "../../links/handshake.ts";
+import { dialLink, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { SequenceWindow } from "../../replication/leader/sequence-window.ts";
 import { BatchStream } from "./batch-stream.ts";
@@ -87,7 +87,7 @@ export class OutgoingCalls {
     const { address, clock, timeoutMs } = options;
     this.#options = options;
     this.#dialedAtMs = clock.nowMs();
-    this.#link = dial(address, options, {
+    this.#link = dialLink(address, options, {
       greeted: (peer) => this.#onHello(peer),
       message: (message) => this.#message(message),
       closed: () => this.#closed(),

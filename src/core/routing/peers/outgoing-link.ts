@@ -8,7 +8,7 @@ import type { ByteReader, ByteWriter } from "#base/codec.ts";
 import type { LongWork } from "#base/scheduling/long-work.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { HelloMessage } from "../../contracts/protocol/messages.ts";
-import { dial, type LinkTraffic } from "../../links/handshake.ts";
+import { dialLink, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
 import { IDLE_MS } from "../calls/outgoing-calls.ts";
@@ -65,7 +65,7 @@ export class OutgoingLink {
     this.#events = events;
     this.#work = clock.longWork;
     this.#quietSinceMs = this.#work.ownClock.nowMs();
-    this.#link = dial(address, parts, {
+    this.#link = dialLink(address, parts, {
       greeted: (peer) => {
         this.#greeted = peer;
       },

@@ -8,7 +8,7 @@
  */
 import { crc32 } from "node:zlib";
 import type { RecordChange, StoredRecord } from "../../contracts/interfaces/controller-store.ts";
-import type { Leadership } from "../../contracts/interfaces/shared-store.ts";
+import type { ControllerLeadership } from "../../contracts/interfaces/shared-store.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
 import type { ClusterIdentity } from "../../contracts/protocol/assignment.ts";
 import type { EtcdClient } from "./client.ts";
@@ -40,7 +40,7 @@ export interface LeadershipParts {
   readonly revision: string;
 }
 
-export class EtcdLeadership implements Leadership {
+export class EtcdLeadership implements ControllerLeadership {
   readonly leaseMs: number;
   readonly #parts: LeadershipParts;
   /** The latest line of each record, for rewriting the log. */

@@ -2,8 +2,8 @@
 
 import type { ControllerName } from "../../contracts/api/status.ts";
 import type {
+  ControllerLeadership,
   LeaderRecord,
-  Leadership,
   Observation,
   SharedStore,
 } from "../../contracts/interfaces/shared-store.ts";
@@ -108,7 +108,7 @@ export class EtcdStore implements SharedStore {
     { leaderText: before, headText }: Record<"leaderText" | "headText", string | undefined>,
     leader: LeaderRecord,
     leaseMs: number,
-  ): Promise<Leadership | undefined> {
+  ): Promise<ControllerLeadership | undefined> {
     const [client, layout] = [this.#client, this.#layout];
     const lease = await this.#grant(leaseMs);
     const leaderText = JSON.stringify(leader);

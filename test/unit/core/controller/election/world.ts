@@ -6,8 +6,8 @@ import { silentLogger } from "#base/logging/log.ts";
 import type { Random } from "#base/random.ts";
 import { type ProcessClock, withScheduling } from "#base/scheduling/process-clock.ts";
 import type {
+  ControllerLeadership,
   LeaderRecord,
-  Leadership,
   Observation,
   SharedStore,
 } from "#core/contracts/interfaces/shared-store.ts";
@@ -110,8 +110,8 @@ class ModelEtcd {
     return { leader, standbys: [], version, cluster, acquire };
   }
 
-  #leadership(clock: Clock, own: LeaderRecord, leaseMs: number): Leadership {
-    const leadership: Omit<Leadership, "version"> & { version: number } = {
+  #leadership(clock: Clock, own: LeaderRecord, leaseMs: number): ControllerLeadership {
+    const leadership: Omit<ControllerLeadership, "version"> & { version: number } = {
       leaseMs,
       version: this.#version,
       load: () => this.#send(clock, () => this.records.load()),

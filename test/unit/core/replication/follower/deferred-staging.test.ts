@@ -1,6 +1,6 @@
 /** A large snapshot reaches the disk in key order, and is adopted only when all of it is there. */
 import { expect, test } from "bun:test";
-import type { Change } from "#core/contracts/interfaces/storage.ts";
+import type { ReplicaChange } from "#core/contracts/interfaces/storage.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
@@ -12,7 +12,7 @@ const ENTRIES: readonly Entry[] = Array.from({ length: 100 }, (_, at) => ({
   epoch: 1,
   sequence: at + 1,
 }));
-const keysOf = (changes: readonly Change[]) =>
+const keysOf = (changes: readonly ReplicaChange[]) =>
   changes.flatMap(({ incoming = [] }) => incoming.map(({ key }) => key));
 
 /** An empty follower that has received all ten pages. Only the first was staged on arrival. */
@@ -40,8 +40,8 @@ function pagedFollower(stagesOnDisk = true): Follower {
 }
 
 /** Runs turns until the follower has nothing left to stage. */
-function finishStaging(follower: Follower): Change[] {
-  const changes: Change[] = [];
+function finishStaging(follower: Follower): ReplicaChange[] {
+  const changes: ReplicaChange[] = [];
   while (follower.busy) {
     expect(follower.synced).toBe(false);
     changes.push(follower.takeChange() ?? {});

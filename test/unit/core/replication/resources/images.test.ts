@@ -4,7 +4,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { Replica } from "#core/entries/replica.ts";
-import { type Image, Images } from "#core/replication/resources/images.ts";
+import { Images, type OutgoingImage } from "#core/replication/resources/images.ts";
 import { snapshotDirectory } from "#core/storage/snapshot-directory.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../../support/runner/temporary-directory.ts";
@@ -40,11 +40,12 @@ function setUp(place: (typeof PLACES)[number]) {
     room.memory.roomBytes = replica.imageBytes;
     expect([images.placeFor(replica), directory.list()]).toEqual(["memory", []]);
   }
-  const take = () => images.take(replica, false) as Image;
+  const take = () => images.take(replica, false) as OutgoingImage;
   return { images, take, clock, path, directory, room: room[place], expectNothingHeld };
 }
 
-const piecesOf = (image: Image) => Array.from({ length: image.count }, () => image.nextPiece());
+const piecesOf = (image: OutgoingImage) =>
+  Array.from({ length: image.count }, () => image.nextPiece());
 
 test("an image on disk has the pieces of one in memory", () => {
   const [inMemory, onDisk] = [setUp("memory"), setUp("disk")];
