@@ -6,7 +6,7 @@
 import { count } from "./words.ts";
 
 /** Half of a member. entries/collections/member-json.ts stores and checks each form. */
-export interface Part<Form> {
+export interface MemberPart<Form> {
   /** Its name in a member's JSON. */
   readonly field: string;
   readonly form: Form;
@@ -23,8 +23,8 @@ export interface Descriptor {
   readonly code: string;
   /** What people call the type, one of its members, and several. */
   readonly nouns: readonly [type: string, one: string, several: string];
-  readonly name: Part<NameForm>;
-  readonly value?: Part<ValueForm>;
+  readonly name: MemberPart<NameForm>;
+  readonly value?: MemberPart<ValueForm>;
   /** A member as JSON, for error messages. */
   readonly example: string;
   /** Reads a page from Redis, with the arguments of HSCAN, LRANGE or XRANGE by the name's form. */

@@ -1,6 +1,6 @@
 /** Counts one kind of transient memory, and lets requests wait for it. See DESIGN.md. */
 import type { Clock } from "../clock.ts";
-import { claimOf, type Wait } from "../scheduling/scheduler.ts";
+import { claimOf, type SchedulerWait } from "../scheduling/scheduler.ts";
 
 /** Memory also becomes free without any event, such as when the runtime has sent a response. */
 const POLL_MS = 4;
@@ -31,7 +31,7 @@ export interface Patience {
   readonly usedMs: number;
 }
 
-interface Waiter extends Wait, Patience {
+interface Waiter extends SchedulerWait, Patience {
   readonly holder: Holder;
   readonly bytes: number;
   readonly resolve: (isGranted: boolean) => void;

@@ -69,13 +69,13 @@ export class Account {
 export const ANYONE = new Account();
 
 /** When a client began to wait, and how much time it had used lately. */
-export interface Wait {
+export interface SchedulerWait {
   readonly sinceMs: number;
   readonly usedMs: number;
 }
 
 /** Cheap clients go first, but any client's claim grows as it waits, so none starves. */
-export function claimOf({ sinceMs, usedMs }: Wait, nowMs: number): number {
+export function claimOf({ sinceMs, usedMs }: SchedulerWait, nowMs: number): number {
   return (nowMs - sinceMs + 1) / (usedMs + 1);
 }
 
@@ -85,7 +85,7 @@ export class Scheduler {
   /** Whether no slow job may start, given the time that the last one took. */
   holds: ((slowMs: number) => boolean) | undefined;
   readonly #clock: SchedulerClock;
-  readonly #waiting = new Map<() => void, Wait & { mayBeSlow: boolean }>();
+  readonly #waiting = new Map<() => void, SchedulerWait & { mayBeSlow: boolean }>();
   readonly #kinds = new Map<string, Account>();
   /** The work that waits for its next slice, oldest first. */
   readonly #yielded: (() => void)[] = [];

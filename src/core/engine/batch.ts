@@ -25,7 +25,7 @@ import { type MemoryGuard, SMALL_WRITE_BYTES } from "./memory-guard.ts";
 import type { Receipts } from "./once/receipts.ts";
 import { isSlotKey } from "./once/slot-record.ts";
 import type { Polls } from "./polls.ts";
-import { type KeyFilter, type Outcome, type Request, rejectOrThrow } from "./request.ts";
+import { type KeyFilter, type Request, type RequestOutcome, rejectOrThrow } from "./request.ts";
 import type { StoredClock } from "./stored-clock.ts";
 import { type Interpreter, type OpenBatch, View } from "./view.ts";
 
@@ -42,7 +42,7 @@ const SORTED_ABOVE = 512;
 /** About how long a node takes to index, send and store one entry, after the evaluation. */
 const COMMIT_MS_PER_WRITE = 0.004;
 
-const UNWRITTEN: Outcome = { version: null, acks: 0, required: 0 };
+const UNWRITTEN: RequestOutcome = { version: null, acks: 0, required: 0 };
 
 interface Participant {
   readonly request: Request;

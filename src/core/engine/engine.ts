@@ -12,7 +12,7 @@ import type { SlotUse } from "../contracts/requests/retry-slot.ts";
 import type { Timing } from "../contracts/requests/timing.ts";
 import type {
   InDoubtRequest,
-  Settled,
+  Settlement,
   Transaction,
   TransactionAnswer,
 } from "../contracts/requests/transaction.ts";
@@ -99,7 +99,7 @@ class LeaderEngine implements Engine {
     this.#parts.receipts.add(receipt);
   }
 
-  settle(inDoubt: InDoubtRequest, timing?: Timing): Promise<Settled> {
+  settle(inDoubt: InDoubtRequest, timing?: Timing): Promise<Settlement> {
     const request = new SettleRequest(inDoubt, this.#leader, timing);
     this.#submit(request);
     return request.answer;

@@ -35,15 +35,15 @@ export interface EventPosition {
   readonly state: (typeof EVENT_STATES)[number];
 }
 
-export type EventSource = Pick<KeyEvents, "position">;
+export type KeyEventSource = Pick<KeyEvents, "position">;
 
 export interface EventSink {
   /** They apply until the first CONFIG SET. */
   readonly defaultFlags: string;
   send(events: readonly KeyEvent[], flags: string): void;
   /** A source is open while it leads and notifications are on. Both calls may be repeated. */
-  opened(source: EventSource): void;
-  closed(source: EventSource): void;
+  opened(source: KeyEventSource): void;
+  closed(source: KeyEventSource): void;
 }
 
 /** A script may write one key again and again, so the limits on writes do not bound its events. */

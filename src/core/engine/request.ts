@@ -9,7 +9,7 @@ import type { Version } from "../entries/formats/version.ts";
 import type { View } from "./view.ts";
 
 /** How a request that was evaluated has ended. */
-export interface Outcome {
+export interface RequestOutcome {
   /** The version of its batch, or null if the batch wrote nothing. */
   readonly version: Version | null;
   readonly acks: number;
@@ -45,7 +45,7 @@ export interface Request {
   readonly staysOut?: boolean;
   /** Set if it stays out, but has writes to apply. Their commit does not answer it. */
   readonly leavesWrites?: boolean;
-  resolve(outcome: Outcome): void;
+  resolve(outcome: RequestOutcome): void;
   reject(error: unknown): void;
 }
 

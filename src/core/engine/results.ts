@@ -1,10 +1,10 @@
 /** Builds results. They all have the same shape, which keeps property access fast. */
 
-import type { Failure, Result } from "../contracts/requests/operations.ts";
+import type { Failure, OperationResult } from "../contracts/requests/operations.ts";
 import type { Version } from "../entries/formats/version.ts";
 import type { Item, View } from "./view.ts";
 
-export type DraftResult = { -readonly [Field in keyof Result]: Result[Field] };
+export type DraftResult = { -readonly [Field in keyof OperationResult]: OperationResult[Field] };
 
 /** Stands for the version of the request's own batch until the leader has assigned it. */
 export const OWN_VERSION: Version = { epoch: 0, sequence: 0 };

@@ -27,7 +27,7 @@ import {
 import { forgotten } from "./once/retention.ts";
 import { OUTDATED, putSlot, recordedReply, slotKeyOf, storedSerial } from "./once/slot-record.ts";
 import { readsKey, runRequest } from "./operations/table.ts";
-import type { KeyFilter, Outcome, Request } from "./request.ts";
+import type { KeyFilter, Request, RequestOutcome } from "./request.ts";
 import { assignVersion, type DraftResult } from "./results.ts";
 import { type View, wrongType } from "./view.ts";
 
@@ -218,7 +218,7 @@ export class TransactionRequest implements Request {
     return true;
   }
 
-  resolve(outcome: Outcome): void {
+  resolve(outcome: RequestOutcome): void {
     this.timing?.stop(this.#leader.monotonicMs());
     const results = this.#results;
     const earlier = this.#earlier;
@@ -240,7 +240,7 @@ export class TransactionRequest implements Request {
     else this.#answer.resolve(this.#recovery.recover(error));
   }
 
-  #unwritten({ acks, required }: Outcome): TransactionAnswer {
+  #unwritten({ acks, required }: RequestOutcome): TransactionAnswer {
     const leader = this.#leader;
     const { holdersOf } = this.#transaction;
     return {

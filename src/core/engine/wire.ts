@@ -20,7 +20,11 @@ import {
 } from "#base/codec.ts";
 import { COLLECTION_TYPES } from "#base/collection-types.ts";
 import { tryParse } from "#base/json-text.ts";
-import { FAILURES, type Operation, type Result } from "../contracts/requests/operations.ts";
+import {
+  FAILURES,
+  type Operation,
+  type OperationResult,
+} from "../contracts/requests/operations.ts";
 import type {
   Condition,
   Once,
@@ -147,7 +151,11 @@ const HAS = {
 } as const;
 
 /** Writes all but the key. Slot records hold the same bytes, so this is a stored format. */
-export function writeResult(to: ByteWriter, result: Result, version = result.version): void {
+export function writeResult(
+  to: ByteWriter,
+  result: OperationResult,
+  version = result.version,
+): void {
   const { value, type, ttlMs, existed, tombstone, failed, written, messages } = result;
   to.byte(
     (value === undefined ? 0 : HAS.value) |
@@ -183,7 +191,7 @@ export function readResult(from: ByteReader, key: string): DraftResult {
   return result;
 }
 
-const RESULTS = listCodec<Result>(
+const RESULTS = listCodec<OperationResult>(
   {
     write(to, result) {
       to.key(result.key);

@@ -1,7 +1,7 @@
 /** Builds the indexes that a load of many entries has deferred; see DESIGN.md. */
 
 import type { Entry } from "./formats/entry.ts";
-import { sizeOf, unpacked } from "./formats/packed-entry.ts";
+import { entrySizeOf, unpacked } from "./formats/packed-entry.ts";
 import { ENTRY_BYTES, type IndexedStore } from "./indexed-store.ts";
 import { type BulkIndex, buildInBulk } from "./store/bulk-sort.ts";
 
@@ -20,7 +20,7 @@ export class BulkLoad {
   holds(entry: Entry): boolean {
     if (this.#held === undefined) return false;
     this.#held.push(unpacked(entry));
-    this.#heldBytes += ENTRY_BYTES + sizeOf(entry);
+    this.#heldBytes += ENTRY_BYTES + entrySizeOf(entry);
     return true;
   }
 

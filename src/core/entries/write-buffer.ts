@@ -6,7 +6,7 @@
  * keeps the store off the latency path, and loads its code and data into the cache only once.
  */
 import type { Entry } from "./formats/entry.ts";
-import { sizeOf } from "./formats/packed-entry.ts";
+import { entrySizeOf } from "./formats/packed-entry.ts";
 import { IndexedStore } from "./indexed-store.ts";
 
 /** About 500 entries of 100 bytes. A turn with more flushes whenever the buffer fills. */
@@ -32,7 +32,7 @@ export class WriteBuffer {
 
   add(entry: Entry): void {
     this.#entries.push(entry);
-    this.#bytes += ENTRY_BYTES + sizeOf(entry);
+    this.#bytes += ENTRY_BYTES + entrySizeOf(entry);
     if (this.#bytes >= FULL_BYTES) this.flush();
   }
 

@@ -6,7 +6,7 @@
 import { invariant } from "#base/invariant.ts";
 import type { StoredGroup } from "../contracts/interfaces/storage.ts";
 import type { Entry } from "../entries/formats/entry.ts";
-import { sizeOf } from "../entries/formats/packed-entry.ts";
+import { entrySizeOf } from "../entries/formats/packed-entry.ts";
 import { Replica } from "../entries/replica.ts";
 
 /** A step takes about a millisecond. */
@@ -66,7 +66,7 @@ function loadStep(rest: Iterator<Entry>, replica: Replica, put: (entry: Entry) =
     const next = rest.next();
     if (next.done) break;
     entries.push(next.value);
-    bytes += sizeOf(next.value);
+    bytes += entrySizeOf(next.value);
   }
   replica.prefetch(entries);
   for (const entry of entries) put(entry);

@@ -20,7 +20,7 @@ import { Timing } from "../contracts/requests/timing.ts";
 import {
   type InDoubtRequest,
   keysIn,
-  type Settled,
+  type Settlement,
   type Transaction,
   type TransactionAnswer,
   transactionOf,
@@ -131,12 +131,12 @@ export class Service {
     return blockHere(leader, wait, this.#topology);
   }
 
-  settle(request: InDoubtRequest, timing?: Timing): Promise<Settled> {
+  settle(request: InDoubtRequest, timing?: Timing): Promise<Settlement> {
     const partition = this.#topology.partitionToWrite(request.key);
     return this.#atLeader(partition, this.#settle, request, timing);
   }
 
-  readonly #settle: LeaderCall<InDoubtRequest, Settled> = {
+  readonly #settle: LeaderCall<InDoubtRequest, Settlement> = {
     writes: true,
     here: (leader, request, timing) => {
       const paused = this.#topology.admitWrite();

@@ -6,7 +6,7 @@
 import { crc32 } from "node:zlib";
 import { writeKey } from "#base/packed-keys.ts";
 import type { TextBytes } from "#base/utf8.ts";
-import { readBody } from "../entries/formats/body.ts";
+import { entryOfBody } from "../entries/formats/body.ts";
 import { bodyLengthMaxOf, writeBodyOf } from "../entries/formats/packed-entry.ts";
 import type { Version } from "../entries/formats/version.ts";
 import type { RowFormat } from "./entry-table.ts";
@@ -37,7 +37,7 @@ export const BODY_ROWS: RowFormat<Uint8Array> = {
     const bodyEnd = bodyStart + body.length;
     bytes.set(body, bodyStart);
     if (checksumOf(bytes, bodyEnd) !== checksum) return undefined;
-    return readBody({ bytes, bodyStart, bodyEnd }, key, version);
+    return entryOfBody({ bytes, bodyStart, bodyEnd }, key, version);
   },
 };
 

@@ -6,7 +6,7 @@
  */
 
 import type { Entry } from "../entries/formats/entry.ts";
-import { sizeOf } from "../entries/formats/packed-entry.ts";
+import { entrySizeOf } from "../entries/formats/packed-entry.ts";
 import type { LoggedChange } from "./log-record.ts";
 
 /** Entries by key. Undefined means that the key was removed. */
@@ -86,7 +86,7 @@ function* parts(keys: readonly string[], rows: Rows): Generator<string[]> {
   for (const key of keys) {
     part.push(key);
     const entry = rows.get(key);
-    bytes += entry === undefined ? 0 : sizeOf(entry);
+    bytes += entry === undefined ? 0 : entrySizeOf(entry);
     if (bytes >= STEP_BYTES || part.length === 2 * BUCKET_KEYS) {
       yield part;
       part = [];

@@ -4,7 +4,7 @@ import { packKey, readKey } from "#base/packed-keys.ts";
 import { madeProgress } from "#base/progress.ts";
 import type { TextBytes } from "#base/utf8.ts";
 import type { Entry } from "../entries/formats/entry.ts";
-import { sizeOf } from "../entries/formats/packed-entry.ts";
+import { entrySizeOf } from "../entries/formats/packed-entry.ts";
 import { compareKeys } from "../entries/keys/key-order.ts";
 import { DamagedRow } from "./disk-error.ts";
 
@@ -159,7 +159,7 @@ export class EntryTable<Stored extends Content> implements EntryRows {
       const entry = this.#format.decode(side, { key, content, epoch, sequence, checksum });
       if (entry === undefined) throw new DamagedRow(`the entry for the key ${JSON.stringify(key)}`);
       page.push(entry);
-      bytes += sizeOf(entry) + ROW_BYTES;
+      bytes += entrySizeOf(entry) + ROW_BYTES;
       if (bytes >= bytesMax) break;
     }
     if (isLost) throw new DamagedRow(INDEX);

@@ -9,7 +9,7 @@
 import { Database } from "bun:sqlite";
 import { chmodSync, statSync } from "node:fs";
 import type { Entry } from "../entries/formats/entry.ts";
-import { sizeOf } from "../entries/formats/packed-entry.ts";
+import { entrySizeOf } from "../entries/formats/packed-entry.ts";
 import { compareKeys } from "../entries/keys/key-order.ts";
 import { removeUnfinished, unfinishedPathOf } from "./data-directory.ts";
 import { syncPath } from "./drive.ts";
@@ -81,7 +81,7 @@ export class Rewrite implements Mirror {
     for (const entry of page) {
       rows.put(side, entry.key, entry);
       this.#key = entry.key;
-      this.#unsyncedBytes += sizeOf(entry) + ROW_BYTES;
+      this.#unsyncedBytes += entrySizeOf(entry) + ROW_BYTES;
     }
     if (page.length === 0) this.#startSide(side + 1);
     return true;

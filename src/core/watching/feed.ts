@@ -27,7 +27,7 @@ import { isCollection } from "../entries/formats/value.ts";
 import { Recent } from "../entries/indexes/recent.ts";
 import { covers, EVERY_DATABASE } from "../entries/keys/internal-keys.ts";
 import type { Replica } from "../entries/replica.ts";
-import { GroupWatch, type Page, type Scanner, type Feed as WatchedFeed } from "./group-watch.ts";
+import { GroupWatch, type Page, type Scanner, type WatchedFeed } from "./group-watch.ts";
 import { formatToken } from "./token.ts";
 import type { UnreadEvents } from "./unread-events.ts";
 import { Watches } from "./watches.ts";

@@ -44,7 +44,7 @@ export interface Page {
 
 export type Scanner = Pick<GroupWatch, "prefix" | "wake" | "dropped" | "quotaIn">;
 
-export interface Feed {
+export interface WatchedFeed {
   /** Live watchers have received everything up to this sequence number. */
   readonly position: number;
   /** Whether the feed knows the committed state, so that watchers may scan. */
@@ -80,7 +80,7 @@ export class GroupWatch implements Watch {
   readonly #waiter = new EventWaiter<WatchEvent>();
   /** Called when more events may be available, or when the watch has closed. */
   onWake = this.#waiter.wake;
-  readonly #feed: Feed;
+  readonly #feed: WatchedFeed;
   /** Everything committed up to this sequence number has been read. */
   #position: number;
   /** Keys deleted up to this sequence number were already gone when the initial scan started. */
@@ -114,7 +114,7 @@ export class GroupWatch implements Watch {
   #initialUpTo = 0;
 
   /** Throws `invalid_request` for a malformed token. */
-  constructor(feed: Feed, options: WatchOptions) {
+  constructor(feed: WatchedFeed, options: WatchOptions) {
     const { after, prefix, exact = false, requireLeader = false, watches = 1 } = options;
     const asked = after === undefined || after === NOW ? undefined : readToken(after);
     const isKnown = asked?.historyId === shorten(feed.historyId);

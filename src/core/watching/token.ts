@@ -4,7 +4,7 @@ import { refusal } from "#base/errors.ts";
 import { sha256Prefix } from "#base/hash.ts";
 import type { GroupRecord } from "../contracts/protocol/group-record.ts";
 
-export interface Token {
+export interface ResumeToken {
   /** A prefix of the group's history ID. Sequence numbers are valid only within one history. */
   readonly historyId: string;
   readonly sequence: number;
@@ -19,12 +19,12 @@ const FORM = /^([^.]{1,12})\.(\d{1,16})$/;
  */
 export const BEGUN = "begun.0";
 
-export function formatToken({ historyId, sequence }: Token): string {
+export function formatToken({ historyId, sequence }: ResumeToken): string {
   return `${shorten(historyId)}.${sequence}`;
 }
 
 /** Throws `invalid_request` if the string is not a token. */
-export function readToken(text: string): Token {
+export function readToken(text: string): ResumeToken {
   const [, historyId, digits] = FORM.exec(text) ?? [];
   if (historyId === undefined || !Number.isSafeInteger(Number(digits))) {
     throw refusal(

@@ -3,7 +3,7 @@
  */
 import type { Clock } from "#base/clock.ts";
 
-export class Waiters {
+export class ConditionWaiters {
   readonly #clock: Pick<Clock, "after">;
   /** Each ends its wait if the condition holds. */
   readonly #checks = new Set<() => void>();

@@ -1,5 +1,5 @@
 /** What the operations of the hot-key clients do to one key. Counters are exact `bigint`s. */
-import type { Operation, Result } from "#core/contracts/requests/operations.ts";
+import type { Operation, OperationResult } from "#core/contracts/requests/operations.ts";
 import { bytesOf, type PresentValue, toJson, type Value } from "#core/entries/formats/value.ts";
 
 /** Undefined if the key is absent. */
@@ -54,7 +54,7 @@ function isInt64(number: bigint): boolean {
 }
 
 /** Formats a node's result for comparison with the model's. */
-export function resultText(operation: Operation, result: Result): string {
+export function resultText(operation: Operation, result: OperationResult): string {
   const hasTtl = result.ttlMs !== undefined;
   switch (operation.do) {
     case "delete":

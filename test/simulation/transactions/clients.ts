@@ -8,7 +8,7 @@
 
 import type { Random } from "#base/random.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
-import type { Condition, Settled } from "#core/contracts/requests/transaction.ts";
+import type { Condition, Settlement } from "#core/contracts/requests/transaction.ts";
 import { compareVersions, formatVersion } from "#core/entries/formats/version.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
@@ -259,7 +259,7 @@ export class TransactionClients {
   #settle(submission: Submission, slot: number, done: (answered: boolean) => void): void {
     const { request, idempotencyKey = "" } = submission;
     const ageMs = this.#world.clock.nowMs() - request.invokedAtMs;
-    callNode<Settled, Member>(this.#world, {
+    callNode<Settlement, Member>(this.#world, {
       slot,
       latency: this.#random.next(),
       perform: (process) =>

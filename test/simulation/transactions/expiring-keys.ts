@@ -5,7 +5,7 @@
  */
 
 import type { Random } from "#base/random.ts";
-import type { Operation, Result } from "#core/contracts/requests/operations.ts";
+import type { Operation, OperationResult } from "#core/contracts/requests/operations.ts";
 import { INLINE_LENGTH } from "#core/entries/collections/member-entry.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
@@ -135,7 +135,10 @@ export class ExpiringKeys {
   }
 
   /** Both commands must agree on whether the field exists. */
-  #asKey(key: string, [ttl, values]: readonly Result[]): Pick<Result, "value" | "ttlMs"> {
+  #asKey(
+    key: string,
+    [ttl, values]: readonly OperationResult[],
+  ): Pick<OperationResult, "value" | "ttlMs"> {
     const ttlMs = Number(ttl?.value?.split(":")[1]);
     const isShown = values?.value !== "*0\r\n";
     if (isShown !== ttlMs >= 0) {

@@ -18,7 +18,7 @@ export const MEMORY = object({
   expiredKeys: optional(whole(0, "How many expired keys it has deleted as a leader since then.")),
 });
 export type MemoryStatus = TypeOf<typeof MEMORY>;
-export type Eviction = MemoryStatus["eviction"];
+export type EvictionPolicy = MemoryStatus["eviction"];
 
 /** How much room a group has for more data, as its engine sees it. */
 export interface MemoryPressure {
@@ -28,7 +28,7 @@ export interface MemoryPressure {
   readonly full: boolean;
   /** Whether such a node is also well above its limit. */
   readonly overfull: boolean;
-  readonly eviction: Eviction;
+  readonly eviction: EvictionPolicy;
   readonly scope: EvictionScope;
   /** How many more bytes fit in the leader's node. It is negative above the limit. */
   readonly roomBytes: number;

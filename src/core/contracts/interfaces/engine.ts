@@ -7,7 +7,7 @@ import type { SlotUse } from "../requests/retry-slot.ts";
 import type { Timing } from "../requests/timing.ts";
 import type {
   InDoubtRequest,
-  Settled,
+  Settlement,
   Transaction,
   TransactionAnswer,
 } from "../requests/transaction.ts";
@@ -37,7 +37,7 @@ export interface Engine {
   /** Releases the recorded reply of a request that its node will not send again. */
   received(receipt: SlotUse): void;
   /** Determines the final outcome of a request with an idempotency key (`POST /settle`). */
-  settle(request: InDoubtRequest, timing?: Timing): Promise<Settled>;
+  settle(request: InDoubtRequest, timing?: Timing): Promise<Settlement>;
   /** A linearizable read. A tombstone's value is undefined. */
   read(key: string, timing?: Timing): Promise<ReadEntry | undefined>;
 

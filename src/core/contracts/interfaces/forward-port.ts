@@ -11,7 +11,7 @@ import type { DeletedBatch, DeleteStep, UsagePage, UsageStep } from "../requests
 import type { Receipt } from "../requests/retry-slot.ts";
 import type {
   InDoubtRequest,
-  Settled,
+  Settlement,
   Transaction,
   TransactionAnswer,
 } from "../requests/transaction.ts";
@@ -76,7 +76,7 @@ export interface KeyForward {
     transaction: Transaction,
     sender?: CallSender,
   ): Promise<Sent<TransactionAnswer>>;
-  settle(to: string, request: InDoubtRequest): Promise<Sent<Settled>>;
+  settle(to: string, request: InDoubtRequest): Promise<Sent<Settlement>>;
   read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>>;
   /** Makes one attempt of a blocking command. It lasts while the other node responds. */
   block(to: string, wait: Wait): ForwardedWait;

@@ -30,7 +30,7 @@ import type {
 import type { Timing } from "../requests/timing.ts";
 import type {
   InDoubtRequest,
-  Settled,
+  Settlement,
   Transaction,
   TransactionAnswer,
 } from "../requests/transaction.ts";
@@ -148,7 +148,7 @@ export interface KvService {
    * Leader only (else `not_leader`). Determines the final outcome of a request. `key` is any key
    * that the request used.
    */
-  settle(request: InDoubtRequest, timing?: Timing): Promise<Settled>;
+  settle(request: InDoubtRequest, timing?: Timing): Promise<Settlement>;
   /**
    * Returns this node's current entry. A tombstone's value is undefined. Throws `recovering` if the
    * node is empty. Returns a promise if the node has no replica for the key and must forward.

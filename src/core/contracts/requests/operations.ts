@@ -20,10 +20,10 @@ export type Operation =
   | Load;
 
 /** A TTL in ms, or the time by the leader's wall clock at which it ends. */
-export type Expiry = number | { readonly unixMs: number };
+export type ExpiryTime = number | { readonly unixMs: number };
 
 /** Null means no expiry. */
-export type TimeToLive = Expiry | null;
+export type TimeToLive = ExpiryTime | null;
 
 /** `sooner` and `later` compare the key's expiry with `ttlMs`. No expiry counts as `later`. */
 export const KEY_STATES = ["absent", "present", "endless", "ending", "sooner", "later"] as const;
@@ -192,7 +192,7 @@ export type Failure = (typeof FAILURES)[number];
  * The state of a key after an operation. It has no value if the key is absent, or after a put,
  * since the client has the value.
  */
-export interface Result extends Value {
+export interface OperationResult extends Value {
   readonly key: string;
   /** The version that clients see, or null if the key is absent. */
   readonly version: Version | null;

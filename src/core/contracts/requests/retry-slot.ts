@@ -1,6 +1,6 @@
 /** How a node names a request that it may send several times, to one leader or to several. */
 import { KvError } from "#base/errors.ts";
-import type { Result } from "./operations.ts";
+import type { OperationResult } from "./operations.ts";
 
 /** Larger results of a transaction are not recorded, so a retry learns only that it has run. */
 export const RECORDED_BYTES_MAX = 1024 * 1024;
@@ -31,7 +31,7 @@ export interface Receipt extends SlotUse {
   readonly partition: number;
 }
 
-export function sizeOfResults(results: readonly Result[]): number {
+export function sizeOfResults(results: readonly OperationResult[]): number {
   let bytes = 0;
   for (const { value, messages } of results) {
     bytes += RESULT_BYTES + (value?.length ?? 0);

@@ -7,7 +7,7 @@ import { KvError, refusal } from "#base/errors.ts";
 import { type PresentValue, sizeOf } from "../../entries/formats/value.ts";
 import type { Version } from "../../entries/formats/version.ts";
 import type { RequestId } from "./idempotency-key.ts";
-import type { Operation, Result } from "./operations.ts";
+import type { Operation, OperationResult } from "./operations.ts";
 import type { SlotAttempt } from "./retry-slot.ts";
 
 const MIB = 1024 * 1024;
@@ -165,7 +165,7 @@ export interface TransactionAnswer {
   /** The version of its writes, or null if it wrote nothing. */
   readonly version: Version | null;
   /** One result per operation, in order. */
-  readonly results: readonly Result[];
+  readonly results: readonly OperationResult[];
   readonly acks: number;
   readonly required: number;
   /** Set if it wrote nothing. */
@@ -185,7 +185,7 @@ export interface InDoubtRequest extends RequestId {
 }
 
 /** The final outcome of a request whose response was lost. */
-export type Settled =
+export type Settlement =
   | { readonly outcome: "applied"; readonly version: Version | null }
   /** It was not applied, and never will be. */
   | { readonly outcome: "void" }

@@ -14,7 +14,7 @@ import {
   type Waiting,
 } from "../../contracts/requests/wait.ts";
 import { putSlot, recordedReply, slotKeyOf, storedSerial } from "../once/slot-record.ts";
-import type { KeyFilter, Outcome, Request } from "../request.ts";
+import type { KeyFilter, Request, RequestOutcome } from "../request.ts";
 import { absent } from "../results.ts";
 import type { View } from "../view.ts";
 
@@ -126,7 +126,7 @@ export class WaitRequest implements Request, Waiting {
     }
   }
 
-  resolve({ version, acks, required }: Outcome): void {
+  resolve({ version, acks, required }: RequestOutcome): void {
     if (!this.#end()) return;
     if (this.#reply === "") {
       this.#answer.resolve(undefined);

@@ -8,7 +8,7 @@ import { AFTER_ALL, type CollectionIndex } from "../../entries/store/collection-
 import { PendingOrder } from "./pending-order.ts";
 
 /** A member was written, or with `member` undefined, removed from this place in the order. */
-export interface MemberChange {
+export interface CollectionMemberChange {
   readonly sortKey: string;
   readonly member: CollectionMember | undefined;
 }
@@ -75,7 +75,7 @@ export class MemberOrder extends PendingOrder<CollectionMember> {
     return this.#index.mismatchAt(this.#start + found, value);
   }
 
-  apply({ sortKey, member }: MemberChange): void {
+  apply({ sortKey, member }: CollectionMemberChange): void {
     const { size } = this;
     this.change(sortKey, member);
     const surplus = (this.size - size) * Math.max(0, chunkSize(sortKey) - 1);

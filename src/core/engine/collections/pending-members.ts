@@ -9,12 +9,12 @@ import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import { collectionId } from "../../entries/collections/metadata.ts";
 import type { CollectionIndex } from "../../entries/store/collection-index.ts";
 import { ByKey } from "../by-key.ts";
-import { type MemberChange, MemberOrder } from "./member-order.ts";
+import { type CollectionMemberChange, MemberOrder } from "./member-order.ts";
 
 interface Changes {
   /** The prefix of the collection's members. */
   readonly key: string;
-  readonly list: MemberChange[];
+  readonly list: CollectionMemberChange[];
   order: MemberOrder | undefined;
   /** How many of them are in `order`. */
   ordered: number;
@@ -39,7 +39,7 @@ export class PendingMembers {
     return collectionId(type, sequence, this.#ids++);
   }
 
-  record(prefix: string, change: MemberChange): void {
+  record(prefix: string, change: CollectionMemberChange): void {
     const changes = this.#changesOf(prefix);
     changes.list.push(change);
     this.#undo.push(changes);
@@ -49,7 +49,7 @@ export class PendingMembers {
     const changes = this.#changesOf(prefix);
     changes.order ??= new MemberOrder(index, prefix);
     for (; changes.ordered < changes.list.length; changes.ordered++) {
-      changes.order.apply(changes.list[changes.ordered] as MemberChange);
+      changes.order.apply(changes.list[changes.ordered] as CollectionMemberChange);
       madeProgress();
     }
     return changes.order;

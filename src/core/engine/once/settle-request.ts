@@ -5,7 +5,7 @@
 
 import type { Proposer } from "../../contracts/interfaces/proposer.ts";
 import type { Timing } from "../../contracts/requests/timing.ts";
-import type { InDoubtRequest, Settled } from "../../contracts/requests/transaction.ts";
+import type { InDoubtRequest, Settlement } from "../../contracts/requests/transaction.ts";
 import type { KeyFilter, Request } from "../request.ts";
 import type { View } from "../view.ts";
 import { findRecord, mayBeForgotten, putRecord, recordKeysOf } from "./request-record.ts";
@@ -16,9 +16,9 @@ export class SettleRequest implements Request {
   readonly timing: Timing | undefined;
   readonly #leader: Proposer;
   readonly #request: InDoubtRequest;
-  readonly #answer = Promise.withResolvers<Settled>();
+  readonly #answer = Promise.withResolvers<Settlement>();
   readonly answer = this.#answer.promise;
-  #settled: Settled = { outcome: "unknown" };
+  #settled: Settlement = { outcome: "unknown" };
 
   constructor(request: InDoubtRequest, leader: Proposer, timing?: Timing) {
     this.timing = timing;

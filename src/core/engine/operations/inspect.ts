@@ -6,7 +6,7 @@ import {
   FACTS,
   type Inspect,
   type Operation,
-  type Result,
+  type OperationResult,
 } from "../../contracts/requests/operations.ts";
 import { memoryOfMembers } from "../../entries/collections/metadata.ts";
 import { bodyLength } from "../../entries/formats/body.ts";
@@ -44,7 +44,7 @@ export const INSPECT_HANDLERS: Handlers<Inspect> = {
 };
 
 /** Runs these in a local replica. */
-export function inspectAt(operations: readonly Inspect[], source: ReadSource): Result[] {
+export function inspectAt(operations: readonly Inspect[], source: ReadSource): OperationResult[] {
   const view = new View(source);
   view.inspectsAsUse = true;
   return operations.map((inspect) => {
@@ -54,7 +54,10 @@ export function inspectAt(operations: readonly Inspect[], source: ReadSource): R
 }
 
 /** The result of an operation, given that of a `get` in its place if it is an `inspect`. */
-export function narrowed<Found extends Partial<Result>>(operation: Operation, found: Found): Found {
+export function narrowed<Found extends Partial<OperationResult>>(
+  operation: Operation,
+  found: Found,
+): Found {
   const { value, type } = found;
   if (operation.do !== "inspect" || value === undefined || isCollection(type)) return found;
   const whole = { key: operation.key, value, type };

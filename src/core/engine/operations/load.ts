@@ -12,7 +12,7 @@ import {
 } from "#base/codec.ts";
 import { COLLECTION_TYPES, hasIds, hasPositions } from "#base/collection-types.ts";
 import type { Load } from "../../contracts/requests/operations.ts";
-import { type GroupRecord, parseRecord } from "../../entries/collections/group-records.ts";
+import { type ConsumerGroupRecord, parseRecord } from "../../entries/collections/group-records.ts";
 import { isRecord } from "../../entries/collections/member-json.ts";
 import { idOfName, MIN_ID, nameOfId, splitId } from "../../entries/collections/stream-entry.ts";
 import type { LoadedHistory } from "../../entries/collections/stream-history.ts";
@@ -122,7 +122,7 @@ function addEntries({ key, type, members, history: loaded }: Load, view: View): 
 }
 
 /** A backup has records in any order, so each creates its group and consumer if they are absent. */
-function addRecord(stream: Stream, record: GroupRecord): void {
+function addRecord(stream: Stream, record: ConsumerGroupRecord): void {
   const group = new ConsumerGroup(stream, record.group);
   if ("lastId" in record) group.position = { ...record, lastId: splitId(record.lastId) };
   else if (!group.exists) group.position = { lastId: MIN_ID, entriesRead: undefined };

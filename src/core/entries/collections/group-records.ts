@@ -62,7 +62,7 @@ export function parseDelivery(value: string): Delivery {
 }
 
 /** A record with its parts named, as in JSON. The derived `~o` records have no such form. */
-export type GroupRecord = { readonly group: string } & (
+export type ConsumerGroupRecord = { readonly group: string } & (
   | { readonly lastId: string; readonly entriesRead: number | undefined }
   | { readonly consumer: string; readonly seenAtMs: number }
   | ({ readonly id: string } & Delivery)
@@ -70,7 +70,7 @@ export type GroupRecord = { readonly group: string } & (
 
 type Stored = { readonly name: string; readonly value: string };
 
-export function parseRecord({ name, value }: Stored): GroupRecord {
+export function parseRecord({ name, value }: Stored): ConsumerGroupRecord {
   if (name.startsWith(RECORDS.groups)) {
     const { lastId, entriesRead } = parsePosition(value);
     return { group: name.slice(2), lastId: formatId(lastId), entriesRead };

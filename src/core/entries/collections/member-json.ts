@@ -8,8 +8,8 @@ import {
   DESCRIPTORS,
   hasIds,
   hasPositions,
+  type MemberPart,
   type NameForm,
-  type Part,
   type ValueForm,
 } from "#base/collection-types.ts";
 import { formatDuration, readMs } from "#base/duration.ts";
@@ -102,7 +102,7 @@ export function memberFromJson(type: CollectionType, json: unknown): TimedMember
   if (hasIds(type) && "group" in json) return recordFromJson(json);
   const parts = DESCRIPTORS[type];
   const isKnown = (field: string) => field === parts.name.field || field === parts.value?.field;
-  const read = ({ field, form }: Part<keyof typeof FORMS>) =>
+  const read = ({ field, form }: MemberPart<keyof typeof FORMS>) =>
     FORMS[form].fromJson((json as Record<string, unknown>)[field]);
   const name = read(parts.name);
   const value = parts.value === undefined ? "" : read(parts.value);

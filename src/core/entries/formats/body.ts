@@ -89,11 +89,11 @@ export interface BodyBytes {
   readonly bodyEnd: number;
 }
 
-export function readBody(body: BodyBytes, key: string, { epoch, sequence }: Version): Entry {
+export function entryOfBody(body: BodyBytes, key: string, { epoch, sequence }: Version): Entry {
   const { bytes, bodyStart } = body;
   return {
     key,
-    value: valueIn(body),
+    value: storedValueIn(body),
     type: typeAt(bytes, bodyStart),
     expiresAtMs: expiryAt(bytes, bodyStart),
     clientVersion: clientVersionAt(bytes, bodyStart),
@@ -102,7 +102,7 @@ export function readBody(body: BodyBytes, key: string, { epoch, sequence }: Vers
   };
 }
 
-export function valueIn({ bytes, bodyStart, bodyEnd }: BodyBytes): string | undefined {
+export function storedValueIn({ bytes, bodyStart, bodyEnd }: BodyBytes): string | undefined {
   const type = bytes[bodyStart];
   if (type === TOMBSTONE_TYPE) return undefined;
   const start = valueStartAt(bytes, bodyStart);
@@ -117,7 +117,9 @@ export function valueBytesIn({ bytes, bodyStart, bodyEnd }: BodyBytes): TextByte
 /** The size of the body, with the chunks that it stands for. */
 export function wholeBytesIn(body: BodyBytes): number {
   const isChunked = typeAt(body.bytes, body.bodyStart) === "chunks";
-  return isChunked ? parseMetadata(valueIn(body) as string).bytes : body.bodyEnd - body.bodyStart;
+  return isChunked
+    ? parseMetadata(storedValueIn(body) as string).bytes
+    : body.bodyEnd - body.bodyStart;
 }
 
 export function typeAt(bytes: TextBytes, start: number): ValueType | undefined {

@@ -21,7 +21,7 @@ const bytesOf = ({ buffer, byteOffset, byteLength }: ArrayBufferView) =>
   new Uint8Array(buffer, byteOffset, byteLength);
 
 /** Copies an image into pieces of at least `pieceBytes`. Each ends with a whole block. */
-export class PieceWriter implements ImageWriter {
+export class ImagePieceWriter implements ImageWriter {
   readonly #pieceBytes: number;
   readonly #onPiece: (piece: Uint8Array) => void;
   #parts: Uint8Array[] = [];

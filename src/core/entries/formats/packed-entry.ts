@@ -13,11 +13,11 @@ import {
   bodyLength,
   bodyLengthMax,
   clientVersionAt,
+  entryOfBody,
   expiryAt,
-  readBody,
+  storedValueIn,
   TOMBSTONE_TYPE,
   typeAt,
-  valueIn,
   writeBody,
 } from "./body.ts";
 import type { Entry } from "./entry.ts";
@@ -55,7 +55,7 @@ export class PackedEntry implements Entry, PackedBytes {
   }
 
   get value(): string | undefined {
-    return valueIn(this);
+    return storedValueIn(this);
   }
 
   get type(): ValueType | undefined {
@@ -72,7 +72,7 @@ export class PackedEntry implements Entry, PackedBytes {
 }
 
 export function unpacked(entry: Entry): Entry {
-  return entry instanceof PackedEntry ? readBody(entry, entry.key, entry) : entry;
+  return entry instanceof PackedEntry ? entryOfBody(entry, entry.key, entry) : entry;
 }
 
 /** It does not decode a packed entry. */
@@ -83,15 +83,15 @@ export function isTombstone(entry: Entry): boolean {
 }
 
 /** The approximate size of the key and value in bytes, without decoding them. */
-export function sizeOf(entry: Entry): number {
+export function entrySizeOf(entry: Entry): number {
   return entry instanceof PackedEntry
     ? entry.keyLength + entry.bodyEnd - entry.bodyStart
     : entry.key.length + (entry.value?.length ?? 0);
 }
 
-/** Like `sizeOf`, plus enough to limit a page or step of tiny entries. */
+/** Like `entrySizeOf`, plus enough to limit a page or step of tiny entries. */
 export function weightOf(entry: Entry): number {
-  return sizeOf(entry) + 24;
+  return entrySizeOf(entry) + 24;
 }
 
 /** Like `bodyLength`, without decoding a packed entry. */

@@ -5,7 +5,7 @@ import type { Entry, Write } from "../formats/entry.ts";
 import type { Replica } from "../replica.ts";
 import { AFTER_ALL } from "../store/collection-index.ts";
 
-export interface Draft {
+export interface RepairDraft {
   readonly replica: Replica;
   /** The entry with the metadata. */
   readonly owner: Entry;
@@ -16,20 +16,23 @@ export interface Draft {
 }
 
 /** Stores or deletes a member's entry. A key that was given a value keeps it. */
-export function put({ writes }: Draft, key: string, value: string | undefined): void {
+export function put({ writes }: RepairDraft, key: string, value: string | undefined): void {
   if (value !== undefined) writes.set(key, { key, value, type: "bytes" });
   else if (!writes.has(key)) writes.set(key, { key, value });
 }
 
 /** The live entries of the members whose names sort before `end`, in order. */
-export function* entriesIn({ replica, prefix }: Draft, end = AFTER_ALL): Generator<Entry> {
+export function* memberEntriesOf(
+  { replica, prefix }: RepairDraft,
+  end = AFTER_ALL,
+): Generator<Entry> {
   for (const rank of ranks(replica, prefix, prefix + end)) {
     yield replica.get(replica.collections.keyAt(rank)) as Entry;
   }
 }
 
 /** The members whose names start like this, in order. */
-export function* membersFrom(draft: Draft, start: string): Generator<CollectionMember> {
+export function* membersFrom(draft: RepairDraft, start: string): Generator<CollectionMember> {
   const { replica, prefix } = draft;
   for (const rank of ranks(replica, prefix + start, prefix + start + AFTER_ALL)) {
     yield replica.collections.memberAt(rank);

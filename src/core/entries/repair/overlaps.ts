@@ -18,7 +18,7 @@ import type { Ends, Metadata } from "../collections/metadata.ts";
 import type { PackedMembers } from "../collections/packed-members.ts";
 import { compareVersions, type Version } from "../formats/version.ts";
 import { AFTER_ALL } from "../store/collection-index.ts";
-import { type Draft, entriesIn, put } from "./draft.ts";
+import { memberEntriesOf, put, type RepairDraft } from "./draft.ts";
 
 type Run = readonly CollectionMember[];
 
@@ -44,7 +44,7 @@ const NO_ENDS: Ends = { entries: 0, head: "", headSize: 0, tail: "", tailSize: 0
  * `visit` gets those that remain, in no particular order.
  */
 export function repairOrder(
-  draft: Draft,
+  draft: RepairDraft,
   metadata: Metadata,
   { end = AFTER_ALL, visit = (_: CollectionMember) => {} } = {},
 ): Metadata {
@@ -77,7 +77,7 @@ export function repairOrder(
 }
 
 /** Yields the parts in the order of their first members. */
-function* partsOf(draft: Draft, { ends }: Metadata, end: string): Generator<Part> {
+function* partsOf(draft: RepairDraft, { ends }: Metadata, end: string): Generator<Part> {
   const [head, tail] = [chunkOf(ends?.head).all(), chunkOf(ends?.tail).all()];
   const inMetadata = [head, tail].flatMap((run) => (run[0] ? partOf(run, draft.owner) : []));
   // The metadata also rules out older members before its head and after its tail.
@@ -85,7 +85,7 @@ function* partsOf(draft: Draft, { ends }: Metadata, end: string): Generator<Part
     { first: "", last: ends?.entries === 0 ? end : (head.at(-1)?.name ?? "") },
     { first: tail[0]?.name ?? end, last: end },
   ];
-  for (const entry of entriesIn(draft, end)) {
+  for (const entry of memberEntriesOf(draft, end)) {
     const part = partOf(membersIn(memberOf(entry.key, entry.value as string)), entry, entry.key);
     if (compareVersions(entry, draft.owner) < 0) for (const range of outside) cut(part, range);
     while (inMetadata[0] && inMetadata[0].first <= part.first) yield inMetadata.shift() as Part;
@@ -122,7 +122,7 @@ function cut(part: Part, { first, last }: Range): void {
 }
 
 /** A run is part of a chunk, so it fits in one. */
-function store(draft: Draft, run: Run): void {
+function store(draft: RepairDraft, run: Run): void {
   const [chunk] = divide(run) as [PackedMembers];
   put(draft, draft.prefix + nameOfChunk(chunk), chunk.text);
 }

@@ -11,7 +11,7 @@ import type { Entry, Write } from "../formats/entry.ts";
 import { hasMetadata } from "../formats/value.ts";
 import { compareVersions, type Version } from "../formats/version.ts";
 import type { Replica } from "../replica.ts";
-import { type Draft, entriesIn, membersFrom, put } from "./draft.ts";
+import { memberEntriesOf, membersFrom, put, type RepairDraft } from "./draft.ts";
 import { repairOrder } from "./overlaps.ts";
 import { repairStream } from "./streams.ts";
 
@@ -36,7 +36,7 @@ export function planRepair(replica: Replica, watermark: number): Repair {
       keys.push(key);
       writes.push({ key, value: undefined });
     }
-    const draft: Draft = { replica, owner, prefix: prefixOf(id), writes: new Map() };
+    const draft: RepairDraft = { replica, owner, prefix: prefixOf(id), writes: new Map() };
     const metadata = repaired(draft, parseMetadata(owner.value as string));
     const value = metadata && formatMetadata(metadata);
     const hasNewerMembers = compareVersions(changed.get(id) as Version, owner) > 0;
@@ -66,12 +66,12 @@ function changedAbove(replica: Replica, watermark: number): Map<string, Version>
 }
 
 /** Returns the metadata that describes the repaired members, or undefined if the key must go. */
-function repaired(draft: Draft, metadata: Metadata): Metadata | undefined {
+function repaired(draft: RepairDraft, metadata: Metadata): Metadata | undefined {
   if (draft.owner.type === "chunks") return repairString(draft, metadata);
   const type = draft.owner.type as CollectionType;
   if (metadata.isPacked) {
     // They are from a later conversion, and would reappear when the collection grows again.
-    for (const { key } of entriesIn(draft)) put(draft, key, undefined);
+    for (const { key } of memberEntriesOf(draft)) put(draft, key, undefined);
     return metadata;
   }
   if (hasIds(type)) return repairStream(draft, metadata);
@@ -80,7 +80,7 @@ function repaired(draft: Draft, metadata: Metadata): Metadata | undefined {
 }
 
 /** The members of a hash or set do not depend on each other. */
-function recounted(draft: Draft, metadata: Metadata): Metadata {
+function recounted(draft: RepairDraft, metadata: Metadata): Metadata {
   let [size, bytes, extra] = [0, 0, metadata.extra];
   for (const { name, value, expiresAtMs } of membersFrom(draft, "")) {
     if (expiresAtMs !== undefined) extra = TTL_MARK;
@@ -91,11 +91,11 @@ function recounted(draft: Draft, metadata: Metadata): Metadata {
 }
 
 /** Fills the holes with zeros, as a write past the end does, and drops what lies beyond the end. */
-function repairString(draft: Draft, metadata: Metadata): Metadata | undefined {
+function repairString(draft: RepairDraft, metadata: Metadata): Metadata | undefined {
   const { id, size, bytes } = metadata;
   const chunks = new Chunks(draft.owner.value as string, draft.replica);
   let found = 0;
-  for (const { key } of entriesIn(draft)) {
+  for (const { key } of memberEntriesOf(draft)) {
     if (key < chunkKey(id, size)) found += 1;
     else put(draft, key, undefined);
   }

@@ -22,10 +22,10 @@ import {
 } from "../collections/stream-entry.ts";
 import type { Entry } from "../formats/entry.ts";
 import { compareVersions } from "../formats/version.ts";
-import { type Draft, membersFrom, put } from "./draft.ts";
+import { membersFrom, put, type RepairDraft } from "./draft.ts";
 import { repairOrder } from "./overlaps.ts";
 
-export function repairStream(draft: Draft, metadata: Metadata): Metadata {
+export function repairStream(draft: RepairDraft, metadata: Metadata): Metadata {
   const known = parseHistory(metadata.extra, metadata.size);
   const knownName = nameOfId(known.lastId);
   let [lastName, { entriesAdded }] = [knownName, known];
@@ -63,7 +63,7 @@ class UnreadEntries {
   /** The names of the groups' records and of their last IDs, in the order of the latter. */
   readonly #groups: { readonly name: string; readonly last: string; next: number }[];
 
-  constructor(draft: Draft) {
+  constructor(draft: RepairDraft) {
     this.#groups = Array.from(membersFrom(draft, RECORDS.groups), ({ name, value }) => {
       return { name, last: nameOfId(parsePosition(value).lastId), next: 0 };
     }).sort((one, other) => Number(one.last > other.last) - Number(one.last < other.last));
@@ -89,7 +89,7 @@ class UnreadEntries {
  * Returns all records that the stream should have, by name. It raises the history's last ID to
  * every ID that a consumer has received since, so that no new entry gets one of them.
  */
-function soundRecords(draft: Draft, history: Mutable<StreamHistory>): Map<string, string> {
+function soundRecords(draft: RepairDraft, history: Mutable<StreamHistory>): Map<string, string> {
   const isNewer = (name: string) =>
     compareVersions(draft.replica.get(draft.prefix + name) as Entry, draft.owner) > 0;
   const groups = [...membersFrom(draft, RECORDS.groups)];

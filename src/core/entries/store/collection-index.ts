@@ -19,7 +19,7 @@ import {
 } from "../collections/member-entry.ts";
 import { CHUNKS_CODE, ID_LENGTH, PACKED_MARK } from "../collections/metadata.ts";
 import { sortableAt } from "../collections/sortable.ts";
-import { valueIn, valueStartAt } from "../formats/body.ts";
+import { storedValueIn, valueStartAt } from "../formats/body.ts";
 import type { Entry } from "../formats/entry.ts";
 import type { ImageReader, ImageWriter } from "../formats/image.ts";
 import { hasMetadata } from "../formats/value.ts";
@@ -134,7 +134,7 @@ export class CollectionIndex {
   memberAt(rank: number, values = true): CollectionMember {
     const number = this.#members.ordered().at(rank);
     const key = this.#records.key(number);
-    const stored = values || !isNamedByKey(key) ? valueIn(this.#records.body(number)) : "";
+    const stored = values || !isNamedByKey(key) ? storedValueIn(this.#records.body(number)) : "";
     return expiring(memberOf(key, stored as string), this.#records.expiresAtMs(number));
   }
 
@@ -289,7 +289,7 @@ export class CollectionIndex {
   }
 
   #idIn(number: number): string {
-    return (valueIn(this.#records.body(number)) as string).slice(0, ID_LENGTH);
+    return (storedValueIn(this.#records.body(number)) as string).slice(0, ID_LENGTH);
   }
 
   #compareOwner(number: number, from: number): number {

@@ -20,12 +20,12 @@ import { ID_LENGTH, PACKED_MARK, parseMetadata, TTL_MARK } from "../collections/
 import {
   type BodyBytes,
   clientVersionAt,
+  entryOfBody,
   expiryAt,
   hasMetadataAt,
-  readBody,
+  storedValueIn,
   TOMBSTONE_TYPE,
   typeAt,
-  valueIn,
   valueStartAt,
 } from "../formats/body.ts";
 import type { Entry, WalkedEntry } from "../formats/entry.ts";
@@ -92,7 +92,7 @@ export class Records {
     const { bytes } = this.#locate(number);
     const mark = bytes[valueStartAt(bytes, this.#bodyStart) + ID_LENGTH + 1];
     if (mark !== TTL_MARK.charCodeAt(0)) return undefined;
-    return parseMetadata(valueIn(this.body(number)) as string).earliestMs;
+    return parseMetadata(storedValueIn(this.body(number)) as string).earliestMs;
   }
 
   /** For the key of a collection's member, the code of its kind. Otherwise 0. */
@@ -158,7 +158,7 @@ export class Records {
   /** Decodes the record. Pass `key` if it is known, to avoid decoding it. */
   entry(number: number, key = this.key(number)): Entry {
     const version = { epoch: this.epoch(number), sequence: this.sequence(number) };
-    return readBody(this.body(number), key, version);
+    return entryOfBody(this.body(number), key, version);
   }
 
   /** The record in place, which is valid until the next write. */
@@ -224,7 +224,7 @@ export class Records {
   dataBytes(number: number): number {
     const { bytes, words } = this.#locate(number);
     if (hasMetadataAt(bytes, this.#bodyStart)) {
-      return this.#keyLength + parseMetadata(valueIn(this.body(number)) as string).bytes;
+      return this.#keyLength + parseMetadata(storedValueIn(this.body(number)) as string).bytes;
     }
     const end = this.#offset + (words[(this.#offset >> 2) + 1] as number);
     return this.#keyLength + end - valueStartAt(bytes, this.#bodyStart);

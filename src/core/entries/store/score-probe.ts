@@ -10,7 +10,7 @@ import {
   SCORE_LENGTH,
   SLOT_LENGTH,
 } from "../collections/member-entry.ts";
-import { type BodyBytes, valueIn, valueStartAt } from "../formats/body.ts";
+import { type BodyBytes, storedValueIn, valueStartAt } from "../formats/body.ts";
 import { WORD_BASE, WORD_BYTES } from "./bulk-sort.ts";
 import { difference } from "./ranked-index.ts";
 
@@ -109,5 +109,5 @@ function decoded(first: number, second: number): number {
 
 /** The part of a long name that its key does not hold. */
 function restIn(body: BodyBytes): string {
-  return (valueIn(body) as string).slice(SCORE_LENGTH);
+  return (storedValueIn(body) as string).slice(SCORE_LENGTH);
 }

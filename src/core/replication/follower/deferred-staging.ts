@@ -6,7 +6,7 @@
  * would rewrite an index page of its own, at five times the CPU time and thirty times the I/O.
  */
 import type { Storing } from "../../contracts/protocol/replica-state.ts";
-import { sizeOf } from "../../entries/formats/packed-entry.ts";
+import { entrySizeOf } from "../../entries/formats/packed-entry.ts";
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Medium, UnstoredChanges } from "./changes.ts";
@@ -59,7 +59,7 @@ export class DeferredStaging {
     }
     for (const entry of this.#medium === "rows" ? this.replica.sorted() : []) {
       if (entry !== undefined) changes.stage(entry, "rows");
-      yield ENTRY_BYTES + (entry === undefined ? 0 : sizeOf(entry));
+      yield ENTRY_BYTES + (entry === undefined ? 0 : entrySizeOf(entry));
     }
   }
 }

@@ -13,7 +13,7 @@ import { idOfMember, isMemberKey } from "../../entries/collections/member-entry.
 import { parseMetadata } from "../../entries/collections/metadata.ts";
 import { type Extent, extentsIn } from "../../entries/extents.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
-import { isTombstone, sizeOf, unpacked } from "../../entries/formats/packed-entry.ts";
+import { entrySizeOf, isTombstone, unpacked } from "../../entries/formats/packed-entry.ts";
 import { hasMetadata } from "../../entries/formats/value.ts";
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import type { Replica } from "../../entries/replica.ts";
@@ -35,14 +35,14 @@ export class KeptRemovals {
   /** Keeps an entry for which `shouldWait` holds. */
   keep(entry: Entry): void {
     this.#entries.push(unpacked(entry));
-    this.bytes += sizeOf(entry) + ENTRY_BYTES;
+    this.bytes += entrySizeOf(entry) + ENTRY_BYTES;
   }
 
   /** Removes and returns the entries up to this sequence number. */
   take(upTo: number): Entry[] {
     const taken = this.#entries.filter(({ sequence }) => sequence <= upTo);
     this.#entries = this.#entries.filter(({ sequence }) => sequence > upTo);
-    this.bytes = this.#entries.reduce((sum, entry) => sum + sizeOf(entry) + ENTRY_BYTES, 0);
+    this.bytes = this.#entries.reduce((sum, entry) => sum + entrySizeOf(entry) + ENTRY_BYTES, 0);
     return taken;
   }
 

@@ -7,7 +7,7 @@
  * acknowledged, so after a restart the pages simply bring it again. This file is pure.
  */
 import type { Entry } from "../../entries/formats/entry.ts";
-import { sizeOf, unpacked } from "../../entries/formats/packed-entry.ts";
+import { entrySizeOf, unpacked } from "../../entries/formats/packed-entry.ts";
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import { assertRule } from "../assert-rule.ts";
 
@@ -50,5 +50,5 @@ export class UncommittedTail {
 }
 
 function bytesOf(entries: readonly Entry[]): number {
-  return entries.reduce((sum, entry) => sum + sizeOf(entry) + ENTRY_BYTES, 0);
+  return entries.reduce((sum, entry) => sum + entrySizeOf(entry) + ENTRY_BYTES, 0);
 }

@@ -8,20 +8,20 @@ import type { Version } from "../../entries/formats/version.ts";
 import { Feed, type FeedSource } from "../../watching/feed.ts";
 import type { GroupWatch } from "../../watching/group-watch.ts";
 import { historyIdOf } from "../../watching/token.ts";
-import { Waiters } from "../../watching/waiters.ts";
+import { ConditionWaiters } from "../../watching/waiters.ts";
 import type { GroupState } from "./group-state.ts";
 
 export class GroupWatches {
   readonly #state: GroupState;
   readonly #clockMs: () => number;
-  readonly #waiters: Waiters;
+  readonly #waiters: ConditionWaiters;
   /** Notifies watchers. Created for the first watch. */
   #feed: Feed | undefined;
 
   constructor(state: GroupState, clockMs: () => number) {
     this.#state = state;
     this.#clockMs = clockMs;
-    this.#waiters = new Waiters(state.options.requestClock);
+    this.#waiters = new ConditionWaiters(state.options.requestClock);
   }
 
   get watched(): boolean {

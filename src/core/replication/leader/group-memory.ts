@@ -9,7 +9,7 @@
 
 import { roundBytes } from "#base/bytes.ts";
 import { type KvError, refusal } from "#base/errors.ts";
-import type { Eviction, Evictor, MemoryPressure } from "../../contracts/api/memory.ts";
+import type { EvictionPolicy, Evictor, MemoryPressure } from "../../contracts/api/memory.ts";
 import type { EvictionScope } from "../../entries/keys/databases.ts";
 import { dataLimitOf, limitFor, type Memory, marginOf, overdraftOf } from "../resources/memory.ts";
 import { type MemoryReport, mustPause, roomAt } from "./follower-room.ts";
@@ -61,7 +61,7 @@ export class GroupMemory implements MemoryPressure {
     return isOverfull(this.#own) || (this.#needed !== undefined && isOverfull(this.#needed));
   }
 
-  get eviction(): Eviction {
+  get eviction(): EvictionPolicy {
     return this.#own.eviction;
   }
 

@@ -4,7 +4,7 @@
  */
 import { type SnapshotFiles, StorageError } from "../../contracts/interfaces/storage.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
-import { sizeOf } from "../../entries/formats/packed-entry.ts";
+import { entrySizeOf } from "../../entries/formats/packed-entry.ts";
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import type { Group } from "../group/group.ts";
 import type { Environment, GroupSettings } from "../options.ts";
@@ -88,7 +88,7 @@ function take(entries: Iterator<Entry | undefined>, bytesMax: number): Entry[] {
     if (done) break;
     if (entry === undefined) continue;
     taken.push(entry);
-    bytes += ENTRY_BYTES + sizeOf(entry);
+    bytes += ENTRY_BYTES + entrySizeOf(entry);
   }
   return taken;
 }

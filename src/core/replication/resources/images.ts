@@ -7,7 +7,7 @@ import type { Clock } from "#base/clock.ts";
 import { checkMemory, madeProgress, STEP_BYTES } from "#base/progress.ts";
 import { type Directory, StorageError } from "../../contracts/interfaces/storage.ts";
 import type { Build } from "../../contracts/protocol/replica-state.ts";
-import { PieceWriter } from "../../entries/formats/image.ts";
+import { ImagePieceWriter } from "../../entries/formats/image.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Memory } from "./memory.ts";
 
@@ -66,7 +66,7 @@ export class Images {
     const { keep, ...image } = place === "memory" ? this.#inMemory() : this.#onDisk(place);
     const startedMs = clock.nowMs();
     let [count, bytes] = [0, 0];
-    const writer = new PieceWriter(pieceBytes, (piece) => {
+    const writer = new ImagePieceWriter(pieceBytes, (piece) => {
       const elapsedMs = clock.nowMs() - startedMs;
       const allowedMs = Math.max(TRIAL_MS, PAUSE_MS_MAX * Math.min(1, bytes / replica.bytes));
       if (elapsedMs > allowedMs && !mayTakeLong) throw new TooSlow();

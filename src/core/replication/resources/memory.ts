@@ -9,7 +9,7 @@ import { roundBytes } from "#base/bytes.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { workBytesOf } from "#base/memory/shares.ts";
-import type { Eviction, Evictor, MemoryStatus } from "../../contracts/api/memory.ts";
+import type { EvictionPolicy, Evictor, MemoryStatus } from "../../contracts/api/memory.ts";
 import { ALL_DATABASES, type EvictionScope } from "../../entries/keys/databases.ts";
 import type { Replica } from "../../entries/replica.ts";
 
@@ -34,7 +34,7 @@ const SIMILAR_SHARE = 1 / 20;
 export interface MemorySettings {
   /** MAX_MEMORY; undefined for no limit. */
   readonly maxMemoryBytes: number | undefined;
-  readonly eviction: Eviction;
+  readonly eviction: EvictionPolicy;
   /** Undefined for all. */
   readonly evictionDatabases: readonly number[] | undefined;
 }
@@ -67,7 +67,7 @@ export class Memory {
   readonly limitBytes: number;
   /** How many `Replica.bytes` fit within the limit. */
   readonly dataLimitBytes: number;
-  readonly eviction: Eviction;
+  readonly eviction: EvictionPolicy;
   readonly scope: EvictionScope;
   readonly evictsByUse: boolean;
   /** Whether the node is meant to stay full. */

@@ -5,7 +5,7 @@ import type { FoundEntry, KvService, ReadLevel } from "../../contracts/interface
 import type { Timing } from "../../contracts/requests/timing.ts";
 import type {
   InDoubtRequest,
-  Settled,
+  Settlement,
   Transaction,
   TransactionAnswer,
 } from "../../contracts/requests/transaction.ts";
@@ -54,7 +54,7 @@ export const EXECUTE: Method<Transaction, TransactionAnswer> = {
 
 const OUTCOME = oneOf(["applied", "void", "unknown"]);
 
-export const SETTLE: Method<InDoubtRequest, Settled> = {
+export const SETTLE: Method<InDoubtRequest, Settlement> = {
   tag: 1,
   name: "settle",
   request: fields<InDoubtRequest>({

@@ -2,7 +2,7 @@
 
 import { KvError } from "#base/errors.ts";
 import type { FoundEntry, KeyService } from "#core/contracts/interfaces/service.ts";
-import type { Inspect, Result } from "#core/contracts/requests/operations.ts";
+import type { Inspect, OperationResult } from "#core/contracts/requests/operations.ts";
 import type { Timing } from "#core/contracts/requests/timing.ts";
 import { inspectAt } from "#core/engine/operations/inspect.ts";
 import { isCollection } from "#core/entries/formats/value.ts";
@@ -44,7 +44,11 @@ export async function describe(
 const FACTS = ["type"] as const;
 const RAW_FACTS = ["type", "length"] as const;
 
-function described(key: string, results: readonly Result[], node?: string): Described | undefined {
+function described(
+  key: string,
+  results: readonly OperationResult[],
+  node?: string,
+): Described | undefined {
   const [found, length] = results;
   if (!found?.version || isCollection(found.type)) return undefined;
   const [type, size] = (found.value ?? "").split(" ");

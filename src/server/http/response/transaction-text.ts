@@ -1,7 +1,7 @@
 /** Formats transaction results as JSON text, keeping values exactly as they were sent. */
 
 import { formatDuration, shownTtlMs } from "#base/duration.ts";
-import type { Result } from "#core/contracts/requests/operations.ts";
+import type { OperationResult } from "#core/contracts/requests/operations.ts";
 import type { ReadEntry } from "#core/entries/formats/reading.ts";
 import { isCollection, toJson, type Value } from "#core/entries/formats/value.ts";
 import { formatVersion, type Version } from "#core/entries/formats/version.ts";
@@ -30,7 +30,7 @@ export function versionText(version: Version | null): string {
 }
 
 /** Formats the result of one operation. A put omits the value, since the client already has it. */
-export function resultText(result: Result): string {
+export function resultText(result: OperationResult): string {
   const { key, version, value, existed } = result;
   const valueText = value === undefined ? "" : `${valueField(result)},`;
   const was = existed === undefined ? "" : `,"existed":${existed}`;

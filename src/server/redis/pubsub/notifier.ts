@@ -10,8 +10,8 @@ import {
   EVENT_STATES,
   type EventPosition,
   type EventSink,
-  type EventSource,
   type KeyEvent,
+  type KeyEventSource,
   REQUEST_EVENTS_MAX,
 } from "#core/engine/key-events.ts";
 import { clientKey, databaseOf } from "#core/entries/keys/databases.ts";
@@ -39,7 +39,7 @@ export class Notifier implements EventSink {
   readonly defaultFlags: string;
   readonly #parts: NotifierParts;
   readonly #gaps: Gaps;
-  readonly #sources = new Set<EventSource>();
+  readonly #sources = new Set<KeyEventSource>();
   readonly #queue: ((KeyEvent & { readonly flags: string }) | Report)[] = [];
   #dropped = 0;
   #count = 0;
@@ -67,7 +67,7 @@ export class Notifier implements EventSink {
     this.#gaps.check(/[KE]/.test(this.localFlags));
   }
 
-  opened(source: EventSource): void {
+  opened(source: KeyEventSource): void {
     this.#sources.add(source);
     this.#stopReporting ??= this.#parts.clock.every(REPORT_EVERY_MS, () => {
       const positions = [...this.#sources].map((one) => one.position(false));
@@ -75,7 +75,7 @@ export class Notifier implements EventSink {
     });
   }
 
-  closed(source: EventSource): void {
+  closed(source: KeyEventSource): void {
     if (this.#sources.delete(source)) this.#report([source.position(true)]);
     if (this.#sources.size > 0) return;
     this.#stopReporting?.();

@@ -8,7 +8,7 @@ import { KvError, refusal, withOutcome } from "#base/errors.ts";
 import type { Account } from "#base/scheduling/scheduler.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { KeyService, ListPage } from "#core/contracts/interfaces/service.ts";
-import type { Operation, Result } from "#core/contracts/requests/operations.ts";
+import type { Operation, OperationResult } from "#core/contracts/requests/operations.ts";
 import type { Origin } from "#core/contracts/requests/origin.ts";
 import { Timing } from "#core/contracts/requests/timing.ts";
 import {
@@ -37,7 +37,7 @@ import type { ReplyRoom } from "./reply-memory.ts";
 import { ALLOWS, type Modes } from "./shortcuts.ts";
 
 /** The result of an operation, from which a reply is built. */
-export type Found = Partial<Result>;
+export type Found = Partial<OperationResult>;
 
 const NOTHING: Found = {};
 

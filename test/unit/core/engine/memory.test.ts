@@ -1,7 +1,7 @@
 /** What the engine accepts, refuses and evicts while its group is full. */
 
 import { describe, expect, test } from "bun:test";
-import type { Eviction } from "#core/contracts/api/memory.ts";
+import type { EvictionPolicy } from "#core/contracts/api/memory.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import { ALL_DATABASES, storedKey } from "#core/entries/keys/databases.ts";
 import { kvErrorOf } from "../../../support/checks/kv-error.ts";
@@ -15,7 +15,11 @@ const put = (key: string, ttlMs?: number, value = VALUE) =>
 const once = (idempotencyKey: string) => ({ once: { idempotencyKey, fingerprint: "f" } });
 
 /** A leader that is full after these operations. */
-function fullWith(operations: Operation[], eviction: Eviction = "none", databases = ALL_DATABASES) {
+function fullWith(
+  operations: Operation[],
+  eviction: EvictionPolicy = "none",
+  databases = ALL_DATABASES,
+) {
   const leader = new ManualLeader();
   void leader.finish(leader.redis(...operations));
   const scope = { databases, needsTtl: eviction !== "lru" };

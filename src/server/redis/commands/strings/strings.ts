@@ -1,6 +1,6 @@
 /** Commands that read and write whole values. */
 
-import type { Expiry, Operation, Put } from "#core/contracts/requests/operations.ts";
+import type { ExpiryTime, Operation, Put } from "#core/contracts/requests/operations.ts";
 import { checkValueBytes } from "#core/contracts/requests/transaction.ts";
 import { StringValue } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
@@ -83,7 +83,7 @@ function range(args: Args, session: Session): Plan {
   };
 }
 
-function put(key: string, arg: string | undefined, session: Session, ttlMs?: Expiry): Put {
+function put(key: string, arg: string | undefined, session: Session, ttlMs?: ExpiryTime): Put {
   const value = toValue(arg, session.server.maxValueBytes);
   return { do: "put", key, value, type: "string", ttlMs, keepsTtl: false };
 }

@@ -2,7 +2,7 @@
 
 import { madeProgress } from "#base/progress.ts";
 import { keyOfBytes } from "#core/contracts/requests/keys.ts";
-import type { Expiry } from "#core/contracts/requests/operations.ts";
+import type { ExpiryTime } from "#core/contracts/requests/operations.ts";
 import { checkValueBytes, TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { DATABASES, storedKey } from "#core/entries/keys/databases.ts";
 import { fail, ReplyError } from "../../resp/reply.ts";
@@ -69,7 +69,7 @@ export const TIME_UNITS = ["EX", "PX", "EXAT", "PXAT"] as const;
 export type TimeUnit = (typeof TIME_UNITS)[number];
 
 /** Returns 0 if the time has passed by this machine's clock, and at most the longest TTL. */
-export function toExpiry(arg: string, unit: TimeUnit, command: string): Expiry {
+export function toExpiry(arg: string, unit: TimeUnit, command: string): ExpiryTime {
   const unitMs = unit === "EX" || unit === "EXAT" ? 1_000 : 1;
   const isAbsolute = unit === "EXAT" || unit === "PXAT";
   const ms = toInteger(arg) * unitMs;

@@ -1,7 +1,7 @@
 /** The bytes of an entry's body are a stored format, and convert to the old one without loss. */
 import { expect, test } from "bun:test";
 import type { TextBytes } from "#base/utf8.ts";
-import { bodyLength, isValidBody, readBody, writeBody } from "#core/entries/formats/body.ts";
+import { bodyLength, entryOfBody, isValidBody, writeBody } from "#core/entries/formats/body.ts";
 import { type Entry, toEntry, type Write } from "#core/entries/formats/entry.ts";
 import { bytesOf, toJson } from "#core/entries/formats/value.ts";
 import { fromSealed, type SealedEntry, sealedValueOf } from "#core/entries/legacy/sealed-value.ts";
@@ -36,7 +36,7 @@ test("a body decodes to the write that it was made from", () => {
   forAll(cases(1_000), [arbitraryBody], (write) => {
     const body = whole(encoded(write));
     expect(isValidBody(body)).toBe(true);
-    expect(readBody(body, "k", VERSION)).toEqual({ key: "k", ...write, ...VERSION });
+    expect(entryOfBody(body, "k", VERSION)).toEqual({ key: "k", ...write, ...VERSION });
   });
 });
 

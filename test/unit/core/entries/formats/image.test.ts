@@ -10,7 +10,7 @@ import { memberKey, prefixOf, storedValue } from "#core/entries/collections/memb
 import { collectionId, formatMetadata } from "#core/entries/collections/metadata.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
 import { entriesIn, toBlock } from "#core/entries/formats/entry-block.ts";
-import { PieceWriter } from "#core/entries/formats/image.ts";
+import { ImagePieceWriter } from "#core/entries/formats/image.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import { INTERNAL_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
@@ -116,7 +116,7 @@ test.each(COUNTS)("the image equals the rows, before and after %d more writes", 
 function throughPieces(replica: Replica, pieceBytes: number) {
   const build = { id: "1", crc32 };
   const pieces: Uint8Array[] = [];
-  const writer = new PieceWriter(pieceBytes, (piece) => pieces.push(piece));
+  const writer = new ImagePieceWriter(pieceBytes, (piece) => pieces.push(piece));
   replica.save(writer, { withUsage: false });
   writer.endPiece();
   const [received, blocks] = [new Replica(), [] as Uint8Array[]];
