@@ -44,23 +44,27 @@ export interface TlsFlags {
 }
 
 /** The node that a command goes to, and the TLS flags of the running command. */
-export interface Target extends TlsFlags {
+export interface CommandTarget extends TlsFlags {
   readonly node: string;
 }
 
-export function promoteCommand(target: Target, force: boolean): string {
+export function promoteCommand(target: CommandTarget, force: boolean): string {
   return commandAt(target, "promote") + (force ? " --force-unclean" : "");
 }
 
-export function quorumCommand(target: Target, quorum: number, force: boolean): string {
+export function quorumCommand(target: CommandTarget, quorum: number, force: boolean): string {
   return commandAt(target, `quorum ${quorum}`) + (force ? " --force" : "");
 }
 
-export function memberCommand(target: Target, change: "add" | "remove", url: string): string {
+export function memberCommand(
+  target: CommandTarget,
+  change: "add" | "remove",
+  url: string,
+): string {
   return commandAt(target, `member ${change} ${shellWord(url)}`);
 }
 
-function commandAt(target: Target, words: string): string {
+function commandAt(target: CommandTarget, words: string): string {
   const names = (["node", "ca", "cert", "key"] as const).filter((name) => target[name]);
   const flags = names.map((name) => `--${name} ${shellWord(target[name] ?? "")}`);
   return ["kvnode", words, ...flags].join(" ");

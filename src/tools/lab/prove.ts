@@ -21,7 +21,7 @@ import { refuseUnwritable, saveAs } from "../cli/transfer/save-as.ts";
 import { type FaultInjector, missingOf } from "./prove/faults.ts";
 import { FIGURES, figuresOf, incidentText, judgementOf, longestGap } from "./prove/figures.ts";
 import { commandInjectorOf, type FaultCommands, labInjectorOf } from "./prove/injectors.ts";
-import { reportOf } from "./prove/report.ts";
+import { trialReportOf } from "./prove/report.ts";
 import { runTrial, type Trial } from "./prove/trial.ts";
 
 interface ProveOptions extends ClientOptions, FaultCommands {
@@ -123,7 +123,8 @@ async function prove(options: ProveOptions): Promise<void> {
     stopped.signal,
   );
   show(trial);
-  if (options.report !== undefined) await saveAs(options.report, [Buffer.from(reportOf(trial))]);
+  if (options.report !== undefined)
+    await saveAs(options.report, [Buffer.from(trialReportOf(trial))]);
   conclude(trial, stopped.signal);
 }
 

@@ -2,11 +2,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readEntries } from "#tools/cli/import/import-file.ts";
-import type { ReadOptions } from "#tools/cli/import/input-file.ts";
+import type { InputOptions } from "#tools/cli/import/input-file.ts";
 import type { StoredEntry } from "#tools/cli/transfer/operations.ts";
 import { FAST_ROOT, temporaryDirectories } from "../runner/temporary-directory.ts";
 
-type Input = [name: string, content: string | Uint8Array, options?: ReadOptions | undefined];
+type Input = [name: string, content: string | Uint8Array, options?: InputOptions | undefined];
 
 /** To be called once, outside of a test. */
 export function importFiles() {

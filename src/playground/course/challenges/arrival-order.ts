@@ -3,7 +3,7 @@ import { HAS_NEWER } from "../fates.ts";
 import { movesOf } from "../moves.ts";
 import { THREE } from "../steered-world.ts";
 import type { Challenge } from "./challenge.ts";
-import { breaks, harmTo, quorumOf, replacing } from "./parts.ts";
+import { breaks, harmTo, quorumChoice, replacing } from "./parts.ts";
 
 export const ARRIVAL_ORDER: Challenge = {
   number: 18,
@@ -28,7 +28,10 @@ export const ARRIVAL_ORDER: Challenge = {
     question: "How can all replicas end with the same value?",
     harm: harmTo("converges"),
     choices: [
-      quorumOf(2, "Both followers confirm every write, but writes that overlap can still swap."),
+      quorumChoice(
+        2,
+        "Both followers confirm every write, but writes that overlap can still swap.",
+      ),
       {
         label: "Give the followers more time",
         effect: "This is not lag. Every write has arrived, so the leader has nothing left to send.",

@@ -4,7 +4,15 @@ import { Session } from "../session.ts";
 import { type SteeredWorld, THREE } from "../steered-world.ts";
 import { sentenceOf } from "../timeline.ts";
 import type { Challenge, Chapter } from "./challenge.ts";
-import { acknowledged, breaks, CALM_LATENCY, harmTo, LOSS, quorumOf, replacing } from "./parts.ts";
+import {
+  acknowledged,
+  breaks,
+  CALM_LATENCY,
+  harmTo,
+  LOSS,
+  quorumChoice,
+  replacing,
+} from "./parts.ts";
 
 const QUORUM_ZERO: Challenge = {
   number: 7,
@@ -67,13 +75,16 @@ const TWO_DISKS: Challenge = {
         ? "The leader refused the write, because too few followers are running."
         : harmTo("kept")(world, findings, moves),
     choices: [
-      quorumOf(0, "An OK now means one copy."),
-      quorumOf(
+      quorumChoice(0, "An OK now means one copy."),
+      quorumChoice(
         2,
         "An OK now means three copies, so one would survive. With only two copies made, the " +
           "client gets no OK, and knows that it must try again.",
       ),
-      quorumOf(3, "An OK now means four copies, so one follower that is down stops all writes."),
+      quorumChoice(
+        3,
+        "An OK now means four copies, so one follower that is down stops all writes.",
+      ),
     ],
     survival: "play; erase A; erase B; read 1 C x local",
     measures: CALM_LATENCY,
@@ -141,7 +152,7 @@ const TIMEOUT: Challenge = {
         effect: "A follower cannot tell a write that failed from one that is still on its way.",
         rewrite: afterTimeout("read 1 C x local"),
       },
-      quorumOf(2, "A larger quorum makes a timeout more likely, and says no more about it."),
+      quorumChoice(2, "A larger quorum makes a timeout more likely, and says no more about it."),
       {
         label: "Read at the leader, which first asks a quorum",
         effect:

@@ -8,7 +8,7 @@ import {
   harmTo,
   ORDER_COST,
   ORDER_TERM,
-  quorumOf,
+  quorumChoice,
   READ_MY_VERSION,
   readsInTurn,
   replacing,
@@ -104,7 +104,7 @@ const BACKWARD: Challenge = {
           "Under one leader, a node never goes back. But it may be far behind, and it may fail.",
         rewrite: replacing(/^read 2 ./, "read 2 C"),
       },
-      quorumOf(2, "A quorum delays only the writer's OK. The copies still arrive one by one."),
+      quorumChoice(2, "A quorum delays only the writer's OK. The copies still arrive one by one."),
       READ_MY_VERSION,
     ],
     measures: READ_COSTS,
@@ -136,7 +136,7 @@ const ANSWER_FIRST: Challenge = {
     question: "How can a reader who sees the answer always see the question?",
     harm: harmTo("prefix"),
     choices: [
-      quorumOf(2, "A quorum says how many followers have a write, not in which order."),
+      quorumChoice(2, "A quorum says how many followers have a write, not in which order."),
       WAIT_BEFORE_READING,
       {
         label: "Read only at the leader",

@@ -41,7 +41,7 @@ export const seesAnswerFirst = readsInTurn(
 export const replacing = (pattern: RegExp, script: string) => (moves: readonly string[]) =>
   moves.flatMap((move) => movesOf(move.replace(pattern, script)));
 
-export const quorumOf = (writeQuorum: number, effect: string): Choice => ({
+export const quorumChoice = (writeQuorum: number, effect: string): Choice => ({
   label: `Set the quorum to ${writeQuorum}`,
   effect,
   settings: { writeQuorum },

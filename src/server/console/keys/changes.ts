@@ -7,7 +7,7 @@ import type { Listen, StreamEvent } from "../net/requests.ts";
 import { prefixQuery } from "./paths.ts";
 import { previewOf, valueIn } from "./values.ts";
 
-export interface Change {
+export interface ChangedKey {
   readonly key: string;
   /** The start of the value. Undefined for a delete. */
   readonly preview: string | undefined;
@@ -22,7 +22,7 @@ export interface ChangeRow {
   /** When it was received, in Unix ms. Undefined if it happened while the page was not watching. */
   readonly at: number | undefined;
   /** The first few changes. Empty if the row marks a gap of unknown size. */
-  readonly changes: readonly Change[];
+  readonly changes: readonly ChangedKey[];
   /** The total number of changes in the write. */
   readonly count: number;
 }
@@ -140,7 +140,7 @@ export class Changes {
   #take(texts: readonly string[]): void {
     const now = Date.now();
     if (Math.abs(now - this.#second.from) >= SECOND_MS) this.#second = { from: now, cost: 0 };
-    const changes: Change[] = [];
+    const changes: ChangedKey[] = [];
     for (const text of texts) {
       const members = memberTexts(text);
       this.#tell(keyIn(members));
@@ -177,7 +177,7 @@ export class Changes {
   }
 }
 
-function changeOf(members: ReadonlyMap<string, string>): Change {
+function changeOf(members: ReadonlyMap<string, string>): ChangedKey {
   const field = (name: string) => JSON.parse(members.get(name) ?? '""') as string;
   const value = valueIn(members);
   const preview = value && previewOf(value);

@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import { CommandError, EXIT } from "#base/exit-code.ts";
 import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { votingFollowers } from "#server/contracts/quorum-risk.ts";
-import { quorumCommand, type Target, type TlsFlags } from "#server/diagnosis/note.ts";
+import { type CommandTarget, quorumCommand, type TlsFlags } from "#server/diagnosis/note.ts";
 import { colors, printJson, printLine, printNote } from "../io/output.ts";
 import { asFailure, ignoreFailure, isIndeterminate } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
@@ -84,7 +84,7 @@ async function readinessOf(client: NodeClient, flags: TlsFlags) {
  * Advice for permanently lost followers. It includes `force`, because lowering the quorum would
  * otherwise be refused too.
  */
-function lowerQuorum(target: Target, status: StatusAnswer): string {
+function lowerQuorum(target: CommandTarget, status: StatusAnswer): string {
   const { writeQuorum } = status;
   const connectedCount = votingFollowers(status).filter(({ connected }) => connected).length;
   if (writeQuorum === null || connectedCount >= writeQuorum) return "";

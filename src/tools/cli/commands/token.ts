@@ -15,7 +15,7 @@ import {
   TokensFileError,
 } from "#server/security/tokens-file.ts";
 import { firstGiven, pathOf } from "../access/credentials.ts";
-import { explainFileError, replaceFile, targetOf } from "../io/files.ts";
+import { explainFileError, replaceFile, resolveLinks } from "../io/files.ts";
 import { readInput, textOf } from "../io/input.ts";
 import { printJson, printLine, printNote, printTable, showKey } from "../io/output.ts";
 import { addExamples } from "../options/client-options.ts";
@@ -165,7 +165,7 @@ async function editTokens(
   edit: (text: string, tokens: readonly TokenLine[]) => string,
 ): Promise<void> {
   try {
-    using _lock = await takeLock(`${targetOf(path)}.lock`);
+    using _lock = await takeLock(`${resolveLinks(path)}.lock`);
     const text = orHeading(existsSync(path) ? readFileSync(path, "utf8") : "");
     replaceFile(path, orHeading(edit(text, parseTokens(text))), 0o600);
   } catch (error) {

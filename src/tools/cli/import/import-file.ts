@@ -19,8 +19,8 @@ import { decodeText, refuseWrongFile } from "./decode-text.ts";
 import {
   type FileEntry,
   type InputFile,
+  type InputOptions,
   quote,
-  type ReadOptions,
   SkippedKeys,
   WrongFile,
 } from "./input-file.ts";
@@ -30,7 +30,7 @@ import { printImported, printIncomplete, printPreview } from "./report.ts";
 import { unpack } from "./unpack.ts";
 import { type WriterOptions, writerFor } from "./writer.ts";
 
-export type FileImportOptions = WriterOptions & ReadOptions;
+export type FileImportOptions = WriterOptions & InputOptions;
 
 export async function importFile(path: string, options: FileImportOptions): Promise<void> {
   const { entries, notes, skipped } = await readEntries(path, options);
@@ -114,7 +114,7 @@ function largestOf(entries: readonly FileEntry[]): Largest | undefined {
 const READERS = { jsonl: readJsonLines, json: readJson, csv: readTable, tsv: readTable };
 
 /** Throws CommandError if any part of the file cannot be imported as it is. */
-export async function readEntries(path: string, options: ReadOptions) {
+export async function readEntries(path: string, options: InputOptions) {
   const name = nameOfInput(path);
   const { buffer, byteOffset, length } = await readInput(path);
   try {
@@ -138,7 +138,7 @@ function blankLines(text: string, count = 0): string {
   return "\n".repeat(count) + text.slice(line.lastIndex);
 }
 
-function formatOfText(text: string, { plainObject, keyColumn }: ReadOptions): FileFormat {
+function formatOfText(text: string, { plainObject, keyColumn }: InputOptions): FileFormat {
   if (!/^\s*[[{]/.test(text)) return "csv";
   return !plainObject && isJsonLines(text, keyColumn) ? "jsonl" : "json";
 }

@@ -4,7 +4,7 @@ import { count } from "../io/output.ts";
 import type { FileFormat } from "../transfer/formats.ts";
 import type { StoredEntry } from "../transfer/operations.ts";
 
-export interface ReadOptions {
+export interface InputOptions {
   readonly format?: FileFormat;
   readonly encoding?: string;
   /** Lines at the top that are not read. */
@@ -21,14 +21,14 @@ export interface ReadOptions {
 }
 
 export interface InputFile {
-  readonly options: ReadOptions;
+  readonly options: InputOptions;
   /** Sentences about the parts of the file that are not imported, or not as one might expect. */
   readonly notes: Set<string>;
   readonly skipped: SkippedKeys;
 }
 
 /** Whether the user has named columns. Only then may the file have columns that are not used. */
-export function selectsColumns({ keyColumn, valueColumn, ttlColumn }: ReadOptions): boolean {
+export function selectsColumns({ keyColumn, valueColumn, ttlColumn }: InputOptions): boolean {
   return [keyColumn, valueColumn, ttlColumn].some((name) => name !== undefined);
 }
 

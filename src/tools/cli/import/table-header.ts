@@ -2,9 +2,9 @@
 import { csvRows, type Row } from "./csv-rows.ts";
 import {
   type InputFile,
+  type InputOptions,
   quote,
   quoteAll,
-  type ReadOptions,
   selectsColumns,
   WrongFile,
 } from "./input-file.ts";
@@ -53,7 +53,7 @@ export function findHeader(file: InputFile, text: string): Header {
   throw missingHeader(file, lines, delimiters);
 }
 
-function requiredNames({ keyColumn = "key", valueColumn = "value" }: ReadOptions): string[] {
+function requiredNames({ keyColumn = "key", valueColumn = "value" }: InputOptions): string[] {
   return [keyColumn, valueColumn].map(columnName);
 }
 

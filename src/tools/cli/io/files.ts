@@ -105,18 +105,18 @@ function copyPermissions(fd: number, { uid, gid, mode }: fs.Stats): void {
 }
 
 /** Resolves symbolic links, even if the final file does not exist yet. */
-export function targetOf(path: string): string {
+export function resolveLinks(path: string): string {
   // This throws if the links form a loop.
   if (fs.statSync(path, { throwIfNoEntry: false })) return fs.realpathSync(path);
   if (!fs.lstatSync(path, { throwIfNoEntry: false })) return path;
-  return targetOf(resolve(fs.realpathSync(dirname(path)), fs.readlinkSync(path)));
+  return resolveLinks(resolve(fs.realpathSync(dirname(path)), fs.readlinkSync(path)));
 }
 
 /**
  * An existing file keeps its mode, its owner and the symbolic links to it. A new one gets `mode`.
  */
 export function replaceFile(path: string, text: string | Buffer, mode: number): void {
-  const target = targetOf(path);
+  const target = resolveLinks(path);
   const before = fs.statSync(target, { throwIfNoEntry: false });
   if (before?.isFile() === false) {
     throw new UsageError(`${path} is not a regular file: choose another path.`);

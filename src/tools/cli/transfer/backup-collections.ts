@@ -17,9 +17,9 @@ import {
   ttlAt,
 } from "./backup-format.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
-import { CHUNK_MAX, loadOperation, type Target, withTtl } from "./operations.ts";
+import { CHUNK_MAX, type CollectionKey, loadOperation, withTtl } from "./operations.ts";
 
-interface Planned extends Target, BackupCollection {
+interface Planned extends CollectionKey, BackupCollection {
   readonly ttl?: string;
   isStarted: boolean;
 }

@@ -24,7 +24,7 @@ export interface StoredEntry {
   readonly collection?: Contents;
 }
 
-export function putOperation(entry: StoredEntry & Pick<Target, "db">): BulkOperation {
+export function putOperation(entry: StoredEntry & Pick<CollectionKey, "db">): BulkOperation {
   const { db, key, ttl } = entry;
   const lasting = `{"put":${JSON.stringify(key)},${fieldsOf({ ...entry, ttl: undefined })}}`;
   if (ttl === undefined) return { db, key, text: lasting };
@@ -33,7 +33,7 @@ export function putOperation(entry: StoredEntry & Pick<Target, "db">): BulkOpera
   return { db, key, text: withTtl(lasting, ttl), expiring };
 }
 
-export function deleteOperation({ db, key }: Omit<Target, "type">): BulkOperation {
+export function deleteOperation({ db, key }: Omit<CollectionKey, "type">): BulkOperation {
   return { db, key, text: `{"delete":${JSON.stringify(key)}}` };
 }
 
@@ -53,7 +53,7 @@ export function fieldsOf({ value, raw, ttl }: StoredEntry): string {
 /** A chunk is atomic, so it must be small enough not to block the node. */
 export const CHUNK_MAX = { members: 2_000, units: 256 * 1024 };
 
-export interface Target {
+export interface CollectionKey {
   readonly db?: number | undefined;
   readonly key: string;
   readonly type: CollectionType;
@@ -71,7 +71,7 @@ export interface Chunk extends HistoryJson {
 /** In a `load`, the user's data is in strings, whose quotes are escaped and so cannot match. */
 const TTL_IN_LOAD = /(?<=[,{]"ttl":")[^"]+/g;
 
-export function loadOperation({ db, key, type }: Target, chunk: Chunk): BulkOperation {
+export function loadOperation({ db, key, type }: CollectionKey, chunk: Chunk): BulkOperation {
   const { members, isFirst, ttl } = chunk;
   const textOf = (members: readonly string[], replace?: true) => {
     const head = JSON.stringify({ load: key, type, replace, ...historyIn(chunk), ttl });
@@ -98,7 +98,7 @@ export function withTtl(member: string, ttl: string | undefined): string {
 
 /** The operations must be applied in order. There is at least one. */
 export function* loadOperations(
-  entry: Omit<Target, "type"> & { readonly ttl?: string | undefined },
+  entry: Omit<CollectionKey, "type"> & { readonly ttl?: string | undefined },
   { type, members: all, ...history }: Contents,
 ): Generator<BulkOperation> {
   const target = { ...entry, type };

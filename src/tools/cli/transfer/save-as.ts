@@ -9,7 +9,7 @@ import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
 import { constants, createGzip, createZstdCompress } from "node:zlib";
 import { CommandError, UsageError } from "#base/exit-code.ts";
-import { DraftFile, syncIfPossible, targetOf, writeError } from "../io/files.ts";
+import { DraftFile, resolveLinks, syncIfPossible, writeError } from "../io/files.ts";
 import { onClosedOutput } from "../io/output.ts";
 
 type Content = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -69,7 +69,7 @@ function openTarget(file: string): Pick<DraftFile, "fd" | "commit" | "close"> {
     return { fd: STDOUT, commit: () => syncIfPossible(STDOUT), close() {} };
   }
   checkTarget(file);
-  if (isReplaced(file)) return new DraftFile(targetOf(file), 0o666);
+  if (isReplaced(file)) return new DraftFile(resolveLinks(file), 0o666);
   // A regular file behind a descriptor was opened by the shell, perhaps with >>.
   const { O_WRONLY, O_APPEND } = fs.constants;
   const fd = fs.openSync(file, fs.statSync(file).isFile() ? O_WRONLY | O_APPEND : O_WRONLY);
@@ -85,7 +85,7 @@ function checkTarget(file: string): void {
     throw Object.assign(new Error("is a directory"), { code: "EISDIR" });
   }
   if (stats !== undefined) fs.accessSync(file, fs.constants.W_OK);
-  if (isReplaced(file)) fs.accessSync(dirname(targetOf(file)), fs.constants.W_OK);
+  if (isReplaced(file)) fs.accessSync(dirname(resolveLinks(file)), fs.constants.W_OK);
 }
 
 /** Whether the file is `-`, /dev/stdout or another name for it. */

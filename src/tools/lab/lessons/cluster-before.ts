@@ -5,7 +5,7 @@ import type { ConfigAnswer } from "#server/contracts/config.ts";
 import { keyPath } from "../../cli/nodes/node-client.ts";
 import type { NodeRequest } from "../../client/exchange.ts";
 import type { LabNode, LocalLab } from "../faults/local-lab.ts";
-import { type Answer, askNode, isHealthy, LessonError, statusOf, until } from "./requests.ts";
+import { askNode, isHealthy, LessonError, statusOf, type TimedReply, until } from "./requests.ts";
 
 export const LESSON_KEYS = "lesson/";
 
@@ -65,7 +65,7 @@ export async function restoreCluster(
   await lab.heal();
   const signal = AbortSignal.any([clusterEnded, AbortSignal.timeout(RESTORE_MS)]);
   const { leader, followers, config } = before;
-  const ask = async (request: NodeRequest): Promise<Answer> => {
+  const ask = async (request: NodeRequest): Promise<TimedReply> => {
     const answer = await askNode(leader, { ...request, signal });
     if (answer.ok || answer.status === 404) return answer;
     throw new LessonError(String(answer.body.message));

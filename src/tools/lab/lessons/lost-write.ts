@@ -2,7 +2,7 @@
 import { duration, list } from "#base/words.ts";
 import { type LabNode, NO_FAULT } from "../faults/local-lab.ts";
 import { BOOK, type Lesson } from "./lesson.ts";
-import { type Answer, LessonError } from "./requests.ts";
+import { LessonError, type TimedReply } from "./requests.ts";
 import type { Stage } from "./stage.ts";
 
 export const lostWrite: Lesson = {
@@ -58,7 +58,7 @@ interface Failover {
 /**
  * Sends a write that reaches `quorum` followers but not `to`, kills the leader, and promotes `to`.
  */
-async function failOver(stage: Stage, { from, to, quorum, value }: Failover): Promise<Answer> {
+async function failOver(stage: Stage, { from, to, quorum, value }: Failover): Promise<TimedReply> {
   const others = [stage.leader, ...stage.followers].filter((node) => node !== from);
   const nearest = others.filter((node) => node !== to).reverse();
   const missed = others.filter((node) => !nearest.slice(0, quorum).includes(node));
@@ -90,7 +90,7 @@ async function failOver(stage: Stage, { from, to, quorum, value }: Failover): Pr
   return read;
 }
 
-async function promote(stage: Stage, node: LabNode, force: boolean): Promise<Answer> {
+async function promote(stage: Stage, node: LabNode, force: boolean): Promise<TimedReply> {
   const answer = await stage.promote(node, force);
   const { ok, status, body, ms, scene } = answer;
   const risk = "an acknowledged write could be lost";

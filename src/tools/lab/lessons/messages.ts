@@ -2,7 +2,7 @@
 
 import type { SeenWrite } from "#core/contracts/api/write-trace.ts";
 import type { SceneMessage, SceneNode, SceneState } from "#server/contracts/lessons.ts";
-import type { Answer } from "./requests.ts";
+import type { TimedReply } from "./requests.ts";
 
 const CLIENT = "client";
 
@@ -10,15 +10,15 @@ const CLIENT = "client";
 const CLIENT_LEG_MS = 0.2;
 
 /** A client's request to a node, and its response. */
-export interface Exchange {
+export interface ClientExchange {
   readonly node: string;
   readonly label: string;
-  readonly answer: Answer;
+  readonly answer: TimedReply;
 }
 
 /** Returns the request and the reply. `workMs` is how long the node took, if it is known. */
 export function clientMessages(
-  { node, label, answer }: Exchange,
+  { node, label, answer }: ClientExchange,
   workMs: number | null = null,
 ): readonly [SceneMessage & { arrivedMs: number }, SceneMessage] {
   const { ok, status, body, ms } = answer;
@@ -35,7 +35,7 @@ export function clientMessages(
 
 /** Returns all messages of a traced write. `value` is its JSON. */
 export function tracedMessages(
-  exchange: Exchange & { readonly value: string },
+  exchange: ClientExchange & { readonly value: string },
   trace: SeenWrite,
   state: SceneState,
 ): SceneMessage[] {

@@ -5,7 +5,7 @@ import type { LessonScene, SceneNode, SceneState } from "#server/contracts/lesso
 import { keyPath } from "../../cli/nodes/node-client.ts";
 import type { LabNode, LocalLab } from "../faults/local-lab.ts";
 import { changeMessages, clientMessages, leaderOf, tracedMessages } from "./messages.ts";
-import { type Answer, askNode, statusOf } from "./requests.ts";
+import { askNode, statusOf, type TimedReply } from "./requests.ts";
 
 /**
  * How long a step waits for messages in flight. After that, its scene shows the nodes as they are.
@@ -19,9 +19,9 @@ export interface Observation {
   readonly ms: number;
 }
 
-export type ObservedAnswer = Answer & Observation;
+export type ObservedAnswer = TimedReply & Observation;
 
-type Send = () => Promise<Answer>;
+type Send = () => Promise<TimedReply>;
 
 interface Request {
   readonly label: string;

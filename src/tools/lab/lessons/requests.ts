@@ -9,7 +9,7 @@ import type { LabNode } from "../faults/local-lab.ts";
 /** The error for a lesson that can't start or continue. Its message is shown to the user. */
 export class LessonError extends CommandError {}
 
-export interface Answer extends Reply {
+export interface TimedReply extends Reply {
   /** The time from sending the request to receiving the whole response. */
   readonly ms: number;
 }
@@ -20,7 +20,7 @@ const STATUS_MS = 2_000;
 const LOOK_EVERY_MS = 50;
 
 /** Rejects if there is no response. */
-export async function askNode({ url }: LabNode, request: NodeRequest): Promise<Answer> {
+export async function askNode({ url }: LabNode, request: NodeRequest): Promise<TimedReply> {
   const startedAt = performance.now();
   const reply = await new NodeClient(url, REQUEST_TIMEOUT_MS).request(request);
   return { ...reply, ms: performance.now() - startedAt };

@@ -12,7 +12,7 @@ import { type LabNode, type LocalLab, NO_FAULT, type NodeAction } from "../fault
 import { readCaption, readOutcome, writeCaption, writeOutcome } from "./captions.ts";
 import { type ClusterBefore, LESSON_KEYS } from "./cluster-before.ts";
 import { type Observation, type ObservedAnswer, Observer } from "./observer.ts";
-import { type Answer, askNode, isHealthy, LessonError, statusOf, until } from "./requests.ts";
+import { askNode, isHealthy, LessonError, statusOf, type TimedReply, until } from "./requests.ts";
 
 /** How long a read with `atleast` is left waiting, so that the wait shows in its latency. */
 const READ_WAITS_MS = 200;
@@ -37,7 +37,7 @@ export interface StepReport {
   readonly deed: string;
   /** The first sentence of the caption. The observed result follows it. */
   readonly intro?: string;
-  readonly tone?: (answer: Answer) => LessonStep["tone"];
+  readonly tone?: (answer: TimedReply) => LessonStep["tone"];
   /** The name of what the client saw, if the tone turns out to be `bad`. */
   readonly anomaly?: string;
 }
@@ -93,7 +93,7 @@ export class Stage {
   }
 
   /** Reads the lesson's key. The read is local unless `query` specifies otherwise. */
-  async read(node: LabNode, step: StepReport, query = "?level=local"): Promise<Answer> {
+  async read(node: LabNode, step: StepReport, query = "?level=local"): Promise<TimedReply> {
     const label = query.endsWith("linearizable") ? "linearizable read" : "read";
     const answer = await this.#observer.request(node, { label }, () => this.#get(node, query));
     this.#reportRead(node, step, answer);
@@ -104,7 +104,7 @@ export class Stage {
    * Reads at least this version from a follower that is cut off from the leader, and restores the
    * link while the read waits.
    */
-  async readAtLeast(node: LabNode, version: string, step?: StepReport): Promise<Answer> {
+  async readAtLeast(node: LabNode, version: string, step?: StepReport): Promise<TimedReply> {
     const request = { label: `read ≥ ${version}`, blockedMs: READ_WAITS_MS };
     const answer = await this.#observer.request(node, request, async () => {
       const startedAt = performance.now();
@@ -252,7 +252,7 @@ export class Stage {
     return until(what, AbortSignal.any([this.#parts.signal, timeout]), look);
   }
 
-  async #ask(node: LabNode, request: NodeRequest): Promise<Answer> {
+  async #ask(node: LabNode, request: NodeRequest): Promise<TimedReply> {
     const { signal } = this.#parts;
     signal.throwIfAborted();
     // Do not abort a change. The node would still apply it, possibly after the cleanup.
@@ -261,7 +261,7 @@ export class Stage {
     return answer;
   }
 
-  #get(node: LabNode, query: string): Promise<Answer> {
+  #get(node: LabNode, query: string): Promise<TimedReply> {
     return this.#ask(node, { path: this.#path + query });
   }
 

@@ -15,7 +15,7 @@ import {
 import styles from "./report.css" with { type: "text" };
 import type { Trial } from "./trial.ts";
 
-export function reportOf(trial: Trial, at = new Date()): string {
+export function trialReportOf(trial: Trial, at = new Date()): string {
   const { kept, text } = judgementOf(trial);
   const tone = kept === undefined ? "open" : kept ? "kept" : "broken";
   const { verdict, nodes, problems } = trial;

@@ -5,10 +5,10 @@ import type { ConfigAnswer } from "../../../contracts/config.ts";
 import { votingFollowers } from "../../../contracts/quorum-risk.ts";
 import { type NodeStatus, riskOf } from "../node-status.ts";
 import { LATENCY_KEY, WRITES_PER_RUN } from "./experiment.ts";
-import { type Change, network, REVERT_AFTER_SECONDS } from "./leader-settings.ts";
+import { network, REVERT_AFTER_SECONDS, type SettingsChange } from "./leader-settings.ts";
 import { TRACE_KEY } from "./write-trace.ts";
 
-export type Action = Change | "burst" | "sweep" | "trace" | "keep" | "restore";
+export type Action = SettingsChange | "burst" | "sweep" | "trace" | "keep" | "restore";
 
 export interface Situation {
   /** Whether the group belongs to `kvnode cluster`, and so has no clients that matter. */

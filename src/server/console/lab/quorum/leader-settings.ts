@@ -18,7 +18,7 @@ export function toMs(text: string): number {
   return readMs(text, "ms") ?? 0;
 }
 
-export type Change = Partial<Omit<ConfigAnswer, "revert">>;
+export type SettingsChange = Partial<Omit<ConfigAnswer, "revert">>;
 
 /** How long a temporary change outlives a page that has crashed or lost its network. */
 export const REVERT_AFTER_SECONDS = 30;
@@ -41,7 +41,10 @@ export class LeaderSettings {
   }
 
   /** A temporary change lasts until `restore`, `keep` or the end of the page. */
-  async change(change: Change, { temporary }: { readonly temporary: boolean }): Promise<Reply> {
+  async change(
+    change: SettingsChange,
+    { temporary }: { readonly temporary: boolean },
+  ): Promise<Reply> {
     if (!temporary) return this.#patch(change);
     // The page may be closed before the response arrives.
     const renewed = this.renews;

@@ -11,7 +11,7 @@ import { useOverview, useSession } from "../../shell/contexts.ts";
 import { toNodeStatus } from "../node-status.ts";
 import { type Action, changedSettings, questionBefore } from "./lab-questions.ts";
 import { LatencyCard } from "./latency-card.tsx";
-import { type Change, LEADER, toMs } from "./leader-settings.ts";
+import { LEADER, type SettingsChange, toMs } from "./leader-settings.ts";
 import { experiment, settings } from "./page-experiment.ts";
 import { SettingsCard } from "./settings-card.tsx";
 import { TraceCard } from "./trace-card.tsx";
@@ -47,7 +47,7 @@ export function QuorumView() {
     setNote(reply.ok ? undefined : failureNote(reply));
     await Promise.all([refresh(), overview.refresh()]);
   };
-  const change = (to: Change) => send(to, () => settings.change(to, { temporary: !isLab }));
+  const change = (to: SettingsChange) => send(to, () => settings.change(to, { temporary: !isLab }));
   return (
     <>
       {trouble}

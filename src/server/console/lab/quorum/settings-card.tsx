@@ -7,7 +7,7 @@ import type { Note } from "../../net/requests.ts";
 import { Button, Denied, Field, Form } from "../../parts/controls.tsx";
 import { Answer } from "../../parts/note.tsx";
 import { type NodeStatus, riskOf } from "../node-status.ts";
-import { type Change, network } from "./leader-settings.ts";
+import { network, type SettingsChange } from "./leader-settings.ts";
 import { experiment } from "./page-experiment.ts";
 
 const NETWORKS = [
@@ -22,14 +22,14 @@ interface SettingsProps {
   readonly config: ConfigAnswer;
   readonly note: Note | undefined;
   readonly children: ComponentChildren;
-  onChange(change: Change): void;
+  onChange(change: SettingsChange): void;
 }
 
 export function SettingsCard({ status, config, note, children, onChange }: SettingsProps) {
   const quorums = Array.from({ length: votingFollowers(status).length + 1 }, (_, index) => index);
   const risk = experiment.running === "sweep" ? undefined : riskOf(status, config.writeQuorum);
   const disabled = experiment.running !== undefined;
-  const choice = (label: string, pressed: boolean, change: Change) => (
+  const choice = (label: string, pressed: boolean, change: SettingsChange) => (
     <Button
       key={label}
       needs="admin"

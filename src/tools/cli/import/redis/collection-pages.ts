@@ -33,7 +33,7 @@ export interface Position {
   readonly count: number;
 }
 
-export interface Source {
+export interface SourceKey {
   readonly key: Buffer;
   readonly type: CollectionType;
   /** By MEMORY USAGE, unless the server forbids that. */
@@ -41,12 +41,12 @@ export interface Source {
 }
 
 /** The pages of a large collection start with one member, which may itself be large. */
-export function startOf({ bytes }: Source): Position {
+export function startOf({ bytes }: SourceKey): Position {
   if (bytes === undefined) return { cursor: "0", count: COUNT.unknown };
   return { cursor: "0", count: bytes > SMALL_BYTES ? 1 : COUNT.most };
 }
 
-export function pageCommand({ key, type }: Source, { cursor, count }: Position): RedisCommand {
+export function pageCommand({ key, type }: SourceKey, { cursor, count }: Position): RedisCommand {
   const command = DESCRIPTORS[type].importCommand;
   if (hasPositions(type)) return [command, key, cursor, String(Number(cursor) + count - 1)];
   if (hasIds(type)) return [command, key, cursor, "+", "COUNT", String(count)];

@@ -6,13 +6,13 @@ import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { type BulkOperation, type BulkWriter, TooLargeError } from "../../transfer/bulk-writer.ts";
 import {
   type Chunk,
+  type CollectionKey,
   chunksOf,
   deleteOperation,
   largestMemberOf,
   loadOperation,
   putOperation,
   type StoredEntry,
-  type Target,
   valueBytesOf,
 } from "../../transfer/operations.ts";
 import type { PreviewEntry } from "../report.ts";
@@ -41,7 +41,7 @@ export class EntrySink {
   }
 
   /** Like `add`. Unless the chunk is the whole collection, it is written before this resolves. */
-  addChunk(target: Target, chunk: Chunk, isWhole: boolean): Promise<boolean> {
+  addChunk(target: CollectionKey, chunk: Chunk, isWhole: boolean): Promise<boolean> {
     const { bytes } = largestMemberOf({ type: target.type, members: chunk.members });
     return this.#write(loadOperation(target, chunk), bytes, isWhole);
   }

@@ -10,7 +10,7 @@ import {
   pageCommand,
   parsePage,
   SMALL_BYTES,
-  type Source,
+  type SourceKey,
   startOf,
 } from "./collection-pages.ts";
 import { isKeyChanged, type RedisCommand, type RedisConnection } from "./connection.ts";
@@ -50,7 +50,7 @@ export type ScannedKey =
   /** Expired or deleted before its value was read. */
   | { readonly kind: "gone"; readonly key: Buffer };
 
-type Sized = Pick<Source, "key" | "bytes">;
+type Sized = Pick<SourceKey, "key" | "bytes">;
 
 /** Yields every key that exists throughout the scan, a group at a time. */
 export async function* scanKeys(redis: RedisConnection): AsyncGenerator<ScannedKey[]> {
@@ -147,7 +147,7 @@ async function findCollections(redis: RedisConnection, keys: Buffer[]) {
     ]),
   );
   const others: ScannedKey[] = [];
-  const sources: Source[] = [];
+  const sources: SourceKey[] = [];
   for (const [index, key] of keys.entries()) {
     const [name, usage] = [String(redis.expect(replies[2 * index])), replies[2 * index + 1]];
     const type = COLLECTION_TYPES.find((each) => each === name);
@@ -159,7 +159,10 @@ async function findCollections(redis: RedisConnection, keys: Buffer[]) {
   return { sources, others };
 }
 
-async function readCollections(redis: RedisConnection, sources: Source[]): Promise<ScannedKey[]> {
+async function readCollections(
+  redis: RedisConnection,
+  sources: SourceKey[],
+): Promise<ScannedKey[]> {
   const commands = sources.map((source): RedisCommand[] => [
     pageCommand(source, startOf(source)),
     ["pttl", source.key],
@@ -174,7 +177,7 @@ async function readCollections(redis: RedisConnection, sources: Source[]): Promi
   return read;
 }
 
-function collectionOf(redis: RedisConnection, source: Source, replies: unknown[]): ScannedKey {
+function collectionOf(redis: RedisConnection, source: SourceKey, replies: unknown[]): ScannedKey {
   const { key, type } = source;
   const [page, pttl, info = []] = replies;
   const ttlMs = Number(redis.expect(pttl));

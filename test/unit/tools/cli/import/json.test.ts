@@ -1,6 +1,6 @@
 /** JSON input: the output of kvnode, etcd and Consul, selected fields, and syntax errors. */
 import { describe, expect, test } from "bun:test";
-import type { ReadOptions } from "#tools/cli/import/input-file.ts";
+import type { InputOptions } from "#tools/cli/import/input-file.ts";
 import { importFiles } from "../../../../support/in-process/import-files.ts";
 
 const { read, notes, refusal } = importFiles();
@@ -145,7 +145,7 @@ test.each([
 });
 
 test("an object that only resembles an export is read as keys and values", async () => {
-  const keysOf = async (content: string, options?: ReadOptions) =>
+  const keysOf = async (content: string, options?: InputOptions) =>
     (await read("output", content, options)).map(({ key }) => key);
   expect(await keysOf('{"items":[1,2],"next":null}')).toEqual(["items", "next"]);
   expect(await keysOf('{"header":{"height":3},"a":{"value":1}}')).toEqual(["header", "a"]);

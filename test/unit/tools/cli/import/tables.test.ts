@@ -1,7 +1,7 @@
 /** CSV and TSV: common variants are accepted, and ambiguous input is rejected. */
 import { describe, expect, test } from "bun:test";
 import iconv from "iconv-lite";
-import type { ReadOptions } from "#tools/cli/import/input-file.ts";
+import type { InputOptions } from "#tools/cli/import/input-file.ts";
 import { importFiles } from "../../../../support/in-process/import-files.ts";
 
 const { read, notes, refusal } = importFiles();
@@ -88,7 +88,7 @@ describe("selected columns", () => {
 
 const ID_NAME = { keyColumn: "id", valueColumn: "name" };
 
-test.each<[string, string | Uint8Array, ReadOptions?]>([
+test.each<[string, string | Uint8Array, InputOptions?]>([
   ['a.csv, line 4: the key "a" already appears in line 2', "key,value\na,1\nb,2\na,3\n"],
   ['line 5: the key "a" already appears in line 2', 'key,value\r\na,"1\r\n2\r\n3"\r\na,3\r\n'],
   ['expected the columns "key" and "value", but found "id", "name"', "Title\nid,name\n1,a\n"],
