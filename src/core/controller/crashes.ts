@@ -4,7 +4,7 @@
  */
 import type { AssignedReplica } from "../contracts/protocol/assignment.ts";
 import { FAST_INTERVAL_MS } from "../contracts/protocol/heartbeat.ts";
-import { type ControllerView, canElect, hasData, workerOf } from "./view.ts";
+import { canElect, hasData, type PlannerView, workerOf } from "./view.ts";
 
 /**
  * A firewall can refuse connections too, but a primary without a quorum then sends heartbeats at
@@ -13,7 +13,7 @@ import { type ControllerView, canElect, hasData, workerOf } from "./view.ts";
 const SILENCE_MS = 1.75 * FAST_INTERVAL_MS;
 
 /** Whether this member reports that the primary refuses connections, and the primary is silent. */
-export function isWitness(view: ControllerView, copy: AssignedReplica): boolean {
+export function isWitness(view: PlannerView, copy: AssignedReplica): boolean {
   const { primary, state } = view;
   const sinceMs = workerOf(view, copy).refusedSinceMs.get(primary);
   if (sinceMs === undefined || !hasData(view, copy)) return false;
@@ -24,7 +24,7 @@ export function isWitness(view: ControllerView, copy: AssignedReplica): boolean 
  * Whether the witnesses form a write quorum and leave none for the primary. That takes at least two
  * of them, so one broken link is never enough. A worker that is `unheard` may still be starting.
  */
-export function hasCrashed(view: ControllerView): boolean {
+export function hasCrashed(view: PlannerView): boolean {
   const { assignment, primary, state } = view;
   const { writeQuorum } = state.identity;
   const witnesses = assignment.members.filter((copy) => isWitness(view, copy)).length;

@@ -6,18 +6,18 @@
 import { type AssignedReplica, replicasOf } from "../contracts/protocol/assignment.ts";
 import { isWorthKeeping, nextGeneration, revise, type Step } from "./step.ts";
 import {
-  type ControllerView,
   canElect,
   inIdealOrder,
   isFit,
   isSynced,
   livingMembers,
   membersUp,
+  type PlannerView,
   workerOf,
 } from "./view.ts";
 
 /** Removes learners that are down or no longer in the ideal placement. */
-export function withoutLearners(view: ControllerView): Step | undefined {
+export function withoutLearners(view: PlannerView): Step | undefined {
   const { assignment } = view;
   const learners = assignment.learners.filter((copy) => isWanted(view, copy));
   if (learners.length === assignment.learners.length) {
@@ -31,7 +31,7 @@ export function withoutLearners(view: ControllerView): Step | undefined {
 }
 
 /** Promotes synced learners to members, in a new generation. */
-export function promote(view: ControllerView): Step | undefined {
+export function promote(view: PlannerView): Step | undefined {
   const { assignment, state } = view;
   const ready = inIdealOrder(view, assignment.learners).filter((copy) => isSynced(view, copy));
   if (ready.length === 0 || !mayChangeMembers(view)) {
@@ -74,7 +74,7 @@ export function promote(view: ControllerView): Step | undefined {
  * copy number: a retained replica saves work, and one from an earlier generation may be needed for
  * an election.
  */
-export function addLearner(view: ControllerView): Step | undefined {
+export function addLearner(view: PlannerView): Step | undefined {
   const { assignment, state } = view;
   const slot = view.ideal.find((candidate) => isMissing(view, candidate));
   if (slot === undefined || !mayChangeMembers(view)) {
@@ -99,11 +99,11 @@ export function addLearner(view: ControllerView): Step | undefined {
   };
 }
 
-function isWanted(view: ControllerView, copy: AssignedReplica): boolean {
+function isWanted(view: PlannerView, copy: AssignedReplica): boolean {
   return workerOf(view, copy).liveness !== "down" && view.ideal.includes(copy.slot);
 }
 
-function isMissing({ assignment, state }: ControllerView, slot: number): boolean {
+function isMissing({ assignment, state }: PlannerView, slot: number): boolean {
   return (
     state.workers[slot]?.liveness !== "down" &&
     ![...assignment.members, ...assignment.learners].some((copy) => copy.slot === slot)
@@ -115,7 +115,7 @@ function isMissing({ assignment, state }: ControllerView, slot: number): boolean
  * few members are up for that, new members are the only way out, and the old ones stay in
  * `earlier`.
  */
-function mayChangeMembers(view: ControllerView): boolean {
+function mayChangeMembers(view: PlannerView): boolean {
   const { assignment, lead, state } = view;
   if (lead === undefined) {
     return false;
@@ -129,7 +129,7 @@ function mayChangeMembers(view: ControllerView): boolean {
  * outside the ideal placement. The primary comes last.
  */
 function leaverOf(
-  view: ControllerView,
+  view: PlannerView,
   members: readonly AssignedReplica[],
 ): AssignedReplica | undefined {
   const unwanted = members.filter((copy) => !view.ideal.includes(copy.slot));
@@ -146,7 +146,7 @@ function leaverOf(
  * member that can lead.
  */
 function primaryOf(
-  view: ControllerView,
+  view: PlannerView,
   members: readonly AssignedReplica[],
 ): AssignedReplica | undefined {
   const able = inIdealOrder(view, members).filter((copy) => isSynced(view, copy));
@@ -157,7 +157,7 @@ function primaryOf(
 }
 
 /** Whether an election can succeed and enough of the new members are synced for a write quorum. */
-function canServe(view: ControllerView, members: readonly AssignedReplica[]): boolean {
+function canServe(view: PlannerView, members: readonly AssignedReplica[]): boolean {
   const synced = members.filter((copy) => isSynced(view, copy));
   return synced.length >= view.state.identity.writeQuorum && canElect(view, { members });
 }

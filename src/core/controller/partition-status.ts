@@ -10,13 +10,13 @@ import type {
 import type { AssignedReplica } from "../contracts/protocol/assignment.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import {
-  type ControllerView,
   hasData,
   isCopy,
   isLost,
   isSynced,
   livingMembers,
   missingForElection,
+  type PlannerView,
   reportsEmpty,
   viewOf,
   workerOf,
@@ -60,7 +60,7 @@ export function workerStatus(state: ClusterState, worker: Worker, nowMs: number)
   };
 }
 
-function conditionOf(view: ControllerView): PartitionState {
+function conditionOf(view: PlannerView): PartitionState {
   const { assignment, lead, ideal, state } = view;
   if (lead?.open !== true) {
     return lead === undefined && isLost(view) ? "lost" : "taking over";
@@ -76,7 +76,7 @@ function conditionOf(view: ControllerView): PartitionState {
   return stable && ideal.every(member) ? "ok" : "moving";
 }
 
-function missingOf(view: ControllerView): string[] {
+function missingOf(view: PlannerView): string[] {
   const { assignment } = view;
   const copies = [assignment, ...assignment.earlier].flatMap((one) => one.members);
   const missing = copies.filter((copy) => {
@@ -86,7 +86,7 @@ function missingOf(view: ControllerView): string[] {
   return [...new Set(missing.map((copy) => copy.worker))];
 }
 
-function neededOf(view: ControllerView, condition: PartitionState): number {
+function neededOf(view: PlannerView, condition: PartitionState): number {
   const { assignment, lead, state } = view;
   if (condition === "lost") {
     return missingForElection(view).needed;
@@ -95,7 +95,7 @@ function neededOf(view: ControllerView, condition: PartitionState): number {
   return lead === undefined ? 0 : Math.max(0, state.identity.writeQuorum - synced);
 }
 
-function membersOf(view: ControllerView): MemberView[] {
+function membersOf(view: PlannerView): MemberView[] {
   const { assignment } = view;
   const former = assignment.earlier
     .flatMap((one) => one.members)
@@ -111,11 +111,7 @@ function membersOf(view: ControllerView): MemberView[] {
   ];
 }
 
-function memberOf(
-  view: ControllerView,
-  copy: AssignedReplica,
-  role: MemberView["role"],
-): MemberView {
+function memberOf(view: PlannerView, copy: AssignedReplica, role: MemberView["role"]): MemberView {
   const { lead } = view;
   const { id, address } = workerOf(view, copy).record;
   const followed = lead?.followers.find((one) => isCopy(one, copy));
@@ -129,7 +125,7 @@ function memberOf(
   };
 }
 
-function memberState(view: ControllerView, copy: AssignedReplica): MemberView["state"] {
+function memberState(view: PlannerView, copy: AssignedReplica): MemberView["state"] {
   if (workerOf(view, copy).liveness === "down") {
     return "down";
   }

@@ -6,7 +6,6 @@ import { hasCrashed, isWitness } from "./crashes.ts";
 import { nextGeneration, type Step } from "./step.ts";
 import { isOverdue } from "./tick.ts";
 import {
-  type ControllerView,
   canElect,
   hasData,
   inIdealOrder,
@@ -18,6 +17,7 @@ import {
   isUpToDate,
   lagOf,
   membersUp,
+  type PlannerView,
   reportOf,
   reportsEmpty,
   workerOf,
@@ -35,7 +35,7 @@ import {
 type Trouble = "down" | "crashed" | "forgot" | "idle" | "starved" | "leaving";
 
 /** Assigns another member as primary if the current one has failed or is about to stop. */
-export function replacePrimary(view: ControllerView): Step | "lost" | undefined {
+export function replacePrimary(view: PlannerView): Step | "lost" | undefined {
   const trouble = troubleOf(view);
   if (trouble === undefined) {
     return undefined;
@@ -56,7 +56,7 @@ export function replacePrimary(view: ControllerView): Step | "lost" | undefined 
  * Hands the partition over if its primary's disk is slow and an up-to-date member's is much faster.
  * It does not wait for move budget, because all of the partition's writes are held up.
  */
-export function relieveSlowPrimary(view: ControllerView): Step | undefined {
+export function relieveSlowPrimary(view: PlannerView): Step | undefined {
   const { assignment, lead, primary } = view;
   const { disk } = primary;
   if (disk?.slow !== true || lead?.open !== true) {
@@ -70,7 +70,7 @@ export function relieveSlowPrimary(view: ControllerView): Step | undefined {
 }
 
 /** Hands the partition over to its ideal primary, once no membership change is in progress. */
-export function restoreIdealPrimary(view: ControllerView): Step | undefined {
+export function restoreIdealPrimary(view: PlannerView): Step | undefined {
   const { assignment, lead, primary, ideal } = view;
   if (lead?.open !== true || assignment.earlier.length > 0 || assignment.learners.length > 0) {
     return undefined;
@@ -89,7 +89,7 @@ export function restoreIdealPrimary(view: ControllerView): Step | undefined {
 }
 
 function newPrimary(
-  view: ControllerView,
+  view: PlannerView,
   wanted: AssignedReplica,
   type: "handover" | "takeover",
 ): Step {
@@ -100,7 +100,7 @@ function newPrimary(
   };
 }
 
-function troubleOf(view: ControllerView): Trouble | undefined {
+function troubleOf(view: PlannerView): Trouble | undefined {
   const { assignment, lead, partition, primary, state } = view;
   if (primary.liveness === "down") {
     return "down";
@@ -129,7 +129,7 @@ function troubleOf(view: ControllerView): Trouble | undefined {
  * its disk, then by ideal order. A primary that is still leading hands over only to a synced one.
  * After a crash, only the witnesses are known to have survived.
  */
-function successorOf(view: ControllerView, trouble: Trouble): AssignedReplica | undefined {
+function successorOf(view: PlannerView, trouble: Trouble): AssignedReplica | undefined {
   const { assignment } = view;
   const others = inIdealOrder(view, assignment.members).filter((copy) => {
     return copy.worker !== assignment.primary && hasData(view, copy);
@@ -145,7 +145,7 @@ function successorOf(view: ControllerView, trouble: Trouble): AssignedReplica | 
 }
 
 /** What speaks against this member as primary, most important first. Lower is better. */
-function costsOf(view: ControllerView, copy: AssignedReplica): readonly number[] {
+function costsOf(view: PlannerView, copy: AssignedReplica): readonly number[] {
   const lag = lagOf(view, copy);
   // A member's own report may be older than its primary's, so it decides only if that says nothing.
   const age = Number.isFinite(lag) ? 0 : -(reportOf(view, copy)?.synced ?? 0);
@@ -158,7 +158,7 @@ function compareCosts(one: readonly number[], other: readonly number[]): number 
 }
 
 /** Whether another primary could do better than the assigned one. */
-function isWorthwhile(view: ControllerView, trouble: Trouble): boolean {
+function isWorthwhile(view: PlannerView, trouble: Trouble): boolean {
   const { assignment, state } = view;
   const others = (copy: AssignedReplica) =>
     copy.worker !== assignment.primary && hasData(view, copy);

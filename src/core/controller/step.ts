@@ -2,7 +2,7 @@
 import type { AssignedReplica, Assignment } from "../contracts/protocol/assignment.ts";
 import type { MoveKind } from "./cluster-state.ts";
 import type { ClusterChange } from "./events.ts";
-import { type ControllerView, nextEarlier, workerOf } from "./view.ts";
+import { nextEarlier, type PlannerView, workerOf } from "./view.ts";
 
 export interface Step {
   readonly assignment: Assignment;
@@ -18,7 +18,7 @@ export interface Step {
 
 /** The assignment with these changes, as its next revision. */
 export function revise(
-  { assignment }: ControllerView,
+  { assignment }: PlannerView,
   change: Partial<Pick<Assignment, "begun" | "earlier" | "learners" | "retained">>,
 ): Assignment {
   return { ...assignment, ...change, revision: assignment.revision + 1 };
@@ -26,7 +26,7 @@ export function revise(
 
 /** Starts a new generation. Generations that may hold acknowledged writes are kept in `earlier`. */
 export function nextGeneration(
-  view: ControllerView,
+  view: PlannerView,
   change: Partial<Pick<Assignment, "primary" | "members" | "learners">>,
 ): Assignment {
   const generation = view.assignment.generation + 1;
@@ -34,7 +34,7 @@ export function nextGeneration(
 }
 
 /** Whether a non-member's replica may be useful later, such as when its worker comes back. */
-export function isWorthKeeping(view: ControllerView, copy: AssignedReplica): boolean {
+export function isWorthKeeping(view: PlannerView, copy: AssignedReplica): boolean {
   const worker = workerOf(view, copy);
   return !worker.record.draining && (worker.liveness === "down" || view.ideal.includes(copy.slot));
 }

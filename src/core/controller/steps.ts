@@ -9,7 +9,7 @@ import { addLearner, promote, withoutLearners } from "./membership.ts";
 import { relieveSlowPrimary, replacePrimary, restoreIdealPrimary } from "./primaries.ts";
 import { isWorthKeeping, nextGeneration, revise, type Step } from "./step.ts";
 import { isRetainedTooLong } from "./tick.ts";
-import { type ControllerView, canElect, viewOf, workerOf } from "./view.ts";
+import { canElect, type PlannerView, viewOf, workerOf } from "./view.ts";
 
 /** Returns `lost` if the partition needs a primary but can't elect one. */
 export function nextStep(state: ClusterState, partition: Partition): Step | "lost" | undefined {
@@ -35,7 +35,7 @@ export function nextStep(state: ClusterState, partition: Partition): Step | "los
  * If a worker has come back with its data at a new address, starts a generation with the current
  * addresses of all replicas.
  */
-function updateAddresses(view: ControllerView): Step | undefined {
+function updateAddresses(view: PlannerView): Step | undefined {
   const { members, learners, retained, earlier } = view.assignment;
   const isThere = (copy: AssignedReplica) => copy.address === workerOf(view, copy).record.address;
   const all = [members, learners, retained, ...earlier.map((one) => one.members)].flat();
@@ -58,7 +58,7 @@ function updateAddresses(view: ControllerView): Step | undefined {
  * Once the primary is open, it has everything from earlier generations, so they are dropped. Former
  * members that are wanted again or are down are retained; the rest may delete their replicas.
  */
-function dropEarlier(view: ControllerView): Step | undefined {
+function dropEarlier(view: PlannerView): Step | undefined {
   const { assignment, lead } = view;
   const isDone = assignment.earlier.length === 0 && assignment.begun;
   if (isDone || lead?.open !== true) {
@@ -82,7 +82,7 @@ function dropEarlier(view: ControllerView): Step | undefined {
 }
 
 /** Drops retained replicas whose worker has been down too long, or is back but not wanted. */
-function withoutRetained(view: ControllerView): Step | undefined {
+function withoutRetained(view: PlannerView): Step | undefined {
   const { assignment, state } = view;
   const retained = assignment.retained.filter((copy) => {
     const tooLong = isRetainedTooLong(state, assignment.partition, copy.worker);

@@ -10,7 +10,7 @@ import {
 import type { LeadReport, ReplicaReport } from "../contracts/protocol/heartbeat.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 
-export interface ControllerView {
+export interface PlannerView {
   readonly state: ClusterState;
   readonly partition: Partition;
   readonly assignment: Assignment;
@@ -24,19 +24,19 @@ export function viewOf(
   state: ClusterState,
   partition: Partition,
   assignment: Assignment,
-): ControllerView {
+): PlannerView {
   const primary = state.byId.get(assignment.primary) as Worker;
   const ideal = state.ideals.of(partition.partition);
   return { state, partition, assignment, lead: partition.lead, primary, ideal };
 }
 
-export function workerOf(view: ControllerView, copy: AssignedReplica): Worker {
+export function workerOf(view: PlannerView, copy: AssignedReplica): Worker {
   return view.state.workers[copy.slot] as Worker;
 }
 
 /** What the replica's own worker last reported about this partition, whatever its copy number. */
 export function reportOf(
-  { partition }: ControllerView,
+  { partition }: PlannerView,
   copy: AssignedReplica,
 ): ReplicaReport | undefined {
   return partition.copies.get(copy.slot);
@@ -49,28 +49,28 @@ export function isCopy(one: CopyName, other: CopyName): boolean {
 }
 
 /** How many members are not known to be down. */
-export function livingMembers(view: ControllerView): number {
+export function livingMembers(view: PlannerView): number {
   return view.assignment.members.filter((copy) => workerOf(view, copy).liveness !== "down").length;
 }
 
 /** How many members are known to be up. */
-export function membersUp(view: ControllerView): number {
+export function membersUp(view: PlannerView): number {
   return view.assignment.members.filter((copy) => workerOf(view, copy).liveness === "up").length;
 }
 
 /** Whether the first primary has not led yet, so that there is no data to lose. */
-export function isBootstrapping({ assignment, partition }: ControllerView): boolean {
+export function isBootstrapping({ assignment, partition }: PlannerView): boolean {
   return isFirst(assignment) && !partition.led;
 }
 
 /** Whether the worker is up and has reported this replica, with this copy number, as not empty. */
-export function hasData(view: ControllerView, copy: AssignedReplica): boolean {
+export function hasData(view: PlannerView, copy: AssignedReplica): boolean {
   const report = reportOf(view, copy);
   return workerOf(view, copy).liveness === "up" && report?.copy === copy.copy && !report.blank;
 }
 
 /** Whether the worker has reported that it has no data for this copy number. */
-export function reportsEmpty(view: ControllerView, copy: AssignedReplica): boolean {
+export function reportsEmpty(view: PlannerView, copy: AssignedReplica): boolean {
   const report = reportOf(view, copy);
   return report === undefined
     ? workerOf(view, copy).reported
@@ -78,7 +78,7 @@ export function reportsEmpty(view: ControllerView, copy: AssignedReplica): boole
 }
 
 /** Whether the primary reports this replica as connected and synced. Its own always is. */
-export function isSynced(view: ControllerView, copy: AssignedReplica): boolean {
+export function isSynced(view: PlannerView, copy: AssignedReplica): boolean {
   if (view.lead === undefined) {
     return false;
   }
@@ -89,7 +89,7 @@ export function isSynced(view: ControllerView, copy: AssignedReplica): boolean {
 }
 
 /** Whether the primary reports that this replica has everything except the writes in flight. */
-export function isUpToDate(view: ControllerView, copy: AssignedReplica): boolean {
+export function isUpToDate(view: PlannerView, copy: AssignedReplica): boolean {
   return isSynced(view, copy) && lagOf(view, copy) === 0;
 }
 
@@ -97,7 +97,7 @@ export function isUpToDate(view: ControllerView, copy: AssignedReplica): boolean
  * How many writes this replica would have to fetch as primary, according to the last primary. Those
  * in flight do not count. Infinity means that it may have to fetch everything.
  */
-export function lagOf({ partition }: ControllerView, copy: AssignedReplica): number {
+export function lagOf({ partition }: PlannerView, copy: AssignedReplica): number {
   const report = partition.lastFollowers.find((one) => isCopy(one, copy));
   if (report?.synced !== true) {
     return Number.POSITIVE_INFINITY;
@@ -105,7 +105,7 @@ export function lagOf({ partition }: ControllerView, copy: AssignedReplica): num
   return report.connected && report.lagging !== true ? 0 : report.lagEntries;
 }
 
-export function isSlow(view: ControllerView, copy: AssignedReplica): boolean {
+export function isSlow(view: PlannerView, copy: AssignedReplica): boolean {
   return workerOf(view, copy).disk?.slow === true;
 }
 
@@ -113,7 +113,7 @@ export function isSlow(view: ControllerView, copy: AssignedReplica): boolean {
  * The generations that may hold acknowledged writes that the next one lacks. Generations with the
  * same members count only once.
  */
-export function nextEarlier({ assignment, lead }: ControllerView): readonly Configuration[] {
+export function nextEarlier({ assignment, lead }: PlannerView): readonly Configuration[] {
   const { generation, members } = assignment;
   const own = { generation, members };
   if (assignment.earlier.length === 0 || lead?.open === true) {
@@ -132,12 +132,12 @@ interface Ballot {
 }
 
 /** By default, whether enough of the current members are up and have their data. */
-export function canElect(view: ControllerView, ballot: Ballot = {}): boolean {
+export function canElect(view: PlannerView, ballot: Ballot = {}): boolean {
   return shortfalls(view, ballot).length === 0;
 }
 
 /** Whether no primary can be elected, and no outstanding report could change that. */
-export function isLost(view: ControllerView): boolean {
+export function isLost(view: PlannerView): boolean {
   // A partition that was never open is elected as soon as all of its members reply.
   if (!view.assignment.begun && view.primary.liveness !== "down") {
     return false;
@@ -150,7 +150,7 @@ export function isLost(view: ControllerView): boolean {
 }
 
 /** The workers that must come back, with their data, before an election can succeed. */
-export function missingForElection(view: ControllerView): Want {
+export function missingForElection(view: PlannerView): Want {
   return allWants(shortfalls(view, {}));
 }
 
@@ -158,7 +158,7 @@ export function missingForElection(view: ControllerView): Want {
  * The generations that lack votes. Some voter holds each acknowledged write as long as fewer than
  * a write quorum of each generation's members are missing.
  */
-function shortfalls(view: ControllerView, ballot: Ballot): Want[] {
+function shortfalls(view: PlannerView, ballot: Ballot): Want[] {
   const { members = view.assignment.members, votes = (copy) => hasData(view, copy) } = ballot;
   return [...nextEarlier(view).map((one) => one.members), members].flatMap((set) => {
     const missing = set.filter((copy) => !votes(copy)).map(({ worker }) => worker);
@@ -172,7 +172,7 @@ function shortfalls(view: ControllerView, ballot: Ballot): Want[] {
  * may report it synced first. If it were assigned then, its last report would still say that it is
  * empty, and it would be replaced immediately.
  */
-export function isFit(view: ControllerView, copy: AssignedReplica): boolean {
+export function isFit(view: PlannerView, copy: AssignedReplica): boolean {
   const worker = workerOf(view, copy);
   const avoided = view.partition.avoided.some((one) => one.slot === copy.slot);
   return hasData(view, copy) && !worker.stopping && !worker.record.draining && !avoided;
@@ -180,7 +180,7 @@ export function isFit(view: ControllerView, copy: AssignedReplica): boolean {
 
 /** Sorts replicas in the order of the ideal placement, followed by the rest. */
 export function inIdealOrder(
-  view: ControllerView,
+  view: PlannerView,
   copies: readonly AssignedReplica[],
 ): AssignedReplica[] {
   const place = (copy: AssignedReplica) => {
