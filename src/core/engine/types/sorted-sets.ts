@@ -73,7 +73,10 @@ const AGGREGATES = {
 };
 
 /** The members of this and the next two functions are in no particular order. */
-export function union(operands: readonly Operand[], { weights, aggregate }: Weighting): Scored[] {
+export function weightedUnion(
+  operands: readonly Operand[],
+  { weights, aggregate }: Weighting,
+): Scored[] {
   const totals = new Map<string, number>();
   for (const { operand, weight } of smallestFirst(operands, weights)) {
     for (const { name, value } of operand.slice()) {
@@ -85,7 +88,7 @@ export function union(operands: readonly Operand[], { weights, aggregate }: Weig
 }
 
 /** Returns up to `limit` common members. The cost follows the smallest operand. */
-export function intersection(
+export function weightedIntersection(
   operands: readonly Operand[],
   { weights, aggregate }: Weighting,
   limit = Infinity,
@@ -105,7 +108,7 @@ export function intersection(
   return common;
 }
 
-export function difference([first, ...others]: readonly Operand[]): Scored[] {
+export function scoredDifference([first, ...others]: readonly Operand[]): Scored[] {
   return (first?.slice() ?? [])
     .filter(({ name }) => others.every((operand) => operand.get(name) === undefined))
     .map(({ name, value }) => ({ member: name, score: scoreOf(value) }));

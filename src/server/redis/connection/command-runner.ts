@@ -9,7 +9,7 @@ import { errorReply } from "../resp/errors.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import type { Reply } from "../resp/reply.ts";
 import type { Client } from "../session/client.ts";
-import type { Waiter } from "../session/keyspace.ts";
+import type { ResultWaiter } from "../session/keyspace.ts";
 
 export class CommandRunner {
   readonly timer: CommandTimer;
@@ -61,7 +61,7 @@ export class CommandRunner {
     client.room.isMerged = false;
   }
 
-  readonly #waiter: Waiter = {
+  readonly #waiter: ResultWaiter = {
     resolve: (results) => {
       let reply: Reply | Promise<Reply>;
       try {

@@ -8,7 +8,7 @@ import type { Operation } from "#core/contracts/requests/operations.ts";
 import { isTouchesTooMuch, mayPassAlone } from "#core/contracts/requests/transaction.ts";
 import { mayWrite } from "#core/engine/operations/table.ts";
 import { commandOf } from "../commands/table/table.ts";
-import { bytesOf, type Part, sharesOf } from "../commands/toolkit/plans.ts";
+import { argumentBytesOf, type Part, sharesOf } from "../commands/toolkit/plans.ts";
 import { errorReply } from "../resp/errors.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import { joined, type Reply } from "../resp/reply.ts";
@@ -55,7 +55,7 @@ export class Pipeline implements Part {
 
   constructor(first: Args, client: Client, parser: Parser) {
     this.#commands = [first];
-    this.#bytes = bytesOf(first);
+    this.#bytes = argumentBytesOf(first);
     this.#partsMax = partsMaxFrom.get(first) ?? COMMANDS_MAX;
     this.#commandsMax = Math.min(COMMANDS_MAX, client.room.equalPartBytes / COMMAND_BYTES);
     this.#client = client;
@@ -68,7 +68,7 @@ export class Pipeline implements Part {
       this.#commands.length >= this.#commandsMax || this.#parts.length >= this.#partsMax;
     const args = isFull ? undefined : this.#parser.peek();
     if (args === undefined || args instanceof Error) return undefined;
-    this.#bytes += bytesOf(args);
+    this.#bytes += argumentBytesOf(args);
     if (this.#bytes > BYTES_MAX) return undefined;
     this.#parser.take();
     this.#commands.push(args);

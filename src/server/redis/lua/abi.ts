@@ -7,7 +7,7 @@
 export const WASM_SHA256 = "c95b450f963b03479fe34da98bfecff67f277708dff89893ce2e40f898a0b42a";
 
 /** The indexes of the functions to export. The build has no names, so these are from its code. */
-export const FUNCTIONS = {
+export const FUNCTION_INDEXES = {
   lua_checkstack: 53,
   lua_settop: 57,
   lua_insert: 59,
@@ -49,7 +49,7 @@ export const FUNCTIONS = {
 type CFunction = (...args: number[]) => number;
 
 /** The exports of the rewritten module. */
-export type Api = Readonly<Record<keyof typeof FUNCTIONS | OwnExport, CFunction>> & {
+export type Api = Readonly<Record<keyof typeof FUNCTION_INDEXES | OwnExport, CFunction>> & {
   readonly memory: WebAssembly.Memory;
   readonly __indirect_function_table: WebAssembly.Table;
 };
@@ -76,7 +76,7 @@ export const INTERRUPT = { name: "host_redis_setresp", index: 3 } as const;
 /** Replacements in the code of functions, by index and in hexadecimal. */
 export const PATCHES: Readonly<Record<number, readonly (readonly [string, string])[]>> = {
   // A store of one byte becomes one of two, which also clears `isCopied` in a new string.
-  [FUNCTIONS.luaS_newlstr]: [["41003a0006", "41003b0006"]],
+  [FUNCTION_INDEXES.luaS_newlstr]: [["41003a0006", "41003b0006"]],
   // `string.format`. C's `long` has 32 bits here, so `%d` would cut off a time in milliseconds.
   323: [
     // The length modifier `l` becomes `j`, which stands for 64 bits.

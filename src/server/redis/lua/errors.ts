@@ -2,8 +2,8 @@
 import { formatDouble } from "../values/double-text.ts";
 import { DEBUG, SCRATCH, TYPE } from "./abi.ts";
 import type { Machine } from "./machine.ts";
-import type { Tables } from "./tables.ts";
-import { errorReply, untilZero } from "./to-resp.ts";
+import type { LuaTables } from "./tables.ts";
+import { scriptErrorReply, untilZero } from "./to-resp.ts";
 
 /**
  * The message handler, in Lua because `tostring` and the assignments can run metamethods. It is
@@ -39,7 +39,7 @@ export function locate(machine: Machine, thread: number): number {
 }
 
 /** Redis's `pcall`, which gives the script the message of an error table, as before 7.0. */
-export function protectedCall(machine: Machine, tables: Tables, thread: number): number {
+export function protectedCall(machine: Machine, tables: LuaTables, thread: number): number {
   const { api } = machine;
   api.luaL_checkany(thread, 1);
   const failed = api.lua_pcall(thread, machine.count(thread) - 1, 0) !== 0;
@@ -66,13 +66,13 @@ export function missingGlobal(machine: Machine, thread: number): number {
 }
 
 /** Returns the reply for the error on top of the main stack. With `sha`, it names the place. */
-export function failureReply(machine: Machine, tables: Tables, sha = ""): string {
+export function failureReply(machine: Machine, tables: LuaTables, sha = ""): string {
   const slot = machine.slot(machine.main, -1);
   if (machine.typeAt(slot) !== TYPE.table) {
     // The handler failed too.
     const text =
       machine.typeAt(slot) === TYPE.string ? machine.stringAt(slot) : "execution failure";
-    return errorReply(`ERR Error running script f_${sha}, ${text.slice(0, 100)}`);
+    return scriptErrorReply(`ERR Error running script f_${sha}, ${text.slice(0, 100)}`);
   }
   const field = (name: "err" | "source" | "line"): string | undefined => {
     const string = tables.field(machine.int(slot), name, TYPE.string);
@@ -82,6 +82,6 @@ export function failureReply(machine: Machine, tables: Tables, sha = ""): string
   };
   const message = field("err") ?? "ERR unknown error";
   const [source, line] = [field("source"), field("line")];
-  if (sha === "" || source === undefined || line === undefined) return errorReply(message);
-  return errorReply(`${message} script: ${sha}, on ${source}:${line}.`);
+  if (sha === "" || source === undefined || line === undefined) return scriptErrorReply(message);
+  return scriptErrorReply(`${message} script: ${sha}, on ${source}:${line}.`);
 }

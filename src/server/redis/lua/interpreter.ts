@@ -4,14 +4,14 @@ import { CLOSURE, GLOBALS, JSON_SETTINGS, USERDATA } from "./abi.ts";
 import { failureReply, HANDLER, locate, missingGlobal, protectedCall } from "./errors.ts";
 import { LIBRARY_LOADER } from "./library-loader.ts";
 import { type HostFunction, Machine } from "./machine.ts";
-import { Random } from "./random.ts";
+import { LuaRandom } from "./random.ts";
 import { type HostFailure, RedisLibrary } from "./redis-library.ts";
 import type { LuaFunction, Run, Script, ScriptHost } from "./run.ts";
 import { shebangOf } from "./shebang.ts";
 import { clock, repeat, toNumber } from "./standard-library.ts";
 import { structLibrary } from "./struct-library.ts";
-import { Tables } from "./tables.ts";
-import { errorReply, ReplyEncoder } from "./to-resp.ts";
+import { LuaTables } from "./tables.ts";
+import { ReplyEncoder, scriptErrorReply } from "./to-resp.ts";
 
 /** The bounds of the cache of compiled scripts. The oldest script is evicted first. */
 export const MAX_COMPILED_SCRIPTS = 2000;
@@ -24,11 +24,11 @@ const LIBRARY_GLOBALS_INDEX = 4;
 const COMPILED_INDEX = 5;
 
 /** Compiles and runs scripts. If a method throws, the interpreter must not be used again. */
-export class Interpreter {
+export class LuaInterpreter {
   readonly #machine = new Machine();
-  readonly #tables = new Tables(this.#machine);
+  readonly #tables = new LuaTables(this.#machine);
   readonly #encoder = new ReplyEncoder(this.#machine, this.#tables);
-  readonly #random = new Random(this.#machine);
+  readonly #random = new LuaRandom(this.#machine);
   readonly #redis = new RedisLibrary(this.#machine);
   readonly #memoryBytes: number;
   /** By SHA: the script's key in the Lua table of compiled functions, and its source's size. */
@@ -100,7 +100,7 @@ export class Interpreter {
       : machine.stringAt(machine.slot(main, -1));
     api.lua_settop(main, COMPILED_INDEX);
     if (failed) return text;
-    return text === "{}" ? errorReply("ERR No functions registered") : JSON.parse(text);
+    return text === "{}" ? scriptErrorReply("ERR No functions registered") : JSON.parse(text);
   }
 
   /** Returns the script's reply, or the failure of its host if the interpreter is still usable. */
@@ -171,7 +171,7 @@ export class Interpreter {
       const message = machine.stringAt(machine.slot(main, -1));
       api.lua_settop(main, COMPILED_INDEX);
       const what = isLibrary ? "function" : "script (new function)";
-      return errorReply(`ERR Error compiling ${what}: ${message}`);
+      return scriptErrorReply(`ERR Error compiling ${what}: ${message}`);
     }
     if (isLibrary) {
       // This is `lua_setfenv`. The table stays on the stack, so the collector needs no barrier.

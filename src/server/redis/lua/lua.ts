@@ -2,7 +2,7 @@
 
 import { refusal } from "#base/errors.ts";
 import { checkMemory } from "#base/progress.ts";
-import { Interpreter } from "./interpreter.ts";
+import { LuaInterpreter } from "./interpreter.ts";
 import { HostFailure } from "./redis-library.ts";
 import { BudgetExceeded, type LuaFunction, type Run, type Script, type ScriptHost } from "./run.ts";
 import { runningMs } from "./running-time.ts";
@@ -13,7 +13,7 @@ export const MAX_IDLE_BYTES = 32 * 1024 * 1024;
 /** The Lua runtime of a node. It loads nothing until the first script. */
 export class Lua {
   readonly #memoryBytes: number;
-  #interpreter: Interpreter | undefined;
+  #interpreter: LuaInterpreter | undefined;
 
   constructor(options: { readonly memoryBytes: number }) {
     this.#memoryBytes = options.memoryBytes;
@@ -59,7 +59,7 @@ export class Lua {
     this.#interpreter = undefined;
   }
 
-  #use<T>(deadlineMs: number, work: (interpreter: Interpreter, untilMs: number) => T): T {
+  #use<T>(deadlineMs: number, work: (interpreter: LuaInterpreter, untilMs: number) => T): T {
     let interpreter = this.#interpreter;
     let untilMs = deadlineMs;
     // An exception leaves the interpreter inconsistent, so it is kept only if there is none.
@@ -68,7 +68,7 @@ export class Lua {
       if (interpreter === undefined) {
         // The time to start an interpreter is not the script's.
         untilMs -= runningMs();
-        interpreter = new Interpreter(this.#memoryBytes);
+        interpreter = new LuaInterpreter(this.#memoryBytes);
         untilMs += runningMs();
       }
       const result = work(interpreter, untilMs);

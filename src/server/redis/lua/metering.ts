@@ -3,7 +3,15 @@
  * without calling the host. Code that runs for long must loop, recurse or copy much memory, so
  * those three use up fuel.
  */
-import { type Bytes, joined, leb, MEMORY_COPY, MEMORY_FILL, OP, Reader } from "./wasm-format.ts";
+import {
+  joinModuleBytes,
+  leb,
+  MEMORY_COPY,
+  MEMORY_FILL,
+  type ModuleBytes,
+  ModuleReader,
+  OP,
+} from "./wasm-format.ts";
 
 /** The argument with which metered code calls the host. */
 export const OUT_OF_FUEL = 0;
@@ -30,10 +38,10 @@ export interface Meter {
 export function metering(meter: Meter): (body: Uint8Array) => Uint8Array {
   const { tick, chargeLength, checkStack } = snippets(meter);
   return (body) => {
-    const reader = new Reader(body);
-    const parts: Bytes[] = [];
+    const reader = new ModuleReader(body);
+    const parts: ModuleBytes[] = [];
     let copied = 0;
-    const insert = (code: Bytes, at: number): void => {
+    const insert = (code: ModuleBytes, at: number): void => {
       parts.push(body.subarray(copied, at), code);
       copied = at;
     };
@@ -53,7 +61,7 @@ export function metering(meter: Meter): (body: Uint8Array) => Uint8Array {
       }
     }
     parts.push(body.subarray(copied));
-    return joined(parts);
+    return joinModuleBytes(parts);
   };
 }
 
@@ -61,17 +69,24 @@ function snippets({ interrupt, stackPointer, fuel, temporary, stackLimit }: Mete
   const get = (global: number) => [OP.globalGet, global];
   const set = (global: number) => [OP.globalSet, global];
   const constant = (value: number) => [OP.const, ...leb(value)];
-  const spend = (amount: Bytes) => joined([get(fuel), amount, [OP.subtract], set(fuel)]);
-  const report = (reason: number) => joined([constant(reason), [OP.call], leb(interrupt)]);
-  const ifBelow = (global: number, limit: number, then: Bytes) =>
-    joined([get(global), constant(limit), [OP.lessThan, OP.if, OP.noResult], then, [OP.end]]);
-  const refuel = joined([constant(FUEL), set(fuel), report(OUT_OF_FUEL)]);
+  const spend = (amount: ModuleBytes) =>
+    joinModuleBytes([get(fuel), amount, [OP.subtract], set(fuel)]);
+  const report = (reason: number) => joinModuleBytes([constant(reason), [OP.call], leb(interrupt)]);
+  const ifBelow = (global: number, limit: number, then: ModuleBytes) =>
+    joinModuleBytes([
+      get(global),
+      constant(limit),
+      [OP.lessThan, OP.if, OP.noResult],
+      then,
+      [OP.end],
+    ]);
+  const refuel = joinModuleBytes([constant(FUEL), set(fuel), report(OUT_OF_FUEL)]);
   return {
-    tick: joined([spend(constant(1)), ifBelow(fuel, 0, refuel)]),
+    tick: joinModuleBytes([spend(constant(1)), ifBelow(fuel, 0, refuel)]),
     // The length is the last operand, so it is on top of the operand stack.
-    chargeLength: joined([
+    chargeLength: joinModuleBytes([
       set(temporary),
-      spend(joined([get(temporary), constant(COPY_SHIFT), [OP.shiftRight]])),
+      spend(joinModuleBytes([get(temporary), constant(COPY_SHIFT), [OP.shiftRight]])),
       get(temporary),
     ]),
     checkStack: ifBelow(stackPointer, stackLimit, report(OUT_OF_STACK)),

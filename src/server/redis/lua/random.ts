@@ -6,7 +6,7 @@ const INCREMENT = 0xbn;
 const LOW_BITS_OF_SEED = 0x330en;
 const RANGE = 2 ** 31 - 1;
 
-export class Random {
+export class LuaRandom {
   readonly #machine: Machine;
   /** Undefined until the script sets a seed, so that a new instance repeats no numbers. */
   #state: bigint | undefined;

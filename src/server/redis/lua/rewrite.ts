@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { invariant } from "#base/invariant.ts";
 import {
-  FUNCTIONS,
+  FUNCTION_INDEXES,
   IMPORTS,
   INITIAL_PAGES,
   INTERRUPT,
@@ -15,12 +15,12 @@ import {
 } from "./abi.ts";
 import { metering } from "./metering.ts";
 import {
-  type Bytes,
-  joined,
+  joinModuleBytes,
   leb,
+  type ModuleBytes,
+  ModuleReader,
   moduleOf,
   OP,
-  Reader,
   SECTION,
   sectionsOf,
   sized,
@@ -38,18 +38,21 @@ export function rewrite(original: Uint8Array): Uint8Array<ArrayBuffer> {
     "lua-redis-wasm is the build that src/server/redis/lua/abi.ts describes",
   );
   const sections = sectionsOf(original);
-  const replace = (id: number, change: (reader: Reader) => Bytes[]): void => {
-    sections.set(id, joined(change(new Reader(sections.get(id) ?? new Uint8Array()))));
+  const replace = (id: number, change: (reader: ModuleReader) => ModuleBytes[]): void => {
+    sections.set(
+      id,
+      joinModuleBytes(change(new ModuleReader(sections.get(id) ?? new Uint8Array()))),
+    );
   };
-  const append = (id: number, items: Bytes[]): void =>
+  const append = (id: number, items: ModuleBytes[]): void =>
     replace(id, (reader) => [leb(reader.number() + items.length), reader.rest(), ...items]);
 
   replace(SECTION.table, () => [[1, FUNCTION_REFERENCE, NO_MAXIMUM], leb(TABLE_SIZE)]);
   replace(SECTION.memory, () => [[1, NO_MAXIMUM], leb(INITIAL_PAGES)]);
   append(
     SECTION.export,
-    Object.entries(FUNCTIONS).map(([name, index]) =>
-      joined([sized(Buffer.from(name)), [FUNCTION_EXPORT], leb(index)]),
+    Object.entries(FUNCTION_INDEXES).map(([name, index]) =>
+      joinModuleBytes([sized(Buffer.from(name)), [FUNCTION_EXPORT], leb(index)]),
     ),
   );
   append(SECTION.global, [MUTABLE_GLOBAL, MUTABLE_GLOBAL]);
@@ -85,7 +88,7 @@ export function adapter(): Uint8Array<ArrayBuffer> {
   const [a, f] = [sized(Buffer.from("a")), sized(Buffer.from("f"))];
   return moduleOf([
     [SECTION.type, [1, 0x60, 1, OP.i32, 1, OP.i32]],
-    [SECTION.import, joined([[1], a, f, [FUNCTION_EXPORT, 0]])],
-    [SECTION.export, joined([[1], f, [FUNCTION_EXPORT, 0]])],
+    [SECTION.import, joinModuleBytes([[1], a, f, [FUNCTION_EXPORT, 0]])],
+    [SECTION.export, joinModuleBytes([[1], f, [FUNCTION_EXPORT, 0]])],
   ]);
 }

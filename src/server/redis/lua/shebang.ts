@@ -1,5 +1,5 @@
 /** Parses the optional first line of a script, such as `#!lua flags=no-writes,allow-stale`. */
-import { errorReply } from "./to-resp.ts";
+import { scriptErrorReply } from "./to-resp.ts";
 
 export const FLAGS = [
   "no-writes",
@@ -45,5 +45,5 @@ export function hasFlag(source: string, flag: ScriptFlag): boolean {
 }
 
 function invalid(message: string): Shebang {
-  return { error: errorReply(`ERR ${message}`) };
+  return { error: scriptErrorReply(`ERR ${message}`) };
 }

@@ -1,7 +1,7 @@
 /** The `struct` library with 64-bit integers, as in Redis. The module's own keeps only 32 bits. */
 import { STRING } from "./abi.ts";
 import type { HostFunction, Machine } from "./machine.ts";
-import { PIECE_BYTES, untilZero } from "./to-resp.ts";
+import { REPLY_PIECE_BYTES, untilZero } from "./to-resp.ts";
 
 const SIZES: Readonly<Record<string, number>> = {
   b: 1,
@@ -51,7 +51,7 @@ function pack(machine: Machine, thread: number): number {
       if (text.length < item.size) return machine.raiseArgument(thread, index, "string too short");
       packed += item.option === "s" ? `${text}\0` : text.slice(0, item.size || text.length);
     } else packed += encodeNumber(machine.api.luaL_checknumber(thread, index++), item);
-    machine.checkSize(packed.length + ++pieces * PIECE_BYTES);
+    machine.checkSize(packed.length + ++pieces * REPLY_PIECE_BYTES);
   }
   machine.pushString(thread, packed);
   return 1;

@@ -20,7 +20,7 @@ const FIELDS = [
 type Field = (typeof FIELDS)[number];
 
 /** Finds values in tables. A table is its address, and a value is the address of its slot. */
-export class Tables {
+export class LuaTables {
   readonly #machine: Machine;
   readonly #names = {} as Record<Field, number>;
 

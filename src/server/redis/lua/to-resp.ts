@@ -3,17 +3,17 @@ import { formatDouble } from "../values/double-text.ts";
 import { TYPE } from "./abi.ts";
 import { trimLineBreaks } from "./from-resp.ts";
 import type { Machine } from "./machine.ts";
-import type { Tables } from "./tables.ts";
+import type { LuaTables } from "./tables.ts";
 
 /** The deepest nesting of a reply. A cyclic table reaches it. */
 const MAX_DEPTH = 1000;
 const TOO_DEEP = new Error("reached lua stack limit");
 
 /** The memory that one piece of a concatenated string takes, besides its text. */
-export const PIECE_BYTES = 64;
+export const REPLY_PIECE_BYTES = 64;
 
 /** Returns an error reply that cannot break the framing, whatever the message contains. */
-export function errorReply(message: string): string {
+export function scriptErrorReply(message: string): string {
   return `${oneLine(trimLineBreaks(`-${untilZero(message)}`))}\r\n`;
 }
 
@@ -33,13 +33,13 @@ function oneLine(text: string): string {
 
 export class ReplyEncoder {
   readonly #machine: Machine;
-  readonly #tables: Tables;
+  readonly #tables: LuaTables;
   #resp3 = false;
   #hasBooleans = false;
   #bytes = 0;
   #elements = 0;
 
-  constructor(machine: Machine, tables: Tables) {
+  constructor(machine: Machine, tables: LuaTables) {
     this.#machine = machine;
     this.#tables = tables;
   }
@@ -57,13 +57,13 @@ export class ReplyEncoder {
       return this.#value(slot, 0);
     } catch (error) {
       if (error !== TOO_DEEP) throw error;
-      return errorReply(`ERR ${TOO_DEEP.message}`);
+      return scriptErrorReply(`ERR ${TOO_DEEP.message}`);
     }
   }
 
   #value(slot: number, depth: number): string {
     const machine = this.#machine;
-    this.#spend(PIECE_BYTES);
+    this.#spend(REPLY_PIECE_BYTES);
     if (++this.#elements % 64 === 0) machine.checkDeadline();
     switch (machine.typeAt(slot)) {
       case TYPE.number:
@@ -99,7 +99,7 @@ export class ReplyEncoder {
   #typed(table: number, depth: number): string | undefined {
     const [machine, tables] = [this.#machine, this.#tables];
     const error = tables.field(table, "err", TYPE.string);
-    if (error !== 0) return errorReply(this.#string(error));
+    if (error !== 0) return scriptErrorReply(this.#string(error));
     const status = tables.field(table, "ok", TYPE.string);
     if (status !== 0) return `+${oneLine(untilZero(this.#string(status)))}\r\n`;
     const double = tables.field(table, "double", TYPE.number);

@@ -36,7 +36,7 @@ export const MEMORY_COPY = 10;
 export const MEMORY_FILL = 11;
 
 /** A cursor over the bytes of a module. */
-export class Reader {
+export class ModuleReader {
   readonly bytes: Uint8Array;
   at = 0;
 
@@ -116,9 +116,9 @@ export function leb(value: number): number[] {
 }
 
 /** Bytes, as a slice of a module or written out. */
-export type Bytes = Uint8Array | readonly number[];
+export type ModuleBytes = Uint8Array | readonly number[];
 
-export function joined(parts: readonly Bytes[]): Uint8Array<ArrayBuffer> {
+export function joinModuleBytes(parts: readonly ModuleBytes[]): Uint8Array<ArrayBuffer> {
   const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;
   for (const part of parts) {
@@ -129,18 +129,20 @@ export function joined(parts: readonly Bytes[]): Uint8Array<ArrayBuffer> {
 }
 
 /** Precedes the bytes with their length. */
-export function sized(bytes: Bytes): Uint8Array {
-  return joined([leb(bytes.length), bytes]);
+export function sized(bytes: ModuleBytes): Uint8Array {
+  return joinModuleBytes([leb(bytes.length), bytes]);
 }
 
 /** Returns the sections of a module by ID, in their order. */
 export function sectionsOf(module: Uint8Array): Map<number, Uint8Array> {
-  const reader = new Reader(module.subarray(HEADER.length));
+  const reader = new ModuleReader(module.subarray(HEADER.length));
   const sections = new Map<number, Uint8Array>();
   while (!reader.done) sections.set(reader.byte(), reader.sized());
   return sections;
 }
 
-export function moduleOf(sections: Iterable<readonly [number, Bytes]>): Uint8Array<ArrayBuffer> {
-  return joined([HEADER, ...[...sections].flatMap(([id, bytes]) => [[id], sized(bytes)])]);
+export function moduleOf(
+  sections: Iterable<readonly [number, ModuleBytes]>,
+): Uint8Array<ArrayBuffer> {
+  return joinModuleBytes([HEADER, ...[...sections].flatMap(([id, bytes]) => [[id], sized(bytes)])]);
 }

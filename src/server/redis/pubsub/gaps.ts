@@ -13,7 +13,7 @@ const SILENT_CHECKS_MAX = 4;
 const SENDERS_MAX = 1_024;
 
 /** What a node sends behind its events while it leads. */
-export interface Report {
+export interface EventReport {
   /** How many events it has had to send, including those that it dropped. */
   readonly count: number;
   /** The time since the last of them. */
@@ -52,7 +52,7 @@ export class Gaps {
     this.#heard(from).count += 1;
   }
 
-  reported(from: string, { count, quietMs, positions }: Report): void {
+  reported(from: string, { count, quietMs, positions }: EventReport): void {
     const sender = this.#heard(from);
     const uptimeMs = this.#parts.uptimeMs();
     if (count !== sender.count && quietMs < uptimeMs) this.disconnect("events were lost");

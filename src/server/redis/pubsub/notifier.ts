@@ -16,7 +16,7 @@ import {
 } from "#core/engine/key-events.ts";
 import { clientKey, databaseOf } from "#core/entries/keys/databases.ts";
 import type { Channels } from "./channels.ts";
-import { Gaps, type GapsParts, type Report } from "./gaps.ts";
+import { type EventReport, Gaps, type GapsParts } from "./gaps.ts";
 
 /** The approximate memory of a queued event apart from its key. */
 const EVENT_BYTES = 128;
@@ -40,7 +40,7 @@ export class Notifier implements EventSink {
   readonly #parts: NotifierParts;
   readonly #gaps: Gaps;
   readonly #sources = new Set<KeyEventSource>();
-  readonly #queue: ((KeyEvent & { readonly flags: string }) | Report)[] = [];
+  readonly #queue: ((KeyEvent & { readonly flags: string }) | EventReport)[] = [];
   #dropped = 0;
   #count = 0;
   #lastEventAtMs = 0;
@@ -145,14 +145,14 @@ function eventPayload({ flags, type, key }: KeyEvent & { readonly flags: string 
 }
 
 /** The empty first field tells it from an event, which starts with its flags. */
-function reportPayload({ count, quietMs, positions }: Report): string[] {
+function reportPayload({ count, quietMs, positions }: EventReport): string[] {
   const texts = positions.map(({ partition, epoch, start, sequence, ageMs, state }) =>
     [partition, epoch, start, sequence, Math.floor(ageMs), EVENT_STATES.indexOf(state)].join(),
   );
   return ["", `${count}`, `${Math.floor(quietMs)}`, ...texts];
 }
 
-function reportOf([, count, quietMs, ...texts]: readonly string[]): Report {
+function reportOf([, count, quietMs, ...texts]: readonly string[]): EventReport {
   const positions = texts.map((text) => {
     const numbers = text.split(",").map(Number);
     const [partition = 0, epoch = 0, start = 0, sequence = 0, ageMs = 0, state = 0] = numbers;

@@ -9,7 +9,7 @@ import type { Script } from "../lua/run.ts";
 import { ScriptShelf } from "./shelf.ts";
 
 /** `SCRIPT LOAD` and `EVAL` have separate limits, so generated scripts can't evict loaded ones. */
-export type Origin = "load" | "eval";
+export type ScriptOrigin = "load" | "eval";
 
 const MIB = 1024 * 1024;
 
@@ -48,7 +48,7 @@ export class ScriptCache {
   }
 
   /** Keeps the script on this node only. `owner` is the prefix of the client's token. */
-  add(script: Script, origin: Origin, owner = ""): void {
+  add(script: Script, origin: ScriptOrigin, owner = ""): void {
     const { load, eval: evaluated } = this.#shelves;
     if (load.get(script.sha) !== undefined) return;
     if (origin === "load") evaluated.delete(script.sha);

@@ -23,9 +23,9 @@ import { FreshReads, type Input } from "./fresh-reads.ts";
 import { InputRoom } from "./input-memory.ts";
 import { type Found, Keyspace } from "./keyspace.ts";
 import type { ConnectionOrigin } from "./origin.ts";
-import type { LeaderParts, RedisParts } from "./parts.ts";
+import type { LeaderCommandParts, RedisParts } from "./parts.ts";
 import { ReplyRoom } from "./reply-memory.ts";
-import type { Change, Rewind } from "./rewind.ts";
+import type { ExistenceChange, Rewind } from "./rewind.ts";
 
 /** The state shared by all connections of a node. */
 export interface Server extends RedisParts {
@@ -42,7 +42,7 @@ export interface Session {
   readonly token: Grant | undefined;
   /** In a script, the keys that it has declared. */
   readonly scriptKeys?: readonly string[];
-  readonly server: LeaderParts & Pick<Server, "clients">;
+  readonly server: LeaderCommandParts & Pick<Server, "clients">;
 }
 
 export interface Plan {
@@ -54,7 +54,7 @@ export interface Plan {
   /** Called if its MULTI fails. */
   failed?(error: unknown): void;
   /** The keys that it has created or deleted, if its operations do not name them. */
-  readonly changesIn?: (results: readonly Found[]) => Change[];
+  readonly changesIn?: (results: readonly Found[]) => ExistenceChange[];
 }
 
 /** The kinds differ in where a command runs, and in what it can use there; see DESIGN.md. */

@@ -49,7 +49,7 @@ export interface Started {
 }
 
 /** Receives the outcome of `start`. */
-export interface Waiter {
+export interface ResultWaiter {
   readonly resolve: (results: readonly Found[]) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -153,7 +153,7 @@ export class Keyspace {
   }
 
   /** Like `run`, with callbacks instead of further promises. They are never called at once. */
-  start({ operations, mergedWrites }: Started, waiter: Waiter, beganAtMs: number): void {
+  start({ operations, mergedWrites }: Started, waiter: ResultWaiter, beganAtMs: number): void {
     if (!operations.some(mayWrite)) {
       this.run(operations).then(waiter.resolve, waiter.reject);
       return;

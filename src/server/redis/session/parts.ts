@@ -17,7 +17,7 @@ import type { Tracking } from "../tracking/tracking.ts";
 import type { Counts } from "./counts.ts";
 
 /** A leader runs commands with these, even if it has no Redis port. */
-export interface LeaderParts {
+export interface LeaderCommandParts {
   /** Accepts any key, and forwards the request if another node is the leader. */
   readonly service: KvService;
   readonly peers: Peers;
@@ -41,7 +41,7 @@ export interface LeaderParts {
   readonly requestTimeoutMs: number;
 }
 
-export interface RedisParts extends LeaderParts {
+export interface RedisParts extends LeaderCommandParts {
   readonly meter: WriteMeter;
   readonly slowLog: SlowLog;
   readonly logger: Logger;

@@ -13,7 +13,7 @@ import { clientKey, databaseOf } from "#core/entries/keys/databases.ts";
 import { compareKeys } from "#core/entries/keys/key-order.ts";
 import type { Found } from "./keyspace.ts";
 
-export interface Change {
+export interface ExistenceChange {
   readonly key: string;
   readonly made: boolean;
 }
@@ -26,7 +26,7 @@ export function tested(own: readonly Operation[]) {
   return {
     operations: [...tests, ...own, ...tests],
     ownOf: (results: readonly Found[]) => results.slice(tests.length, ownEnd),
-    changesIn: (results: readonly Found[]): Change[] =>
+    changesIn: (results: readonly Found[]): ExistenceChange[] =>
       keys.flatMap((key, at) => {
         const [was, is] = [!results[at]?.failed, !results[ownEnd + at]?.failed];
         return was === is ? [] : { key, made: is };
@@ -39,11 +39,11 @@ export class Rewind {
   readonly #databases = new Map<number, { made: Set<string>; gone: BlockList<string> }>();
 
   /** Starts at the position before all of these changes. */
-  constructor(changes: readonly Change[]) {
+  constructor(changes: readonly ExistenceChange[]) {
     for (const { key, made } of changes) this.#note(key, made);
   }
 
-  pass(changes: readonly Change[]): void {
+  pass(changes: readonly ExistenceChange[]): void {
     for (const { key, made } of changes) this.#note(key, !made);
   }
 

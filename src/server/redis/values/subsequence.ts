@@ -7,16 +7,16 @@
 import { madeProgress, STEP_BYTES } from "#base/progress.ts";
 
 /** Consecutive bytes of the subsequence, and where they start in each string. */
-export interface Run {
+export interface LcsMatch {
   readonly starts: readonly [number, number];
   readonly length: number;
 }
 
 /** Returns the last run first. Among equally long subsequences, it picks that of Redis. */
-export function commonRuns(one: string, other: string): Run[] {
+export function commonRuns(one: string, other: string): LcsMatch[] {
   const width = Math.ceil(other.length / 8);
   const table = tableOf(one, other, width);
-  const runs: Run[] = [];
+  const runs: LcsMatch[] = [];
   for (let row = one.length - 1, column = other.length - 1; row >= 0 && column >= 0; ) {
     const end = row;
     for (; row >= 0 && one.charCodeAt(row) === other.charCodeAt(column); row--) column -= 1;

@@ -11,9 +11,9 @@ import type { Client, Command, Commands, NamedCommand, Plan, Queue } from "../..
 import { refuseSize } from "../../session/input-limits.ts";
 import type { Found } from "../../session/keyspace.ts";
 import { report } from "../../session/monitor.ts";
-import { type Change, Rewind, tested } from "../../session/rewind.ts";
+import { type ExistenceChange, Rewind, tested } from "../../session/rewind.ts";
 import { toKey } from "../toolkit/arguments.ts";
-import { bytesOf, type Part, planOf, replyOrError, sharesOf } from "../toolkit/plans.ts";
+import { argumentBytesOf, type Part, planOf, replyOrError, sharesOf } from "../toolkit/plans.ts";
 import { atNode } from "../toolkit/shapes.ts";
 
 export const QUEUED = "+QUEUED\r\n";
@@ -39,7 +39,7 @@ export function enqueue(client: Client, command: NamedCommand, args: Args): bool
 }
 
 function hold(client: Client, args: Args): void {
-  const bytes = client.heldBytes + bytesOf(args);
+  const bytes = client.heldBytes + argumentBytesOf(args);
   const count = client.heldArgs + args.length;
   const refusal = refuseSize(client, bytes - count * ARG_OVERHEAD_BYTES, count);
   if (refusal !== undefined) throw refusal;
@@ -78,7 +78,7 @@ async function watch(args: Args, client: Client): Promise<Reply> {
 }
 
 const NEVER_GIVEN = "0.0";
-const NO_CHANGES: readonly Change[] = [];
+const NO_CHANGES: readonly ExistenceChange[] = [];
 const NO_PLAN: Plan = { operations: [], reply: () => "" };
 
 type Steps = ReturnType<typeof stepsOf>;

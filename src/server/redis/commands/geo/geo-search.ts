@@ -18,7 +18,7 @@ import { DEPTH_MAX, interleave, type Position, positionOf } from "../../values/g
 import { sortInPlace } from "../toolkit/long-results.ts";
 import type { Query } from "./geo-arguments.ts";
 
-export interface Place {
+export interface GeoPlace {
   member: string;
   readonly rank: number;
   readonly score: number;
@@ -34,7 +34,7 @@ export class PlaceFinder {
   readonly #search: Query;
   readonly #scores: ReturnType<SortedSet["scores"]>;
   readonly #length: number;
-  readonly #found: Place[] = [];
+  readonly #found: GeoPlace[] = [];
   #extent: Position;
   /** The next place to examine, or −1 before the first cell. */
   #rank = -1;
@@ -47,7 +47,7 @@ export class PlaceFinder {
     this.#extent = extentOf(search.center, search.shape);
   }
 
-  find(): Place[] {
+  find(): GeoPlace[] {
     const { center, shape, order } = this.#search;
     for (const cell of cellsAround(center, shape)) this.#visit(cell);
     if (order !== 0) this.#keepBest();

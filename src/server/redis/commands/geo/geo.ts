@@ -23,7 +23,7 @@ import {
   toPosition,
   toUnit,
 } from "./geo-arguments.ts";
-import { type Place, PlaceFinder } from "./geo-search.ts";
+import { type GeoPlace, PlaceFinder } from "./geo-search.ts";
 
 /** About what each of the WITH options adds to a place in the reply. */
 const EXTRA_BYTES = 32;
@@ -83,7 +83,7 @@ function searching(arity: number, form: Form): Command {
     const places = new PlaceFinder(set, query).find();
     if (session.scriptKeys) view.work.searched(args.join(" "), membersExamined);
     if (destination !== undefined) {
-      const byDistance = ({ member, meters }: Place) => ({ member, score: meters / shape.unit });
+      const byDistance = ({ member, meters }: GeoPlace) => ({ member, score: meters / shape.unit });
       const members = storesDistance ? places.map(byDistance) : places;
       return store(toKey(destination, session), members, view);
     }
@@ -97,7 +97,7 @@ function searching(arity: number, form: Form): Command {
   return writes(arity, stores("z georadiusstore"), evaluate, { storeKey });
 }
 
-function itemOf({ member, score, meters }: Place, { extras, shape }: Query, session: Session) {
+function itemOf({ member, score, meters }: GeoPlace, { extras, shape }: Query, session: Session) {
   if (extras.size === 0) return bulkBytes(member);
   let item = `*${1 + extras.size}\r\n${bulkBytes(member)}`;
   if (extras.has("WITHDIST")) item += bulkBytes((meters / shape.unit).toFixed(4));

@@ -2,12 +2,12 @@
 import type { EventType } from "#core/engine/key-events.ts";
 import {
   compareScored,
-  difference,
-  intersection,
   type Operand,
   openOperand,
-  union,
+  scoredDifference,
   type Weighting,
+  weightedIntersection,
+  weightedUnion,
 } from "#core/engine/types/sorted-sets.ts";
 import type { View } from "#core/engine/view.ts";
 import type { Scored } from "#core/entries/collections/sortable.ts";
@@ -26,13 +26,13 @@ type Option = "WEIGHTS" | "AGGREGATE" | "WITHSCORES" | "LIMIT";
 const WEIGHTED = ["WEIGHTS", "AGGREGATE"] as const;
 
 export const SORTED_UNIONS: Commands = {
-  zunion: listing(union, [...WEIGHTED, "WITHSCORES"]),
-  zinter: listing(intersection, [...WEIGHTED, "WITHSCORES"]),
-  zdiff: listing(difference, ["WITHSCORES"]),
-  zintercard: listing(intersection, ["LIMIT"], ({ length }) => integer(length)),
-  zunionstore: storing(union, WEIGHTED, "z zunionstore"),
-  zinterstore: storing(intersection, WEIGHTED, "z zinterstore"),
-  zdiffstore: storing(difference, [], "z zdiffstore"),
+  zunion: listing(weightedUnion, [...WEIGHTED, "WITHSCORES"]),
+  zinter: listing(weightedIntersection, [...WEIGHTED, "WITHSCORES"]),
+  zdiff: listing(scoredDifference, ["WITHSCORES"]),
+  zintercard: listing(weightedIntersection, ["LIMIT"], ({ length }) => integer(length)),
+  zunionstore: storing(weightedUnion, WEIGHTED, "z zunionstore"),
+  zinterstore: storing(weightedIntersection, WEIGHTED, "z zinterstore"),
+  zdiffstore: storing(scoredDifference, [], "z zdiffstore"),
 };
 
 function listing(combine: Combine, allowed: readonly Option[], reply = inOrder): Command {

@@ -99,7 +99,7 @@ export function replyOrError(plan: Plan, share: readonly Found[], client: Client
   }
 }
 
-export function bytesOf(args: Args): number {
+export function argumentBytesOf(args: Args): number {
   return args.reduce((sum, { length }) => sum + length + ARG_OVERHEAD_BYTES, 0);
 }
 

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { FUEL, metering, OUT_OF_FUEL, OUT_OF_STACK } from "#server/redis/lua/metering.ts";
 import { rewrite } from "#server/redis/lua/rewrite.ts";
 import { wasmUrl } from "#server/redis/lua/wasm-file.ts";
-import { joined, moduleOf, OP, SECTION, sized } from "#server/redis/lua/wasm-format.ts";
+import { joinModuleBytes, moduleOf, OP, SECTION, sized } from "#server/redis/lua/wasm-format.ts";
 
 const STACK_LIMIT = 1000;
 const metered = metering({
@@ -28,7 +28,7 @@ function interruptsOf(code: number[], argument: number): number[] {
     [SECTION.memory, [1, 0, 32]],
     [SECTION.global, [3, ...global, ...global, ...global]],
     [SECTION.export, [1, ...name, 0, 1]],
-    [SECTION.code, joined([[1], sized(metered(Uint8Array.from([0, ...code, OP.end])))])],
+    [SECTION.code, joinModuleBytes([[1], sized(metered(Uint8Array.from([0, ...code, OP.end])))])],
   ]);
   const reasons: number[] = [];
   const imports = { f: { f: (reason: number) => reasons.push(reason) } };
