@@ -34,7 +34,7 @@ export function textIn(bytes: string): string | undefined {
 }
 
 /** Stores text as a string, and anything else as raw bytes. */
-export function fromBytes(bytes: Buffer): JsonValue {
+export function valueFromBytes(bytes: Buffer): JsonValue {
   const text = textIn(bytes.toString("latin1"));
   if (text !== undefined) return { value: JSON.stringify(text) };
   return { value: `"${bytes.toString("base64")}"`, raw: true };

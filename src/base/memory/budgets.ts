@@ -1,12 +1,12 @@
 /** The budgets of a process, which both protocols use, and the share that each one draws on. */
 import type { ProcessClock } from "../scheduling/process-clock.ts";
 import { Budget, type Share } from "./budget.ts";
-import { type ShareSettings, sharesOf } from "./shares.ts";
+import { memorySharesOf, type ShareSettings } from "./shares.ts";
 
 export type Budgets = ReturnType<typeof createBudgets>;
 
 export function createBudgets(settings: ShareSettings, { longWork }: ProcessClock) {
-  const shares = sharesOf(settings);
+  const shares = memorySharesOf(settings);
   const input: Share = { bytes: shares.input, budgets: [] };
   const replies: Share = { bytes: shares.replies, budgets: [] };
   const messages: Share = { bytes: shares.messages, budgets: [] };

@@ -12,7 +12,7 @@ export interface ShareSettings {
 }
 
 /** The shares in bytes. By default, they add up to at most MAX_MEMORY / 4 + SCRIPT_MEMORY. */
-export function sharesOf(settings: ShareSettings) {
+export function memorySharesOf(settings: ShareSettings) {
   const { maxMemoryBytes = Number.POSITIVE_INFINITY, maxValueBytes, pendingBytes } = settings;
   const sixteenth = maxMemoryBytes / 16;
   return {

@@ -13,7 +13,7 @@ import type { Operation, RedisCall, TimeToLive } from "../contracts/requests/ope
 import { chunkSize } from "../entries/collections/member-chunks.ts";
 import type { CollectionMember } from "../entries/collections/member-entry.ts";
 import { type BodyBytes, valueBytesIn } from "../entries/formats/body.ts";
-import { CHUNK_BYTES, type ChunkSource, joined } from "../entries/formats/chunks.ts";
+import { CHUNK_BYTES, type ChunkSource, withChunksJoined } from "../entries/formats/chunks.ts";
 import {
   type Entry,
   type Outline,
@@ -180,7 +180,7 @@ export class View {
   /** Returns undefined if the key does not exist or has expired. */
   get(key: string): Item | undefined {
     const item = this.live(this.written(key) ?? this.#committed(key));
-    return item?.type === "chunks" ? joined(item, this.chunks) : item;
+    return item?.type === "chunks" ? withChunksJoined(item, this.chunks) : item;
   }
 
   /** Reads a key that many requests share. They wait for its commit, but not for each other. */

@@ -65,7 +65,7 @@ export function* digestOf(
 }
 
 /** See KvService.entries. */
-export function* entriesOf({ groups }: Node, database = 0): Generator<ReadEntry | undefined> {
+export function* walkEntries({ groups }: Node, database = 0): Generator<ReadEntry | undefined> {
   for (const group of groups.values()) {
     if (!group.rolledBack) yield* group.reads.entries(database);
   }
@@ -75,7 +75,7 @@ export function* entriesOf({ groups }: Node, database = 0): Generator<ReadEntry 
 const PAGE_KEYS = 1_000;
 
 /** See PartitionedService.keys. */
-export function* keysOf({ groups, clock }: Node): Generator<string | undefined> {
+export function* walkKeys({ groups, clock }: Node): Generator<string | undefined> {
   let after: string | null = null;
   do {
     const page = { prefix: "", after, limit: PAGE_KEYS, values: false };

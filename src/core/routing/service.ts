@@ -39,7 +39,7 @@ import { RoutedWaits } from "./blocking/routed-waits.ts";
 import { deleteBatch } from "./prefixes/delete-batch.ts";
 import { deletePrefix } from "./prefixes/delete-prefix.ts";
 import { behind, manyPartitions, PAUSED } from "./refusals.ts";
-import { backupFormatOf, entriesOf, sumOver } from "./replicas.ts";
+import { backupFormatOf, sumOver, walkEntries } from "./replicas.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
 import type { Router } from "./router.ts";
 import { SharedWrites } from "./shared-writes.ts";
@@ -213,7 +213,7 @@ export class Service {
 
   entries(database?: number): Iterable<ReadEntry | undefined> {
     this.#topology.checkReadable();
-    return entriesOf(this.#node, database);
+    return walkEntries(this.#node, database);
   }
 
   /** In a group, `partitionOf` throws if this node was removed. */

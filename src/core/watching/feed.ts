@@ -20,7 +20,7 @@ import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { WatchOptions } from "../contracts/requests/watch.ts";
 import { idOfMember, isMemberKey } from "../entries/collections/member-entry.ts";
 import { parseMetadata } from "../entries/collections/metadata.ts";
-import { isChunkKey, joined } from "../entries/formats/chunks.ts";
+import { isChunkKey, withChunksJoined } from "../entries/formats/chunks.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import type { ReadEntry } from "../entries/formats/reading.ts";
 import { isCollection } from "../entries/formats/value.ts";
@@ -278,7 +278,7 @@ export class Feed implements WatchedFeed {
       }
       this.#watches.notify(this.#shown(write), isShown, (entries) => {
         const chunks = { get: (key: string) => this.committedAt(key, sequence) };
-        const whole = entries.map((entry) => joined(entry, chunks));
+        const whole = entries.map((entry) => withChunksJoined(entry, chunks));
         return { type: "changes", token: this.token(sequence), entries: this.read(whole) };
       });
     }

@@ -5,7 +5,12 @@
 import type { WatchEvent } from "../contracts/requests/watch.ts";
 import { idOfMember } from "../entries/collections/member-entry.ts";
 import { parseMetadata } from "../entries/collections/metadata.ts";
-import { type ChunkSource, chunkedBytes, isChunkKey, joined } from "../entries/formats/chunks.ts";
+import {
+  type ChunkSource,
+  chunkedBytes,
+  isChunkKey,
+  withChunksJoined,
+} from "../entries/formats/chunks.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 
 const JOINED_AT_ONCE = 1024 * 1024;
@@ -44,7 +49,7 @@ export class UnreadEvents implements ChunkSource {
     for (let bytes = 0; bytes < JOINED_AT_ONCE && !this.isEmpty; ) {
       const event = this.#events.shift() as WatchEvent;
       for (const entry of entriesOf(event)) bytes += chunkedBytes(entry);
-      const entries = entriesOf(event).map((entry) => joined(entry, this));
+      const entries = entriesOf(event).map((entry) => withChunksJoined(entry, this));
       taken.push(event.type === "changes" ? { ...event, entries } : event);
     }
     return taken;

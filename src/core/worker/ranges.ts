@@ -21,7 +21,7 @@ import type { Router } from "../routing/router.ts";
 import type { Ranges } from "../routing/service.ts";
 import { holdHere } from "./hold-here.ts";
 import { listEverywhere, listLed } from "./listing.ts";
-import { notMember } from "./refusals.ts";
+import { noReplica } from "./refusals.ts";
 import type { TopologyParts, WorkerTopology } from "./topology.ts";
 import { readUsage } from "./usage.ts";
 import { ClusterMoment } from "./watching/cluster-moment.ts";
@@ -36,7 +36,7 @@ export function ownRanges(parts: RangeParts): Ranges {
     watch(options) {
       const partition = topology.partitionOf(options.prefix);
       const group = topology.readable(partition);
-      if (group === undefined) throw notMember(partition);
+      if (group === undefined) throw noReplica(partition);
       return group.watches.watch(options);
     },
     usage: () => Promise.reject(notForwardable("usage")),

@@ -34,7 +34,7 @@ export function notRegistered(controller: string, { reason }: ControllerContact)
 }
 
 /** This worker received a request about a replica that it does not have. */
-export function notMember(partition: number): KvError {
+export function noReplica(partition: number): KvError {
   return refusal(
     "not_member",
     `This worker has no replica of partition ${partition}; see the controller's /map for ` +

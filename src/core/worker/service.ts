@@ -2,7 +2,7 @@
 import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
 import type { PartitionedService } from "../contracts/interfaces/service.ts";
 import { pull } from "../routing/pull.ts";
-import { digestOf, keysOf } from "../routing/replicas.ts";
+import { digestOf, walkKeys } from "../routing/replicas.ts";
 import { Router } from "../routing/router.ts";
 import { Service } from "../routing/service.ts";
 import { workerAdmin } from "./admin.ts";
@@ -32,7 +32,7 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
     workersWith: (partition) => topology.workersWith(partition),
     assignments: () => [...parts.map.assignments.values()],
     status: () => workerStatusOf(parts),
-    keys: () => keysOf(node),
+    keys: () => walkKeys(node),
     pull: (asked) => pull(parts, asked),
     entries(partition, database) {
       topology.checkReadable();

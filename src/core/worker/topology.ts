@@ -11,7 +11,7 @@ import { stopping } from "../routing/refusals.ts";
 import { sumOver } from "../routing/replicas.ts";
 import type { PartitionRoute, Topology } from "../routing/topology.ts";
 import type { ReadinessOptions } from "./readiness.ts";
-import { noPrimary, notMember, notRegistered, routeOf } from "./refusals.ts";
+import { noPrimary, noReplica, notRegistered, routeOf } from "./refusals.ts";
 import { WriteGate } from "./write-gate.ts";
 
 /** How long a total is cached. Summing hundreds of partitions for every write is too slow. */
@@ -81,7 +81,7 @@ export class WorkerTopology implements Topology {
   /** This worker's replica, in any state. Throws `not_member` if it has none. */
   copyOf(partition: number): Group {
     const group = this.#parts.node.groups.get(partition);
-    if (group === undefined) throw notMember(partition);
+    if (group === undefined) throw noReplica(partition);
     return group;
   }
 

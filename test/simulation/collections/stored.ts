@@ -17,7 +17,7 @@ import {
   TTL_MARK,
 } from "#core/entries/collections/metadata.ts";
 import { nameOfId, parseHistory, splitId } from "#core/entries/collections/stream-entry.ts";
-import { CHUNK_BYTES, chunkKey, joined } from "#core/entries/formats/chunks.ts";
+import { CHUNK_BYTES, chunkKey, withChunksJoined } from "#core/entries/formats/chunks.ts";
 import { hasMetadata } from "#core/entries/formats/value.ts";
 
 export type Replica = ReadSource["replica"];
@@ -50,7 +50,7 @@ export function readStored(replica: Replica, key: string): Stored | undefined {
   };
   const entries = stored("");
   if (type === "chunks") {
-    const text = textOfString(key, joined(entry, replica).value);
+    const text = textOfString(key, withChunksJoined(entry, replica).value);
     const members = Array.from({ length: size }, (_, at) => {
       return { name: `${at}`, value: replica.get(chunkKey(id, at))?.value ?? "" };
     });

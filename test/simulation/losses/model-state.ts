@@ -4,7 +4,7 @@ import { parseRecord } from "#core/entries/collections/group-records.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import { fromSortable } from "#core/entries/collections/sortable.ts";
 import { formatId, idOfName, splitFields } from "#core/entries/collections/stream-entry.ts";
-import { joined } from "#core/entries/formats/chunks.ts";
+import { withChunksJoined } from "#core/entries/formats/chunks.ts";
 import { bytesOf } from "#core/entries/formats/value.ts";
 import type { Held, Keys } from "../collections/model.ts";
 import { primaryOf, type Replica, readStored, type Stored } from "../collections/stored.ts";
@@ -30,7 +30,7 @@ function heldOf(replica: Replica, key: string): Held | undefined {
   const stored = readStored(replica, key);
   const itemOf = stored && ITEM_OF[stored.type];
   if (stored === undefined || itemOf === undefined) {
-    return { type: "string", items: countersIn(bytesOf(joined(entry, replica))), hasTtl };
+    return { type: "string", items: countersIn(bytesOf(withChunksJoined(entry, replica))), hasTtl };
   }
   const type = stored.type as Held["type"];
   const items = stored.members.map(itemOf);

@@ -4,7 +4,7 @@
  * under its key again.
  */
 import type { Transaction } from "../../contracts/requests/transaction.ts";
-import { CHUNK_BYTES, joined } from "../../entries/formats/chunks.ts";
+import { CHUNK_BYTES, withChunksJoined } from "../../entries/formats/chunks.ts";
 import type { Write } from "../../entries/formats/entry.ts";
 import { compareVersions } from "../../entries/formats/version.ts";
 import type { DraftResult } from "../results.ts";
@@ -17,7 +17,7 @@ export function completeRenewals(results: DraftResult[], asked: Transaction, vie
     const result = results[at] as DraftResult;
     if (asked.unversioned) results[at] = { ...result, value: undefined, type: undefined };
     else {
-      results[at] = joined(result, view.chunks);
+      results[at] = withChunksJoined(result, view.chunks);
       view.work.touched(results[at]?.value?.length ?? 0);
       view.work.checkTouched();
     }
@@ -37,7 +37,7 @@ export function fromRecord(results: readonly DraftResult[], asked: Transaction, 
   return results.map((result, at) => {
     const stored = result.value === undefined && showsValue(asked, at) && chunksOf(result, view);
     if (!stored) return result;
-    const { value, type } = joined(stored, view.chunks);
+    const { value, type } = withChunksJoined(stored, view.chunks);
     return { ...result, value, type };
   });
 }

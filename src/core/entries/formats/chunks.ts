@@ -89,7 +89,10 @@ export class Chunks implements Sliced {
 }
 
 /** The entry as clients see it: with the whole value in place of the metadata of chunks. */
-export function joined<Stored extends Value>(stored: Stored, source: ChunkSource): Stored {
+export function withChunksJoined<Stored extends Value>(
+  stored: Stored,
+  source: ChunkSource,
+): Stored {
   if (stored.type !== "chunks") return stored;
   const chunks = new Chunks(stored.value as string, source);
   const bytes = chunks.slice(0, chunks.length);
@@ -98,14 +101,14 @@ export function joined<Stored extends Value>(stored: Stored, source: ChunkSource
   return { ...stored, value: text ?? bytes, type };
 }
 
-/** Like `joined`, with an empty value and its size. */
+/** Like `withChunksJoined`, with an empty value and its size. */
 export function outlined<Stored extends Write>(stored: Stored): Stored & Outline {
   if (stored.type !== "chunks") return stored;
   const { bytes, extra } = parseMetadata(stored.value as string);
   return { ...stored, value: "", type: typeIn(extra), valueBytes: bytes };
 }
 
-/** How many bytes `joined` would add. */
+/** How many bytes `withChunksJoined` would add. */
 export function chunkedBytes({ value = "", type }: Value): number {
   return type === "chunks" ? parseMetadata(value).bytes : 0;
 }

@@ -2,7 +2,7 @@
  * Joins the chunks of large strings for reads of one replica. A follower applies batches in any
  * order, so above its watermark it may have a change without the one before it.
  */
-import { INCOMPLETE, joined, outlined } from "../../entries/formats/chunks.ts";
+import { INCOMPLETE, outlined, withChunksJoined } from "../../entries/formats/chunks.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import type { KeyRange } from "../../entries/key-walk.ts";
 import type { Shown } from "../follower/read-view.ts";
@@ -11,14 +11,14 @@ import type { GroupState } from "./group-state.ts";
 
 /** Throws INCOMPLETE if the metadata or a chunk is above the watermark. */
 export function wholeEntry(entry: Entry, state: GroupState, shown: Shown = state.shown): Entry {
-  if (entry.type !== "chunks" || state.leader !== undefined) return joined(entry, shown);
+  if (entry.type !== "chunks" || state.leader !== undefined) return withChunksJoined(entry, shown);
   const { shownUpTo } = state.follower.core.view;
   const checked = (found: Entry | undefined) => {
     if (found !== undefined && found.sequence > shownUpTo) throw INCOMPLETE;
     return found;
   };
   // After a rename that has not arrived yet, only the chunks show that there were later changes.
-  return joined(checked(entry) as Entry, { get: (key) => checked(shown.get(key)) });
+  return withChunksJoined(checked(entry) as Entry, { get: (key) => checked(shown.get(key)) });
 }
 
 export function* wholeEntries(range: KeyRange, state: GroupState): Generator<Entry> {
@@ -39,7 +39,7 @@ export function* awaitedEntry(key: string, state: GroupState) {
     const { replica } = state.holding;
     const entry = replica.get(key);
     if (entry?.value === undefined) return undefined;
-    if (state.follower.leadership === undefined) return joined(entry, replica);
+    if (state.follower.leadership === undefined) return withChunksJoined(entry, replica);
     try {
       return wholeEntry(entry, state, replica);
     } catch (error) {

@@ -6,7 +6,7 @@
 
 import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import { joined } from "../../entries/formats/chunks.ts";
+import { withChunksJoined } from "../../entries/formats/chunks.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { assertRule } from "../assert-rule.ts";
 import { tooFewCanConfirm } from "./refusals.ts";
@@ -55,7 +55,7 @@ export class Reads {
     const { leader, leadership } = this.#parts;
     await this.confirmed(deadlineMs);
     const stored = leadership.replica.get(key);
-    const entry = stored && joined(stored, leadership.replica);
+    const entry = stored && withChunksJoined(stored, leadership.replica);
     if (entry !== undefined && !leader.isCommitted(entry.sequence)) {
       const waits = this.#commits.getOrInsert(entry.sequence, []);
       await enlist(waits, deadlineMs);

@@ -14,7 +14,7 @@ import { isRecord, memberToJson } from "../../entries/collections/member-json.ts
 import { type Ends, parseMetadata, typeOfId } from "../../entries/collections/metadata.ts";
 import { PackedMembers } from "../../entries/collections/packed-members.ts";
 import { typeFields } from "../../entries/collections/stream-history.ts";
-import { joined } from "../../entries/formats/chunks.ts";
+import { withChunksJoined } from "../../entries/formats/chunks.ts";
 import { type Entry, versionOf } from "../../entries/formats/entry.ts";
 import { isCollection, toJson } from "../../entries/formats/value.ts";
 import { compareVersions } from "../../entries/formats/version.ts";
@@ -81,7 +81,7 @@ export function* lineOf(entry: Entry, replica: Replica, clockMs: number): Genera
     }
     yield "]}\n";
   } else {
-    const { value, raw } = toJson(joined(entry, replica));
+    const { value, raw } = toJson(withChunksJoined(entry, replica));
     // In JSON text, a line break can only be white space.
     yield `{${key},"${raw ? "base64" : "value"}":${value.replace(/[\r\n]+/g, " ")}${ttl}}\n`;
   }

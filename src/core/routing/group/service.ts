@@ -15,7 +15,7 @@ import { listPage } from "../list-page.ts";
 import { measureUsage } from "../prefixes/usage.ts";
 import { usagePage } from "../prefixes/usage-page.ts";
 import { type PullMap, pull } from "../pull.ts";
-import { backupFormatOf, keysOf } from "../replicas.ts";
+import { backupFormatOf, walkKeys } from "../replicas.ts";
 import { type LeaderCall, RoutedRequest } from "../routed-request.ts";
 import { Router } from "../router.ts";
 import { type Ranges, Service } from "../service.ts";
@@ -63,7 +63,7 @@ export function createForwardingService(
     watchOutages: () => router.outages.watch(),
     counters: () => ({ ...here.counters(), sentOn: router.sentOn }),
     copies: {
-      keys: () => keysOf(node),
+      keys: () => walkKeys(node),
       pull: (asked) => pull({ node, map: mapOf(node), forward, clock }, asked),
     },
   } satisfies Partial<KvService>;

@@ -3,7 +3,7 @@ import type { Cancel } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { Backlog } from "./backlog.ts";
 import { type LinkParts, OutgoingLink } from "./outgoing-link.ts";
-import { type Answer, type Message, PROBE } from "./records.ts";
+import { type Message, type PeerAnswer, PROBE } from "./records.ts";
 
 /** Above this backlog, senders wait for a node that responds. */
 export const CONGESTED_BYTES = 4 * 1024 * 1024;
@@ -22,7 +22,7 @@ export interface DestinationParts extends LinkParts {
   heard(address: string): void;
 }
 
-type OnAnswer = (payload: Answer["payload"]) => void;
+type OnAnswer = (payload: PeerAnswer["payload"]) => void;
 
 export class Destination {
   readonly #address: string;

@@ -10,7 +10,7 @@ import { SILENCE_MS } from "../calls/incoming-calls.ts";
 import { Backlog } from "./backlog.ts";
 import { admits, type Identity } from "./directory.ts";
 import type { LinkParts } from "./outgoing-link.ts";
-import { ANSWER, type Answer, IDENTITY, MESSAGE, type Message } from "./records.ts";
+import { MESSAGE, type Message, PEER_ANSWER, PEER_IDENTITY, type PeerAnswer } from "./records.ts";
 
 export interface IncomingLinkOptions extends Pick<LinkParts, "directory" | "clock" | "bytesMax"> {
   readonly link: Link;
@@ -19,7 +19,7 @@ export interface IncomingLinkOptions extends Pick<LinkParts, "directory" | "cloc
   readonly identity: Identity;
   /** Called when the sender has been accepted, before its first message. */
   admitted(): void;
-  handle(message: Message): Answer["payload"];
+  handle(message: Message): PeerAnswer["payload"];
   /** Called when a piece of a large batch has arrived. */
   held(): void;
   closed(): void;
@@ -31,7 +31,7 @@ export class IncomingLink implements LinkEvents {
   readonly #stream: BatchStream;
   /** The messages that wait for a time slice. One may go to thousands of subscribers. */
   readonly #unhandled = new Backlog<Message>();
-  readonly #answers = new Backlog<Answer>();
+  readonly #answers = new Backlog<PeerAnswer>();
   readonly #cancelCheck: Cancel;
   #sender: Identity | undefined;
   #identified = false;
@@ -92,7 +92,7 @@ export class IncomingLink implements LinkEvents {
   #read(from: ByteReader): void {
     const { directory, admitted } = this.#options;
     if (this.#sender === undefined) {
-      const sender = IDENTITY.read(from);
+      const sender = PEER_IDENTITY.read(from);
       if (!admits(directory, sender)) throw new FrameError("the sender is not a member");
       this.#sender = sender;
       admitted();
@@ -125,11 +125,11 @@ export class IncomingLink implements LinkEvents {
   #write(to: ByteWriter): boolean {
     if (!this.#identified) {
       this.#identified = true;
-      IDENTITY.write(to, this.#options.identity);
+      PEER_IDENTITY.write(to, this.#options.identity);
       return true;
     }
     const answer = this.#answers.take();
-    if (answer !== undefined) ANSWER.write(to, answer);
+    if (answer !== undefined) PEER_ANSWER.write(to, answer);
     return answer !== undefined;
   }
 }

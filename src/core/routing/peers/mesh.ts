@@ -20,7 +20,7 @@ import { holdTooMuch, LINKS_MAX } from "../calls/callee.ts";
 import { Destination, type DestinationParts, SILENT_BYTES_MAX } from "./destination.ts";
 import type { PeerDirectory } from "./directory.ts";
 import { IncomingLink } from "./incoming-link.ts";
-import { type Answer, type Message, PROBE } from "./records.ts";
+import { type Message, type PeerAnswer, PROBE } from "./records.ts";
 
 /** Probes are counted instead of seconds, so that a pause of this node does not cut it off. */
 const UNANSWERED_PROBES_MAX = 3;
@@ -132,7 +132,7 @@ export class Mesh implements Peers {
     const answers: (readonly string[])[] = [];
     const { promise, resolve } = Promise.withResolvers<void>();
     let replied = 0;
-    const onAnswer = (answer: Answer["payload"]) => {
+    const onAnswer = (answer: PeerAnswer["payload"]) => {
       if (answer !== undefined) {
         answers.push(answer);
         options.onAnswer?.(answer);
@@ -235,7 +235,7 @@ export class Mesh implements Peers {
   }
 
   /** A bug in a handler fails only its message, unless it has violated an invariant. */
-  #handle({ topic, payload }: Message, from: string): Answer["payload"] {
+  #handle({ topic, payload }: Message, from: string): PeerAnswer["payload"] {
     try {
       return this.#handlers.get(topic)?.(payload, from);
     } catch (error) {

@@ -13,7 +13,7 @@ import type { Link, Network } from "../../links/network.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
 import { IDLE_MS } from "../calls/outgoing-calls.ts";
 import { admits, type PeerDirectory } from "./directory.ts";
-import { ANSWER, type Answer, IDENTITY, MESSAGE, type Message } from "./records.ts";
+import { MESSAGE, type Message, PEER_ANSWER, PEER_IDENTITY, type PeerAnswer } from "./records.ts";
 
 const CHECK_EVERY_MS = 250;
 /** A silent link stays open this much longer than the timeout, so that a pause loses nothing. */
@@ -34,7 +34,7 @@ export interface LinkParts {
 
 export interface OutgoingEvents {
   next(): Message | undefined;
-  answered(answer: Answer): void;
+  answered(answer: PeerAnswer): void;
   /** Called whenever the peer responds, and repeatedly while a response is overdue. */
   responds(responds: boolean): void;
   closed(reason: string): void;
@@ -112,12 +112,12 @@ export class OutgoingLink {
 
   #read(from: ByteReader): void {
     if (this.instance !== undefined) {
-      this.#events.answered(ANSWER.read(from));
+      this.#events.answered(PEER_ANSWER.read(from));
       return;
     }
     const { directory, isReached } = this.#parts;
     const { instance } = this.#greeted as HelloMessage;
-    if (!admits(directory, IDENTITY.read(from))) {
+    if (!admits(directory, PEER_IDENTITY.read(from))) {
       this.close("the node at this address is not a member");
     } else if (isReached(instance)) {
       this.close("another address points to the same node");
@@ -134,7 +134,7 @@ export class OutgoingLink {
       const identity = this.#parts.directory.identity();
       if (identity === undefined) return false;
       this.#identified = true;
-      IDENTITY.write(to, identity);
+      PEER_IDENTITY.write(to, identity);
       return true;
     }
     const message = this.#events.next();

@@ -23,7 +23,7 @@ export interface Message {
   readonly payload: readonly string[];
 }
 
-export interface Answer {
+export interface PeerAnswer {
   readonly question: number;
   readonly payload: readonly string[] | undefined;
 }
@@ -33,6 +33,6 @@ export const PROBE: Message = { topic: "subscriptions", question: 0, payload: []
 
 const PAYLOAD = listCodec(BYTE_STRING, 4);
 
-export const IDENTITY = fields<Identity>({ id: NAME, slot: UINT32 });
+export const PEER_IDENTITY = fields<Identity>({ id: NAME, slot: UINT32 });
 export const MESSAGE = fields<Message>({ topic: oneOf(TOPICS), question: COUNT, payload: PAYLOAD });
-export const ANSWER = fields<Answer>({ question: COUNT, payload: optional(PAYLOAD) });
+export const PEER_ANSWER = fields<PeerAnswer>({ question: COUNT, payload: optional(PAYLOAD) });

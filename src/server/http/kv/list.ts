@@ -11,7 +11,7 @@ import {
 } from "#base/binary-keys.ts";
 import { KEY_TYPES } from "#base/collection-types.ts";
 import { compileKeyGlob, prefixOfGlob } from "#base/glob.ts";
-import { sharesOf } from "#base/memory/shares.ts";
+import { memorySharesOf } from "#base/memory/shares.ts";
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import type { DatabaseList } from "#core/contracts/api/answers.ts";
 import type { KeyService, ListPage } from "#core/contracts/interfaces/service.ts";
@@ -48,7 +48,7 @@ import { answerWithProgress } from "./progress.ts";
 const PAGE_TEXT = { max: 8 * 1024 * 1024, min: 256 * 1024 };
 
 export function listKeys(parts: HttpParts) {
-  const replyBytes = sharesOf(parts).replies;
+  const replyBytes = memorySharesOf(parts).replies;
   return route("GET /kv", LIST_DOC, async (request, query) => {
     const { service } = rangesFor(request, parts);
     const isBase64 = usesBase64(query);

@@ -2,7 +2,7 @@
 
 import { KvError } from "#base/errors.ts";
 import { invariant } from "#base/invariant.ts";
-import { sharesOf } from "#base/memory/shares.ts";
+import { memorySharesOf } from "#base/memory/shares.ts";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import {
@@ -148,7 +148,10 @@ export function transactions(parts: HttpParts) {
  */
 function withRoomForResults(request: Request, parts: HttpParts, bodyBytes: number): Writes {
   const { service } = keysFor(request, parts, databaseIn(request.url));
-  const mostBytes = Math.min(sharesOf(parts).replies + BATCH_BYTES_MAX, BATCH_TOUCHED_BYTES_MAX);
+  const mostBytes = Math.min(
+    memorySharesOf(parts).replies + BATCH_BYTES_MAX,
+    BATCH_TOUCHED_BYTES_MAX,
+  );
   const writes: Writes = {
     async execute(transaction, timing) {
       let bytesMax = bodyBytes + SMALL_RESPONSE_BYTES;

@@ -4,7 +4,7 @@ import { formatBytes } from "#base/bytes.ts";
 import { formatDuration } from "#base/duration.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { type ShareSettings, sharesOf } from "#base/memory/shares.ts";
+import { memorySharesOf, type ShareSettings } from "#base/memory/shares.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import { TOUCHED_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
@@ -36,9 +36,9 @@ export class Scripts {
 
   constructor(parts: ScriptsParts) {
     this.parts = parts;
-    this.lua = new Lua({ memoryBytes: sharesOf(parts).scripts });
+    this.lua = new Lua({ memoryBytes: memorySharesOf(parts).scripts });
     this.cache = new ScriptCache(parts.peers, () => this.lua.reset());
-    this.readBytesMax = Math.min(TOUCHED_BYTES_MAX, sharesOf(parts).replies);
+    this.readBytesMax = Math.min(TOUCHED_BYTES_MAX, memorySharesOf(parts).replies);
   }
 
   /** Returns the error reply if the script does not compile. */

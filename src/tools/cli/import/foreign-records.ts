@@ -1,7 +1,7 @@
 /** The records in which etcd and Consul export a key. Their values are bytes in base64. */
 
 import { isBinaryKey } from "#base/binary-keys.ts";
-import { fromBytes } from "#base/value-bytes.ts";
+import { valueFromBytes } from "#base/value-bytes.ts";
 import { keyOfBytes } from "#core/contracts/requests/keys.ts";
 import { decodeBase64, keyBytesProblem } from "./check-entries.ts";
 import {
@@ -104,7 +104,7 @@ export function foreignEntry(
   return {
     key: name,
     ...(isBinaryKey(name) && { isBinary: true }),
-    ...fromBytes(value),
+    ...valueFromBytes(value),
     ...expiry,
     line,
   };

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { sharesOf } from "#base/memory/shares.ts";
+import { memorySharesOf } from "#base/memory/shares.ts";
 import { availableMemory, resolveMemory } from "#server/config/max-memory.ts";
 import { readSettings } from "#server/config/read-settings.ts";
 import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
@@ -61,7 +61,7 @@ test.each([256, 300, 512, 1_024, 8_192, 65_536])(
   "at %d MiB, the shares add up to at most a quarter of MAX_MEMORY plus SCRIPT_MEMORY",
   (mib) => {
     const { settings } = readSettings({ env: { MAX_MEMORY: `${mib}MiB` } });
-    const sum = Object.values(sharesOf(settings)).reduce((one, other) => one + other);
+    const sum = Object.values(memorySharesOf(settings)).reduce((one, other) => one + other);
     // The share of replies is rounded up to a whole MiB.
     expect(sum).toBeLessThan((mib / 4 + 64 + 1) * MIB);
   },

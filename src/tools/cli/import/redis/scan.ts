@@ -1,7 +1,7 @@
 /** Reads the keys of one Redis server with their TTLs, a few megabytes at a time. */
 
 import { COLLECTION_TYPES, type CollectionType, hasIds } from "#base/collection-types.ts";
-import { fromBytes, type JsonValue } from "#base/value-bytes.ts";
+import { type JsonValue, valueFromBytes } from "#base/value-bytes.ts";
 import { keyBytesProblem } from "../check-entries.ts";
 import {
   COUNT,
@@ -135,7 +135,9 @@ async function readStrings(redis: RedisConnection, keys: Sized[]): Promise<Scann
     const ttlMs = Number(redis.expect(replies[2 * index + 1]));
     if (value === null) return { kind: "gone", key };
     const expiresAtMs = ttlMs === PTTL.persistent ? undefined : nowMs + ttlMs;
-    return problemOf(key, ttlMs) ?? { kind: "string", key, stored: fromBytes(value), expiresAtMs };
+    return (
+      problemOf(key, ttlMs) ?? { kind: "string", key, stored: valueFromBytes(value), expiresAtMs }
+    );
   });
 }
 
