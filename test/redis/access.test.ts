@@ -2,29 +2,21 @@
 
 import { beforeAll, expect, test } from "bun:test";
 import type { TLSSocket } from "node:tls";
-import { COLLECTION_COMMANDS } from "#server/redis/commands/table/catalog.ts";
-import { COMMANDS } from "#server/redis/commands/table/table.ts";
+import { COMMANDS, commandOf } from "#server/redis/commands/table/table.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/processes/credentials.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { has } from "../support/runner/needs.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
+import { ADMINISTRATION, MODE_CHANGES, READS, SHARED_WRITES, WRITES } from "./access-examples.ts";
 import { dial, redisNodes, runAt } from "./nodes.ts";
-import { bulk, encode, OK, times } from "./wire.ts";
+import { bulk, encode, OK, times, type Wire } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
 const { credentials } = nodes;
 const { tokens } = credentials;
 const ca = credentials.authority.cert;
-const WRITES = new RegExp(
-  "^(p?set|mset|get(set|del|ex)|append|del|unlink|incr|decr|p?expire(at)? |persist|flush|" +
-    "bitop|bitfield |pfadd|pfmerge|s?publish|rename|copy|move|script (flush|kill)|" +
-    "function (load|delete|flush|kill))",
-);
-const LINES = Object.entries(COMMANDS)
-  .filter(([name]) => !/^(auth|monitor|quit|reset|[ps]?subscribe)$/.test(name))
-  // collections/access.test.ts has valid arguments for these.
-  .filter(([name]) => !COLLECTION_COMMANDS[name])
-  .map(([name, { arity }]) => times(Math.abs(arity), (at) => name.split("|")[at] ?? "1").join(" "));
+const LINES = [...READS, ...WRITES, ...SHARED_WRITES, ...ADMINISTRATION];
+const [QUEUED, NOPERM, ABORTED] = ["+QUEUED", "-NOPERM", "-EXECABORT"];
 let node: GroupNode;
 
 beforeAll(async () => {
@@ -37,6 +29,23 @@ async function dialAs(holder: Holder) {
   return wire;
 }
 
+/** Pipelines the lines, and compares the start of each reply with the text beside it. */
+async function expectReplies(wire: Wire, steps: readonly [line: string, start: string][]) {
+  const replies = await wire.pipelined(steps.map(([line]) => line));
+  const starts = steps.map(([line, start], at) => [line, replies[at]?.slice(0, start.length)]);
+  expect(starts).toEqual([...steps]);
+}
+
+test("every command has an example", () => {
+  const shown = new Set([...LINES, ...MODE_CHANGES].map((line) => commandOf(line.split(" "))));
+  const missing = Object.values(COMMANDS).filter((command) => !shown.has(command));
+  const advice = "Add an example of each of these commands to test/redis/access-examples.ts.";
+  expect(
+    missing.map(({ typed }) => typed),
+    advice,
+  ).toEqual([]);
+});
+
 test("no command runs without a token", async () => {
   using wire = await dialAs("admin");
   await wire.ask("RESET");
@@ -48,17 +57,42 @@ test("no command runs without a token", async () => {
 test.each(HOLDER_NAMES)("the token %s can run only its permitted commands", async (holder) => {
   using wire = await dialAs(holder);
   const replies = await wire.pipelined(LINES);
+  const hasPrefix = holder.startsWith("app");
   const forbidden = LINES.filter((line) => {
-    if (/^(slowlog (get|len|reset)|client kill|config (re)?set)/.test(line))
-      return holder !== "admin";
-    if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
-    if (/^(getbit|bit\w+|pfcount|getrange|substr|touch|memory usage|p?expiretime) /.test(line))
-      return true;
-    if (/^object (?!help)/.test(line)) return true;
-    if (/^(flush|script|function kill)/.test(line)) return line.startsWith("script flush");
-    return WRITES.test(line) || /^(m?get|exists|type|strlen|lcs|p?ttl|watch|keys) /.test(line);
+    if (ADMINISTRATION.includes(line)) return holder !== "admin";
+    if (hasPrefix) return SHARED_WRITES.includes(line) || line.split(" ").includes("key");
+    return holder === "read" && !READS.includes(line);
   });
   expect(LINES.filter((_, at) => replies[at]?.startsWith("-NOPERM "))).toEqual(forbidden);
+});
+
+/** Returns the commands that were not refused for the token, directly or in a script. */
+async function permittedAmong(commands: readonly string[][], holder: Holder): Promise<string[]> {
+  using wire = await dialAs(holder);
+  const permitted: string[] = [];
+  for (const words of commands) {
+    const command = commandOf(words);
+    const inScript = ["EVAL", "return redis.pcall(unpack(ARGV))", "0", ...words];
+    const runsInScripts = command.kind !== "node" || command.inScript !== undefined;
+    for (const reply of await wire.pipelined(runsInScripts ? [words, inScript] : [words])) {
+      if (!reply.startsWith("-NOPERM ")) permitted.push(`${words.join(" ")} → ${reply}`);
+    }
+  }
+  return permitted;
+}
+
+test("a command needs the prefix for each of its keys, also in a script", async () => {
+  const withOneForeignKey = LINES.flatMap((line) => {
+    const words = line.split(" ");
+    const own = words.map((word) => (word === "key" ? "app/own" : word));
+    return words.flatMap((word, at) => (word === "key" ? [own.with(at, "secret")] : []));
+  });
+  expect(await permittedAmong(withOneForeignKey, "app")).toEqual([]);
+});
+
+test("a command needs the role to write, also in a script", async () => {
+  const writes = WRITES.map((line) => line.split(" "));
+  expect(await permittedAmong(writes, "read")).toEqual([]);
 });
 
 test("a token with a prefix gets only the keyspace events of its own keys", async () => {
@@ -80,14 +114,34 @@ test("a token with a prefix sees and changes only its own keys", async () => {
   using admin = await dialAs("admin");
   using wire = await dialAs("app");
   await admin.ask("SET secret 1");
-  const lines = ["SET app/a 1", "GET secret", "MSET app/b 1 secret 2", "DEL app/a secret"];
-  const replies = await wire.pipelined([...lines, "MULTI", "GET secret", "EXEC"]);
-  expect(replies.map((reply) => reply[0]).join("")).toBe("+---+--");
-  const merged = ["MULTI", "SET app/a 1", "EXEC", "PUBLISH secret 1", "SET app/a 1"];
-  const mixed = await wire.pipelined([...merged, "MULTI", "DEL app/a", "PUBLISH secret 1", "EXEC"]);
-  expect(mixed.map((reply) => reply[0]).join("")).toBe("++*-+++--");
-  const reads = await wire.pipelined(["GET app/a", "GET app/a", "GET secret", "GET app/a"]);
-  expect(reads.map((reply) => reply[0]).join("")).toBe("$$-$");
+  await expectReplies(wire, [
+    ["SET app/a 1", OK],
+    ["GET secret", NOPERM],
+    ["MSET app/b 1 secret 2", NOPERM],
+    ["DEL app/a secret", NOPERM],
+    ["MULTI", OK],
+    ["GET secret", NOPERM],
+    ["EXEC", ABORTED],
+  ]);
+  // Transactions and messages are merged with the writes around them.
+  await expectReplies(wire, [
+    ["MULTI", OK],
+    ["SET app/a 1", QUEUED],
+    ["EXEC", `*1\r\n${OK}`],
+    ["PUBLISH secret 1", NOPERM],
+    ["SET app/a 1", OK],
+    ["MULTI", OK],
+    ["DEL app/a", QUEUED],
+    ["PUBLISH secret 1", NOPERM],
+    ["EXEC", ABORTED],
+  ]);
+  // Consecutive GETs share a dispatch.
+  await expectReplies(wire, [
+    ["GET app/a", bulk("1")],
+    ["GET app/a", bulk("1")],
+    ["GET secret", NOPERM],
+    ["GET app/a", bulk("1")],
+  ]);
   const own = `*1\r\n${bulk("app/a")}`;
   expect(await wire.oneByOne(["KEYS *", "DBSIZE"])).toEqual([own, ":1\r\n"]);
   expect(await wire.ask("SCAN 0")).toEndWith(own);
@@ -125,8 +179,13 @@ test("a token's prefix applies to channels", async () => {
 
 test("MONITOR needs an admin token without a prefix for as long as it runs", async () => {
   using wire = await dialAs("appAdmin");
-  const lines = ["MONITOR", `AUTH ${tokens.write}`, "MONITOR", `AUTH ${tokens.admin}`, "MONITOR"];
-  expect((await wire.pipelined(lines)).map((reply) => reply[0]).join("")).toBe("-+-++");
+  await expectReplies(wire, [
+    ["MONITOR", NOPERM],
+    [`AUTH ${tokens.write}`, OK],
+    ["MONITOR", NOPERM],
+    [`AUTH ${tokens.admin}`, OK],
+    ["MONITOR", OK],
+  ]);
   await wire.send(encode(`AUTH ${tokens.read}`));
   expect(await wire.rest()).not.toContain("AUTH");
 });
@@ -148,10 +207,19 @@ test("a script learns only what its token may see and do", async () => {
   using read = await dialAs("read");
   const script = (name: string, args: string) =>
     `EVAL return(redis.${name}(unpack(ARGV))) 0 ${args}`;
-  const lines = ["SET app/a 1", "GET secret", "ZUNION 2 app/a b", "PUBLISH b 1", "MONITOR", "NO"];
-  const checks = lines.map((line) => script("acl_check_cmd", line));
-  expect((await app.pipelined(checks)).map((reply) => reply[0]).join("")).toBe(":$$$$-");
-  expect((await read.pipelined(checks)).map((reply) => reply[0]).join("")).toBe("$::$$-");
+  const [yes, no, unknown] = [":1", "$-1", "-ERR"];
+  const checks = [
+    { line: "SET app/a 1", asApp: yes, asReader: no },
+    { line: "GET secret", asApp: no, asReader: yes },
+    { line: "ZUNION 2 app/a b", asApp: no, asReader: yes },
+    { line: "PUBLISH b 1", asApp: no, asReader: no },
+    { line: "MONITOR", asApp: no, asReader: no },
+    { line: "NO", asApp: unknown, asReader: unknown },
+  ];
+  for (const { line, asApp, asReader } of checks) {
+    await expectReplies(app, [[script("acl_check_cmd", line), asApp]]);
+    await expectReplies(read, [[script("acl_check_cmd", line), asReader]]);
+  }
   await app.ask("SET app/a 1");
   const picks = await app.pipelined(times(20, () => script("call", "RANDOMKEY")));
   for (const pick of picks) expect(pick).toContain("\napp/");

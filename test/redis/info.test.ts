@@ -2,8 +2,8 @@
 import { beforeAll, expect, test } from "bun:test";
 import { networkInterfaces } from "node:os";
 import { Redis } from "ioredis";
-import { DOCUMENTED } from "#server/redis/commands/table/command.ts";
 import { adviceFor } from "#server/redis/commands/table/refusals.ts";
+import { COMMANDS, PARENTS } from "#server/redis/commands/table/table.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { type GroupNode, startKvnode } from "../support/processes/kvnode-process.ts";
 import { hasReference, REFERENCES, type Reference } from "../support/processes/references.ts";
@@ -95,26 +95,25 @@ async function signatureOf(wire: Wire, name: string): Promise<string> {
   return [name, words[4], ...shared, ...words.slice(end, end + 3)].join(" ");
 }
 
-/** The first server that has the command, by the version in the manual. */
+/** The first server that has the command, by the version in its row. */
 function referenceOf(name: string, since: string): Reference | undefined {
   if (name.startsWith("sentinel")) return undefined;
   return since < "7.5" ? "Redis 7.4" : since < "9" ? "Redis 8" : "Valkey";
 }
 
-const REFERENCED = [
-  ...new Set([...DOCUMENTED].map(([name, { since }]) => referenceOf(name, since))),
-];
+const ROWS = Object.entries({ ...Object.fromEntries(PARENTS), ...COMMANDS });
+
+const REFERENCED = [...new Set(ROWS.map(([name, { since }]) => referenceOf(name, since)))];
 
 test.each(REFERENCED.filter((one): one is Reference => one !== undefined && hasReference(one)))(
   "COMMAND describes every command and finds its keys as %s does",
   (reference) =>
     withRedis(async (redis) => {
-      const shared = [...DOCUMENTED].filter(
-        ([name, { since }]) => referenceOf(name, since) === reference,
-      );
+      const shared = ROWS.filter(([name, { since }]) => referenceOf(name, since) === reference);
       async function describeAll(wire: Wire) {
         const lines = [];
-        for (const [name, { syntax }] of shared) {
+        for (const [name] of shared) {
+          const syntax = COMMANDS[name]?.syntax ?? "";
           lines.push(await signatureOf(wire, name));
           const full =
             syntax

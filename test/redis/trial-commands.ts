@@ -1,11 +1,26 @@
-/** Preloaded into a node, this adds commands that use keys which they do not declare. */
+/**
+ * Preloaded into a node, this adds commands that use keys which they do not declare, and commands
+ * that need a feature level.
+ */
+import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
 import type { View } from "#core/engine/view.ts";
 import { CATALOG } from "#server/redis/commands/table/catalog.ts";
 import { toKey } from "#server/redis/commands/toolkit/arguments.ts";
 import { reach } from "#server/redis/commands/toolkit/reach.ts";
-import { reads, valueOrNil, writes } from "#server/redis/commands/toolkit/shapes.ts";
+import {
+  atNode,
+  inGroup,
+  reads,
+  valueOrNil,
+  writes,
+} from "#server/redis/commands/toolkit/shapes.ts";
 import type { Args } from "#server/redis/resp/parser.ts";
+import { OK } from "#server/redis/resp/reply.ts";
 import type { Session } from "#server/redis/session/client.ts";
+
+const FACTS = { summary: "A trial.", since: "7.4.0", level: FEATURE_LEVEL_MIN };
+/** To a group, this is what the newest level is to one that has a node of the previous release. */
+const LEVEL_AHEAD = FEATURE_LEVEL_MAX + 1;
 
 const unchecked = (key: string) => key;
 
@@ -20,9 +35,15 @@ function trial(isWrite: boolean, admit: typeof reach) {
   return isWrite ? writes(3, () => {}, evaluate) : reads(3, evaluate);
 }
 
-Object.assign(CATALOG, {
-  peek: trial(false, unchecked),
-  poke: trial(true, unchecked),
-  reach_ro: trial(false, reach),
-  reach: trial(true, reach),
+const TRIALS = inGroup("string", {
+  peek: { ...FACTS, ...trial(false, unchecked) },
+  poke: { ...FACTS, ...trial(true, unchecked) },
+  reach_ro: { ...FACTS, ...trial(false, reach) },
+  reach: { ...FACTS, ...trial(true, reach) },
+  newest: { ...FACTS, level: FEATURE_LEVEL_MAX, ...trial(true, reach) },
+  ahead: { ...FACTS, level: LEVEL_AHEAD, ...trial(true, reach) },
+  ahead_ro: { ...FACTS, level: LEVEL_AHEAD, ...trial(false, reach) },
+  "client|ahead": { ...FACTS, level: LEVEL_AHEAD, ...atNode(2, () => OK) },
 });
+
+Object.assign(CATALOG, TRIALS);

@@ -8,6 +8,7 @@ import { Owner } from "#base/scheduling/owner.ts";
 import type { Scheduler } from "#base/scheduling/scheduler.ts";
 import type { TextBytes } from "#base/utf8.ts";
 import { hasGivenUp, LEFTOVER_MS } from "#core/contracts/requests/origin.ts";
+import { lookUp } from "../commands/table/table.ts";
 import { Mailbox } from "../pubsub/mailbox.ts";
 import { Outbox, type Output } from "../resp/outbox.ts";
 import { Parser } from "../resp/parser.ts";
@@ -25,8 +26,6 @@ const GAVE_UP =
   "-TRYAGAIN The node is overloaded, so this command and the following ones did not run.\r\n";
 /** A reply is built as a string, flattened and encoded. */
 const REPLY_COPIES = 3;
-
-const LUA = /^(eval|fcall)/i;
 
 /** The connections of a port that received data in this turn, and those with replies to send. */
 export interface Turn {
@@ -183,7 +182,7 @@ export class Connection {
     const receives = () =>
       client.subscriber?.count !== 0 ||
       client.server.monitors.has(client) ||
-      client.command?.typed.endsWith("UNSUBSCRIBE") === true;
+      (client.command?.kind === "node" && client.command.subscription === "unsubscribe");
     const mailbox = new Mailbox({
       socket: this,
       earlier: this.#outbox,
@@ -251,7 +250,7 @@ export class Connection {
       }
       // A script that waited in the engine instead would keep its place ahead of cheaper ones.
       const isScript =
-        this.#scheduler.isPaused && !(next instanceof Error) && LUA.test(next[0] ?? "");
+        this.#scheduler.isPaused && !(next instanceof Error) && lookUp(next)?.kind === "script";
       if (!this.#scheduler.admits(this.#proceed, client.account, isScript, nowMs)) {
         this.#busy = true;
         break;

@@ -2,6 +2,7 @@
 
 import { beyondPrefix, checkRole, checkScope } from "../../security/scope.ts";
 import { checkWhileSubscribed } from "../commands/clients/pubsub.ts";
+import { checkLevel } from "../commands/table/level.ts";
 import { toKey } from "../commands/toolkit/arguments.ts";
 import { keysOf } from "../commands/toolkit/plans.ts";
 import type { Args } from "../resp/parser.ts";
@@ -10,6 +11,7 @@ import { type Client, type Command, type NamedCommand, notAdmitted } from "../se
 /** Throws if the client may not run or queue the command now. */
 export function admit(command: NamedCommand, args: Args, client: Client): void {
   checkToken(command, args, client);
+  checkLevel(command, client);
   if (client.onlyListens) checkWhileSubscribed(command);
   if (command.kind !== "plan") command.check?.(args, client);
 }

@@ -29,7 +29,8 @@ export async function hold(
   refuse: (error: ReplyError) => Reply = errorReply,
 ): Promise<Reply> {
   const { clock, counts, requestTimeoutMs } = client.server;
-  const subscribes = client.command?.typed.endsWith("SUBSCRIBE");
+  const { command } = client;
+  const subscribes = command?.kind === "node" && command.subscription !== undefined;
   const timeoutMs = subscribes ? Number.POSITIVE_INFINITY : requestTimeoutMs;
   client.started = false;
   const isOver = () => !isEarly(error, client) || client.ended;

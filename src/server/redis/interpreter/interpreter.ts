@@ -7,7 +7,6 @@ import type { CalledScript, RedisCall } from "#core/contracts/requests/operation
 import { kindOf, runsScript } from "#core/contracts/requests/transaction.ts";
 import type { Interpreted, Interpreter, View } from "#core/engine/view.ts";
 import { CALL_MARKS } from "../commands/scripting/functions.ts";
-import { REMOVALS } from "../commands/table/removals.ts";
 import { commandOf } from "../commands/table/table.ts";
 import { findFunction, sourceOf } from "../functions/stored-libraries.ts";
 import { BudgetExceeded, type Run, type Script } from "../lua/run.ts";
@@ -53,7 +52,7 @@ function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): In
       const pinned = command.blocking?.pinned?.(args, session, view) ?? args;
       return { reply: JSON.stringify(pinned), messages: undefined };
     }
-    if (REMOVALS.has(command.typed)) view.work.startRemoval();
+    if (command.removes) view.work.startRemoval();
     reply = command.evaluate(args, session, view);
     if (command.kind === "view" && isNil(reply)) group = command.blocking?.group?.(args);
   } catch (error) {

@@ -5,13 +5,8 @@ import { runOperations } from "#core/engine/operations/table.ts";
 import type { View } from "#core/engine/view.ts";
 import { checkRole } from "../../security/scope.ts";
 import { includesRole } from "../../security/tokens-file.ts";
-import {
-  type InScript,
-  runsInScripts,
-  SCRIPT_COMMANDS,
-} from "../commands/scripting/script-commands.ts";
-import { keyArguments } from "../commands/table/command.ts";
-import { REMOVALS } from "../commands/table/removals.ts";
+import { keyArguments, runsInScripts } from "../commands/table/command.ts";
+import { checkLevel } from "../commands/table/level.ts";
 import { findCommand } from "../commands/table/table.ts";
 import { keysUsedBy } from "../commands/toolkit/plans.ts";
 import { reach } from "../commands/toolkit/reach.ts";
@@ -22,7 +17,7 @@ import type { ChannelKind } from "../pubsub/envelope.ts";
 import { errorReply, failsOneCommand } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { fail, type Protocol, type Reply, toBytes } from "../resp/reply.ts";
-import type { NamedCommand, Session } from "../session/client.ts";
+import type { InScript, NamedCommand, Session } from "../session/client.ts";
 import { takeAllowanceMs } from "./allowance.ts";
 
 /** What delivering a message will cost. It counts toward the time budget. */
@@ -150,11 +145,13 @@ export class ScriptSession implements InScript, ScriptHost {
     if (command.needs === "write" && !this.#run.call.writes) {
       fail("Write commands are not allowed from read-only scripts.");
     }
+    // This refuses the whole script, so that it can be sent again after the upgrade.
+    checkLevel(command, this);
     return command;
   }
 
   #execute(command: NamedCommand, args: Args): Reply {
-    if (REMOVALS.has(command.typed)) this.view.work.startRemoval();
+    if (command.removes) this.view.work.startRemoval();
     this.view.checked.reset("");
     switch (command.kind) {
       case "view": {
@@ -166,9 +163,10 @@ export class ScriptSession implements InScript, ScriptHost {
         for (const { key } of plan.operations) this.#use(key, command);
         return plan.reply(runOperations(plan.operations, this.view), this);
       }
-      case "script":
       case "node":
-        return SCRIPT_COMMANDS.get(command.typed)?.(args, this) ?? "";
+        return command.inScript?.(args, this) ?? "";
+      case "script":
+        return "";
     }
   }
 

@@ -13,11 +13,13 @@ import type { Condition } from "#core/contracts/requests/transaction.ts";
 import type { View } from "#core/engine/view.ts";
 import { scopeService } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
+import type { ChannelKind } from "../pubsub/envelope.ts";
 import type { Mailbox } from "../pubsub/mailbox.ts";
 import { Subscriber } from "../pubsub/subscriber.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import { type Protocol, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Tracker } from "../tracking/tracker.ts";
+import type { CommandFacts, CommandGroup, ParentFacts, Positions } from "./command-facts.ts";
 import type { Cursors } from "./cursors.ts";
 import { FreshReads, type Input } from "./fresh-reads.ts";
 import { InputRoom } from "./input-memory.ts";
@@ -45,6 +47,16 @@ export interface Session {
   readonly server: LeaderCommandParts & Pick<Server, "clients">;
 }
 
+/** A running script, as the caller of a command. */
+export interface InScript extends Session {
+  database: number;
+  readonly view: View;
+  /** Publishes the message after the commit, and returns the number of local subscribers. */
+  publish(channel: string, message: string, kind: ChannelKind): number;
+  /** Stops the script if its time is up. */
+  checkTime(): void;
+}
+
 export interface Plan {
   readonly operations: readonly Operation[];
   /** Builds the reply from one result per operation. May throw. */
@@ -68,8 +80,7 @@ interface Signature {
   readonly arity: number;
   /** The required token role. `nothing` allows the command before AUTH. */
   readonly needs: "nothing" | "read" | "write" | "admin";
-  /** The positions of the key arguments. A negative `last` counts from the end. */
-  readonly keys?: readonly [first: number, last: number, step: number];
+  readonly keys?: Positions;
   /** Finds a further key, which a STORE option names. It must not throw. */
   readonly storeKey?: (args: Args) => string | undefined;
 }
@@ -140,17 +151,29 @@ export interface NodeCommand extends Signature {
   readonly prepare?: (args: Args, client: Client) => Promise<void>;
   /** Replaces `run` inside EXEC, where commands must not block. */
   readonly runInMulti?: NodeCommand["run"];
+  /** Replaces `run` in a script, which can't call the command without it. */
+  readonly inScript?: (args: Args, script: InScript) => Reply;
+  /** How it changes the connection's subscriptions. */
+  readonly subscription?: "subscribe" | "unsubscribe";
+  /** It may run in subscriber mode. */
+  readonly whileSubscribed?: true;
+  /** The index of the first argument that may be a password, which MONITOR hides. */
+  readonly secretFrom?: number;
   /** It only sends a message, so a pipeline can merge the writes before and after it. */
   readonly publishes?: true;
   /** It blocks, or delays its reply to a wrong password, so the slow log leaves it out. */
   readonly slowOnPurpose?: true;
 }
 
-/** `typed` is its name as a user types it, such as `CLIENT ID`. */
-export type NamedCommand = Command & { readonly typed: string };
+/** Everything about one command. A parent, such as CLIENT, need not run by itself. */
+export type Row = (CommandFacts & Command) | ParentFacts;
 
-/** Commands by lowercase name. Subcommands are written as `client|id`. */
-export type Commands = Readonly<Record<string, Command>>;
+/** Rows by lowercase name. A subcommand is written as `client|id`, and follows its parent. */
+export type Commands = Readonly<Record<string, Row & { readonly group: CommandGroup }>>;
+
+/** A row as the table returns it. `typed` is its name as a user types it, such as `CLIENT ID`. */
+export type NamedCommand = Command &
+  CommandFacts & { readonly typed: string; readonly group: CommandGroup; readonly syntax: string };
 
 export interface Queue {
   readonly commands: { readonly command: NamedCommand; readonly args: Args }[];

@@ -6,8 +6,6 @@ import type { Client, NamedCommand } from "./client.ts";
 
 /** A line is cut at about this size, because escaping megabytes would block the node. */
 const SHOWN_BYTES = 16 * 1024;
-/** The index of the first argument that may be a password. */
-const SECRET_FROM: Readonly<Record<string, number>> = { AUTH: 1, HELLO: 2 };
 const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
   const letter = '\\"nrtab'['\\"\n\r\t\x07\b'.indexOf(String.fromCharCode(byte))];
   return `\\${letter ?? `x${byte.toString(16).padStart(2, "0")}`}`;
@@ -34,13 +32,14 @@ function show(command: NamedCommand, args: Args, client: Client): void {
   server.channels.deliveries.limit();
 }
 
-function quoted({ typed }: NamedCommand, args: Args): string {
+function quoted(command: NamedCommand, args: Args): string {
+  const secretFrom = (command.kind === "node" ? command.secretFrom : undefined) ?? Infinity;
   let line = "";
   for (const [at, arg] of args.entries()) {
     const room = SHOWN_BYTES - line.length;
     if (room <= 0) return `${line} "... (${args.length - at} more arguments)"`;
     const more = arg.length > room ? `... (${arg.length - room} more bytes)` : "";
-    const shown = at >= (SECRET_FROM[typed] ?? Infinity) ? "(redacted)" : arg.slice(0, room) + more;
+    const shown = at >= secretFrom ? "(redacted)" : arg.slice(0, room) + more;
     line += ` "${shown.replace(/[^ -~]|["\\]/g, (byte) => ESCAPES[byte.charCodeAt(0)] ?? "")}"`;
   }
   return line;

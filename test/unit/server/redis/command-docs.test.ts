@@ -1,12 +1,7 @@
 import { expect, test } from "bun:test";
-import { DOCUMENTED, docsOf } from "#server/redis/commands/table/command.ts";
 import { type Argument, parseSyntax } from "#server/redis/commands/table/syntax.ts";
 import { COMMANDS } from "#server/redis/commands/table/table.ts";
-
-test("every command has a line in the manual", () => {
-  const names = Object.keys(COMMANDS).flatMap((name) => [name, name.replace(/\|.*/, "")]);
-  expect(names.filter((name) => !DOCUMENTED.has(name))).toEqual([]);
-});
+import type { Client, NodeCommand } from "#server/redis/session/client.ts";
 
 test("each syntax requires as many arguments as its command", () => {
   const required = (all: readonly Argument[]): number =>
@@ -17,8 +12,8 @@ test("each syntax requires as many arguments as its command", () => {
       }
       return sum + (token === undefined || type === "pure-token" ? 1 : 2);
     }, 0);
-  for (const [name, { arity }] of Object.entries(COMMANDS)) {
-    const own = required(parseSyntax(DOCUMENTED.get(name)?.syntax ?? ""));
+  for (const [name, { arity, syntax }] of Object.entries(COMMANDS)) {
+    const own = required(parseSyntax(syntax));
     expect([name, name.split("|").length + own]).toEqual([name, Math.abs(arity)]);
   }
 });
@@ -45,10 +40,12 @@ test("choices, tokens and repetitions are parsed", () => {
   ]);
 });
 
-test("RESP3 has maps and sets where RESP2 has arrays, and only supported subcommands", () => {
-  const [two, three] = ([2, 3] as const).map((protocol) =>
-    String(docsOf(["slowlog"], ["slowlog|get"], protocol).slowlog).replace(/(\$\d+)?\r\n/g, " "),
-  );
-  expect(two).toMatch(/^\*8 .* subcommands \*2 +slowlog\|get \*8 .* flags \*1 \+optional $/);
-  expect(three).toMatch(/^%4 .* subcommands %1 +slowlog\|get %4 .* flags ~1 \+optional $/);
+test("RESP3 has maps and sets where RESP2 has arrays", () => {
+  const { run } = COMMANDS["command|docs"] as NodeCommand;
+  const [two, three] = ([2, 3] as const).map((protocol) => {
+    const reply = run(["COMMAND", "DOCS", "slowlog"], { protocol } as Client);
+    return String(reply).replace(/(\$\d+)?\r\n/g, " ");
+  });
+  expect(two).toMatch(/^\*2 +slowlog \*8 .* subcommands \*8 +slowlog\|get \*8 .* flags \*1 \+opt/);
+  expect(three).toMatch(/^%1 +slowlog %4 .* subcommands %4 +slowlog\|get %4 .* flags ~1 \+opt/);
 });

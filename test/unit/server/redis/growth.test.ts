@@ -13,7 +13,7 @@ import { Records } from "#core/entries/store/records.ts";
 import { LeaderProposer } from "#core/replication/leader/proposer.ts";
 import { readSettings } from "#server/config/read-settings.ts";
 import type { GroupNodeSettings } from "#server/config/settings.ts";
-import { MANUAL } from "#server/redis/commands/table/catalog.ts";
+import { COMMANDS } from "#server/redis/commands/table/table.ts";
 import { serveGroupNode } from "#server/serving/group-node.ts";
 import type { Endpoints } from "#server/serving/process.ts";
 import { type Line, times, Wire } from "../../../redis/wire.ts";
@@ -220,7 +220,8 @@ beforeAll(async () => {
 afterAll(() => stack.disposeAsync());
 
 test("every family of commands has a row", () => {
-  expect(Object.keys(MANUAL).filter((family) => !ROWS[family]?.length)).toEqual([]);
+  const families = new Set(Object.values(COMMANDS).map(({ group }) => group));
+  expect([...families].filter((family) => !ROWS[family]?.length)).toEqual([]);
 });
 
 describe.each(Object.entries(ROWS))("at 100 times the size, %s", (_, rows) => {

@@ -3,24 +3,68 @@
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, integer, OK, type Reply, verbatim } from "../../resp/reply.ts";
-import type { Client, Commands } from "../../session/client.ts";
+import type { Client } from "../../session/client.ts";
 import { actEverywhere } from "../../session/client-list.ts";
 import { toCount, toInteger } from "../toolkit/arguments.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
 
 const runInMulti = () => "-ERR This command can't run in a transaction; omit the MULTI.\r\n";
 
-export const CLIENTS: Commands = {
-  "client|list": atNode(-2, list),
-  "client|kill": atNode(-3, kill, { needs: "admin" }),
-  "client|unblock": atNode(-3, unblock),
-  "client|reply": atNode(3, setReplies, { runInMulti }),
-  // Uses of keys are counted below the service, which does not know the connection.
-  "client|no-touch": atNode(3, ignoreSwitch),
-  // It exempts from `maxmemory-clients`, which kvnode does not have.
-  "client|no-evict": atNode(3, ignoreSwitch),
-  monitor: atNode(1, monitor, { needs: "admin", runInMulti }),
-};
+export const CLIENTS = inGroup("connection", {
+  "client|list": {
+    summary: "Describes each connection that the token may see, at all nodes.",
+    syntax: "[TYPE <NORMAL | PUBSUB> | ID client-id [client-id ...]]",
+    since: "2.4.0",
+    level: 5,
+    ...atNode(-2, list),
+  },
+  "client|kill": {
+    summary: "Closes the matching connections, at all nodes.",
+    syntax:
+      "<address | ID client-id | ADDR address | LADDR address | USER username | TYPE type " +
+      "| MAXAGE seconds> [SKIPME <YES | NO>]",
+    since: "2.4.0",
+    level: 5,
+    ...atNode(-3, kill, { needs: "admin" }),
+  },
+  "client|unblock": {
+    summary: "Ends a connection's wait for keys.",
+    syntax: "client-id [TIMEOUT | ERROR]",
+    since: "5.0.0",
+    level: 5,
+    ...atNode(-3, unblock),
+  },
+  "client|reply": {
+    summary: "Suppresses this connection's replies, or only the next one.",
+    syntax: "<ON | OFF | SKIP>",
+    since: "3.2.0",
+    level: 5,
+    ...atNode(3, setReplies, { runInMulti }),
+  },
+  "client|no-touch": {
+    summary: "Is accepted, and has no effect.",
+    syntax: "<ON | OFF>",
+    since: "7.2.0",
+    level: 5,
+    // Uses of keys are counted below the service, which does not know the connection.
+    ...atNode(3, ignoreSwitch),
+  },
+  "client|no-evict": {
+    summary: "Is accepted, and has no effect.",
+    syntax: "<ON | OFF>",
+    since: "7.0.0",
+    level: 5,
+    // It exempts from `maxmemory-clients`, which kvnode does not have.
+    ...atNode(3, ignoreSwitch),
+  },
+  monitor: {
+    summary: "Streams the commands of this node's clients.",
+    since: "1.0.0",
+    group: "server",
+    level: 5,
+    ...atNode(1, monitor, { needs: "admin", runInMulti }),
+  },
+});
 
 async function list([, , option, ...values]: Args, client: Client): Promise<Reply> {
   const name = option?.toLowerCase();

@@ -7,26 +7,53 @@ import type { Condition } from "#core/contracts/requests/transaction.ts";
 import { errorReply, exceedsLimit } from "../../resp/errors.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "../../resp/parser.ts";
 import { fail, joined, joinedInSlices, nil, OK, type Reply, ReplyError } from "../../resp/reply.ts";
-import type { Client, Command, Commands, NamedCommand, Plan, Queue } from "../../session/client.ts";
+import type { Client, Command, NamedCommand, Plan, Queue } from "../../session/client.ts";
 import { refuseSize } from "../../session/input-limits.ts";
 import type { Found } from "../../session/keyspace.ts";
 import { report } from "../../session/monitor.ts";
 import { type ExistenceChange, Rewind, tested } from "../../session/rewind.ts";
 import { toKey } from "../toolkit/arguments.ts";
 import { argumentBytesOf, type Part, planOf, replyOrError, sharesOf } from "../toolkit/plans.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
 
 export const QUEUED = "+QUEUED\r\n";
 
 const IMMEDIATE = { inMulti: "immediate" } as const;
 
-export const TRANSACTIONS: Commands = {
-  multi: atNode(1, begin, IMMEDIATE),
-  exec: atNode(1, execute, IMMEDIATE),
-  discard: atNode(1, discard, IMMEDIATE),
-  watch: atNode(-2, watch, { ...IMMEDIATE, keys: [1, -1, 1] }),
-  unwatch: atNode(1, unwatch),
-};
+export const TRANSACTIONS = inGroup("transactions", {
+  multi: {
+    summary: "Starts queuing commands for EXEC.",
+    since: "1.2.0",
+    level: 5,
+    ...atNode(1, begin, IMMEDIATE),
+  },
+  exec: {
+    summary: "Applies the queued commands atomically.",
+    since: "1.2.0",
+    level: 5,
+    ...atNode(1, execute, IMMEDIATE),
+  },
+  discard: {
+    summary: "Drops the queued commands.",
+    since: "2.0.0",
+    level: 5,
+    ...atNode(1, discard, IMMEDIATE),
+  },
+  watch: {
+    summary: "Makes the next EXEC fail if one of the keys changes.",
+    syntax: "key [key ...]",
+    since: "2.2.0",
+    level: 5,
+    keyFlags: ["RO"],
+    ...atNode(-2, watch, { ...IMMEDIATE, keys: [1, -1, 1] }),
+  },
+  unwatch: {
+    summary: "Cancels every WATCH of this connection.",
+    since: "2.2.0",
+    level: 5,
+    ...atNode(1, unwatch),
+  },
+});
 
 /** Returns false if the command is to run now instead. Throws if the queue grows too large. */
 export function enqueue(client: Client, command: NamedCommand, args: Args): boolean {

@@ -16,41 +16,153 @@ import {
   type Reply,
   ReplyError,
 } from "../../resp/reply.ts";
-import type { Client, Command, Commands, NamedCommand, NodeCommand } from "../../session/client.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import type { Client, Command, NamedCommand, NodeCommand } from "../../session/client.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
+import {
+  countLocalPatterns,
+  countLocalSubscribers,
+  listLocalChannels,
+  publishInScript,
+} from "./script-pubsub.ts";
 
-export const PUBSUB: Commands = {
-  publish: publishing("channel"),
-  spublish: publishing("shard"),
-  subscribe: changing("subscribe", "channel"),
-  psubscribe: changing("subscribe", "pattern"),
-  ssubscribe: changing("subscribe", "shard"),
-  unsubscribe: changing("unsubscribe", "channel"),
-  punsubscribe: changing("unsubscribe", "pattern"),
-  sunsubscribe: changing("unsubscribe", "shard"),
-  "pubsub|channels": asking(-2, (args, client) => listChannels(args, client, "channel")),
-  "pubsub|shardchannels": asking(-2, (args, client) => listChannels(args, client, "shard")),
-  "pubsub|numsub": asking(-2, (args, client) => countSubscribers(args, client, "channel")),
-  "pubsub|shardnumsub": asking(-2, (args, client) => countSubscribers(args, client, "shard")),
-  "pubsub|numpat": asking(2, countPatterns),
-};
+export const PUBSUB = inGroup("pubsub", {
+  publish: {
+    summary: "Sends a message to a channel's subscribers at all nodes.",
+    syntax: "channel message",
+    since: "2.0.0",
+    level: 5,
+    ...publishing("channel"),
+  },
+  spublish: {
+    summary: "Sends a message to a shard channel's subscribers at all nodes.",
+    syntax: "shardchannel message",
+    since: "7.0.0",
+    level: 5,
+    shardChannels: [1, 1, 1],
+    ...publishing("shard"),
+  },
+  subscribe: {
+    summary: "Starts receiving the messages of channels.",
+    syntax: "channel [channel ...]",
+    since: "2.0.0",
+    level: 5,
+    ...changing("subscribe", "channel"),
+  },
+  psubscribe: {
+    summary: "Starts receiving from channels that match a glob.",
+    syntax: "pattern [pattern ...]",
+    since: "2.0.0",
+    level: 5,
+    ...changing("subscribe", "pattern"),
+  },
+  ssubscribe: {
+    summary: "Starts receiving the messages of shard channels.",
+    syntax: "shardchannel [shardchannel ...]",
+    since: "7.0.0",
+    level: 5,
+    shardChannels: [1, -1, 1],
+    ...changing("subscribe", "shard"),
+  },
+  unsubscribe: {
+    summary: "Ends these channel subscriptions, or all.",
+    syntax: "[channel [channel ...]]",
+    since: "2.0.0",
+    level: 5,
+    ...changing("unsubscribe", "channel"),
+  },
+  punsubscribe: {
+    summary: "Ends these pattern subscriptions, or all.",
+    syntax: "[pattern [pattern ...]]",
+    since: "2.0.0",
+    level: 5,
+    ...changing("unsubscribe", "pattern"),
+  },
+  sunsubscribe: {
+    summary: "Ends these shard subscriptions, or all.",
+    syntax: "[shardchannel [shardchannel ...]]",
+    since: "7.0.0",
+    level: 5,
+    shardChannels: [1, -1, 1],
+    ...changing("unsubscribe", "shard"),
+  },
+  pubsub: {
+    summary: "Reports on subscriptions.",
+    since: "2.8.0",
+    helpSince: "6.2.0",
+    level: 5,
+    categories: [],
+  },
+  "pubsub|channels": {
+    summary: "Names the channels that have subscribers.",
+    syntax: "[pattern]",
+    since: "2.8.0",
+    level: 5,
+    ...listing("channel"),
+  },
+  "pubsub|shardchannels": {
+    summary: "Names the shard channels that have subscribers.",
+    syntax: "[pattern]",
+    since: "7.0.0",
+    level: 5,
+    ...listing("shard"),
+  },
+  "pubsub|numsub": {
+    summary: "Counts each channel's subscribers.",
+    syntax: "[channel [channel ...]]",
+    since: "2.8.0",
+    level: 5,
+    ...counting("channel"),
+  },
+  "pubsub|shardnumsub": {
+    summary: "Counts each one's subscribers.",
+    syntax: "[shardchannel [shardchannel ...]]",
+    since: "7.0.0",
+    level: 5,
+    ...counting("shard"),
+  },
+  "pubsub|numpat": {
+    summary: "Counts the distinct patterns that have subscribers.",
+    since: "2.8.0",
+    level: 5,
+    ...asking(2, countPatterns, countLocalPatterns),
+  },
+});
 
 /** Any token may subscribe to these, because each event is checked by its key. */
 const OF_KEYSPACE = /^__key(space|event)@/;
 
-const WHILE_SUBSCRIBED = /^([PS]?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
-
 /** Throws unless the command may run in subscriber mode. */
-export function checkWhileSubscribed({ typed }: NamedCommand): void {
-  if (WHILE_SUBSCRIBED.test(typed)) return;
+export function checkWhileSubscribed(command: NamedCommand): void {
+  if (command.kind === "node" && command.whileSubscribed) return;
+  const name = command.typed.toLowerCase().replace(" ", "|");
   fail(
-    `Can't execute '${typed.toLowerCase().replace(" ", "|")}': only (P|S)SUBSCRIBE / ` +
+    `Can't execute '${name}': only (P|S)SUBSCRIBE / ` +
       "(P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context",
   );
 }
 
-function asking(arity: number, run: NodeCommand["run"]): Command {
-  return atNode(arity, run, { check: (_, { server }) => server.channels.check([]) });
+function asking(
+  arity: number,
+  run: NodeCommand["run"],
+  inScript: Required<NodeCommand>["inScript"],
+): Command {
+  return atNode(arity, run, { check: (_, { server }) => server.channels.check([]), inScript });
+}
+
+function listing(kind: ChannelKind): Command {
+  return asking(
+    -2,
+    (args, client) => listChannels(args, client, kind),
+    (args, script) => listLocalChannels(args, script, kind),
+  );
+}
+
+function counting(kind: ChannelKind): Command {
+  return asking(
+    -2,
+    (args, client) => countSubscribers(args, client, kind),
+    (args, script) => countLocalSubscribers(args, script, kind),
+  );
 }
 
 function publishing(kind: ChannelKind): Command {
@@ -70,7 +182,12 @@ function publishing(kind: ChannelKind): Command {
     const reply = integer(server.channels.publish(channel, message, kind));
     return server.peers.room()?.then(() => reply) ?? reply;
   }
-  return atNode(3, publish, { needs: "write", check, publishes: true });
+  return atNode(3, publish, {
+    needs: "write",
+    check,
+    publishes: true,
+    inScript: (args, script) => publishInScript(args, script, kind),
+  });
 }
 
 function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
@@ -101,7 +218,12 @@ function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
     const last = await inSlices(confirmations(args, client), (one) => replies.push(one), slice);
     return joinedInSlices([...replies, last], slice);
   }
-  return atNode(verb === "subscribe" ? -2 : -1, run, { check, runInMulti });
+  return atNode(verb === "subscribe" ? -2 : -1, run, {
+    check,
+    runInMulti,
+    subscription: verb,
+    whileSubscribed: true,
+  });
 }
 
 /** Passes each reply to `take`. Returns an error reply if there is one, and otherwise nothing. */

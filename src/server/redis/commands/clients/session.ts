@@ -16,31 +16,140 @@ import {
   ReplyError,
   verbatim,
 } from "../../resp/reply.ts";
-import type { Client, Commands } from "../../session/client.ts";
+import type { Client } from "../../session/client.ts";
 import { lineOf } from "../../session/client-list.ts";
 import { toDatabase, toInteger } from "../toolkit/arguments.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
 
-export const SESSION: Commands = {
-  hello: atNode(-1, hello, { needs: "nothing", slowOnPurpose: true }),
-  auth: atNode(-2, auth, { needs: "nothing", slowOnPurpose: true }),
-  quit: atNode(-1, quit, { needs: "nothing", inMulti: "immediate" }),
-  reset: atNode(1, reset, { needs: "nothing", inMulti: "immediate" }),
-  ping: atNode(-1, pingFrom),
-  echo: atNode(2, ([, arg = ""]) => echoed(arg)),
-  select: atNode(2, select, { inMulti: "selects" }),
-  readonly: atNode(1, (_, client) => allowStaleReads(client, true)),
-  readwrite: atNode(1, (_, client) => allowStaleReads(client, false)),
-  "client|id": atNode(2, (_, { id }) => integer(id)),
-  "client|setname": atNode(3, ([, , name], client) => label(client, "name", name)),
-  "client|getname": atNode(2, (_, { labels: { name }, protocol }) =>
-    name === "" ? nil(protocol) : bulk(name),
-  ),
-  "client|setinfo": atNode(4, setInfo),
-  "client|info": atNode(2, (_, client) => verbatim(client.protocol, lineOf(client))),
-  "acl|whoami": atNode(2, (_, { token }) => bulk(token?.name ?? "default")),
-  "module|list": atNode(2, () => array([])),
-};
+export const SESSION = inGroup("connection", {
+  hello: {
+    summary: "Selects RESP2 or RESP3.",
+    syntax: "[protover [AUTH username password] [SETNAME clientname]]",
+    since: "6.0.0",
+    level: 5,
+    ...atNode(-1, hello, { needs: "nothing", slowOnPurpose: true, secretFrom: 2 }),
+  },
+  auth: {
+    summary: "Logs in with a token as the password.",
+    syntax: "[username] password",
+    since: "1.0.0",
+    level: 5,
+    ...atNode(-2, auth, { needs: "nothing", slowOnPurpose: true, secretFrom: 1 }),
+  },
+  quit: {
+    summary: "Ends the connection after the pending replies.",
+    since: "1.0.0",
+    level: 5,
+    ...atNode(-1, quit, { needs: "nothing", inMulti: "immediate", whileSubscribed: true }),
+  },
+  reset: {
+    summary: "Returns the connection to its initial state.",
+    since: "6.2.0",
+    level: 5,
+    ...atNode(1, reset, { needs: "nothing", inMulti: "immediate", whileSubscribed: true }),
+  },
+  ping: {
+    summary: "Replies with PONG, or with the message.",
+    syntax: "[message]",
+    since: "1.0.0",
+    level: 5,
+    ...atNode(-1, pingFrom, { whileSubscribed: true, inScript: ping }),
+  },
+  echo: {
+    summary: "Replies with the message.",
+    syntax: "message",
+    since: "1.0.0",
+    level: 5,
+    ...atNode(2, echo, { inScript: echo }),
+  },
+  select: {
+    summary: "Switches this connection to a database.",
+    syntax: "index",
+    since: "1.0.0",
+    level: 5,
+    ...atNode(2, select, { inMulti: "selects", inScript: select }),
+  },
+  readonly: {
+    summary: "Lets this connection read from the local replica, which may be stale.",
+    since: "3.0.0",
+    level: 5,
+    ...atNode(1, (_, client) => allowStaleReads(client, true)),
+  },
+  readwrite: {
+    summary: "Returns this connection to fresh reads.",
+    since: "3.0.0",
+    level: 5,
+    ...atNode(1, (_, client) => allowStaleReads(client, false)),
+  },
+  client: {
+    summary: "Inspects and controls connections.",
+    since: "2.4.0",
+    helpSince: "5.0.0",
+    level: 5,
+  },
+  "client|id": {
+    summary: "Returns this connection's number.",
+    since: "5.0.0",
+    level: 5,
+    ...atNode(2, (_, { id }) => integer(id)),
+  },
+  "client|setname": {
+    summary: "Labels this connection.",
+    syntax: "connection-name",
+    since: "2.6.9",
+    level: 5,
+    ...atNode(3, ([, , name], client) => label(client, "name", name)),
+  },
+  "client|getname": {
+    summary: "Returns the label from CLIENT SETNAME.",
+    since: "2.6.9",
+    level: 5,
+    ...atNode(2, (_, { labels: { name }, protocol }) => (name === "" ? nil(protocol) : bulk(name))),
+  },
+  "client|setinfo": {
+    summary: "Records which library is connected.",
+    syntax: "<LIB-NAME libname | LIB-VER libver>",
+    since: "7.2.0",
+    level: 5,
+    ...atNode(4, setInfo),
+  },
+  "client|info": {
+    summary: "Describes this connection in one line.",
+    since: "6.2.0",
+    level: 5,
+    ...atNode(2, (_, client) => verbatim(client.protocol, lineOf(client))),
+  },
+  acl: {
+    summary: "Reports on access, which tokens control.",
+    since: "6.0.0",
+    helpSince: "6.0.0",
+    group: "server",
+    level: 5,
+    refusedAsUnknown: true,
+  },
+  "acl|whoami": {
+    summary: 'Returns the name of this connection\'s token, or "default".',
+    since: "6.0.0",
+    group: "server",
+    level: 5,
+    ...atNode(2, (_, { token }) => bulk(token?.name ?? "default")),
+  },
+  module: {
+    summary: "Reports on modules.",
+    since: "4.0.0",
+    helpSince: "5.0.0",
+    group: "server",
+    level: 5,
+    refusedAsUnknown: true,
+  },
+  "module|list": {
+    summary: "Returns an empty list, because kvnode has no modules.",
+    since: "4.0.0",
+    group: "server",
+    level: 5,
+    ...atNode(2, () => array([])),
+  },
+});
 
 async function hello([, version, ...options]: Args, client: Client): Promise<Reply> {
   const protocol =
@@ -128,13 +237,18 @@ function pingFrom(args: Args, client: Client): Reply {
   return client.onlyListens ? array([bulk("pong"), echoed(args[1] ?? "")]) : reply;
 }
 
-export function ping(args: Args): Reply {
+function ping(args: Args): Reply {
   if (args.length > 2) throw wrongArity("ping");
   return args[1] === undefined ? "+PONG\r\n" : echoed(args[1]);
 }
 
-function select([, index]: Args, client: Client): Reply {
-  client.database = toDatabase(index);
+function echo([, message = ""]: Args): Reply {
+  return echoed(message);
+}
+
+/** In a script, the database changes only for the rest of that script. */
+function select([, index]: Args, caller: { database: number }): Reply {
+  caller.database = toDatabase(index);
   return OK;
 }
 

@@ -4,22 +4,46 @@ import { checkJoined } from "#core/contracts/interfaces/peers.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import { type Args, copyOf } from "../../resp/parser.ts";
 import { array, bulk, echoed, fail, integer, map, OK, set } from "../../resp/reply.ts";
-import type { Client, Commands } from "../../session/client.ts";
+import type { Client } from "../../session/client.ts";
 import { ANY_PARTITION, type Mode, Tracker } from "../../tracking/tracker.ts";
 import { toInteger } from "../toolkit/arguments.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
 
 const FLAGS = ["bcast", "optin", "optout", "noloop"] as const;
 const PREFIXES_MAX = { count: 1_000, bytes: 16 * 1024 };
 const SWITCH =
   "before disabling tracking for this client, and then re-enabling it with a different";
 
-export const TRACKING: Commands = {
-  "client|tracking": atNode(-3, tracking, { check, runInMulti }),
-  "client|caching": atNode(3, caching),
-  "client|trackinginfo": atNode(2, trackingInfo),
-  "client|getredir": atNode(2, (_, { tracker }) => integer(tracker?.mode.redirect ?? -1)),
-};
+export const TRACKING = inGroup("connection", {
+  "client|tracking": {
+    summary: "Reports changes of the keys that this connection caches.",
+    syntax:
+      "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] " +
+      "[OPTOUT] [NOLOOP]",
+    since: "6.0.0",
+    level: 5,
+    ...atNode(-3, tracking, { check, runInMulti }),
+  },
+  "client|caching": {
+    summary: "Decides whether the next command's keys are tracked.",
+    syntax: "<YES | NO>",
+    since: "6.0.0",
+    level: 5,
+    ...atNode(3, caching),
+  },
+  "client|trackinginfo": {
+    summary: "Describes this connection's tracking.",
+    since: "6.2.0",
+    level: 5,
+    ...atNode(2, trackingInfo),
+  },
+  "client|getredir": {
+    summary: "Returns the connection that gets this one's invalidations.",
+    since: "6.0.0",
+    level: 5,
+    ...atNode(2, (_, { tracker }) => integer(tracker?.mode.redirect ?? -1)),
+  },
+});
 
 function check([, , state = ""]: Args, { server }: Client): void {
   if (/^on$/i.test(state)) checkJoined(server.peers);

@@ -8,35 +8,53 @@ import { KvError } from "#base/errors.ts";
 import type { View } from "#core/engine/view.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, fail, integer, type Reply } from "../../resp/reply.ts";
-import type { Client, Commands, Session } from "../../session/client.ts";
+import type { Client, Session } from "../../session/client.ts";
 import { toBlockMs, toCount, toInteger } from "../toolkit/arguments.ts";
 import { evaluateAtLeader } from "../toolkit/at-leader.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
 
 /** The longest pause between polls. The pause doubles each time. */
 const PAUSE_MS_MAX = 50;
 const NO_DISK = "WAITAOF cannot be used when numlocal is set but appendonly is disabled.";
 
-export const WAITS: Commands = {
-  wait: atNode(3, (args, client) => wait(args, client, true), {
-    slowOnPurpose: true,
-    runInMulti: (args, client) => wait(args, client, false),
-  }),
-  waitaof: atNode(4, (args, client) => waitForDisks(args, client, true), {
-    slowOnPurpose: true,
-    runInMulti: (args, client) => waitForDisks(args, client, false),
-    evaluate: ([, sequence], { server }, view) =>
-      `${Number(server.durable)} ${view.holdersOf(toInteger(sequence), true)}`,
-  }),
-};
+export const WAITS = inGroup("generic", {
+  wait: {
+    summary: "Blocks until enough followers have this connection's writes.",
+    syntax: "numreplicas timeout",
+    since: "3.0.0",
+    level: 5,
+    categories: ["connection"],
+    flags: ["blocking"],
+    ...atNode(3, (args, client) => wait(args, client, true), {
+      slowOnPurpose: true,
+      runInMulti: (args, client) => wait(args, client, false),
+      inScript: waitInScript,
+    }),
+  },
+  waitaof: {
+    summary: "Like WAIT, for the disks of the leader and followers.",
+    syntax: "numlocal numreplicas timeout",
+    since: "7.2.0",
+    level: 5,
+    categories: ["connection"],
+    flags: ["blocking"],
+    ...atNode(4, (args, client) => waitForDisks(args, client, true), {
+      slowOnPurpose: true,
+      runInMulti: (args, client) => waitForDisks(args, client, false),
+      evaluate: ([, sequence], { server }, view) =>
+        `${Number(server.durable)} ${view.holdersOf(toInteger(sequence), true)}`,
+      inScript: waitForDisksInScript,
+    }),
+  },
+});
 
 /** A script can't block, and its own writes are replicated only after it has ended. */
-export function waitInScript(args: Args, { view }: { view: View }): Reply {
+function waitInScript(args: Args, { view }: { view: View }): Reply {
   parseWait(args);
   return integer(view.holdersOf("committed", false));
 }
 
-export function waitForDisksInScript(args: Args, script: Session & { view: View }): Reply {
+function waitForDisksInScript(args: Args, script: Session & { view: View }): Reply {
   parseWaitForDisks(args, script);
   return array([script.server.durable, script.view.holdersOf("committed", true)].map(integer));
 }

@@ -4,7 +4,7 @@ import type { View } from "#core/engine/view.ts";
 import { wrongArity } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, fail, integer, type Reply } from "../../resp/reply.ts";
-import type { Command, Commands, Session, ViewCommand } from "../../session/client.ts";
+import type { Command, Session, ViewCommand } from "../../session/client.ts";
 import {
   invalidExpiry,
   TIME_UNITS,
@@ -14,7 +14,7 @@ import {
   toValue,
 } from "../toolkit/arguments.ts";
 import { changes, notify, OWN_EVENTS } from "../toolkit/events.ts";
-import { reads, writes } from "../toolkit/shapes.ts";
+import { inGroup, reads, writes } from "../toolkit/shapes.ts";
 import { bulkOrNil, lookedUp } from "./collection-parts.ts";
 
 const NO_FIELD = -2;
@@ -24,20 +24,110 @@ const TIME_MS_MAX = 2 ** 46 - 1;
 const CONDITIONS = ["NX", "XX", "GT", "LT"];
 const BAD_COUNT = "ERR Number of fields must be a positive integer";
 
-export const FIELD_TTLS: Commands = {
-  httl: timeOf(1_000, "left"),
-  hpttl: timeOf(1, "left"),
-  hexpiretime: timeOf(1_000, "unix"),
-  hpexpiretime: timeOf(1, "unix"),
-  hexpire: writes(-6, OWN_EVENTS, expiring("EX")),
-  hpexpire: writes(-6, OWN_EVENTS, expiring("PX")),
-  hexpireat: writes(-6, OWN_EVENTS, expiring("EXAT")),
-  hpexpireat: writes(-6, OWN_EVENTS, expiring("PXAT")),
-  hpersist: writes(-5, changes("h hpersist"), persist),
-  hgetex: writes(-5, OWN_EVENTS, getAndExpire),
-  hsetex: writes(-6, OWN_EVENTS, setAndExpire),
-  hgetdel: writes(-5, changes("h hdel"), getAndDelete),
-};
+export const FIELD_TTLS = inGroup("hash", {
+  httl: {
+    summary: "Returns the seconds that each field has left.",
+    syntax: "key FIELDS numfields field [field ...]",
+    since: "7.4.0",
+    level: 5,
+    ...timeOf(1_000, "left"),
+  },
+  hpttl: {
+    summary: "Like HTTL, in milliseconds.",
+    syntax: "key FIELDS numfields field [field ...]",
+    since: "7.4.0",
+    level: 5,
+    ...timeOf(1, "left"),
+  },
+  hexpiretime: {
+    summary: "Returns when each field expires.",
+    syntax: "key FIELDS numfields field [field ...]",
+    since: "7.4.0",
+    level: 5,
+    ...timeOf(1_000, "unix"),
+  },
+  hpexpiretime: {
+    summary: "Like HEXPIRETIME, in milliseconds.",
+    syntax: "key FIELDS numfields field [field ...]",
+    since: "7.4.0",
+    level: 5,
+    ...timeOf(1, "unix"),
+  },
+  hexpire: {
+    summary: "Sets their TTLs.",
+    syntax: "key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+    since: "7.4.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    removes: true,
+    ...writes(-6, OWN_EVENTS, expiring("EX")),
+  },
+  hpexpire: {
+    summary: "Like HEXPIRE, in milliseconds.",
+    syntax: "key milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+    since: "7.4.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    removes: true,
+    ...writes(-6, OWN_EVENTS, expiring("PX")),
+  },
+  hexpireat: {
+    summary: "Sets when fields expire.",
+    syntax: "key unix-time-seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+    since: "7.4.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    removes: true,
+    ...writes(-6, OWN_EVENTS, expiring("EXAT")),
+  },
+  hpexpireat: {
+    summary: "Like HEXPIREAT, in milliseconds.",
+    syntax: "key unix-time-milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+    since: "7.4.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    removes: true,
+    ...writes(-6, OWN_EVENTS, expiring("PXAT")),
+  },
+  hpersist: {
+    summary: "Removes the TTLs of fields.",
+    syntax: "key FIELDS numfields field [field ...]",
+    since: "7.4.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    removes: true,
+    ...writes(-5, changes("h hpersist"), persist),
+  },
+  hgetex: {
+    summary: "Reads and renews fields.",
+    syntax:
+      "key [EX seconds | PX milliseconds | EXAT unix-time-seconds " +
+      "| PXAT unix-time-milliseconds | PERSIST] FIELDS numfields field [field ...]",
+    since: "8.0.0",
+    level: 5,
+    removes: true,
+    ...writes(-5, OWN_EVENTS, getAndExpire),
+  },
+  hsetex: {
+    summary: "Stores fields.",
+    syntax:
+      "key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds " +
+      "| PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]",
+    since: "8.0.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    ...writes(-6, OWN_EVENTS, setAndExpire),
+  },
+  hgetdel: {
+    summary: "Removes fields and returns their values.",
+    syntax: "key FIELDS numfields field [field ...]",
+    since: "8.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...writes(-5, changes("h hdel"), getAndDelete),
+  },
+});
 
 function open(args: Args, session: Session, view: View): Hash {
   return new Hash(view, toKey(args[1], session));

@@ -16,11 +16,11 @@ import {
   type Reply,
   ReplyError,
 } from "../../resp/reply.ts";
-import type { Commands, Session } from "../../session/client.ts";
+import type { Session } from "../../session/client.ts";
 import { INFINITE, NO_FLOAT, OVERFLOW } from "../strings/counters.ts";
 import { toInteger, toKey, toValue } from "../toolkit/arguments.ts";
 import { changes } from "../toolkit/events.ts";
-import { reads, writes } from "../toolkit/shapes.ts";
+import { inGroup, reads, writes } from "../toolkit/shapes.ts";
 import {
   allOf,
   bulkOrNil,
@@ -32,36 +32,136 @@ import {
   scanning,
 } from "./collection-parts.ts";
 
-export const HASHES: Commands = {
-  hget: reading(open, 3, (hash, [, , field = ""], session) => bulkOrNil(hash.get(field), session)),
-  hmget: reading(open, -3, (hash, args, session) =>
-    array(args.slice(2).map((field) => bulkOrNil(hash.get(field), session))),
-  ),
-  hexists: reading(open, 3, (hash, [, , field = ""]) =>
-    integer(hash.lengthOf(field) !== undefined),
-  ),
-  hstrlen: reading(open, 3, (hash, [, , field = ""]) => integer(hash.lengthOf(field) ?? 0)),
-  hlen: reading(open, 2, (hash) => integer(hash.size)),
-  hkeys: reading(open, 2, (hash) => listOf(allOf(hash, false).map(nameOf))),
-  hvals: reading(open, 2, (hash) => listOf(allOf(hash).map(({ value }) => value))),
-  hgetall: reading(open, 2, getAll),
-  hrandfield: reads(-2, randomFields),
-  hscan: scanning(open, ({ name, value }) => [name, value]),
-  hset: writes(-4, changes("h hset"), (args, session, view) =>
-    integer(setAll(args, session, view)),
-  ),
-  hmset: writes(-4, changes("h hset"), (args, session, view) => {
-    setAll(args, session, view);
-    return OK;
-  }),
-  hsetnx: writes(4, changes("h hset"), (args, session, view) => {
-    const isAbsent = open(args[1], session, view).lengthOf(args[2] ?? "") === undefined;
-    return integer(isAbsent ? setAll(args, session, view) : 0);
-  }),
-  hdel: deleting(open, "h hdel"),
-  hincrby: writes(4, changes("h hincrby"), increment),
-  hincrbyfloat: writes(4, changes("h hincrbyfloat"), addDecimal),
-};
+export const HASHES = inGroup("hash", {
+  hget: {
+    summary: "Returns a field's value.",
+    syntax: "key field",
+    since: "2.0.0",
+    level: 5,
+    ...reading(open, 3, (hash, [, , field = ""], session) => bulkOrNil(hash.get(field), session)),
+  },
+  hmget: {
+    summary: "Returns the value of each field, or nil for one that is absent.",
+    syntax: "key field [field ...]",
+    since: "2.0.0",
+    level: 5,
+    ...reading(open, -3, (hash, args, session) =>
+      array(args.slice(2).map((field) => bulkOrNil(hash.get(field), session))),
+    ),
+  },
+  hexists: {
+    summary: "Tells whether a field is present.",
+    syntax: "key field",
+    since: "2.0.0",
+    level: 5,
+    keyFlags: ["RO"],
+    ...reading(open, 3, (hash, [, , field = ""]) => integer(hash.lengthOf(field) !== undefined)),
+  },
+  hstrlen: {
+    summary: "Returns how many bytes a field's value has.",
+    syntax: "key field",
+    since: "3.2.0",
+    level: 5,
+    keyFlags: ["RO"],
+    ...reading(open, 3, (hash, [, , field = ""]) => integer(hash.lengthOf(field) ?? 0)),
+  },
+  hlen: {
+    summary: "Counts the fields.",
+    syntax: "key",
+    since: "2.0.0",
+    level: 5,
+    keyFlags: ["RO"],
+    ...reading(open, 2, (hash) => integer(hash.size)),
+  },
+  hkeys: {
+    summary: "Lists the fields.",
+    syntax: "key",
+    since: "2.0.0",
+    level: 5,
+    ...reading(open, 2, (hash) => listOf(allOf(hash, false).map(nameOf))),
+  },
+  hvals: {
+    summary: "Lists the values of all fields.",
+    syntax: "key",
+    since: "2.0.0",
+    level: 5,
+    ...reading(open, 2, (hash) => listOf(allOf(hash).map(({ value }) => value))),
+  },
+  hgetall: {
+    summary: "Lists all fields with their values.",
+    syntax: "key",
+    since: "2.0.0",
+    level: 5,
+    ...reading(open, 2, getAll),
+  },
+  hrandfield: {
+    summary: "Picks fields at random.",
+    syntax: "key [count [WITHVALUES]]",
+    since: "6.2.0",
+    level: 5,
+    ...reads(-2, randomFields),
+  },
+  hscan: {
+    summary: "Returns a page of fields.",
+    syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
+    since: "2.8.0",
+    level: 5,
+    ...scanning(open, ({ name, value }) => [name, value]),
+  },
+  hset: {
+    summary: "Stores fields and counts the new ones.",
+    syntax: "key field value [field value ...]",
+    since: "2.0.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    ...writes(-4, changes("h hset"), (args, session, view) => integer(setAll(args, session, view))),
+  },
+  hmset: {
+    summary: "Like HSET, but replies OK.",
+    syntax: "key field value [field value ...]",
+    since: "2.0.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    ...writes(-4, changes("h hset"), (args, session, view) => {
+      setAll(args, session, view);
+      return OK;
+    }),
+  },
+  hsetnx: {
+    summary: "Stores a field unless it exists.",
+    syntax: "key field value",
+    since: "2.0.0",
+    level: 5,
+    keyFlags: ["RW insert"],
+    ...writes(4, changes("h hset"), (args, session, view) => {
+      const isAbsent = open(args[1], session, view).lengthOf(args[2] ?? "") === undefined;
+      return integer(isAbsent ? setAll(args, session, view) : 0);
+    }),
+  },
+  hdel: {
+    summary: "Removes fields and counts those that existed.",
+    syntax: "key field [field ...]",
+    since: "2.0.0",
+    level: 5,
+    keyFlags: ["RW delete"],
+    removes: true,
+    ...deleting(open, "h hdel"),
+  },
+  hincrby: {
+    summary: "Adds an integer to a field.",
+    syntax: "key field increment",
+    since: "2.0.0",
+    level: 5,
+    ...writes(4, changes("h hincrby"), increment),
+  },
+  hincrbyfloat: {
+    summary: "Adds a decimal number to a field.",
+    syntax: "key field increment",
+    since: "2.6.0",
+    level: 5,
+    ...writes(4, changes("h hincrbyfloat"), addDecimal),
+  },
+});
 
 function open(key: string | undefined, session: Session, view: View): Hash {
   return new Hash(view, toKey(key, session));

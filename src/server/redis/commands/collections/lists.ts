@@ -6,10 +6,10 @@ import type { CollectionMember, End } from "#core/entries/collections/member-ent
 import { syntaxError, wrongArity } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, echoed, fail, integer, nil, OK, type Reply, ReplyError } from "../../resp/reply.ts";
-import type { Command, Commands, Session } from "../../session/client.ts";
+import type { Command, Session } from "../../session/client.ts";
 import { toCount, toInteger, toKey, toValue } from "../toolkit/arguments.ts";
 import { changes, notify, OWN_EVENTS } from "../toolkit/events.ts";
-import { reads, TWO_KEYS, writes } from "../toolkit/shapes.ts";
+import { inGroup, reads, TWO_KEYS, writes } from "../toolkit/shapes.ts";
 import { bulkOrNil, listOf, lookedUp, ranksOf, reading } from "./collection-parts.ts";
 import { blockingOnKeys, multiPop, type Popped, toTimeoutMs } from "./pops.ts";
 
@@ -21,52 +21,215 @@ const POPPED: Popped = {
   replyOf: valuesOf,
 };
 
-export const LISTS: Commands = {
-  llen: reading(open, 2, (list) => integer(list.length)),
-  lindex: reading(open, 3, (list, args, session) => {
-    const index = list.exists ? indexIn(list, args[2]) : undefined;
-    return index === undefined ? nil(session.protocol) : echoed(list.at(index).value);
-  }),
-  lrange: reads(4, (args, session, view) => {
-    const [first, last] = [toInteger(args[2]), toInteger(args[3])];
-    const list = lookedUp(open(args[1], session, view), session);
-    return valuesOf(list.slice(...ranksOf(first, last, list.length)));
-  }),
-  lpos: reads(-3, position),
-  lpush: pushing("first", true),
-  rpush: pushing("last", true),
-  lpushx: pushing("first", false),
-  rpushx: pushing("last", false),
-  lset: writes(4, changes("l lset"), (args, session, view) => {
-    const list = open(args[1], session, view);
-    if (!list.exists) fail("no such key");
-    const index = indexIn(list, args[2]);
-    if (index === undefined) fail("index out of range");
-    list.set(list.at(index, false).name, toValue(args[3], session.server.maxValueBytes));
-    return OK;
-  }),
-  linsert: writes(5, changes("l linsert"), insert),
-  lrem: writes(4, changes("l lrem"), (args, session, view) => {
-    const count = toInteger(args[2]);
-    const list = open(args[1], session, view);
-    const limit = Math.abs(count) || Number.POSITIVE_INFINITY;
-    const ranks = list.ranksOf(args[3] ?? "", count < 0 ? "last" : "first");
-    const found = [...ranks.take(Math.min(limit, list.length))];
-    list.deleteAt(count < 0 ? found.reverse() : found);
-    return integer(found.length);
-  }),
-  ltrim: writes(4, changes("l ltrim"), trim),
-  lpop: popping("first"),
-  rpop: popping("last"),
-  blpop: poppingFirst("first"),
-  brpop: poppingFirst("last"),
-  lmove: moving(5, (args) => [toEnd(args[3]), toEnd(args[4])]),
-  blmove: moving(6, (args) => [toEnd(args[3]), toEnd(args[4])], 5),
-  rpoplpush: moving(3, () => ["last", "first"]),
-  brpoplpush: moving(4, () => ["last", "first"], 3),
-  lmpop: multiPop(POPPED, false),
-  blmpop: multiPop(POPPED, true),
-};
+export const LISTS = inGroup("list", {
+  llen: {
+    summary: "Counts the elements.",
+    syntax: "key",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RO"],
+    ...reading(open, 2, (list) => integer(list.length)),
+  },
+  lindex: {
+    summary: "Returns the element at an index.",
+    syntax: "key index",
+    since: "1.0.0",
+    level: 5,
+    ...reading(open, 3, (list, args, session) => {
+      const index = list.exists ? indexIn(list, args[2]) : undefined;
+      return index === undefined ? nil(session.protocol) : echoed(list.at(index).value);
+    }),
+  },
+  lrange: {
+    summary: "Returns the elements between two indexes, inclusive.",
+    syntax: "key start stop",
+    since: "1.0.0",
+    level: 5,
+    ...reads(4, (args, session, view) => {
+      const [first, last] = [toInteger(args[2]), toInteger(args[3])];
+      const list = lookedUp(open(args[1], session, view), session);
+      return valuesOf(list.slice(...ranksOf(first, last, list.length)));
+    }),
+  },
+  lpos: {
+    summary: "Finds an element's indexes.",
+    syntax: "key element [RANK rank] [COUNT num-matches] [MAXLEN len]",
+    since: "6.0.6",
+    level: 5,
+    ...reads(-3, position),
+  },
+  lpush: {
+    summary: "Adds elements at the head.",
+    syntax: "key element [element ...]",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW insert"],
+    ...pushing("first", true),
+  },
+  rpush: {
+    summary: "Adds elements at the tail.",
+    syntax: "key element [element ...]",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW insert"],
+    ...pushing("last", true),
+  },
+  lpushx: {
+    summary: "Like LPUSH, if the list exists.",
+    syntax: "key element [element ...]",
+    since: "2.2.0",
+    level: 5,
+    keyFlags: ["RW insert"],
+    ...pushing("first", false),
+  },
+  rpushx: {
+    summary: "Like RPUSH, if the list exists.",
+    syntax: "key element [element ...]",
+    since: "2.2.0",
+    level: 5,
+    keyFlags: ["RW insert"],
+    ...pushing("last", false),
+  },
+  lset: {
+    summary: "Replaces the element at an index.",
+    syntax: "key index element",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    ...writes(4, changes("l lset"), (args, session, view) => {
+      const list = open(args[1], session, view);
+      if (!list.exists) fail("no such key");
+      const index = indexIn(list, args[2]);
+      if (index === undefined) fail("index out of range");
+      list.set(list.at(index, false).name, toValue(args[3], session.server.maxValueBytes));
+      return OK;
+    }),
+  },
+  linsert: {
+    summary: "Adds an element next to another.",
+    syntax: "key <BEFORE | AFTER> pivot element",
+    since: "2.2.0",
+    level: 5,
+    keyFlags: ["RW insert"],
+    ...writes(5, changes("l linsert"), insert),
+  },
+  lrem: {
+    summary: "Removes the elements that equal this one.",
+    syntax: "key count element",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW delete"],
+    removes: true,
+    ...writes(4, changes("l lrem"), (args, session, view) => {
+      const count = toInteger(args[2]);
+      const list = open(args[1], session, view);
+      const limit = Math.abs(count) || Number.POSITIVE_INFINITY;
+      const ranks = list.ranksOf(args[3] ?? "", count < 0 ? "last" : "first");
+      const found = [...ranks.take(Math.min(limit, list.length))];
+      list.deleteAt(count < 0 ? found.reverse() : found);
+      return integer(found.length);
+    }),
+  },
+  ltrim: {
+    summary: "Keeps only the elements between two indexes.",
+    syntax: "key start stop",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW delete"],
+    removes: true,
+    ...writes(4, changes("l ltrim"), trim),
+  },
+  lpop: {
+    summary: "Takes elements from the head.",
+    syntax: "key [count]",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...popping("first"),
+  },
+  rpop: {
+    summary: "Takes elements from the tail.",
+    syntax: "key [count]",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...popping("last"),
+  },
+  blpop: {
+    summary: "Takes the head of the first list that has one, or waits for it.",
+    syntax: "key [key ...] timeout",
+    since: "2.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...poppingFirst("first"),
+  },
+  brpop: {
+    summary: "Takes the tail of the first list that has one, or waits for it.",
+    syntax: "key [key ...] timeout",
+    since: "2.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...poppingFirst("last"),
+  },
+  lmove: {
+    summary: "Transfers an element between lists.",
+    syntax: "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
+    since: "6.2.0",
+    level: 5,
+    keyFlags: ["RW access delete", "RW insert"],
+    removes: true,
+    ...moving(5, (args) => [toEnd(args[3]), toEnd(args[4])]),
+  },
+  blmove: {
+    summary: "Like LMOVE, but waits.",
+    syntax: "source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout",
+    since: "6.2.0",
+    level: 5,
+    keyFlags: ["RW access delete", "RW insert"],
+    removes: true,
+    ...moving(6, (args) => [toEnd(args[3]), toEnd(args[4])], 5),
+  },
+  rpoplpush: {
+    summary: "Transfers one list's tail to another's head.",
+    syntax: "source destination",
+    since: "1.2.0",
+    level: 5,
+    keyFlags: ["RW access delete", "RW insert"],
+    removes: true,
+    ...moving(3, () => ["last", "first"]),
+  },
+  brpoplpush: {
+    summary: "Like RPOPLPUSH, but waits.",
+    syntax: "source destination timeout",
+    since: "2.2.0",
+    level: 5,
+    keyFlags: ["RW access delete", "RW insert"],
+    removes: true,
+    ...moving(4, () => ["last", "first"], 3),
+  },
+  lmpop: {
+    summary: "Takes elements from the first list that has any.",
+    syntax: "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
+    since: "7.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...multiPop(POPPED, false),
+  },
+  blmpop: {
+    summary: "Like LMPOP, but waits.",
+    syntax: "timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
+    since: "7.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...multiPop(POPPED, true),
+  },
+});
 
 function open(key: string | undefined, session: Session, view: View): List {
   return new List(view, toKey(key, session));

@@ -5,10 +5,10 @@ import type { View } from "#core/engine/view.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, bulks, fail, integer, type Reply } from "../../resp/reply.ts";
-import type { Command, Commands, Session } from "../../session/client.ts";
+import type { Command, Session } from "../../session/client.ts";
 import { toCount, toInteger, toKey, toValue } from "../toolkit/arguments.ts";
 import { changes, notify, OWN_EVENTS, stores } from "../toolkit/events.ts";
-import { ALL_KEYS, movableKeys, reads, TWO_KEYS, writes } from "../toolkit/shapes.ts";
+import { ALL_KEYS, inGroup, movableKeys, reads, TWO_KEYS, writes } from "../toolkit/shapes.ts";
 import {
   allOf,
   bulkOrNil,
@@ -25,31 +25,143 @@ type Combine = (sets: readonly MemberSet[]) => string[];
 
 const COUNTED_KEYS = movableKeys((args) => commonOptions(args).keys);
 
-export const SETS: Commands = {
-  scard: reading(open, 2, (set) => integer(set.size)),
-  sismember: reading(open, 3, (set, [, , name = ""]) => integer(set.has(name))),
-  smismember: reading(open, -3, (set, args) =>
-    array(args.slice(2).map((name) => integer(set.has(name)))),
-  ),
-  smembers: reading(open, 2, (set, _, session) => setOf(allOf(set).map(nameOf), session)),
-  srandmember: reads(-2, random),
-  sscan: scanning(open, ({ name }) => [name]),
-  sunion: combining(union),
-  sinter: combining(intersection),
-  sdiff: combining(difference),
-  sintercard: reads(-3, countCommon, COUNTED_KEYS),
-  sadd: writes(-3, changes("s sadd"), (args, session, view) => {
-    const set = open(args[1], session, view);
-    const names = args.slice(2).map((name) => toValue(name, session.server.maxValueBytes));
-    return integer(names.filter((name) => set.add(name)).length);
-  }),
-  srem: deleting(open, "s srem"),
-  spop: writes(-2, changes("s spop"), pop),
-  smove: writes(4, OWN_EVENTS, move, TWO_KEYS),
-  sunionstore: storing(union, "s sunionstore"),
-  sinterstore: storing(intersection, "s sinterstore"),
-  sdiffstore: storing(difference, "s sdiffstore"),
-};
+export const SETS = inGroup("set", {
+  scard: {
+    summary: "Counts the members.",
+    syntax: "key",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RO"],
+    ...reading(open, 2, (set) => integer(set.size)),
+  },
+  sismember: {
+    summary: "Tells whether a member is present.",
+    syntax: "key member",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RO"],
+    ...reading(open, 3, (set, [, , name = ""]) => integer(set.has(name))),
+  },
+  smismember: {
+    summary: "Tells for each member whether it is present.",
+    syntax: "key member [member ...]",
+    since: "6.2.0",
+    level: 5,
+    ...reading(open, -3, (set, args) => array(args.slice(2).map((name) => integer(set.has(name))))),
+  },
+  smembers: {
+    summary: "Lists the members.",
+    syntax: "key",
+    since: "1.0.0",
+    level: 5,
+    ...reading(open, 2, (set, _, session) => setOf(allOf(set).map(nameOf), session)),
+  },
+  srandmember: {
+    summary: "Picks members at random.",
+    syntax: "key [count]",
+    since: "1.0.0",
+    level: 5,
+    ...reads(-2, random),
+  },
+  sscan: {
+    summary: "Returns a page of members.",
+    syntax: "key cursor [MATCH pattern] [COUNT count]",
+    since: "2.8.0",
+    level: 5,
+    ...scanning(open, ({ name }) => [name]),
+  },
+  sunion: {
+    summary: "Lists the members that are in any of the sets.",
+    syntax: "key [key ...]",
+    since: "1.0.0",
+    level: 5,
+    ...combining(union),
+  },
+  sinter: {
+    summary: "Lists the members that are in all of the sets.",
+    syntax: "key [key ...]",
+    since: "1.0.0",
+    level: 5,
+    ...combining(intersection),
+  },
+  sdiff: {
+    summary: "Lists the members that are only in the first set.",
+    syntax: "key [key ...]",
+    since: "1.0.0",
+    level: 5,
+    ...combining(difference),
+  },
+  sintercard: {
+    summary: "Counts the members that are in all sets.",
+    syntax: "numkeys key [key ...] [LIMIT limit]",
+    since: "7.0.0",
+    level: 5,
+    ...reads(-3, countCommon, COUNTED_KEYS),
+  },
+  sadd: {
+    summary: "Adds members and counts the new ones.",
+    syntax: "key member [member ...]",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW insert"],
+    ...writes(-3, changes("s sadd"), (args, session, view) => {
+      const set = open(args[1], session, view);
+      const names = args.slice(2).map((name) => toValue(name, session.server.maxValueBytes));
+      return integer(names.filter((name) => set.add(name)).length);
+    }),
+  },
+  srem: {
+    summary: "Removes members and counts those that existed.",
+    syntax: "key member [member ...]",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW delete"],
+    removes: true,
+    ...deleting(open, "s srem"),
+  },
+  spop: {
+    summary: "Removes members at random and returns them.",
+    syntax: "key [count]",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...writes(-2, changes("s spop"), pop),
+  },
+  smove: {
+    summary: "Transfers a member to another set.",
+    syntax: "source destination member",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW access delete", "RW insert"],
+    removes: true,
+    ...writes(4, OWN_EVENTS, move, TWO_KEYS),
+  },
+  sunionstore: {
+    summary: "Saves the result of SUNION.",
+    syntax: "destination key [key ...]",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["OW update", "RO access"],
+    ...storing(union, "s sunionstore"),
+  },
+  sinterstore: {
+    summary: "Saves the result of SINTER.",
+    syntax: "destination key [key ...]",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["OW update", "RO access"],
+    ...storing(intersection, "s sinterstore"),
+  },
+  sdiffstore: {
+    summary: "Saves the result of SDIFF.",
+    syntax: "destination key [key ...]",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["OW update", "RO access"],
+    ...storing(difference, "s sdiffstore"),
+  },
+});
 
 function open(key: string | undefined, session: Session, view: View): MemberSet {
   return new MemberSet(view, toKey(key, session));

@@ -10,19 +10,37 @@ import { isCollection, sliceOf } from "#core/entries/formats/value.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import { type Args, copyOf } from "../../resp/parser.ts";
 import { bulkBytes, fail, integer, nil, type Reply, toBytes } from "../../resp/reply.ts";
-import type { Commands, Session } from "../../session/client.ts";
+import type { Session } from "../../session/client.ts";
 import { parseDoubleInRange } from "../../values/double-text.ts";
 import { toInteger, toKey } from "../toolkit/arguments.ts";
 import { stores } from "../toolkit/events.ts";
 import { arrayOf, sortInPlace } from "../toolkit/long-results.ts";
 import { reachOnly } from "../toolkit/reach.ts";
-import { reads, writes } from "../toolkit/shapes.ts";
+import { inGroup, reads, writes } from "../toolkit/shapes.ts";
 import { lookedUp } from "./collection-parts.ts";
 
-export const SORTS: Commands = {
-  sort_ro: reads(-2, sorting(true), { local: false }),
-  sort: writes(-2, stores("l sortstore"), sorting(false), { storeKey }),
-};
+export const SORTS = inGroup("generic", {
+  sort_ro: {
+    summary: "Like SORT, but only reads.",
+    syntax:
+      "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]",
+    since: "7.0.0",
+    level: 5,
+    categories: ["list", "set", "sortedset", "dangerous"],
+    ...reads(-2, sorting(true), { local: false }),
+  },
+  sort: {
+    summary: "Orders the elements of a list, set or sorted set.",
+    syntax:
+      "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] " +
+      "[ALPHA] [STORE destination]",
+    since: "1.0.0",
+    level: 5,
+    categories: ["list", "set", "sortedset", "dangerous"],
+    keyFlags: ["RO access", "OW update"],
+    ...writes(-2, stores("l sortstore"), sorting(false), { storeKey }),
+  },
+});
 
 type Options = ReturnType<typeof parseOptions>;
 /** Returns what a pattern of BY or GET names for this element. */

@@ -5,7 +5,7 @@ import type { View } from "#core/engine/view.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { bulkBytes, nil, type Reply, toBytes } from "../../resp/reply.ts";
-import type { Command, Commands, Session } from "../../session/client.ts";
+import type { Command, Session } from "../../session/client.ts";
 import { metersBetween } from "../../values/geo-area.ts";
 import { geohashOf, type Position, positionOf, scoreOf } from "../../values/geohash.ts";
 import { lookedUp, reading } from "../collections/collection-parts.ts";
@@ -14,7 +14,7 @@ import { adding } from "../sorted/sorted-sets.ts";
 import { toKey } from "../toolkit/arguments.ts";
 import { OWN_EVENTS, stores } from "../toolkit/events.ts";
 import { arrayOf } from "../toolkit/long-results.ts";
-import { reads, TWO_KEYS, writes } from "../toolkit/shapes.ts";
+import { inGroup, reads, TWO_KEYS, writes } from "../toolkit/shapes.ts";
 import {
   destinationOf,
   type Form,
@@ -28,18 +28,96 @@ import { type GeoPlace, PlaceFinder } from "./geo-search.ts";
 /** About what each of the WITH options adds to a place in the reply. */
 const EXTRA_BYTES = 32;
 
-export const GEO: Commands = {
-  geopos: describing("*", coordinatesOf),
-  geohash: describing("$", (position) => bulkBytes(geohashOf(position))),
-  geodist: reads(-4, distance),
-  geosearch: searching(-7, {}),
-  georadius_ro: searching(-6, { from: "position" }),
-  georadiusbymember_ro: searching(-5, { from: "member" }),
-  geoadd: writes(-5, OWN_EVENTS, add),
-  geosearchstore: searching(-8, { stores: true }),
-  georadius: searching(-6, { from: "position", stores: true }),
-  georadiusbymember: searching(-5, { from: "member", stores: true }),
-};
+export const GEO = inGroup("geo", {
+  geopos: {
+    summary: "Returns each place's longitude and latitude.",
+    syntax: "key [member [member ...]]",
+    since: "3.2.0",
+    level: 5,
+    ...describing("*", coordinatesOf),
+  },
+  geohash: {
+    summary: "Returns each place's standard geohash.",
+    syntax: "key [member [member ...]]",
+    since: "3.2.0",
+    level: 5,
+    ...describing("$", (position) => bulkBytes(geohashOf(position))),
+  },
+  geodist: {
+    summary: "Measures how far apart two places are.",
+    syntax: "key member1 member2 [M | KM | FT | MI]",
+    since: "3.2.0",
+    level: 5,
+    ...reads(-4, distance),
+  },
+  geosearch: {
+    summary: "Lists the places in a circle or box.",
+    syntax:
+      "key <FROMMEMBER member | FROMLONLAT longitude latitude> " +
+      "<BYRADIUS radius unit | BYBOX width height unit> [ASC | DESC] [COUNT count [ANY]] " +
+      "[WITHCOORD] [WITHDIST] [WITHHASH]",
+    since: "6.2.0",
+    level: 5,
+    ...searching(-7, {}),
+  },
+  georadius_ro: {
+    summary: "Like GEORADIUS, but only reads.",
+    syntax:
+      "key longitude latitude radius <M | KM | FT | MI> [ASC | DESC] [COUNT count [ANY]] " +
+      "[WITHCOORD] [WITHDIST] [WITHHASH]",
+    since: "3.2.10",
+    level: 5,
+    ...searching(-6, { from: "position" }),
+  },
+  georadiusbymember_ro: {
+    summary: "Like GEORADIUSBYMEMBER, but only reads.",
+    syntax:
+      "key member radius <M | KM | FT | MI> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] " +
+      "[WITHDIST] [WITHHASH]",
+    since: "3.2.10",
+    level: 5,
+    ...searching(-5, { from: "member" }),
+  },
+  geoadd: {
+    summary: "Stores places in a sorted set and counts the new ones.",
+    syntax: "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
+    since: "3.2.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    ...writes(-5, OWN_EVENTS, add),
+  },
+  geosearchstore: {
+    summary: "Saves the result of GEOSEARCH.",
+    syntax:
+      "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> " +
+      "<BYRADIUS radius unit | BYBOX width height unit> [ASC | DESC] [COUNT count [ANY]] " +
+      "[STOREDIST]",
+    since: "6.2.0",
+    level: 5,
+    keyFlags: ["OW update", "RO access"],
+    ...searching(-8, { stores: true }),
+  },
+  georadius: {
+    summary: "Lists or saves the places around a position.",
+    syntax:
+      "key longitude latitude radius <M | KM | FT | MI> [ASC | DESC] [COUNT count [ANY]] " +
+      "[WITHCOORD] [WITHDIST] [WITHHASH] [STORE key | STOREDIST key]",
+    since: "3.2.0",
+    level: 5,
+    keyFlags: ["RO access", "OW update"],
+    ...searching(-6, { from: "position", stores: true }),
+  },
+  georadiusbymember: {
+    summary: "Lists or saves the places around another.",
+    syntax:
+      "key member radius <M | KM | FT | MI> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] " +
+      "[WITHDIST] [WITHHASH] [STORE key | STOREDIST key]",
+    since: "3.2.0",
+    level: 5,
+    keyFlags: ["RO access", "OW update"],
+    ...searching(-5, { from: "member", stores: true }),
+  },
+});
 
 function add(args: Args, session: Session, view: View): Reply {
   let at = 2;

@@ -3,11 +3,12 @@ import type { KeyTest } from "#core/contracts/requests/operations.ts";
 import type { View } from "#core/engine/view.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, integer, type Reply } from "../../resp/reply.ts";
-import type { Command, Commands, Session } from "../../session/client.ts";
+import type { Command, Session } from "../../session/client.ts";
 import { type TimeUnit, toExpiry, toKey } from "../toolkit/arguments.ts";
 import {
   counted,
   guarded,
+  inGroup,
   planRead,
   planWrite,
   reads,
@@ -23,20 +24,84 @@ const TESTS = new Map<string, KeyTest["is"]>([
   ["LT", "later"],
 ]);
 
-export const EXPIRY: Commands = {
-  ttl: timeLeft(1_000),
-  pttl: timeLeft(1),
-  expiretime: expiryTime(1_000),
-  pexpiretime: expiryTime(1),
-  expire: expire("expire", "EX"),
-  pexpire: expire("pexpire", "PX"),
-  expireat: expire("expireat", "EXAT"),
-  pexpireat: expire("pexpireat", "PXAT"),
-  persist: planWrite(2, (key) => ({
-    operations: guarded([{ key, is: "ending" }], [renewal(key, null)]),
-    reply: whetherDone,
-  })),
-};
+export const EXPIRY = inGroup("generic", {
+  ttl: {
+    summary: "Returns the seconds until a key expires.",
+    syntax: "key",
+    since: "1.0.0",
+    level: 5,
+    ...timeLeft(1_000),
+  },
+  pttl: {
+    summary: "Returns the milliseconds until a key expires.",
+    syntax: "key",
+    since: "2.6.0",
+    level: 5,
+    ...timeLeft(1),
+  },
+  expiretime: {
+    summary: "Returns when a key expires, in Unix seconds.",
+    syntax: "key",
+    since: "7.0.0",
+    level: 5,
+    ...expiryTime(1_000),
+  },
+  pexpiretime: {
+    summary: "Returns when a key expires, in Unix milliseconds.",
+    syntax: "key",
+    since: "7.0.0",
+    level: 5,
+    ...expiryTime(1),
+  },
+  expire: {
+    summary: "Gives a key a TTL in seconds.",
+    syntax: "key seconds [NX | XX | GT | LT]",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    removes: true,
+    ...expire("expire", "EX"),
+  },
+  pexpire: {
+    summary: "Gives a key a TTL in milliseconds.",
+    syntax: "key milliseconds [NX | XX | GT | LT]",
+    since: "2.6.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    removes: true,
+    ...expire("pexpire", "PX"),
+  },
+  expireat: {
+    summary: "Makes a key expire at a given time.",
+    syntax: "key unix-time-seconds [NX | XX | GT | LT]",
+    since: "1.2.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    removes: true,
+    ...expire("expireat", "EXAT"),
+  },
+  pexpireat: {
+    summary: "A more precise EXPIREAT.",
+    syntax: "key unix-time-milliseconds [NX | XX | GT | LT]",
+    since: "2.6.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    removes: true,
+    ...expire("pexpireat", "PXAT"),
+  },
+  persist: {
+    summary: "Clears a key's TTL.",
+    syntax: "key",
+    since: "2.2.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    removes: true,
+    ...planWrite(2, (key) => ({
+      operations: guarded([{ key, is: "ending" }], [renewal(key, null)]),
+      reply: whetherDone,
+    })),
+  },
+});
 
 function timeLeft(unitMs: number): Command {
   const command = planRead(({ value, ttlMs }) => {

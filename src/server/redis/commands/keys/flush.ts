@@ -11,13 +11,30 @@ import { storedPrefix } from "#core/entries/keys/internal-keys.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, OK, type Reply } from "../../resp/reply.ts";
-import type { Client, Commands, Plan, Session } from "../../session/client.ts";
+import type { Client, Plan, Session } from "../../session/client.ts";
 import { callBy } from "../toolkit/plans.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
 
 const FLUSH = atNode(-1, flush, { needs: "write", check, planInMulti, evaluate });
 
-export const FLUSHES: Commands = { flushdb: FLUSH, flushall: FLUSH };
+export const FLUSHES = inGroup("server", {
+  flushdb: {
+    summary: "Empties this database, within the token's prefix.",
+    syntax: "[ASYNC | SYNC]",
+    since: "1.0.0",
+    level: 5,
+    categories: ["keyspace", "dangerous"],
+    ...FLUSH,
+  },
+  flushall: {
+    summary: "Empties every database, within the token's prefix.",
+    syntax: "[ASYNC | SYNC]",
+    since: "1.0.0",
+    level: 5,
+    categories: ["keyspace", "dangerous"],
+    ...FLUSH,
+  },
+});
 
 /** Asks the leader for the deleted keys, which an earlier listing in the MULTI must still show. */
 const WITH_KEYS = "WITHKEYS";

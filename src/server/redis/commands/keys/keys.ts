@@ -12,23 +12,70 @@ import { ENTRY_BYTES, EXPIRY_INDEX_BYTES } from "#core/entries/indexed-store.ts"
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, integer, nil, OK, type Reply, ReplyError } from "../../resp/reply.ts";
-import type { Commands, Plan, Session } from "../../session/client.ts";
+import type { Plan, Session } from "../../session/client.ts";
 import { toDatabase, toInteger, toKey } from "../toolkit/arguments.ts";
 import type { EventRule } from "../toolkit/events.ts";
-import { TWO_KEYS, writes } from "../toolkit/shapes.ts";
+import { inGroup, TWO_KEYS, writes } from "../toolkit/shapes.ts";
 
 const SAME = "ERR source and destination objects are the same";
 
-export const KEYS: Commands = {
-  rename: writes(3, renames("rename"), rename, TWO_KEYS),
-  renamenx: writes(3, renames("rename"), renameIfAbsent, TWO_KEYS),
-  copy: writes(-3, renames("copy"), copy, { ...TWO_KEYS, keysUsed: copied }),
-  move: writes(3, renames("move"), moveToDatabase, { keysUsed: moved }),
-};
+export const KEYS = inGroup("generic", {
+  rename: {
+    summary: "Gives a key another name, replacing any key of that name.",
+    syntax: "key newkey",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW access delete", "OW update"],
+    removes: true,
+    ...writes(3, renames("rename"), rename, TWO_KEYS),
+  },
+  renamenx: {
+    summary: "Gives a key another name unless that name is taken.",
+    syntax: "key newkey",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["RW access delete", "OW insert"],
+    removes: true,
+    ...writes(3, renames("rename"), renameIfAbsent, TWO_KEYS),
+  },
+  copy: {
+    summary: "Duplicates a value and its TTL.",
+    syntax: "source destination [DB destination-db] [REPLACE]",
+    since: "6.2.0",
+    level: 5,
+    keyFlags: ["RO access", "OW update"],
+    ...writes(-3, renames("copy"), copy, { ...TWO_KEYS, keysUsed: copied }),
+  },
+  move: {
+    summary: "Transfers a key to a different database.",
+    syntax: "key db",
+    since: "1.0.0",
+    level: 5,
+    removes: true,
+    ...writes(3, renames("move"), moveToDatabase, { keysUsed: moved }),
+  },
+});
 
-export const MEMORY: Commands = {
-  "memory|usage": { kind: "plan", arity: -3, needs: "read", keys: [2, 2, 1], plan: usage },
-};
+export const MEMORY = inGroup("server", {
+  memory: {
+    summary: "Reports on memory.",
+    since: "4.0.0",
+    helpSince: "4.0.0",
+    level: 5,
+  },
+  "memory|usage": {
+    summary: "Returns the bytes that kvnode counts for a key.",
+    syntax: "key [SAMPLES count]",
+    since: "4.0.0",
+    level: 5,
+    keyFlags: ["RO"],
+    kind: "plan",
+    arity: -3,
+    needs: "read",
+    keys: [2, 2, 1],
+    plan: usage,
+  },
+});
 
 function renames(name: string): EventRule {
   return (events, _, to, from) => {

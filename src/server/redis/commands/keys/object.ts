@@ -5,10 +5,10 @@ import { bytesOfItem } from "#core/engine/types/strings.ts";
 import type { Item, View } from "#core/engine/view.ts";
 import { isCollection, sliceOf } from "#core/entries/formats/value.ts";
 import { bulk, integer, nil, type Reply } from "../../resp/reply.ts";
-import type { Command, Commands } from "../../session/client.ts";
+import type { Command } from "../../session/client.ts";
 import { isInteger, toKey } from "../toolkit/arguments.ts";
 import { compactEncodingOf } from "../toolkit/compact-encoding.ts";
-import { counted, type Evaluate, reads, SECOND_KEY } from "../toolkit/shapes.ts";
+import { counted, type Evaluate, inGroup, reads, SECOND_KEY } from "../toolkit/shapes.ts";
 
 const EMBEDDED_BYTES_MAX = 44;
 const LARGE_ENCODINGS = {
@@ -21,13 +21,47 @@ const LARGE_ENCODINGS = {
 const NO_FREQUENCY =
   "-ERR An LFU maxmemory policy is not selected, access frequency not tracked.\r\n";
 
-export const OBJECT: Commands = {
-  "object|encoding": about((item, view) => bulk(encodingOf(item, view))),
-  "object|refcount": about(() => integer(1)),
-  // There are no access times, and 0 keeps a tool that deletes idle keys from deleting any.
-  "object|idletime": about(() => integer(0)),
-  "object|freq": about(() => NO_FREQUENCY),
-};
+export const OBJECT = inGroup("generic", {
+  object: {
+    summary: "Describes a key in the terms of Redis.",
+    since: "2.2.3",
+    helpSince: "6.2.0",
+    level: 5,
+  },
+  "object|encoding": {
+    summary: "Names the encoding that Redis would choose for a value.",
+    syntax: "key",
+    since: "2.2.3",
+    level: 5,
+    keyFlags: ["RO"],
+    ...about((item, view) => bulk(encodingOf(item, view))),
+  },
+  "object|refcount": {
+    summary: "Returns 1 for a key that exists, because values are not shared.",
+    syntax: "key",
+    since: "2.2.3",
+    level: 5,
+    keyFlags: ["RO"],
+    ...about(() => integer(1)),
+  },
+  "object|idletime": {
+    summary: "Returns 0 for a key that exists; kvnode keeps no access times.",
+    syntax: "key",
+    since: "2.2.3",
+    level: 5,
+    keyFlags: ["RO"],
+    // There are no access times, and 0 keeps a tool that deletes idle keys from deleting any.
+    ...about(() => integer(0)),
+  },
+  "object|freq": {
+    summary: "Fails for a key that exists, because accesses are not counted.",
+    syntax: "key",
+    since: "4.0.0",
+    level: 5,
+    keyFlags: ["RO"],
+    ...about(() => NO_FREQUENCY),
+  },
+});
 
 function about(describe: (item: Item, view: View) => Reply): Command {
   const evaluate: Evaluate = ([, , key], session, view) => {

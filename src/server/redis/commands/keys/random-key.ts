@@ -16,21 +16,27 @@ import { clientKey } from "#core/entries/keys/databases.ts";
 import { storedPrefix } from "#core/entries/keys/internal-keys.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fromBytes, isNil, keyBulk, nil, type Reply } from "../../resp/reply.ts";
-import type { Client, Commands, Session } from "../../session/client.ts";
+import type { Client, InScript, Session } from "../../session/client.ts";
 import type { Rewind } from "../../session/rewind.ts";
 import { callBy } from "../toolkit/plans.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
+import { listedPrefix } from "./script-listing.ts";
 
 /** How many extra keys a page may have, to make up for those that are left out. */
 const SKIPPED_MAX = 250;
 /** After this many expired keys, the search goes on in time slices. */
 const TRIED_MAX = 100;
 
-export const RANDOM_KEY: Commands = {
-  randomkey: atNode(1, randomKey, { inMulti: "lists", evaluate }),
-};
+export const RANDOM_KEY = inGroup("generic", {
+  randomkey: {
+    summary: "Picks one of the database's keys.",
+    since: "1.0.0",
+    level: 5,
+    ...atNode(1, randomKey, { inMulti: "lists", evaluate, inScript: pickInScript }),
+  },
+});
 
-export function pickByRank(session: Session, view: View, prefix: string, tries = Infinity): Reply {
+function pickByRank(session: Session, view: View, prefix: string, tries = Infinity): Reply {
   const keys = view.listing.around(prefix, Math.random()).take(tries);
   const key = keys.find((one) => view.listed(one));
   return key === undefined ? nil(session.protocol) : keyBulk(clientKey(key));
@@ -39,6 +45,10 @@ export function pickByRank(session: Session, view: View, prefix: string, tries =
 function evaluate(_: Args, session: Session, view: View): Reply {
   const prefix = storedPrefix(session.database, session.token?.prefix ?? "");
   return pickByRank(session, view, prefix, TRIED_MAX);
+}
+
+function pickInScript(_: Args, script: InScript): Reply {
+  return pickByRank(script, script.view, listedPrefix(script));
 }
 
 /** A local pick is synchronous, so that the replies to a pipeline share one write. */

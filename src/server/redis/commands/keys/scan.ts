@@ -2,9 +2,11 @@
 
 import { compileKeyGlob, prefixOfGlob } from "#base/glob.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
+import { storedKey } from "#core/entries/keys/databases.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import {
+  array,
   bulk,
   fail,
   integer,
@@ -13,10 +15,12 @@ import {
   keyBulk,
   type Reply,
 } from "../../resp/reply.ts";
-import type { Client, Commands } from "../../session/client.ts";
+import type { Client, InScript } from "../../session/client.ts";
+import { Cursors } from "../../session/cursors.ts";
 import type { Rewind } from "../../session/rewind.ts";
 import { toInteger } from "../toolkit/arguments.ts";
-import { atNode, typeNameOf } from "../toolkit/shapes.ts";
+import { atNode, inGroup, typeNameOf } from "../toolkit/shapes.ts";
+import { listedPrefix, walkInScript } from "./script-listing.ts";
 
 /** A page takes well under one time slice. */
 const PAGE_MAX = 250;
@@ -34,11 +38,31 @@ interface Range {
 
 const ALL = { pattern: "*", after: null, limit: Number.POSITIVE_INFINITY };
 
-export const SCANS: Commands = {
-  scan: atNode(-2, scan, { inMulti: "lists" }),
-  keys: atNode(2, keys, { inMulti: "lists" }),
-  dbsize: atNode(1, count, { inMulti: "lists" }),
-};
+export const SCANS = inGroup("generic", {
+  scan: {
+    summary: "Lists keys in order, page by page.",
+    syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type]",
+    since: "2.8.0",
+    level: 5,
+    ...atNode(-2, scan, { inMulti: "lists", inScript: scanInScript }),
+  },
+  keys: {
+    summary: "Lists the keys that match a glob, in one reply.",
+    syntax: "pattern",
+    since: "1.0.0",
+    level: 5,
+    categories: ["keyspace", "dangerous"],
+    ...atNode(2, keys, { inMulti: "lists", inScript: keysInScript }),
+  },
+  dbsize: {
+    summary: "Counts the database's keys.",
+    since: "1.0.0",
+    group: "server",
+    level: 5,
+    categories: ["keyspace"],
+    ...atNode(1, count, { inMulti: "lists", inScript: countInScript }),
+  },
+});
 
 export function toCursor(arg = ""): number {
   if (!/^\d{1,20}$/.test(arg)) fail("invalid cursor");
@@ -136,4 +160,25 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
     }
     if (after === null || left <= 0) return after;
   }
+}
+
+const scriptCursors = new Cursors();
+
+function scanInScript(args: Args, script: InScript): Reply {
+  const [cursor, prefix] = [toCursor(args[1]), script.token?.prefix];
+  const { pattern, limit, type } = scanOptionsOf(args.slice(2), "keys");
+  const { keys, next } = walkInScript(script, pattern, scriptCursors.keyOf(cursor, prefix), limit);
+  const typeOf = (key: string) =>
+    typeNameOf({ value: "", type: script.view.listed(storedKey(script.database, key))?.type });
+  const found = type === undefined ? keys : keys.filter((key) => typeOf(key) === type);
+  const onward = next === null ? 0 : scriptCursors.after(next, prefix);
+  return array([bulk(String(onward)), array(found.map(keyBulk))]);
+}
+
+function keysInScript([, pattern = ""]: Args, script: InScript): Reply {
+  return array(walkInScript(script, pattern).keys.map(keyBulk));
+}
+
+function countInScript(_: Args, script: InScript): Reply {
+  return integer(script.view.listing.count(listedPrefix(script)));
 }

@@ -20,9 +20,9 @@ import {
   type Reply,
   set,
 } from "../../resp/reply.ts";
-import type { Client, Command, Commands, Plan, Session } from "../../session/client.ts";
+import type { Client, Command, Plan, Session } from "../../session/client.ts";
 import { auditOf } from "../keys/flush.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { kill, scriptPlan } from "./scripts.ts";
 
 /** A call names its function in the place of a script's SHA-1, after one of these marks. */
@@ -30,16 +30,74 @@ export const CALL_MARKS = { any: "+", readOnly: "=" } as const;
 
 const FCALL = { kind: "script", arity: -3, needs: "read" } as const;
 
-export const FUNCTIONS: Commands = {
-  fcall: { ...FCALL, plan: (args, session) => planCall(args, session, true) },
-  fcall_ro: { ...FCALL, plan: (args, session) => planCall(args, session, false) },
-  "function|load": changing(-3, loadOf),
-  "function|delete": changing(3, ([, , text = ""]) => ({ do: "delete", text })),
-  "function|flush": changing(-2, flushOf),
-  "function|list": atNode(-2, list),
-  "function|stats": atNode(2, stats),
-  "function|kill": atNode(2, kill, { needs: "write" }),
-};
+export const FUNCTIONS = inGroup("scripting", {
+  fcall: {
+    summary: "Runs a function at the leader.",
+    syntax: "function numkeys [key [key ...]] [arg [arg ...]]",
+    since: "7.0.0",
+    level: 5,
+    ...FCALL,
+    plan: (args, session) => planCall(args, session, true),
+  },
+  fcall_ro: {
+    summary: "Runs a function that only reads.",
+    syntax: "function numkeys [key [key ...]] [arg [arg ...]]",
+    since: "7.0.0",
+    level: 5,
+    flags: ["readonly"],
+    keyFlags: ["RO access"],
+    ...FCALL,
+    plan: (args, session) => planCall(args, session, false),
+  },
+  function: {
+    summary: "Manages libraries of functions.",
+    since: "7.0.0",
+    helpSince: "7.0.0",
+    level: 5,
+    refusedAsUnknown: true,
+  },
+  "function|load": {
+    summary: "Stores a library and returns its name.",
+    syntax: "[REPLACE] function-code",
+    since: "7.0.0",
+    level: 5,
+    flags: ["denyoom"],
+    ...changing(-3, loadOf),
+  },
+  "function|delete": {
+    summary: "Removes a library with its functions.",
+    syntax: "library-name",
+    since: "7.0.0",
+    level: 5,
+    ...changing(3, ([, , text = ""]) => ({ do: "delete", text })),
+  },
+  "function|flush": {
+    summary: "Removes all libraries.",
+    syntax: "[ASYNC | SYNC]",
+    since: "7.0.0",
+    level: 5,
+    ...changing(-2, flushOf),
+  },
+  "function|list": {
+    summary: "Describes the libraries.",
+    syntax: "[LIBRARYNAME library-name-pattern] [WITHCODE]",
+    since: "7.0.0",
+    level: 5,
+    ...atNode(-2, list),
+  },
+  "function|stats": {
+    summary: "Counts the libraries and their functions.",
+    since: "7.0.0",
+    level: 5,
+    ...atNode(2, stats),
+  },
+  "function|kill": {
+    summary: "Has nothing to stop, because a function ends when its budget is spent.",
+    since: "7.0.0",
+    level: 5,
+    ...atNode(2, kill, { needs: "write" }),
+  },
+});
 
 function planCall(args: Args, session: Session, mayWrite: boolean): Plan {
   const [, name = "", count = ""] = args;

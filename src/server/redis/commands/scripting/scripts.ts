@@ -18,30 +18,93 @@ import {
   ReplyError,
 } from "../../resp/reply.ts";
 import { isCompileError, scriptOf } from "../../scripts/cache.ts";
-import type { Client, Commands, Plan, Session } from "../../session/client.ts";
+import type { Client, Plan, Session } from "../../session/client.ts";
 import type { Found } from "../../session/keyspace.ts";
 import { toInteger, toKey } from "../toolkit/arguments.ts";
 import { callBy } from "../toolkit/plans.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
 
 const SHA_LENGTH = 40;
 
 /** The token's role applies to each command of the script instead. */
 const SCRIPT = { kind: "script", arity: -3, needs: "read" } as const;
 
-export const SCRIPTS: Commands = {
-  eval: { ...SCRIPT, plan: (args, session) => bySource(args, session, true) },
-  eval_ro: { ...SCRIPT, plan: (args, session) => bySource(args, session, false) },
-  evalsha: { ...SCRIPT, prepare, plan: (args, session) => bySha(args, session, true) },
-  evalsha_ro: { ...SCRIPT, prepare, plan: (args, session) => bySha(args, session, false) },
-  "script|load": atNode(3, load, { prepare: loadEarly }),
-  "script|exists": atNode(-3, exists),
-  "script|flush": atNode(-2, flush, {
-    needs: "write",
-    check: (_, { server }) => checkJoined(server.peers),
-  }),
-  "script|kill": atNode(2, kill, { needs: "write" }),
-};
+export const SCRIPTS = inGroup("scripting", {
+  eval: {
+    summary: "Runs Lua code atomically at the leader.",
+    syntax: "script numkeys [key [key ...]] [arg [arg ...]]",
+    since: "2.6.0",
+    level: 5,
+    ...SCRIPT,
+    plan: (args, session) => bySource(args, session, true),
+  },
+  eval_ro: {
+    summary: "Like EVAL, but refuses writes.",
+    syntax: "script numkeys [key [key ...]] [arg [arg ...]]",
+    since: "7.0.0",
+    level: 5,
+    flags: ["readonly"],
+    keyFlags: ["RO access"],
+    ...SCRIPT,
+    plan: (args, session) => bySource(args, session, false),
+  },
+  evalsha: {
+    summary: "Runs a loaded script.",
+    syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]",
+    since: "2.6.0",
+    level: 5,
+    ...SCRIPT,
+    prepare,
+    plan: (args, session) => bySha(args, session, true),
+  },
+  evalsha_ro: {
+    summary: "Like EVALSHA, but refuses writes.",
+    syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]",
+    since: "7.0.0",
+    level: 5,
+    flags: ["readonly"],
+    keyFlags: ["RO access"],
+    ...SCRIPT,
+    prepare,
+    plan: (args, session) => bySha(args, session, false),
+  },
+  script: {
+    summary: "Manages loaded scripts.",
+    since: "2.6.0",
+    helpSince: "5.0.0",
+    level: 5,
+  },
+  "script|load": {
+    summary: "Stores a script for EVALSHA and returns its digest.",
+    syntax: "script",
+    since: "2.6.0",
+    level: 5,
+    ...atNode(3, load, { prepare: loadEarly }),
+  },
+  "script|exists": {
+    summary: "Reports which of the scripts are loaded.",
+    syntax: "sha1 [sha1 ...]",
+    since: "2.6.0",
+    level: 5,
+    ...atNode(-3, exists),
+  },
+  "script|flush": {
+    summary: "Forgets all loaded scripts.",
+    syntax: "[ASYNC | SYNC]",
+    since: "2.6.0",
+    level: 5,
+    ...atNode(-2, flush, {
+      needs: "write",
+      check: (_, { server }) => checkJoined(server.peers),
+    }),
+  },
+  "script|kill": {
+    summary: "Has nothing to stop, because a script ends when its budget is spent.",
+    since: "2.6.0",
+    level: 5,
+    ...atNode(2, kill, { needs: "write" }),
+  },
+});
 
 /** The commands that added their script to the cache. A pipeline may plan them more than once. */
 const introducing = new WeakSet<Args>();

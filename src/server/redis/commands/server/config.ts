@@ -10,21 +10,44 @@ import { DATABASES } from "#core/entries/keys/databases.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { bulk, fail, map, OK, type Reply } from "../../resp/reply.ts";
-import type { Client, Commands, Server, Session } from "../../session/client.ts";
+import type { Client, Server, Session } from "../../session/client.ts";
 import { auditOf } from "../keys/flush.ts";
 import { evaluateAtLeader } from "../toolkit/at-leader.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { policyOf, resetStatistics } from "./info.ts";
 
 const NOTIFY = "notify-keyspace-events";
 /** This partition is written last and answers reads, so an incomplete change never looks done. */
 const FIRST = 0;
 
-export const CONFIG: Commands = {
-  "config|get": atNode(-3, get, { evaluate }),
-  "config|set": atNode(-4, set, { needs: "admin", evaluate }),
-  "config|resetstat": atNode(2, resetStatistics, { needs: "admin" }),
-};
+export const CONFIG = inGroup("server", {
+  config: {
+    summary: "Reads and changes settings.",
+    since: "2.0.0",
+    helpSince: "5.0.0",
+    level: 5,
+  },
+  "config|get": {
+    summary: "Returns the settings that match a glob.",
+    syntax: "parameter [parameter ...]",
+    since: "2.0.0",
+    level: 5,
+    ...atNode(-3, get, { evaluate }),
+  },
+  "config|set": {
+    summary: "Sets notify-keyspace-events at all nodes.",
+    syntax: "parameter value [parameter value ...]",
+    since: "2.0.0",
+    level: 5,
+    ...atNode(-4, set, { needs: "admin", evaluate }),
+  },
+  "config|resetstat": {
+    summary: "Sets the counters in this node's INFO to zero.",
+    since: "2.0.0",
+    level: 5,
+    ...atNode(2, resetStatistics, { needs: "admin" }),
+  },
+});
 
 function settingsOf({ server, database }: Client): Record<string, string | number> {
   const { memory } = server.service.status();

@@ -13,18 +13,30 @@ import type { NodeStatus } from "#core/contracts/api/status.ts";
 import { ALL_DATABASES } from "#core/entries/keys/databases.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, bulk, OK, type Reply, verbatim } from "../../resp/reply.ts";
-import type { Commands, Session } from "../../session/client.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import type { Session } from "../../session/client.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
 
 const EVERY_SECTION = ["all", "everything"];
 const RUN_ID = randomBytes(20).toString("hex");
 
-export const INFO: Commands = {
-  info: atNode(-1, info),
-  time: atNode(1, time),
-};
+export const INFO = inGroup("server", {
+  info: {
+    summary: "Reports this node's state and counters.",
+    syntax: "[section [section ...]]",
+    since: "1.0.0",
+    level: 5,
+    categories: ["dangerous"],
+    ...atNode(-1, info, { inScript: info }),
+  },
+  time: {
+    summary: "Reads this node's wall clock.",
+    since: "2.6.0",
+    level: 5,
+    ...atNode(1, time, { inScript: time }),
+  },
+});
 
-export function info(args: Args, client: Session): Reply {
+function info(args: Args, client: Session): Reply {
   const asked = args.slice(1).map((arg) => arg.toLowerCase());
   const wantsAll = asked.some((name) => EVERY_SECTION.includes(name));
   const wantsDefault = asked.length === 0 || asked.includes("default");
@@ -38,7 +50,7 @@ export function info(args: Args, client: Session): Reply {
   return verbatim(client.protocol, sections.join("\r\n"));
 }
 
-export function time(): Reply {
+function time(): Reply {
   const nowMs = Date.now();
   return array([Math.floor(nowMs / 1_000), (nowMs % 1_000) * 1_000].map(String).map(bulk));
 }

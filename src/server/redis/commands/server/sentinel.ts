@@ -3,24 +3,70 @@ import { createHash } from "node:crypto";
 import type { Args } from "../../resp/parser.ts";
 import { array, bulk, fail, integer, map, nil, type Reply, ReplyError } from "../../resp/reply.ts";
 import { type Endpoint, textOf } from "../../sentinel/endpoint.ts";
-import type { Client, Commands } from "../../session/client.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import type { Client } from "../../session/client.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
 
-export const SENTINEL: Commands = {
-  role: atNode(1, role),
-  "sentinel|get-master-addr-by-name": atNode(3, masterAddress),
-  "sentinel|master": byName(async (client) =>
-    describeMaster(client, (await masterFor(client)) ?? namesNobody(client)),
-  ),
-  // redis-py goes on to the next sentinel after an empty list, but not after an error.
-  "sentinel|masters": atNode(2, async (_, client) => {
-    const master = await masterFor(client);
-    return array(master === undefined ? [] : [describeMaster(client, master)]);
-  }),
-  "sentinel|sentinels": byName(describeOthers),
-  "sentinel|replicas": byName(() => array([])),
-  "sentinel|slaves": byName(() => array([])),
-};
+export const SENTINEL = inGroup("server", {
+  role: {
+    summary: "Reports this node as a master, because every node accepts writes.",
+    since: "2.8.12",
+    level: 5,
+    ...atNode(1, role),
+  },
+  sentinel: {
+    summary: "Tells clients which node to connect to.",
+    since: "2.8.4",
+    helpSince: "6.2.0",
+    level: 5,
+  },
+  "sentinel|get-master-addr-by-name": {
+    summary: "Returns the leader's host and port.",
+    syntax: "master-name",
+    since: "2.8.4",
+    level: 5,
+    ...atNode(3, masterAddress),
+  },
+  "sentinel|master": {
+    summary: "Describes the leader.",
+    syntax: "master-name",
+    since: "2.8.4",
+    level: 5,
+    ...byName(async (client) =>
+      describeMaster(client, (await masterFor(client)) ?? namesNobody(client)),
+    ),
+  },
+  "sentinel|masters": {
+    summary: "Describes the leader, in a list of one.",
+    since: "2.8.4",
+    level: 5,
+    // redis-py goes on to the next sentinel after an empty list, but not after an error.
+    ...atNode(2, async (_, client) => {
+      const master = await masterFor(client);
+      return array(master === undefined ? [] : [describeMaster(client, master)]);
+    }),
+  },
+  "sentinel|sentinels": {
+    summary: "Describes the other nodes that have a Redis port.",
+    syntax: "master-name",
+    since: "2.8.4",
+    level: 5,
+    ...byName(describeOthers),
+  },
+  "sentinel|replicas": {
+    summary: "Returns an empty list, because every node is a master.",
+    syntax: "master-name",
+    since: "5.0.0",
+    level: 5,
+    ...byName(() => array([])),
+  },
+  "sentinel|slaves": {
+    summary: "The older name of SENTINEL REPLICAS.",
+    syntax: "master-name",
+    since: "2.8.0",
+    level: 5,
+    ...byName(() => array([])),
+  },
+});
 
 /** A loopback address, or the path of the Unix socket. */
 const ON_THIS_MACHINE = /^(::1$|(::ffff:)?127\.|\/)/i;

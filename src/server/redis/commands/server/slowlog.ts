@@ -3,19 +3,41 @@ import type { SlowRequest } from "#core/contracts/api/answers.ts";
 import { badSubcommand } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, bulk, integer, keyBulk, OK, type Reply } from "../../resp/reply.ts";
-import type { Client, Commands } from "../../session/client.ts";
+import type { Client } from "../../session/client.ts";
 import { toCount } from "../toolkit/arguments.ts";
-import { atNode } from "../toolkit/shapes.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
 
 const ADMIN = { needs: "admin" } as const;
 const DEFAULT_COUNT = 10;
 const INVALID_COUNT = "ERR count should be greater than or equal to -1";
 
-export const SLOWLOG: Commands = {
-  "slowlog|get": atNode(-2, get, ADMIN),
-  "slowlog|len": atNode(2, (_, { server }) => integer(server.slowLog.requests().length), ADMIN),
-  "slowlog|reset": atNode(2, reset, ADMIN),
-};
+export const SLOWLOG = inGroup("server", {
+  slowlog: {
+    summary: "Inspects this node's slow requests.",
+    since: "2.2.12",
+    helpSince: "6.2.0",
+    level: 5,
+  },
+  "slowlog|get": {
+    summary: "Returns the latest slow requests.",
+    syntax: "[count]",
+    since: "2.2.12",
+    level: 5,
+    ...atNode(-2, get, ADMIN),
+  },
+  "slowlog|len": {
+    summary: "Counts the recorded slow requests.",
+    since: "2.2.12",
+    level: 5,
+    ...atNode(2, (_, { server }) => integer(server.slowLog.requests().length), ADMIN),
+  },
+  "slowlog|reset": {
+    summary: "Forgets the recorded slow requests.",
+    since: "2.2.12",
+    level: 5,
+    ...atNode(2, reset, ADMIN),
+  },
+});
 
 function get([, , asked, ...others]: Args, { server }: Client): Reply {
   if (others.length > 0) throw badSubcommand(["SLOWLOG", "GET"]);

@@ -9,12 +9,12 @@ import type { Scored } from "#core/entries/collections/sortable.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, integer, type Reply, ReplyError } from "../../resp/reply.ts";
-import type { Command, Commands, Session } from "../../session/client.ts";
+import type { Command, Session } from "../../session/client.ts";
 import { parseDouble } from "../../values/double-text.ts";
 import { lookedUp, ranksOf } from "../collections/collection-parts.ts";
 import { toInteger, toKey } from "../toolkit/arguments.ts";
 import { changes, stores } from "../toolkit/events.ts";
-import { reads, TWO_KEYS, writes } from "../toolkit/shapes.ts";
+import { inGroup, reads, TWO_KEYS, writes } from "../toolkit/shapes.ts";
 import { membersOf, openSorted, store } from "./scores.ts";
 
 type By = "rank" | "score" | "lex";
@@ -29,20 +29,99 @@ interface Form {
   readonly stores?: true;
 }
 
-export const SORTED_RANGES: Commands = {
-  zcount: counting("score"),
-  zlexcount: counting("lex"),
-  zrange: listing({}),
-  zrevrange: listing({ by: "rank", reverse: true }),
-  zrangebyscore: listing({ by: "score", reverse: false }),
-  zrevrangebyscore: listing({ by: "score", reverse: true }),
-  zrangebylex: listing({ by: "lex", reverse: false }),
-  zrevrangebylex: listing({ by: "lex", reverse: true }),
-  zrangestore: writes(-5, stores("z zrangestore"), storeRange, TWO_KEYS),
-  zremrangebyrank: removing("rank"),
-  zremrangebyscore: removing("score"),
-  zremrangebylex: removing("lex"),
-};
+export const SORTED_RANGES = inGroup("sorted-set", {
+  zcount: {
+    summary: "Counts the members between two scores.",
+    syntax: "key min max",
+    since: "2.0.0",
+    level: 5,
+    ...counting("score"),
+  },
+  zlexcount: {
+    summary: "Counts the members between two names, if all scores are equal.",
+    syntax: "key min max",
+    since: "2.8.9",
+    level: 5,
+    ...counting("lex"),
+  },
+  zrange: {
+    summary: "Lists the members between two ranks, scores or names.",
+    syntax: "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
+    since: "1.2.0",
+    level: 5,
+    ...listing({}),
+  },
+  zrevrange: {
+    summary: "Like ZRANGE with REV.",
+    syntax: "key start stop [WITHSCORES]",
+    since: "1.2.0",
+    level: 5,
+    ...listing({ by: "rank", reverse: true }),
+  },
+  zrangebyscore: {
+    summary: "Like ZRANGE with BYSCORE.",
+    syntax: "key min max [WITHSCORES] [LIMIT offset count]",
+    since: "1.0.5",
+    level: 5,
+    ...listing({ by: "score", reverse: false }),
+  },
+  zrevrangebyscore: {
+    summary: "Like ZRANGE with BYSCORE REV.",
+    syntax: "key max min [WITHSCORES] [LIMIT offset count]",
+    since: "2.2.0",
+    level: 5,
+    ...listing({ by: "score", reverse: true }),
+  },
+  zrangebylex: {
+    summary: "Like ZRANGE with BYLEX.",
+    syntax: "key min max [LIMIT offset count]",
+    since: "2.8.9",
+    level: 5,
+    ...listing({ by: "lex", reverse: false }),
+  },
+  zrevrangebylex: {
+    summary: "Like ZRANGE with BYLEX REV.",
+    syntax: "key max min [LIMIT offset count]",
+    since: "2.8.9",
+    level: 5,
+    ...listing({ by: "lex", reverse: true }),
+  },
+  zrangestore: {
+    summary: "Saves the result of ZRANGE.",
+    syntax: "destination source min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
+    since: "6.2.0",
+    level: 5,
+    keyFlags: ["OW update", "RO access"],
+    ...writes(-5, stores("z zrangestore"), storeRange, TWO_KEYS),
+  },
+  zremrangebyrank: {
+    summary: "Removes the members between two ranks.",
+    syntax: "key start stop",
+    since: "2.0.0",
+    level: 5,
+    keyFlags: ["RW delete"],
+    removes: true,
+    ...removing("rank"),
+  },
+  zremrangebyscore: {
+    summary: "Removes the members between two scores.",
+    syntax: "key min max",
+    since: "1.2.0",
+    level: 5,
+    keyFlags: ["RW delete"],
+    removes: true,
+    ...removing("score"),
+  },
+  zremrangebylex: {
+    summary: "Removes the members between two names, if all scores are equal.",
+    syntax: "key min max",
+    since: "2.8.9",
+    level: 5,
+    keyFlags: ["RW delete"],
+    removes: true,
+    ...removing("lex"),
+  },
+});
 
 function counting(by: By): Command {
   return reads(4, ([, key, min, max], session, view) => {

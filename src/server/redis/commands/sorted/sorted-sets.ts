@@ -6,7 +6,7 @@ import { fromSortable, type Scored, toScored } from "#core/entries/collections/s
 import { syntaxError, wrongArity } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, echoed, fail, integer, nil, type Reply } from "../../resp/reply.ts";
-import type { Command, Commands, Session } from "../../session/client.ts";
+import type { Command, Session } from "../../session/client.ts";
 import { formatDouble } from "../../values/double-text.ts";
 import {
   bulkOrNil,
@@ -19,7 +19,7 @@ import {
 import { blockingOnKeys, multiPop, type Popped } from "../collections/pops.ts";
 import { toCount, toInteger, toValue } from "../toolkit/arguments.ts";
 import { changes, notify, OWN_EVENTS } from "../toolkit/events.ts";
-import { reads, writes } from "../toolkit/shapes.ts";
+import { inGroup, reads, writes } from "../toolkit/shapes.ts";
 import { membersOf, openSorted, pairsOf, scoreOrNil, toScore } from "./scores.ts";
 
 const POPPED: Popped = {
@@ -32,28 +32,140 @@ const ADD_FLAG = /^(?:nx|xx|gt|lt|ch|incr)$/i;
 
 type AddFlags = Record<"nx" | "xx" | "gt" | "lt" | "ch" | "incr", boolean>;
 
-export const SORTED_SETS: Commands = {
-  zcard: reading(openSorted, 2, (set) => integer(set.size)),
-  zscore: reading(openSorted, 3, (set, [, , member = ""], session) =>
-    scoreOrNil(set.score(member), session),
-  ),
-  zmscore: reading(openSorted, -3, (set, args, session) =>
-    array(args.slice(2).map((member) => scoreOrNil(set.score(member), session))),
-  ),
-  zrank: ranking(false),
-  zrevrank: ranking(true),
-  zrandmember: reads(-2, random),
-  zscan: scanning(openSorted, ({ name, value }) => [name, formatDouble(fromSortable(value))]),
-  zadd: writes(-4, OWN_EVENTS, adding(false)),
-  zincrby: writes(4, OWN_EVENTS, adding(true)),
-  zrem: deleting(openSorted, "z zrem"),
-  zpopmin: popping("first"),
-  zpopmax: popping("last"),
-  bzpopmin: poppingFirst("first"),
-  bzpopmax: poppingFirst("last"),
-  zmpop: multiPop(POPPED, false),
-  bzmpop: multiPop(POPPED, true),
-};
+export const SORTED_SETS = inGroup("sorted-set", {
+  zcard: {
+    summary: "Counts the members.",
+    syntax: "key",
+    since: "1.2.0",
+    level: 5,
+    keyFlags: ["RO"],
+    ...reading(openSorted, 2, (set) => integer(set.size)),
+  },
+  zscore: {
+    summary: "Returns a member's score.",
+    syntax: "key member",
+    since: "1.2.0",
+    level: 5,
+    ...reading(openSorted, 3, (set, [, , member = ""], session) =>
+      scoreOrNil(set.score(member), session),
+    ),
+  },
+  zmscore: {
+    summary: "Returns each member's score, or nil for one that is absent.",
+    syntax: "key member [member ...]",
+    since: "6.2.0",
+    level: 5,
+    ...reading(openSorted, -3, (set, args, session) =>
+      array(args.slice(2).map((member) => scoreOrNil(set.score(member), session))),
+    ),
+  },
+  zrank: {
+    summary: "Counts the members that come before this one.",
+    syntax: "key member [WITHSCORE]",
+    since: "2.0.0",
+    level: 5,
+    ...ranking(false),
+  },
+  zrevrank: {
+    summary: "Counts the members that come after this one.",
+    syntax: "key member [WITHSCORE]",
+    since: "2.0.0",
+    level: 5,
+    ...ranking(true),
+  },
+  zrandmember: {
+    summary: "Picks members at random.",
+    syntax: "key [count [WITHSCORES]]",
+    since: "6.2.0",
+    level: 5,
+    ...reads(-2, random),
+  },
+  zscan: {
+    summary: "Returns a page of members with their scores.",
+    syntax: "key cursor [MATCH pattern] [COUNT count]",
+    since: "2.8.0",
+    level: 5,
+    ...scanning(openSorted, ({ name, value }) => [name, formatDouble(fromSortable(value))]),
+  },
+  zadd: {
+    summary: "Stores members with their scores and counts the new ones.",
+    syntax: "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
+    since: "1.2.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    ...writes(-4, OWN_EVENTS, adding(false)),
+  },
+  zincrby: {
+    summary: "Adds a number to a member's score.",
+    syntax: "key amount member",
+    since: "1.2.0",
+    level: 5,
+    ...writes(4, OWN_EVENTS, adding(true)),
+  },
+  zrem: {
+    summary: "Removes members and counts those that existed.",
+    syntax: "key member [member ...]",
+    since: "1.2.0",
+    level: 5,
+    keyFlags: ["RW delete"],
+    removes: true,
+    ...deleting(openSorted, "z zrem"),
+  },
+  zpopmin: {
+    summary: "Takes members from the low end.",
+    syntax: "key [count]",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...popping("first"),
+  },
+  zpopmax: {
+    summary: "Takes members from the high end.",
+    syntax: "key [count]",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...popping("last"),
+  },
+  bzpopmin: {
+    summary: "Like ZPOPMIN on the first key that has a member, or waits.",
+    syntax: "key [key ...] timeout",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...poppingFirst("first"),
+  },
+  bzpopmax: {
+    summary: "Like ZPOPMAX on the first key that has a member, or waits.",
+    syntax: "key [key ...] timeout",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...poppingFirst("last"),
+  },
+  zmpop: {
+    summary: "Takes members from the first key that has any.",
+    syntax: "numkeys key [key ...] <MIN | MAX> [COUNT count]",
+    since: "7.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...multiPop(POPPED, false),
+  },
+  bzmpop: {
+    summary: "Like ZMPOP, but waits.",
+    syntax: "timeout numkeys key [key ...] <MIN | MAX> [COUNT count]",
+    since: "7.0.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...multiPop(POPPED, true),
+  },
+});
 
 function ranking(reverse: boolean): Command {
   return reads(-3, ([name = "", key, member = "", option, ...others], session, view) => {

@@ -14,10 +14,10 @@ import type { Scored } from "#core/entries/collections/sortable.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, integer, type Reply } from "../../resp/reply.ts";
-import type { Command, Commands, Session } from "../../session/client.ts";
+import type { Command, Session } from "../../session/client.ts";
 import { toCount, toInteger, toKey } from "../toolkit/arguments.ts";
 import { stores } from "../toolkit/events.ts";
-import { reads, writes } from "../toolkit/shapes.ts";
+import { inGroup, reads, writes } from "../toolkit/shapes.ts";
 import { membersOf, store, toScore } from "./scores.ts";
 
 type Combine = (operands: readonly Operand[], weighting: Weighting, limit: number) => Scored[];
@@ -25,15 +25,68 @@ type Option = "WEIGHTS" | "AGGREGATE" | "WITHSCORES" | "LIMIT";
 
 const WEIGHTED = ["WEIGHTS", "AGGREGATE"] as const;
 
-export const SORTED_UNIONS: Commands = {
-  zunion: listing(weightedUnion, [...WEIGHTED, "WITHSCORES"]),
-  zinter: listing(weightedIntersection, [...WEIGHTED, "WITHSCORES"]),
-  zdiff: listing(scoredDifference, ["WITHSCORES"]),
-  zintercard: listing(weightedIntersection, ["LIMIT"], ({ length }) => integer(length)),
-  zunionstore: storing(weightedUnion, WEIGHTED, "z zunionstore"),
-  zinterstore: storing(weightedIntersection, WEIGHTED, "z zinterstore"),
-  zdiffstore: storing(scoredDifference, [], "z zdiffstore"),
-};
+export const SORTED_UNIONS = inGroup("sorted-set", {
+  zunion: {
+    summary: "Lists the members that are in any of the keys, with combined scores.",
+    syntax:
+      "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] " +
+      "[WITHSCORES]",
+    since: "6.2.0",
+    level: 5,
+    ...listing(weightedUnion, [...WEIGHTED, "WITHSCORES"]),
+  },
+  zinter: {
+    summary: "Lists the members that are in all of the keys, with combined scores.",
+    syntax:
+      "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] " +
+      "[WITHSCORES]",
+    since: "6.2.0",
+    level: 5,
+    ...listing(weightedIntersection, [...WEIGHTED, "WITHSCORES"]),
+  },
+  zdiff: {
+    summary: "Lists the members that are only in the first key.",
+    syntax: "numkeys key [key ...] [WITHSCORES]",
+    since: "6.2.0",
+    level: 5,
+    ...listing(scoredDifference, ["WITHSCORES"]),
+  },
+  zintercard: {
+    summary: "Counts the members that are in all keys.",
+    syntax: "numkeys key [key ...] [LIMIT limit]",
+    since: "7.0.0",
+    level: 5,
+    ...listing(weightedIntersection, ["LIMIT"], ({ length }) => integer(length)),
+  },
+  zunionstore: {
+    summary: "Saves the result of ZUNION.",
+    syntax:
+      "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] " +
+      "[AGGREGATE <SUM | MIN | MAX>]",
+    since: "2.0.0",
+    level: 5,
+    keyFlags: ["OW update", "RO access"],
+    ...storing(weightedUnion, WEIGHTED, "z zunionstore"),
+  },
+  zinterstore: {
+    summary: "Saves the result of ZINTER.",
+    syntax:
+      "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] " +
+      "[AGGREGATE <SUM | MIN | MAX>]",
+    since: "2.0.0",
+    level: 5,
+    keyFlags: ["OW update", "RO access"],
+    ...storing(weightedIntersection, WEIGHTED, "z zinterstore"),
+  },
+  zdiffstore: {
+    summary: "Saves the result of ZDIFF.",
+    syntax: "destination numkeys key [key ...]",
+    since: "6.2.0",
+    level: 5,
+    keyFlags: ["OW update", "RO access"],
+    ...storing(scoredDifference, [], "z zdiffstore"),
+  },
+});
 
 function listing(combine: Combine, allowed: readonly Option[], reply = inOrder): Command {
   function evaluate(args: Args, session: Session, view: View): Reply {

@@ -6,10 +6,10 @@ import { nextId, type StreamEntry, type StreamId } from "#core/entries/collectio
 import { badSubcommand } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, integer, OK, type Reply, ReplyError } from "../../resp/reply.ts";
-import type { Command, Commands, Session } from "../../session/client.ts";
+import type { Command, Session } from "../../session/client.ts";
 import { toInteger, toKey } from "../toolkit/arguments.ts";
 import { changes, type EventRule, OWN_EVENTS } from "../toolkit/events.ts";
-import { type Evaluate, movableKeys, SECOND_KEY, writes } from "../toolkit/shapes.ts";
+import { type Evaluate, inGroup, movableKeys, SECOND_KEY, writes } from "../toolkit/shapes.ts";
 import { byStream, parseRead } from "./stream-reads.ts";
 import { openStream, toId, toIdOrEnd } from "./streams.ts";
 
@@ -17,31 +17,85 @@ import { openStream, toId, toIdOrEnd } from "./streams.ts";
 const DROPPED_MAX = 450_000;
 const DELIVERED_MAX = 100_000;
 
-export const STREAM_GROUPS: Commands = {
-  "xgroup|create": writes(-5, changes("t xgroup-create"), create, SECOND_KEY),
-  "xgroup|setid": writes(-5, changes("t xgroup-setid"), setId, SECOND_KEY),
-  "xgroup|destroy": managing(4, changes("t xgroup-destroy"), (group) => {
-    if (group.exists) droppable(group).destroy();
-    return group.exists;
-  }),
-  // Several commands create consumers, so ConsumerGroup sends that event.
-  "xgroup|createconsumer": managing(5, OWN_EVENTS, (group, args) => {
-    const isNew = !existing(group, args).hasConsumer(toName(args[4]));
-    if (isNew) group.setSeen(toName(args[4]), group.stream.view.timeOfDayMs);
-    return isNew;
-  }),
-  "xgroup|delconsumer": managing(5, changes("t xgroup-delconsumer"), (group, args) =>
-    droppable(existing(group, args), toName(args[4])).deleteConsumer(toName(args[4])),
-  ),
-  xreadgroup: writes(-7, OWN_EVENTS, read, {
-    ...movableKeys((args) => parseRead(args, true).names),
-    blocking: {
-      type: "stream",
-      timeoutMs: (args) => parseRead(args, true).timeoutMs,
-      group: (args) => parseRead(args, true).group,
-    },
-  }),
-};
+export const STREAM_GROUPS = inGroup("stream", {
+  xgroup: {
+    summary: "Manages consumer groups.",
+    since: "5.0.0",
+    helpSince: "5.0.0",
+    level: 5,
+  },
+  "xgroup|create": {
+    summary: "Adds a group that delivers the entries after an ID, or with $, only future ones.",
+    syntax: "key group id [MKSTREAM] [ENTRIESREAD entries-read]",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW insert"],
+    ...writes(-5, changes("t xgroup-create"), create, SECOND_KEY),
+  },
+  "xgroup|setid": {
+    summary: "Makes a group continue after an ID.",
+    syntax: "key group id [ENTRIESREAD entries-read]",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    removes: true,
+    ...writes(-5, changes("t xgroup-setid"), setId, SECOND_KEY),
+  },
+  "xgroup|destroy": {
+    summary: "Removes a group with its consumers and pending entries.",
+    syntax: "key group",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW delete"],
+    removes: true,
+    ...managing(4, changes("t xgroup-destroy"), (group) => {
+      if (group.exists) droppable(group).destroy();
+      return group.exists;
+    }),
+  },
+  "xgroup|createconsumer": {
+    summary: "Adds a consumer without reading.",
+    syntax: "key group consumer",
+    since: "6.2.0",
+    level: 5,
+    keyFlags: ["RW insert"],
+    // Several commands create consumers, so ConsumerGroup sends that event.
+    ...managing(5, OWN_EVENTS, (group, args) => {
+      const isNew = !existing(group, args).hasConsumer(toName(args[4]));
+      if (isNew) group.setSeen(toName(args[4]), group.stream.view.timeOfDayMs);
+      return isNew;
+    }),
+  },
+  "xgroup|delconsumer": {
+    summary: "Removes a consumer with its pending entries.",
+    syntax: "key group consumer",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW delete"],
+    removes: true,
+    ...managing(5, changes("t xgroup-delconsumer"), (group, args) =>
+      droppable(existing(group, args), toName(args[4])).deleteConsumer(toName(args[4])),
+    ),
+  },
+  xreadgroup: {
+    summary: "Delivers new entries if the ID is >, or else the consumer's pending ones.",
+    syntax:
+      "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] " +
+      "id [id ...]",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RO access"],
+    removes: true,
+    ...writes(-7, OWN_EVENTS, read, {
+      ...movableKeys((args) => parseRead(args, true).names),
+      blocking: {
+        type: "stream",
+        timeoutMs: (args) => parseRead(args, true).timeoutMs,
+        group: (args) => parseRead(args, true).group,
+      },
+    }),
+  },
+});
 
 export function toName(arg = ""): string {
   if (arg.length <= GROUP_NAME_BYTES_MAX) return arg;

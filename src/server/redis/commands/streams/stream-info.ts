@@ -16,29 +16,53 @@ import {
   type Protocol,
   type Reply,
 } from "../../resp/reply.ts";
-import type { Commands, ViewCommand } from "../../session/client.ts";
+import type { ViewCommand } from "../../session/client.ts";
 import { toInteger } from "../toolkit/arguments.ts";
-import { reads, SECOND_KEY } from "../toolkit/shapes.ts";
+import { inGroup, reads, SECOND_KEY } from "../toolkit/shapes.ts";
 import { existing, toName } from "./stream-groups.ts";
 import { msSince } from "./stream-pending.ts";
 import { entriesOf, entryBytes } from "./stream-reads.ts";
 import { idBulk, openStream } from "./streams.ts";
 
-export const STREAM_INFO: Commands = {
-  // Only the leader knows when consumers last polled.
-  "xinfo|stream": describing(-3, describeStream, { local: false }),
-  "xinfo|consumers": describing(4, describeConsumers, { local: false }),
-  "xinfo|groups": describing(3, (stream, _, protocol) => {
-    const describe = (group: ConsumerGroup) =>
-      map(protocol, {
-        name: echoed(group.name),
-        consumers: integer(group.countConsumers()),
-        pending: integer(group.countPending()),
-        ...positionOf(group, protocol),
-      });
-    return array(groupsOf(stream).map(describe));
-  }),
-};
+export const STREAM_INFO = inGroup("stream", {
+  xinfo: {
+    summary: "Describes streams and their groups.",
+    since: "5.0.0",
+    helpSince: "5.0.0",
+    level: 5,
+  },
+  "xinfo|stream": {
+    summary: "Describes a stream, optionally with all its groups.",
+    syntax: "key [FULL [COUNT count]]",
+    since: "5.0.0",
+    level: 5,
+    // Only the leader knows when consumers last polled.
+    ...describing(-3, describeStream, { local: false }),
+  },
+  "xinfo|consumers": {
+    summary: "Reports each consumer's idle time and number of pending entries.",
+    syntax: "key group",
+    since: "5.0.0",
+    level: 5,
+    ...describing(4, describeConsumers, { local: false }),
+  },
+  "xinfo|groups": {
+    summary: "Reports each group's position, lag and number of pending entries.",
+    syntax: "key",
+    since: "5.0.0",
+    level: 5,
+    ...describing(3, (stream, _, protocol) => {
+      const describe = (group: ConsumerGroup) =>
+        map(protocol, {
+          name: echoed(group.name),
+          consumers: integer(group.countConsumers()),
+          pending: integer(group.countPending()),
+          ...positionOf(group, protocol),
+        });
+      return array(groupsOf(stream).map(describe));
+    }),
+  },
+});
 
 function describing(arity: number, describe: typeof describeStream, more?: Partial<ViewCommand>) {
   const evaluate: ViewCommand["evaluate"] = (args, session, view) => {

@@ -12,11 +12,11 @@ import {
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, echoed, fail, integer, nil, type Reply, ReplyError } from "../../resp/reply.ts";
-import type { Commands, Session } from "../../session/client.ts";
+import type { Session } from "../../session/client.ts";
 import { lengthOf } from "../collections/collection-parts.ts";
 import { toInteger } from "../toolkit/arguments.ts";
 import { OWN_EVENTS } from "../toolkit/events.ts";
-import { reads, writes } from "../toolkit/shapes.ts";
+import { inGroup, reads, writes } from "../toolkit/shapes.ts";
 import { noKeyOrGroup, toName } from "./stream-groups.ts";
 import { entriesOf, toEnd, toStart } from "./stream-reads.ts";
 import { idBulk, openStream, toId } from "./streams.ts";
@@ -24,19 +24,51 @@ import { idBulk, openStream, toId } from "./streams.ts";
 /** XAUTOCLAIM looks at this many pending entries for each one that it may claim. */
 const SCANNED_PER_CLAIM = 10;
 
-export const STREAM_PENDING: Commands = {
-  xack: writes(-4, OWN_EVENTS, (args, session, view) => {
-    const group = new ConsumerGroup(openStream(args[1], session, view), toName(args[2]));
-    const ids = group.exists ? args.slice(3).map((arg) => toId(arg)) : [];
-    return integer(ids.filter((id) => group.acknowledge(id)).length);
-  }),
-  xpending: reads(-3, (args, session, view) => {
-    if (args.length === 3) return summary(open(args, session, view), session);
-    return array(view.work.passing(args, () => rowsOf(args, session, view), lengthOf));
-  }),
-  xclaim: writes(-6, OWN_EVENTS, claimNamed),
-  xautoclaim: writes(-6, OWN_EVENTS, claimOldest),
-};
+export const STREAM_PENDING = inGroup("stream", {
+  xack: {
+    summary: "Marks pending entries as processed.",
+    syntax: "key group id [id ...]",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    removes: true,
+    ...writes(-4, OWN_EVENTS, (args, session, view) => {
+      const group = new ConsumerGroup(openStream(args[1], session, view), toName(args[2]));
+      const ids = group.exists ? args.slice(3).map((arg) => toId(arg)) : [];
+      return integer(ids.filter((id) => group.acknowledge(id)).length);
+    }),
+  },
+  xpending: {
+    summary: "Counts or lists the entries that were delivered but not acknowledged.",
+    syntax: "key group [[IDLE min-idle-time] start end count [consumer]]",
+    since: "5.0.0",
+    level: 5,
+    ...reads(-3, (args, session, view) => {
+      if (args.length === 3) return summary(open(args, session, view), session);
+      return array(view.work.passing(args, () => rowsOf(args, session, view), lengthOf));
+    }),
+  },
+  xclaim: {
+    summary: "Takes over these pending entries.",
+    syntax:
+      "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] " +
+      "[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    removes: true,
+    ...writes(-6, OWN_EVENTS, claimNamed),
+  },
+  xautoclaim: {
+    summary: "Takes over pending entries that have been idle for long enough.",
+    syntax: "key group consumer min-idle-time start [COUNT count] [JUSTID]",
+    since: "6.2.0",
+    level: 5,
+    keyFlags: ["RW delete"],
+    removes: true,
+    ...writes(-6, OWN_EVENTS, claimOldest),
+  },
+});
 
 /** The time may come from a leader whose clock is ahead. */
 export function msSince(timeMs: number, nowMs: number): number {

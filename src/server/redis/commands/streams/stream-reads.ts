@@ -23,21 +23,46 @@ import {
   type Reply,
   ReplyError,
 } from "../../resp/reply.ts";
-import type { Command, Commands, Session } from "../../session/client.ts";
+import type { Command, Session } from "../../session/client.ts";
 import { lookedUp, reading } from "../collections/collection-parts.ts";
 import { toBlockMs, toInteger } from "../toolkit/arguments.ts";
-import { movableKeys, reads } from "../toolkit/shapes.ts";
+import { inGroup, movableKeys, reads } from "../toolkit/shapes.ts";
 import { openStream, toId, toIdOrEnd } from "./streams.ts";
 
-export const STREAM_READS: Commands = {
-  xlen: reading(openStream, 2, (stream) => integer(stream.size)),
-  xrange: ranging(false),
-  xrevrange: ranging(true),
-  xread: reads(-4, read, {
-    ...movableKeys((args) => parseRead(args, false).names),
-    blocking: { type: "stream", timeoutMs: (args) => parseRead(args, false).timeoutMs, pinned },
-  }),
-};
+export const STREAM_READS = inGroup("stream", {
+  xlen: {
+    summary: "Counts the entries.",
+    syntax: "key",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RO"],
+    ...reading(openStream, 2, (stream) => integer(stream.size)),
+  },
+  xrange: {
+    summary: "Lists the entries between two IDs, oldest first.",
+    syntax: "key first last [COUNT count]",
+    since: "5.0.0",
+    level: 5,
+    ...ranging(false),
+  },
+  xrevrange: {
+    summary: "Lists the entries between two IDs, newest first.",
+    syntax: "key last first [COUNT count]",
+    since: "5.0.0",
+    level: 5,
+    ...ranging(true),
+  },
+  xread: {
+    summary: "Lists each stream's entries after an ID, and can wait for one.",
+    syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
+    since: "5.0.0",
+    level: 5,
+    ...reads(-4, read, {
+      ...movableKeys((args) => parseRead(args, false).names),
+      blocking: { type: "stream", timeoutMs: (args) => parseRead(args, false).timeoutMs, pinned },
+    }),
+  },
+});
 
 export function entriesOf(entries: readonly StreamEntry[], protocol?: Protocol): Reply {
   let reply = `*${entries.length}\r\n`;

@@ -13,29 +13,61 @@ import {
 import { syntaxError, wrongArity } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { echoed, fail, integer, nil, OK, type Reply, ReplyError } from "../../resp/reply.ts";
-import type { Commands, Session } from "../../session/client.ts";
+import type { Session } from "../../session/client.ts";
 import { toInteger, toKey, toValue } from "../toolkit/arguments.ts";
 import { changes, notify, OWN_EVENTS } from "../toolkit/events.ts";
-import { writes } from "../toolkit/shapes.ts";
+import { inGroup, writes } from "../toolkit/shapes.ts";
 
 /** How many entries a trim with `~` removes at most without LIMIT, as in Redis. */
 const DEFAULT_LIMIT = 10_000;
 /** A trim leaves the rest of its request's limits to the other commands of a script or MULTI. */
 const SHARE = { xadd: 1 / 2, xtrim: 0.99 } as const;
 
-export const STREAMS: Commands = {
-  xadd: writes(-5, OWN_EVENTS, add),
-  xtrim: writes(-4, changes("t xtrim"), (args, session, view) => {
-    const { trim } = parseOptions(args, "xtrim");
-    return integer(trim(openStream(args[1], session, view)));
-  }),
-  xdel: writes(-3, changes("t xdel"), (args, session, view) => {
-    const stream = openStream(args[1], session, view);
-    const ids = stream.exists ? args.slice(2).map((arg) => toId(arg)) : [];
-    return integer(ids.filter((id) => stream.deleteEntry(id)).length);
-  }),
-  xsetid: writes(-3, changes("t xsetid"), setId),
-};
+export const STREAMS = inGroup("stream", {
+  xadd: {
+    summary: "Adds an entry and returns its ID, which is generated if given as *.",
+    syntax:
+      "key [NOMKSTREAM] [<MAXLEN | MINID> [operator] threshold [LIMIT count]] id field value " +
+      "[field value ...]",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    ...writes(-5, OWN_EVENTS, add),
+  },
+  xtrim: {
+    summary: "Removes the oldest entries; with the operator ~, only a limited number.",
+    syntax: "key <MAXLEN | MINID> [operator] threshold [LIMIT count]",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW delete"],
+    removes: true,
+    ...writes(-4, changes("t xtrim"), (args, session, view) => {
+      const { trim } = parseOptions(args, "xtrim");
+      return integer(trim(openStream(args[1], session, view)));
+    }),
+  },
+  xdel: {
+    summary: "Removes entries and counts those that existed.",
+    syntax: "key id [id ...]",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW delete"],
+    removes: true,
+    ...writes(-3, changes("t xdel"), (args, session, view) => {
+      const stream = openStream(args[1], session, view);
+      const ids = stream.exists ? args.slice(2).map((arg) => toId(arg)) : [];
+      return integer(ids.filter((id) => stream.deleteEntry(id)).length);
+    }),
+  },
+  xsetid: {
+    summary: "Sets the ID that new entries must exceed.",
+    syntax: "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]",
+    since: "5.0.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    ...writes(-3, changes("t xsetid"), setId),
+  },
+});
 
 export function openStream(key: string | undefined, session: Session, view: View): Stream {
   return new Stream(view, toKey(key, session));

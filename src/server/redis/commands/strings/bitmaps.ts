@@ -8,7 +8,7 @@ import { isCollection, sliceOf } from "#core/entries/formats/value.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, fail, integer, nil, type Reply, ReplyError } from "../../resp/reply.ts";
-import type { Commands, Session } from "../../session/client.ts";
+import type { Session } from "../../session/client.ts";
 import {
   type BitRange,
   bitAt,
@@ -21,36 +21,82 @@ import {
 } from "../../values/bitmap.ts";
 import { toInteger, toKey } from "../toolkit/arguments.ts";
 import { edits, stores } from "../toolkit/events.ts";
-import { readString, reads, writes } from "../toolkit/shapes.ts";
+import { inGroup, readString, reads, writes } from "../toolkit/shapes.ts";
 
 const BAD_OFFSET = "ERR bit offset is not an integer or out of range";
 const BAD_TYPE =
   "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but " +
   "i64 is.";
 
-export const BITMAPS: Commands = {
-  getbit: reads(3, ([, name, at], session, view) => {
-    const offset = toOffset(at);
-    return integer(bitAt(readString(name, session, view) ?? "", offset));
-  }),
-  setbit: writes(4, edits("$ setbit"), ([, name, at, bit], session, view) => {
-    const start = toOffset(at);
-    if (bit !== "0" && bit !== "1") fail("bit is not an integer or out of range");
-    const field: Field = { verb: "SET", start, width: 1, operand: BigInt(bit) };
-    return runFields(name, [field], session, view)[0] as Reply;
-  }),
-  bitcount: reads(-2, bitCount),
-  bitpos: reads(-3, bitPosition),
-  bitop: writes(-4, stores("$ set"), bitOperation, { keys: [2, -1, 1] }),
-  bitfield: writes(-2, edits("$ setbit"), (args, session, view) =>
-    array(runFields(args[1], toFields(args), session, view)),
-  ),
-  bitfield_ro: reads(-2, (args, session, view) => {
-    const fields = toFields(args);
-    if (endOfWrites(fields) === 0) return array(runFields(args[1], fields, session, view));
-    fail("BITFIELD_RO only supports the GET subcommand");
-  }),
-};
+export const BITMAPS = inGroup("bitmap", {
+  getbit: {
+    summary: "Returns one bit of a value.",
+    syntax: "key offset",
+    since: "2.2.0",
+    level: 5,
+    ...reads(3, ([, name, at], session, view) => {
+      const offset = toOffset(at);
+      return integer(bitAt(readString(name, session, view) ?? "", offset));
+    }),
+  },
+  setbit: {
+    summary: "Stores one bit and returns the one it replaces.",
+    syntax: "key offset value",
+    since: "2.2.0",
+    level: 5,
+    ...writes(4, edits("$ setbit"), ([, name, at, bit], session, view) => {
+      const start = toOffset(at);
+      if (bit !== "0" && bit !== "1") fail("bit is not an integer or out of range");
+      const field: Field = { verb: "SET", start, width: 1, operand: BigInt(bit) };
+      return runFields(name, [field], session, view)[0] as Reply;
+    }),
+  },
+  bitcount: {
+    summary: "Counts the bits that are 1.",
+    syntax: "key [start end [BYTE | BIT]]",
+    since: "2.6.0",
+    level: 5,
+    ...reads(-2, bitCount),
+  },
+  bitpos: {
+    summary: "Returns the offset of the first 0 or 1.",
+    syntax: "key bit [start [end [BYTE | BIT]]]",
+    since: "2.8.7",
+    level: 5,
+    ...reads(-3, bitPosition),
+  },
+  bitop: {
+    summary: "Stores the AND, OR, XOR or NOT of values.",
+    syntax: "operation destination key [key ...]",
+    since: "2.6.0",
+    level: 5,
+    keyFlags: ["OW update", "RO access"],
+    ...writes(-4, stores("$ set"), bitOperation, { keys: [2, -1, 1] }),
+  },
+  bitfield: {
+    summary: "Reads and changes integers within a value.",
+    syntax:
+      "key [<GET encoding offset | SET encoding offset value " +
+      "| INCRBY encoding offset increment | OVERFLOW mode> [operation ...]]",
+    since: "3.2.0",
+    level: 5,
+    keyFlags: (args) => [onlyGets(args) ? "RO access" : "RW access update"],
+    ...writes(-2, edits("$ setbit"), (args, session, view) =>
+      array(runFields(args[1], toFields(args), session, view)),
+    ),
+  },
+  bitfield_ro: {
+    summary: "Reads integers in a value.",
+    syntax: "key [GET encoding offset [GET encoding offset ...]]",
+    since: "6.0.0",
+    level: 5,
+    ...reads(-2, (args, session, view) => {
+      const fields = toFields(args);
+      if (endOfWrites(fields) === 0) return array(runFields(args[1], fields, session, view));
+      fail("BITFIELD_RO only supports the GET subcommand");
+    }),
+  },
+});
 
 function toOffset(arg: string | undefined, unitBits = 1): number {
   const offset = toInteger(arg, BAD_OFFSET) * unitBits;
@@ -201,4 +247,11 @@ function updated(old: bigint, { verb, width, operand, isSigned, overflow }: Fiel
   if (overflow === "FAIL") return undefined;
   const max = (1n << BigInt(isSigned ? width - 1 : width)) - 1n;
   return exact > max ? max : wrap(width, max + 1n);
+}
+
+/** Whether a BITFIELD has no operation that writes. Unlike `toFields`, it never throws. */
+function onlyGets(args: Args): boolean {
+  let at = 2;
+  while (/^(get|overflow)$/i.test(args[at] ?? "")) at += args[at]?.length === 3 ? 3 : 2;
+  return at === args.length;
 }

@@ -4,13 +4,29 @@ import type { Operation } from "#core/contracts/requests/operations.ts";
 import { WRONG_TYPE, wrongArity } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { integer, ReplyError } from "../../resp/reply.ts";
-import type { Commands, Plan } from "../../session/client.ts";
-import { planWrite } from "../toolkit/shapes.ts";
+import type { Plan } from "../../session/client.ts";
+import { inGroup, planWrite } from "../toolkit/shapes.ts";
 
-export const CONDITIONAL_DELETES: Commands = {
-  delex: planWrite(-2, deleteIf),
-  delifeq: planWrite(3, (key, [, , value = ""]) => removal(key, "IFEQ", value, WRONG_TYPE)),
-};
+export const CONDITIONAL_DELETES = inGroup("string", {
+  delex: {
+    summary: "Removes a key if its value is, or is not, this one.",
+    syntax: "key [IFEQ value | IFNE value]",
+    since: "8.4.0",
+    level: 5,
+    keyFlags: ["RM delete"],
+    removes: true,
+    ...planWrite(-2, deleteIf),
+  },
+  delifeq: {
+    summary: "Valkey's name for DELEX with IFEQ.",
+    syntax: "key value",
+    since: "9.0.0",
+    level: 5,
+    keyFlags: ["RM delete"],
+    removes: true,
+    ...planWrite(3, (key, [, , value = ""]) => removal(key, "IFEQ", value, WRONG_TYPE)),
+  },
+});
 
 /** Returns the operation that skips the next `guards` unless the condition holds. */
 export function comparison(key: string, name: string, value: string, guards: number): Operation {

@@ -3,26 +3,56 @@ import { looksDecimal } from "#base/long-double.ts";
 import { bytesOf } from "#core/entries/formats/value.ts";
 import { WRONG_TYPE } from "../../resp/errors.ts";
 import { fail, type Reply, ReplyError } from "../../resp/reply.ts";
-import type { Commands, Plan } from "../../session/client.ts";
+import type { Plan } from "../../session/client.ts";
 import type { Found } from "../../session/keyspace.ts";
 import { NO_INTEGER, toInteger } from "../toolkit/arguments.ts";
-import { planWrite, valueOrNil } from "../toolkit/shapes.ts";
+import { inGroup, planWrite, valueOrNil } from "../toolkit/shapes.ts";
 
 const LOWEST = String(-(2n ** 63n));
 export const OVERFLOW = "ERR increment or decrement would overflow";
 export const NO_FLOAT = "ERR value is not a valid float";
 export const INFINITE = "ERR increment would produce NaN or Infinity";
 
-export const COUNTERS: Commands = {
-  incr: planWrite(2, (key) => increment(key, "1")),
-  decr: planWrite(2, (key) => increment(key, "-1")),
-  incrby: planWrite(3, (key, [, , by]) => increment(key, checked(by))),
-  decrby: planWrite(3, (key, [, , by]) => {
-    if (by === LOWEST) fail("decrement would overflow");
-    return increment(key, negated(checked(by)));
-  }),
-  incrbyfloat: planWrite(3, (key, [, , by = ""]) => addDecimal(key, by)),
-};
+export const COUNTERS = inGroup("string", {
+  incr: {
+    summary: "Adds 1 to a counter.",
+    syntax: "key",
+    since: "1.0.0",
+    level: 5,
+    ...planWrite(2, (key) => increment(key, "1")),
+  },
+  decr: {
+    summary: "Subtracts 1 from a counter.",
+    syntax: "key",
+    since: "1.0.0",
+    level: 5,
+    ...planWrite(2, (key) => increment(key, "-1")),
+  },
+  incrby: {
+    summary: "Adds an integer to a counter.",
+    syntax: "key increment",
+    since: "1.0.0",
+    level: 5,
+    ...planWrite(3, (key, [, , by]) => increment(key, checked(by))),
+  },
+  decrby: {
+    summary: "Subtracts an integer from a counter.",
+    syntax: "key decrement",
+    since: "1.0.0",
+    level: 5,
+    ...planWrite(3, (key, [, , by]) => {
+      if (by === LOWEST) fail("decrement would overflow");
+      return increment(key, negated(checked(by)));
+    }),
+  },
+  incrbyfloat: {
+    summary: "Adds a decimal number to a value.",
+    syntax: "key amount",
+    since: "2.6.0",
+    level: 5,
+    ...planWrite(3, (key, [, , by = ""]) => addDecimal(key, by)),
+  },
+});
 
 /** Returns the digits of a 64-bit integer, which a number could not hold exactly. */
 function checked(arg = ""): string {

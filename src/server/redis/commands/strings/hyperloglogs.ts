@@ -6,7 +6,7 @@ import type { View } from "#core/engine/view.ts";
 import type { Bytes } from "#core/entries/formats/value.ts";
 import type { Args } from "../../resp/parser.ts";
 import { integer, OK, type Reply } from "../../resp/reply.ts";
-import type { Commands, Session } from "../../session/client.ts";
+import type { Session } from "../../session/client.ts";
 import {
   countOf,
   denseRank,
@@ -17,13 +17,34 @@ import {
 } from "../../values/hyperloglog.ts";
 import { toKey, toValue } from "../toolkit/arguments.ts";
 import { edits } from "../toolkit/events.ts";
-import { ALL_KEYS, readString, reads, writes } from "../toolkit/shapes.ts";
+import { ALL_KEYS, inGroup, readString, reads, writes } from "../toolkit/shapes.ts";
 
-export const HYPERLOGLOGS: Commands = {
-  pfadd: writes(-2, edits("$ pfadd"), add),
-  pfcount: reads(-2, count, ALL_KEYS),
-  pfmerge: writes(-2, edits("$ pfadd"), merge, ALL_KEYS),
-};
+export const HYPERLOGLOGS = inGroup("hyperloglog", {
+  pfadd: {
+    summary: "Records elements in a HyperLogLog.",
+    syntax: "key [element [element ...]]",
+    since: "2.8.9",
+    level: 5,
+    keyFlags: ["RW insert"],
+    ...writes(-2, edits("$ pfadd"), add),
+  },
+  pfcount: {
+    summary: "Estimates how many distinct elements the keys have recorded together.",
+    syntax: "key [key ...]",
+    since: "2.8.9",
+    level: 5,
+    keyFlags: ["RW access"],
+    ...reads(-2, count, ALL_KEYS),
+  },
+  pfmerge: {
+    summary: "Adds other HyperLogLogs to the first.",
+    syntax: "destination [source [source ...]]",
+    since: "2.8.9",
+    level: 5,
+    keyFlags: ["RW access insert", "RO access"],
+    ...writes(-2, edits("$ pfadd"), merge, ALL_KEYS),
+  },
+});
 
 function add([, name, ...elements]: Args, session: Session, view: View): Reply {
   const key = toKey(name, session);

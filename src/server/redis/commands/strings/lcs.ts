@@ -5,15 +5,23 @@ import { isCollection, sliceOf } from "#core/entries/formats/value.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, echoed, fail, integer, map, type Reply } from "../../resp/reply.ts";
-import type { Commands, Session } from "../../session/client.ts";
+import type { Session } from "../../session/client.ts";
 import { commonRuns } from "../../values/subsequence.ts";
 import { toInteger, toKey } from "../toolkit/arguments.ts";
-import { readString, reads, TWO_KEYS } from "../toolkit/shapes.ts";
+import { inGroup, readString, reads, TWO_KEYS } from "../toolkit/shapes.ts";
 
 /** The largest table that Redis builds by default. */
 const CELLS_MAX = 2 ** 27;
 
-export const LCS: Commands = { lcs: reads(-3, lcs, TWO_KEYS) };
+export const LCS = inGroup("string", {
+  lcs: {
+    summary: "Returns the longest subsequence that two values share.",
+    syntax: "key key [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
+    since: "7.0.0",
+    level: 5,
+    ...reads(-3, lcs, TWO_KEYS),
+  },
+});
 
 function lcs(args: Args, session: Session, view: View): Reply {
   const [one = "", other = ""] = args.slice(1, 3).map((name) => {

@@ -8,7 +8,8 @@ import { isCollection } from "#core/entries/formats/value.ts";
 import { syntaxError, WRONG_TYPE, wrongArity } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, echoed, fail, integer, nil, OK, type Reply, ReplyError } from "../../resp/reply.ts";
-import type { Command, Commands, Plan, Session } from "../../session/client.ts";
+import type { Command, Plan, Session } from "../../session/client.ts";
+import type { KeyFlags } from "../../session/command-facts.ts";
 import type { Found } from "../../session/keyspace.ts";
 import {
   invalidExpiry,
@@ -23,6 +24,7 @@ import { edits } from "../toolkit/events.ts";
 import {
   counted,
   guarded,
+  inGroup,
   LOCAL_READ,
   planRead,
   planWrite,
@@ -42,34 +44,190 @@ const countFound: Plan["reply"] = (all, session) =>
   integer(all.filter((one) => counted(one, session).value !== undefined).length);
 const getRange: Command = { kind: "plan", arity: 4, ...LOCAL_READ, plan: range };
 
-export const STRINGS: Commands = {
-  get: { ...planRead(valueOrNil), fastPath: getStored },
-  mget: forEachKey(
-    "get",
-    (all, session) => array(all.map((one) => readValue(one, session))),
-    readValue,
-  ),
-  exists: forEachKey("type", countFound),
-  // Unlike its type, reading a key's length counts as a use.
-  touch: forEachKey("length", countFound),
-  type: planRead((found) => `+${typeNameOf(found)}\r\n`, "type"),
-  strlen: planRead((found) => integer(Number(stringIn(found))), "length"),
-  getrange: getRange,
-  substr: getRange,
-  set: planWrite(-3, set),
-  setnx: planWrite(3, (key, [, , value], session) => ifAbsent([put(key, value, session)])),
-  setex: setFor("setex", "EX"),
-  psetex: setFor("psetex", "PX"),
-  mset: setMany("mset", (operations) => ({ operations, reply: done })),
-  msetnx: setMany("msetnx", ifAbsent),
-  getset: planWrite(3, (key, [, , value], session) => getAnd(key, [put(key, value, session)])),
-  getdel: planWrite(2, (key) => getAnd(key, [{ do: "delete", key }])),
-  getex: planWrite(-2, getAndRenew),
-  append: planWrite(3, append),
-  setrange: writes(4, edits("$ setrange"), setRange),
-  del: remove,
-  unlink: remove,
-};
+export const STRINGS = inGroup("string", {
+  get: {
+    summary: "Returns a key's value.",
+    syntax: "key",
+    since: "1.0.0",
+    level: 5,
+    ...planRead(valueOrNil),
+    fastPath: getStored,
+  },
+  mget: {
+    summary: "Returns the value of each key, or nil for one that is absent.",
+    syntax: "key [key ...]",
+    since: "1.0.0",
+    level: 5,
+    ...forEachKey(
+      "get",
+      (all, session) => array(all.map((one) => readValue(one, session))),
+      readValue,
+    ),
+  },
+  exists: {
+    summary: "Counts how many of the keys are present.",
+    syntax: "key [key ...]",
+    since: "1.0.0",
+    group: "generic",
+    level: 5,
+    keyFlags: ["RO"],
+    ...forEachKey("type", countFound),
+  },
+  touch: {
+    summary: "Counts keys like EXISTS, which also counts as their use.",
+    syntax: "key [key ...]",
+    since: "3.2.1",
+    group: "generic",
+    level: 5,
+    keyFlags: ["RO"],
+    // Unlike its type, reading a key's length counts as a use.
+    ...forEachKey("length", countFound),
+  },
+  type: {
+    summary: "Names the kind of value that a key holds.",
+    syntax: "key",
+    since: "1.0.0",
+    group: "generic",
+    level: 5,
+    keyFlags: ["RO"],
+    ...planRead((found) => `+${typeNameOf(found)}\r\n`, "type"),
+  },
+  strlen: {
+    summary: "Returns how many bytes a value has.",
+    syntax: "key",
+    since: "2.2.0",
+    level: 5,
+    keyFlags: ["RO"],
+    ...planRead((found) => integer(Number(stringIn(found))), "length"),
+  },
+  getrange: {
+    summary: "Returns the bytes between two offsets, inclusive.",
+    syntax: "key start end",
+    since: "2.4.0",
+    level: 5,
+    ...getRange,
+  },
+  substr: {
+    summary: "An older name for GETRANGE.",
+    syntax: "key start end",
+    since: "1.0.0",
+    level: 5,
+    ...getRange,
+  },
+  set: {
+    summary: "Stores a value, optionally with a condition or a TTL.",
+    syntax:
+      "key value [NX | XX | IFEQ old-value | IFNE old-value] [GET] " +
+      "[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds " +
+      "| KEEPTTL]",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: keyFlagsOfSet,
+    ...planWrite(-3, set),
+  },
+  setnx: {
+    summary: "Stores a value unless the key exists.",
+    syntax: "key value",
+    since: "1.0.0",
+    level: 5,
+    keyFlags: ["OW insert"],
+    ...planWrite(3, (key, [, , value], session) => ifAbsent([put(key, value, session)])),
+  },
+  setex: {
+    summary: "Stores a value with a TTL in seconds.",
+    syntax: "key seconds value",
+    since: "2.0.0",
+    level: 5,
+    keyFlags: ["OW update"],
+    ...setFor("setex", "EX"),
+  },
+  psetex: {
+    summary: "Stores a value with a TTL in milliseconds.",
+    syntax: "key milliseconds value",
+    since: "2.6.0",
+    level: 5,
+    keyFlags: ["OW update"],
+    ...setFor("psetex", "PX"),
+  },
+  mset: {
+    summary: "Stores several values atomically.",
+    syntax: "key value [key value ...]",
+    since: "1.0.1",
+    level: 5,
+    keyFlags: ["OW update"],
+    ...setMany("mset", (operations) => ({ operations, reply: done })),
+  },
+  msetnx: {
+    summary: "Stores several values unless any of the keys exists.",
+    syntax: "key value [key value ...]",
+    since: "1.0.1",
+    level: 5,
+    keyFlags: ["OW insert"],
+    ...setMany("msetnx", ifAbsent),
+  },
+  getset: {
+    summary: "Stores a value and returns the one it replaces.",
+    syntax: "key value",
+    since: "1.0.0",
+    level: 5,
+    ...planWrite(3, (key, [, , value], session) => getAnd(key, [put(key, value, session)])),
+  },
+  getdel: {
+    summary: "Removes a key and returns the value it had.",
+    syntax: "key",
+    since: "6.2.0",
+    level: 5,
+    keyFlags: ["RW access delete"],
+    removes: true,
+    ...planWrite(2, (key) => getAnd(key, [{ do: "delete", key }])),
+  },
+  getex: {
+    summary: "Returns a value and changes its TTL.",
+    syntax:
+      "key [EX seconds | PX milliseconds | EXAT unix-time-seconds " +
+      "| PXAT unix-time-milliseconds | PERSIST]",
+    since: "6.2.0",
+    level: 5,
+    removes: true,
+    ...planWrite(-2, getAndRenew),
+  },
+  append: {
+    summary: "Adds bytes to the end of a value.",
+    syntax: "key value",
+    since: "2.0.0",
+    level: 5,
+    keyFlags: ["RW insert"],
+    ...planWrite(3, append),
+  },
+  setrange: {
+    summary: "Replaces bytes of a value, from an offset on.",
+    syntax: "key offset value",
+    since: "2.2.0",
+    level: 5,
+    keyFlags: ["RW update"],
+    ...writes(4, edits("$ setrange"), setRange),
+  },
+  del: {
+    summary: "Removes keys and counts those that existed.",
+    syntax: "key [key ...]",
+    since: "1.0.0",
+    group: "generic",
+    level: 5,
+    keyFlags: ["RM delete"],
+    removes: true,
+    ...remove,
+  },
+  unlink: {
+    summary: "The same as DEL.",
+    syntax: "key [key ...]",
+    since: "4.0.0",
+    group: "generic",
+    level: 5,
+    keyFlags: ["RM delete"],
+    removes: true,
+    ...remove,
+  },
+});
 
 function readValue(found: Found, session: Session): Reply {
   return valueOrNil(isCollection(counted(found, session).type) ? {} : found, session);
@@ -100,6 +258,10 @@ function set(key: string, args: Args, session: Session): Plan {
   if (compares) steps.unshift(comparison(key, compares, compared, steps.length));
   const operations = only === undefined ? steps : guarded([{ key, is: only }], steps);
   return gets ? getAnd(key, operations) : { operations, reply: okOrNil };
+}
+
+function keyFlagsOfSet(args: Args): KeyFlags {
+  return [args.slice(3).some((arg) => /^get$/i.test(arg)) ? "RW access update" : "OW update"];
 }
 
 function okOrNil(results: readonly Found[], { protocol }: Session): Reply {

@@ -15,67 +15,126 @@ import {
   type Reply,
   set,
 } from "../../resp/reply.ts";
-import type { Commands, NamedCommand } from "../../session/client.ts";
-import { runsInScripts } from "../scripting/script-commands.ts";
+import type { Commands, NamedCommand, NodeCommand } from "../../session/client.ts";
+import type { CommandGroup, KeyFlags, ParentFacts } from "../../session/command-facts.ts";
 import { keysOf } from "../toolkit/plans.ts";
-import { atNode } from "../toolkit/shapes.ts";
-import { MANUAL } from "./catalog.ts";
-import { keyFlagsOf } from "./key-flags.ts";
-import { REMOVALS } from "./removals.ts";
+import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { type Argument, parseSyntax } from "./syntax.ts";
 
-type Table = ReadonlyMap<string, NamedCommand>;
-type Find = (args: Args) => NamedCommand | "unknown" | "arity";
+export type Parent = ParentFacts & { readonly group: CommandGroup };
+
+interface Table {
+  readonly commands: ReadonlyMap<string, NamedCommand>;
+  readonly parents: ReadonlyMap<string, Parent>;
+  /** The names of both, without those of subcommands. */
+  readonly names: ReadonlySet<string>;
+  find(args: Args): NamedCommand | "unknown" | "arity";
+}
+
+type Run = NodeCommand["run"];
 
 const NO_KEYS = "-ERR The command has no key arguments\r\n";
 
-/** `table` and `names` (without subcommands) are filled later, as they include these commands. */
-export function commandsAbout(table: Table, names: ReadonlySet<string>, find: Find): Commands {
-  const exists = (name: string) => names.has(name) || table.has(name);
-  const asked = (args: Args) =>
-    args.length > 2 ? args.slice(2).map((arg) => arg.toLowerCase()) : [...names];
+/** `table` is filled later, as it includes these commands. */
+export function commandsAbout(table: Table): Commands {
+  const info: Run = (args, { protocol }) => describeAll(args, table, protocol);
+  const getKeys: Run = (args, { protocol }) => keysIn(args, table, protocol);
+  return inGroup("server", {
+    command: {
+      summary: "Returns the arity, flags and key positions of every command.",
+      since: "2.8.13",
+      helpSince: "5.0.0",
+      level: 5,
+      categories: ["connection"],
+      ...atNode(-1, info),
+    },
+    "command|info": {
+      summary: "Like COMMAND, for the named commands.",
+      syntax: "[command-name [command-name ...]]",
+      since: "2.8.13",
+      level: 5,
+      categories: ["connection"],
+      ...atNode(-2, info),
+    },
+    "command|docs": {
+      summary: "Returns summaries and syntax.",
+      syntax: "[command-name [command-name ...]]",
+      since: "7.0.0",
+      level: 5,
+      categories: ["connection"],
+      ...atNode(-2, (args, { protocol }) => documentAll(args, table, protocol)),
+    },
+    "command|getkeys": {
+      summary: "Tells which arguments of a command are keys.",
+      syntax: "command [arg [arg ...]]",
+      since: "2.8.13",
+      level: 5,
+      categories: ["connection"],
+      ...atNode(-3, getKeys),
+    },
+    "command|getkeysandflags": {
+      summary: "Also tells how each key is used.",
+      syntax: "command [arg [arg ...]]",
+      since: "7.0.0",
+      level: 5,
+      categories: ["connection"],
+      ...atNode(-3, getKeys),
+    },
+    "command|count": {
+      summary: "Counts the supported commands.",
+      since: "2.8.13",
+      level: 5,
+      categories: ["connection"],
+      ...atNode(2, () => integer(table.names.size)),
+    },
+    "command|list": {
+      summary: "Names the supported commands and subcommands.",
+      syntax: "[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern>]",
+      since: "7.0.0",
+      level: 5,
+      categories: ["connection"],
+      ...atNode(-2, (args) => list(args, table)),
+    },
+  });
+}
 
-  function info(args: Args, { protocol }: { protocol: Protocol }): Reply {
-    const one = (name: string) => (exists(name) ? infoOf(name, table, protocol) : nil(protocol));
-    return array(asked(args).map(one));
+/** The names after the subcommand, or else all. */
+function namesAsked(args: Args, { names }: Table): string[] {
+  return args.length > 2 ? args.slice(2).map((arg) => arg.toLowerCase()) : [...names];
+}
+
+function describeAll(args: Args, table: Table, protocol: Protocol): Reply {
+  const { commands, names } = table;
+  const one = (name: string) =>
+    names.has(name) || commands.has(name) ? infoOf(name, commands, protocol) : nil(protocol);
+  return array(namesAsked(args, table).map(one));
+}
+
+function documentAll(args: Args, table: Table, protocol: Protocol): Reply {
+  return map(protocol, docsOf([...new Set(namesAsked(args, table))], table, protocol));
+}
+
+function keysIn([, form = "", ...args]: Args, { names, find }: Table, protocol: Protocol): Reply {
+  const command = find(args);
+  if (command === "unknown") {
+    const lacksSubcommand = args.length === 1 && names.has(`${args[0]}`.toLowerCase());
+    return lacksSubcommand ? NO_KEYS : "-ERR Invalid command specified\r\n";
   }
-
-  function docs(args: Args, { protocol }: { protocol: Protocol }): Reply {
-    const found = [...new Set(asked(args))].filter(exists);
-    return map(protocol, docsOf(found, [...table.keys()], protocol));
+  if (command === "arity") return "-ERR Invalid number of arguments specified for command\r\n";
+  const keys = keyArguments(command, args);
+  if (keys.length > 0 || command.kind === "script") {
+    if (/^getkeys$/i.test(form)) return array(keys.map(echoed));
+    const [first, others = first] = keyFlagsOf(command, args);
+    const flagsAt = (at: number) => setOfFlags((at > 0 ? others : first).split(" "), protocol);
+    return array(keys.map((key, at) => array([echoed(key), flagsAt(at)])));
   }
+  return command.keys ? "-ERR Invalid arguments specified for command\r\n" : NO_KEYS;
+}
 
-  function getKeys([, form = "", ...args]: Args, { protocol }: { protocol: Protocol }): Reply {
-    const command = find(args);
-    if (command === "unknown") {
-      const lacksSubcommand = args.length === 1 && names.has(`${args[0]}`.toLowerCase());
-      return lacksSubcommand ? NO_KEYS : "-ERR Invalid command specified\r\n";
-    }
-    if (command === "arity") return "-ERR Invalid number of arguments specified for command\r\n";
-    const keys = keyArguments(command, args);
-    if (keys.length > 0 || command.kind === "script") {
-      if (/^getkeys$/i.test(form)) return array(keys.map(echoed));
-      const [first, others = first] = keyFlagsOf(command, args, protocol);
-      return array(keys.map((key, at) => array([echoed(key), (at > 0 ? others : first) ?? ""])));
-    }
-    return command.keys ? "-ERR Invalid arguments specified for command\r\n" : NO_KEYS;
-  }
-
-  function list([, , ...filter]: Args): Reply {
-    const matches = filterOf(filter.map((arg) => arg.toLowerCase()));
-    const all = [...names.union(table)];
-    return array(all.filter((name) => matches(name, table.get(name))).map(bulk));
-  }
-
-  return {
-    command: atNode(-1, info),
-    "command|info": atNode(-2, info),
-    "command|docs": atNode(-2, docs),
-    "command|getkeys": atNode(-3, getKeys),
-    "command|getkeysandflags": atNode(-3, getKeys),
-    "command|count": atNode(2, () => integer(names.size)),
-    "command|list": atNode(-2, list),
-  };
+function list([, , ...filter]: Args, { commands, names }: Table): Reply {
+  const matches = filterOf(filter.map((arg) => arg.toLowerCase()));
+  const all = [...names.union(commands)];
+  return array(all.filter((name) => matches(name, commands.get(name))).map(bulk));
 }
 
 function filterOf(args: Args): (name: string, command: NamedCommand | undefined) => boolean {
@@ -91,124 +150,114 @@ function filterOf(args: Args): (name: string, command: NamedCommand | undefined)
   return (_, command) => command !== undefined && categoriesOf(command).includes(value);
 }
 
-/** The ACL categories whose names differ from those of their groups in the manual. */
-const CATEGORIES: Readonly<Record<string, string>> = {
-  generic: "keyspace",
-  "sorted-set": "sortedset",
-  transactions: "transaction",
+/** The ACL categories of the groups that have none of the same name. */
+const CATEGORIES: Partial<Record<CommandGroup, readonly string[]>> = {
+  generic: ["keyspace"],
+  "sorted-set": ["sortedset"],
+  transactions: ["transaction"],
+  server: [],
 };
 
+function ownCategoriesOf({ categories, group }: NamedCommand): readonly string[] {
+  return categories ?? CATEGORIES[group] ?? [group];
+}
+
 function categoriesOf(command: NamedCommand): string[] {
-  const { typed, kind, needs } = command;
   const flags = flagsOf(command);
-  const group = /^(WAIT|COMMAND)/.test(typed) ? "connection" : (manualOf(command)?.group ?? "");
-  const belongs = {
-    read: flags.includes("readonly") && kind !== "script",
-    keyspace: /^(DBSIZE|FLUSH)/.test(typed),
-    dangerous: needs === "admin" || /^(FLUSH|KEYS|INFO|SORT)/.test(typed),
-  };
-  const types = typed.startsWith("SORT")
-    ? ["list", "set", "sortedset"]
-    : [CATEGORIES[group] ?? group];
   return [
-    ...(group === "server" || typed === "PUBSUB HELP" ? [] : types),
+    ...ownCategoriesOf(command),
     ...flags.filter((flag) => /^(write|admin|blocking)$/.test(flag)),
-    ...Object.entries(belongs).flatMap(([category, isIn]) => (isIn ? category : [])),
+    ...(flags.includes("readonly") && command.kind !== "script" ? ["read"] : []),
+    ...(command.needs === "admin" ? ["dangerous"] : []),
   ];
 }
 
-/** Redis reports shard channels in the place of keys. */
-const CHANNELS: Readonly<Record<string, readonly number[]>> = {
-  spublish: [1, 1, 1],
-  ssubscribe: [1, -1, 1],
-  sunsubscribe: [1, -1, 1],
-};
-
-function infoOf(name: string, table: Table, protocol: Protocol): Reply {
-  const command = table.get(name);
+function subcommandsOf(name: string, commands: Table["commands"]): string[] {
   const prefix = `${name}|`;
-  const own = [...table.keys()].filter((each) => each.startsWith(prefix));
+  return [...commands.keys()].filter((each) => each.startsWith(prefix));
+}
+
+function infoOf(name: string, commands: Table["commands"], protocol: Protocol): Reply {
+  const command = commands.get(name);
+  const own = subcommandsOf(name, commands);
   const none = set(protocol, []);
   return array([
     bulk(name),
     integer(command?.arity ?? -2),
-    set(protocol, command ? flagsOf(command).map((flag) => `+${flag}\r\n`) : []),
-    ...(command?.keys ?? CHANNELS[name] ?? [0, 0, 0]).map(integer),
+    setOfFlags(command ? flagsOf(command) : [], protocol),
+    ...(command?.keys ?? command?.shardChannels ?? [0, 0, 0]).map(integer),
     // ACL categories, tips and key specifications.
     ...[none, none, none],
-    own.length > 0 ? array(own.map((each) => infoOf(each, table, protocol))) : none,
+    own.length > 0 ? array(own.map((each) => infoOf(each, commands, protocol))) : none,
   ]);
 }
 
+function setOfFlags(flags: readonly string[], protocol: Protocol): Reply {
+  const lines = flags.map((flag) => `+${flag}\r\n`);
+  return set(protocol, lines);
+}
+
 function flagsOf(command: NamedCommand): string[] {
-  const { kind, needs, typed } = command;
-  const { group, syntax = "" } = manualOf(command) ?? {};
+  const { kind, needs, removes, syntax } = command;
   const isOnKeys = kind === "plan" || kind === "view";
   const lists = kind === "node" && command.inMulti === "lists";
   const flags = {
     write: needs === "write" && (isOnKeys || "planInMulti" in command),
-    readonly: needs === "read" && (isOnKeys || lists || typed.endsWith("_RO")),
-    denyoom: (needs === "write" && isOnKeys && !REMOVALS.has(typed)) || typed === "FUNCTION LOAD",
+    readonly: needs === "read" && (isOnKeys || lists),
+    denyoom: needs === "write" && isOnKeys && !removes,
     admin: needs === "admin",
-    pubsub: group === "pubsub" && !typed.endsWith(" HELP"),
+    pubsub: ownCategoriesOf(command).includes("pubsub"),
     noscript: !runsInScripts(command),
-    blocking: "blocking" in command || typed.startsWith("WAIT"),
+    blocking: "blocking" in command,
     no_auth: needs === "nothing",
     movablekeys: /numkeys|STREAMS|STORE key|BY pattern/.test(syntax),
   };
+  for (const stated of command.flags ?? []) flags[stated] = true;
   return Object.entries(flags).flatMap(([flag, isSet]) => (isSet ? flag : []));
+}
+
+export function runsInScripts(command: NamedCommand): boolean {
+  return command.kind === "node" ? command.inScript !== undefined : command.kind !== "script";
+}
+
+function keyFlagsOf({ keyFlags, kind, needs }: NamedCommand, args: Args): KeyFlags {
+  if (typeof keyFlags === "function") return keyFlags(args);
+  return keyFlags ?? [needs === "write" || kind === "script" ? "RW access update" : "RO access"];
 }
 
 /** The arguments that are keys, wherever the syntax puts them. None if they can't be located. */
 export function keyArguments(command: NamedCommand, args: Args): Args {
-  const words = manualOf(command)?.syntax.split(" ") ?? [];
+  const words = command.syntax.split(" ");
   if (words.includes("STREAMS")) {
     // A group or consumer may be named "streams".
     const first = /^group$/i.test(args[1] ?? "") ? 4 : 1;
     const start = 1 + args.findIndex((arg, at) => at >= first && /^streams$/i.test(arg));
     return start === 0 ? [] : args.slice(start, (start + args.length) >>> 1);
   }
-  const start = 1 + words.indexOf("numkeys");
-  if (start === 0) return keysOf(command, args);
-  const end = start + Number(args[start - 1]);
+  // The syntax leaves out the command's name.
+  const countAt = 1 + words.indexOf("numkeys");
+  if (countAt === 0) return keysOf(command, args);
+  const start = countAt + 1;
+  const end = start + Number(args[countAt]);
   const isValid = end > start && end <= args.length;
   return isValid ? [...keysOf(command, args), ...args.slice(start, end)] : [];
 }
 
-function manualOf({ typed }: NamedCommand) {
-  return DOCUMENTED.get(typed.toLowerCase().replace(" ", "|"));
-}
-
-const LINE = /^(\S+) ([A-Z_]+(?: (?!GROUP )[A-Z-]+)?)(.*?): (.+)$/gm;
-
-/** The manual's lines by command name, as the table writes it. */
-export const DOCUMENTED = new Map(
-  Object.entries(MANUAL).flatMap(([group, lines]) =>
-    [...lines.replaceAll("\n  ", " ").matchAll(LINE)].map(
-      ([, since = "", typed = "", syntax = "", summary = ""]) =>
-        [typed.toLowerCase().replace(" ", "|"), { summary, since, group, syntax }] as const,
-    ),
-  ),
-);
-
-/** Describes each of the `names`, with those of its subcommands that are in `supported`. */
-export function docsOf(
-  names: readonly string[],
-  supported: readonly string[],
-  protocol: Protocol,
-): Record<string, Reply> {
+/** Describes each of the `names`, with its subcommands. */
+function docsOf(names: readonly string[], table: Table, protocol: Protocol): Record<string, Reply> {
   const docs: Record<string, Reply> = {};
   for (const name of names) {
-    const line = DOCUMENTED.get(name);
-    if (line === undefined) continue;
-    const all = parseSyntax(line.syntax);
-    const own = supported.filter((each) => each.startsWith(`${name}|`));
+    const command = table.commands.get(name);
+    const row = command ?? table.parents.get(name);
+    if (row === undefined) continue;
+    const all = parseSyntax(command?.syntax ?? "");
+    const own = subcommandsOf(name, table.commands);
     docs[name] = map(protocol, {
-      summary: bulk(line.summary),
-      since: bulk(line.since),
-      group: bulk(line.group),
+      summary: bulk(row.summary),
+      since: bulk(row.since),
+      group: bulk(row.group),
       ...(all.length > 0 && { arguments: argumentsOf(all, protocol) }),
-      ...(own.length > 0 && { subcommands: map(protocol, docsOf(own, [], protocol)) }),
+      ...(own.length > 0 && { subcommands: map(protocol, docsOf(own, table, protocol)) }),
     });
   }
   return docs;

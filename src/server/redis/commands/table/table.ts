@@ -1,39 +1,62 @@
 /** Looks commands up by name, and adds those that describe the others: COMMAND and HELP. */
 
+import { invariant } from "#base/invariant.ts";
 import { wrongArity } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, fail, type Reply, ReplyError } from "../../resp/reply.ts";
 import type { Command, Commands, NamedCommand } from "../../session/client.ts";
 import { atNode } from "../toolkit/shapes.ts";
 import { CATALOG } from "./catalog.ts";
-import { commandsAbout } from "./command.ts";
+import { commandsAbout, type Parent } from "./command.ts";
 import { adviceFor } from "./refusals.ts";
 
 /** How many characters of the client's arguments an error message quotes. */
 const QUOTED_MAX = 128;
-/** Libraries recognize a missing feature by "unknown command", so these refusals begin with it. */
-const PARTLY_KNOWN = ["acl", "module", "function"];
+
+/** What a row may leave out. Every command gets these fields, so that they add no object shapes. */
+const DEFAULTS = {
+  summary: "",
+  syntax: "",
+  since: "",
+  group: "server",
+  level: 0,
+  categories: undefined,
+  flags: undefined,
+  keyFlags: undefined,
+  removes: false,
+} as const;
 
 const BY_NAME = new Map<string, NamedCommand>();
 const NAMES = new Set<string>();
-const WITH_SUBCOMMANDS = new Set<string>();
+export const PARENTS = new Map<string, Parent>();
 /** Commands without subcommands in lowercase and uppercase, so most lookups need no conversion. */
 const AS_WRITTEN = new Map<string, NamedCommand | undefined>();
 
-const OWN = commandsAbout(BY_NAME, NAMES, findCommand);
-for (const [name, command] of Object.entries({ ...CATALOG, ...OWN })) add(name, command);
+const OWN = commandsAbout({ commands: BY_NAME, parents: PARENTS, names: NAMES, find: findCommand });
+for (const [name, row] of Object.entries({ ...CATALOG, ...OWN })) add(name, row);
 for (const name of NAMES) {
-  if (WITH_SUBCOMMANDS.has(name)) add(`${name}|help`, atNode(2, help));
+  const parent = PARENTS.get(name);
+  if (parent !== undefined) add(`${name}|help`, helpOf(name, parent));
   else AS_WRITTEN.set(name, BY_NAME.get(name)).set(name.toUpperCase(), BY_NAME.get(name));
 }
 
-export const COMMANDS: Commands = Object.fromEntries(BY_NAME);
+/** The commands and subcommands that can be run. */
+export const COMMANDS: Readonly<Record<string, NamedCommand>> = Object.fromEntries(BY_NAME);
 
-function add(name: string, command: Command): void {
-  const [parent = name, subcommand] = name.split("|");
-  BY_NAME.set(name, { ...command, typed: asTyped(name) });
-  NAMES.add(parent);
-  if (subcommand !== undefined) WITH_SUBCOMMANDS.add(parent);
+function add(name: string, row: Commands[string]): void {
+  const [first = name, subcommand] = name.split("|");
+  invariant(
+    subcommand === undefined || PARENTS.has(first),
+    "a subcommand follows its parent's row",
+  );
+  NAMES.add(first);
+  if ("helpSince" in row) PARENTS.set(name, row);
+  if ("kind" in row) BY_NAME.set(name, { typed: asTyped(name), ...DEFAULTS, ...row });
+}
+
+function helpOf(name: string, { helpSince, group, level, categories }: Parent): Commands[string] {
+  const summary = `Lists the subcommands of ${asTyped(name)}.`;
+  return { summary, since: helpSince, group, level, categories, ...atNode(2, help) };
 }
 
 /** Looks up a command. Throws if it is unknown or has the wrong number of arguments. */
@@ -72,10 +95,10 @@ function nameOf([first = "", ...others]: Args): string {
   // Libraries compare this whole text to detect a standalone server.
   if (name === "cluster") fail("This instance has cluster support disabled");
   const advice = adviceFor(whole);
-  if (!NAMES.has(name) || (advice && PARTLY_KNOWN.includes(name))) {
+  if (!NAMES.has(name) || (advice && PARENTS.get(name)?.refusedAsUnknown)) {
     throw new ReplyError(unknown(first, others) + (advice ? `(${advice})` : ""));
   }
-  if (second === undefined || !WITH_SUBCOMMANDS.has(name)) return name;
+  if (second === undefined || !PARENTS.has(name)) return name;
   const shown = second.slice(0, QUOTED_MAX);
   const error = `ERR unknown subcommand '${shown}'. Try ${name.toUpperCase()} HELP.`;
   throw new ReplyError(advice ? `${error} ${advice}` : error);

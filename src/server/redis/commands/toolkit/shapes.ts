@@ -14,12 +14,15 @@ import type { Args } from "../../resp/parser.ts";
 import { echoed, integer, nil, type Reply, ReplyError } from "../../resp/reply.ts";
 import type {
   Command,
+  Commands,
   NodeCommand,
   Plan,
   PlannedCommand,
+  Row,
   Session,
   ViewCommand,
 } from "../../session/client.ts";
+import type { CommandGroup } from "../../session/command-facts.ts";
 import type { Found } from "../../session/keyspace.ts";
 import { toKey } from "./arguments.ts";
 import type { EventRule } from "./events.ts";
@@ -29,6 +32,11 @@ export const LOCAL_READ = { needs: "read", keys: ONE_KEY, local: true } as const
 export const SECOND_KEY = { keys: [2, 2, 1] } as const;
 export const TWO_KEYS = { keys: [1, 2, 1] } as const;
 export const ALL_KEYS = { keys: [1, -1, 1] } as const;
+
+/** Puts the rows in this group of the manual, except those that name another. */
+export function inGroup(group: CommandGroup, rows: Readonly<Record<string, Row>>): Commands {
+  return Object.fromEntries(Object.entries(rows).map(([name, row]) => [name, { group, ...row }]));
+}
 
 /** For a command whose keys have no fixed positions. */
 export function movableKeys(namesOf: (args: Args) => Args): Partial<ViewCommand> {

@@ -1,0 +1,40 @@
+/** How a script lists keys: synchronously, and in its own view. */
+
+import { compileKeyGlob, prefixOfGlob } from "#base/glob.ts";
+import { clientKey } from "#core/entries/keys/databases.ts";
+import { storedPrefix } from "#core/entries/keys/internal-keys.ts";
+import { beyondPrefix } from "../../../security/scope.ts";
+import { fail } from "../../resp/reply.ts";
+import type { InScript } from "../../session/client.ts";
+
+/** The stored prefix of the keys that start like this, and that the script may list. */
+export function listedPrefix({ view, database, token }: InScript, wanted = ""): string {
+  if (view.partition !== undefined) {
+    fail("A script can't list the keys of a partitioned cluster; pass them to it as KEYS.");
+  }
+  const allowed = token?.prefix ?? "";
+  const prefix = allowed.startsWith(wanted) ? allowed : wanted;
+  if (token && !prefix.startsWith(allowed)) throw beyondPrefix(token);
+  return storedPrefix(database, prefix);
+}
+
+/** Returns the matches among the next `limit` keys, and the key after which to continue. */
+export function walkInScript(
+  script: InScript,
+  pattern: string,
+  after: string | null = null,
+  limit = Infinity,
+) {
+  const { view } = script;
+  const matches = compileKeyGlob(pattern);
+  const keys: string[] = [];
+  let left = limit;
+  for (const key of view.listing.from(listedPrefix(script, prefixOfGlob(pattern)), after ?? "")) {
+    if (key === after) continue;
+    script.checkTime();
+    view.work.foundKey(key);
+    if (matches(clientKey(key)) && view.listed(key)) keys.push(clientKey(key));
+    if (--left === 0) return { keys, next: key };
+  }
+  return { keys, next: null };
+}

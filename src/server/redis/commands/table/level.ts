@@ -1,0 +1,12 @@
+/** Refuses a command that some node of the group or cluster still lacks. */
+
+import { refusal } from "#base/errors.ts";
+import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
+import type { NamedCommand, Session } from "../../session/client.ts";
+
+/** The error begins like that of the previous release, so that libraries keep their fallback. */
+export function checkLevel({ level, typed }: NamedCommand, { server }: Session): void {
+  if (level <= FEATURE_LEVEL_MIN || level <= server.peers.featureLevel) return;
+  const why = `which some nodes lack; upgrade them to kvnode ${server.version}`;
+  throw refusal("upgrade_first", `unknown command '${typed}', ${why}.`);
+}
