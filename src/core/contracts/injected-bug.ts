@@ -1,6 +1,6 @@
 /**
  * The bugs that the simulator can inject, to show that it would detect them. The active bug is
- * chosen when a program is started or bundled: `--define KVNODE_SHORTCUT='"no-fence"'`. By default
+ * chosen when a program is started or bundled: `--define KVNODE_INJECTED_BUG='"no-fence"'`. By default
  * none is active, and release builds do not contain their code (scripts/program.ts).
  */
 
@@ -112,11 +112,11 @@ export type InjectedBug =
   | "tombstones-not-kept"
   | "generation-reissued";
 
-declare const KVNODE_SHORTCUT: InjectedBug | undefined;
+declare const KVNODE_INJECTED_BUG: InjectedBug | undefined;
 
 /** The active bug. Undefined except in the simulator and the playground. */
 export let INJECTED_BUG: InjectedBug | undefined =
-  typeof KVNODE_SHORTCUT === "undefined" ? undefined : KVNODE_SHORTCUT;
+  typeof KVNODE_INJECTED_BUG === "undefined" ? undefined : KVNODE_INJECTED_BUG;
 
 /** Switches the bug of all simulated nodes. Nothing that a real node imports may call this. */
 export function injectBug(bug: InjectedBug | undefined): void {

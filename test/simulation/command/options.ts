@@ -26,6 +26,9 @@ export interface SimulateOptions {
 
 const DEFAULT_RUNS = 1_000;
 
+/** Other names of `--bug` and `--bugs`, which existing scripts use. */
+const ALIAS = /^--shortcut(?=s?$|=)/;
+
 interface Flags {
   seed?: number;
   runs?: number;
@@ -33,32 +36,33 @@ interface Flags {
   workers: number;
   detail?: boolean;
   partitioned?: boolean;
-  shortcuts?: boolean;
-  shortcut?: InjectedBug;
+  bugs?: boolean;
+  bug?: InjectedBug;
   table?: true | InjectedBug[];
   schedules: boolean;
 }
 
 /** Exits with code 2 if an option is invalid. */
 export function readOptions(args: readonly string[]): SimulateOptions {
-  const flags = createCommand().parse(args, { from: "user" }).opts<Flags>();
+  const words = args.map((word) => word.replace(ALIAS, "--bug"));
+  const flags = createCommand().parse(words, { from: "user" }).opts<Flags>();
   const isTimed = flags.minutes !== undefined;
   const replays = flags.seed !== undefined && flags.runs === undefined && !isTimed && !flags.table;
   const defaultRuns = replays ? 1 : isTimed ? Number.POSITIVE_INFINITY : DEFAULT_RUNS;
-  const named = Array.isArray(flags.table) ? flags.table : [flags.shortcut ?? ""];
+  const named = Array.isArray(flags.table) ? flags.table : [flags.bug ?? ""];
   const partitioned = flags.partitioned ?? named.some((bug) => Object.hasOwn(CLUSTER_BUGS, bug));
   return {
     seed: flags.seed ?? 1,
-    runs: flags.runs ?? (flags.shortcut === undefined ? defaultRuns : BUG_SEARCH_RUNS),
+    runs: flags.runs ?? (flags.bug === undefined ? defaultRuns : BUG_SEARCH_RUNS),
     minutes: flags.minutes ?? Number.POSITIVE_INFINITY,
     workers: flags.workers,
-    replays: replays && flags.shortcut === undefined,
+    replays: replays && flags.bug === undefined,
     detail: flags.detail === true,
     partitioned,
-    listsBugs: flags.shortcuts === true,
+    listsBugs: flags.bugs === true,
     usesSchedules: flags.schedules,
     measuredBugs: flags.table === true ? bugsOf(partitioned) : flags.table,
-    bug: flags.shortcut,
+    bug: flags.bug,
   };
 }
 
@@ -88,9 +92,9 @@ function createCommand(): Command {
     )
     .option("--partitioned", "simulate partitioned clusters instead of single groups")
     .option("--detail", "include every message in the trace")
-    .option("--shortcuts", "list the bugs that can be injected")
+    .option("--bugs", "list the bugs that can be injected")
     .option(
-      "--shortcut <name>",
+      "--bug <name>",
       "inject this bug and search for it; exit with 1 if it is not found",
       toBug,
     )
@@ -105,7 +109,7 @@ function createCommand(): Command {
 
 function toBug(name: string): InjectedBug {
   if (!Object.hasOwn(INJECTED_BUGS, name)) {
-    throw new InvalidArgumentError("There is no such injected bug. Use --shortcuts to list them.");
+    throw new InvalidArgumentError("There is no such injected bug. Use --bugs to list them.");
   }
   return name as InjectedBug;
 }

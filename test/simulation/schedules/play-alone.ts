@@ -1,6 +1,6 @@
 /**
  * Runs scripted schedules without random faults. For each it prints the violated rule, or `ok`. Use
- * `--define KVNODE_SHORTCUT='"NAME"'` to inject a bug that one of them detects.
+ * `--define KVNODE_INJECTED_BUG='"NAME"'` to inject a bug that one of them detects.
  */
 
 import type { SimulatedRun } from "../result.ts";

@@ -18,8 +18,8 @@ const STORIES_DOC: RouteDoc = {
   ...DOC,
   summary: "View the replication stories",
   description:
-    "The playground, opened at its stories. They show how each of the simulator's injected bugs " +
-    "violates a guarantee, and what prevents that.",
+    "The playground, opened at its stories. They show how some of the simulator's injected bugs " +
+    "violate a guarantee, and what prevents that.",
 };
 
 export function playground() {
