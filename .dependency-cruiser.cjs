@@ -64,7 +64,7 @@ const PURE_REPLICATION =
   "follower/(follower|read-view|changes|overlay|own-state|room|snapshot|deferred-staging)|" +
   "follower/(bulk-receiver|incoming-image)|" +
   "follower/(watermark|uncommitted-tail|kept-removals)|founding|holding|votes|" +
-  "tombstone-(dropper|limits)|assert-rule|" +
+  "tombstone-(dropper|limits)|assert-rule|bug-effects|" +
   "rollback/(positions|history|missing-writes)|" +
   "election/(preference|vote-count|state-merge))\\.ts$";
 

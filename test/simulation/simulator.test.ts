@@ -10,6 +10,7 @@ import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import { type TransactionAnswer, transactionOf } from "#core/contracts/requests/transaction.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
+import { readOptions } from "./command/options.ts";
 import { type PoolOptions, runPool } from "./command/pool.ts";
 import { BugSearch } from "./command/table.ts";
 import { Workers } from "./command/workers.ts";
@@ -138,6 +139,13 @@ test("the table has a row for each bug, and names those that were not found", as
   expect(printed).toContain("| `read-by-one-half` | not found | `read-in-joint` |");
   expect(printed).toMatch(/^They did not find .*`read-by-one-half`\.$/m);
   expect(await child.exited).toBe(0);
+});
+
+test("--shortcut and --shortcuts are aliases of --bug and --bugs", () => {
+  for (const args of [["--bug", "no-fence"], ["--shortcut", "no-fence"], ["--shortcut=no-fence"]]) {
+    expect(readOptions(args).bug).toBe("no-fence");
+  }
+  for (const flag of ["--bugs", "--shortcuts"]) expect(readOptions([flag]).listsBugs).toBe(true);
 });
 
 describe("the simulator detects", () => {

@@ -84,9 +84,6 @@ export interface ControllerParts {
   readonly onOldRelease?: ((error: OldReleaseError) => void) | undefined;
 }
 
-/** How long the injected bug `generation-reissued` delays storing a decision. */
-const LATE_MS = 200;
-
 /** A controller, which makes decisions between `start` and `stop`. */
 export class Controller implements ControllerPort {
   readonly settings: ControllerOptions;
@@ -327,15 +324,13 @@ export class Controller implements ControllerPort {
       return;
     }
     const decisions = plan(state, this.nowMs);
-    const at = isoTime(this.#parts.clock.timeOfDayMs());
+    const { clock } = this.#parts;
+    const at = isoTime(clock.timeOfDayMs());
     const events = this.#events.number(decisions.events, at);
     if (!isEmpty(decisions)) {
       const changes = [...decisionRecords(decisions), ...this.#events.changesFor(events)];
-      if (INJECTED_BUG === "generation-reissued") {
-        this.#parts.clock.after(LATE_MS, () => this.#commit(changes));
-      } else {
-        this.#commit(changes);
-      }
+      if (INJECTED_BUG === "generation-reissued") clock.after(200, () => this.#commit(changes));
+      else this.#commit(changes);
       this.counters.assignments += decisions.assignments.length;
     }
     apply(state, decisions, this.nowMs);

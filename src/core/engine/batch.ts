@@ -11,11 +11,11 @@ import { madeProgress } from "#base/progress.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Proposer, Waiter } from "../contracts/interfaces/proposer.ts";
 import { isUpgradeFirst } from "../contracts/protocol/protocol.ts";
-import { chunkSize } from "../entries/collections/member-chunks.ts";
 import { isMemberKey } from "../entries/collections/member-entry.ts";
 import { CHUNKED_ABOVE } from "../entries/formats/chunks.ts";
 import type { Write } from "../entries/formats/entry.ts";
 import type { Waiters } from "./blocking/waiters.ts";
+import { proposeBeforeRecord, proposeFirstChunk } from "./bug-effects.ts";
 import type { ByKey } from "./by-key.ts";
 import type { Cleanup } from "./collections/cleanup.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
@@ -23,9 +23,8 @@ import type { KeyEvents, RequestEvents } from "./key-events.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import { type MemoryGuard, SMALL_WRITE_BYTES } from "./memory-guard.ts";
 import type { Receipts } from "./once/receipts.ts";
-import { isSlotKey } from "./once/slot-record.ts";
 import type { Polls } from "./polls.ts";
-import { type KeyFilter, type Request, type RequestOutcome, rejectOrThrow } from "./request.ts";
+import { type KeyFilter, type Request, rejectOrThrow, UNWRITTEN } from "./request.ts";
 import type { StoredClock } from "./stored-clock.ts";
 import { type Interpreter, type OpenBatch, View } from "./view.ts";
 
@@ -41,8 +40,6 @@ const SORTED_ABOVE = 512;
 
 /** About how long a node takes to index, send and store one entry, after the evaluation. */
 const COMMIT_MS_PER_WRITE = 0.004;
-
-const UNWRITTEN: RequestOutcome = { version: null, acks: 0, required: 0 };
 
 interface Participant {
   readonly request: Request;
@@ -231,14 +228,8 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     const items = pending
       ? withMembersSorted(writes.items.filter((write) => this.#hasEffect(write)))
       : writes.items;
-    if (INJECTED_BUG === "record-apart") {
-      const at = items.findIndex(({ key }) => isSlotKey(key));
-      if (at > 0) this.#leader.propose(items.splice(0, at), new Batch(this.#parts));
-    }
-    if (INJECTED_BUG === "chunk-apart") {
-      const at = items.findIndex(({ key }) => isMemberKey(key) && chunkSize(key) > 0);
-      if (at >= 0) this.#leader.propose(items.splice(at, 1), new Batch(this.#parts));
-    }
+    if (INJECTED_BUG === "record-apart") proposeBeforeRecord(items, this.#leader);
+    if (INJECTED_BUG === "chunk-apart") proposeFirstChunk(items, this.#leader);
     this.#sequence = this.#leader.propose(items, this);
     if (INJECTED_BUG === "pop-unconfirmed" && items.some(removesMember)) this.committed(0, 0);
     // The replica never saw the key of a collection that was created and deleted in this batch.

@@ -155,10 +155,9 @@ class LeaderEngine implements Engine {
 
   #submit(request: Request): void {
     const batch = new Batch(this.#parts);
-    const isFirst = this.#queues.empty || !request.keys().some(this.#isQueued);
-    const overtakes =
-      INJECTED_BUG === "blind-overtakes" && request.readsOnly({ passes: () => false });
-    if ((isFirst || overtakes) && this.#isReady(request, batch) && batch.add(request)) {
+    let isFirst = this.#queues.empty || !request.keys().some(this.#isQueued);
+    if (INJECTED_BUG === "blind-overtakes") isFirst ||= request.readsOnly({ passes: () => false });
+    if (isFirst && this.#isReady(request, batch) && batch.add(request)) {
       this.#serving.serve(batch);
       batch.propose();
       return;

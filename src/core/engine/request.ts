@@ -16,6 +16,8 @@ export interface RequestOutcome {
   readonly required: number;
 }
 
+export const UNWRITTEN: RequestOutcome = { version: null, acks: 0, required: 0 };
+
 export interface Request {
   /** The engine starts its waits, and `resolve` and `reject` stop the last one. */
   readonly timing: Timing | undefined;

@@ -14,6 +14,7 @@ import {
 } from "../contracts/requests/transaction.ts";
 import { type Entry, versionOf } from "../entries/formats/entry.ts";
 import { isCollection, isText } from "../entries/formats/value.ts";
+import { checkEarly } from "./bug-effects.ts";
 import { checkConditions } from "./conditions.ts";
 import { decodeOutcome, encodeError, encodeResults, notKept } from "./once/recorded-outcome.ts";
 import { completeRenewals, forRecord, fromRecord } from "./once/renewals.ts";
@@ -98,8 +99,9 @@ export class TransactionRequest implements Request {
   readsOnly(test: KeyFilter): boolean {
     const { conditions, operations, once } = this.#transaction;
     if (once !== undefined && !allPass(recordKeysOf(once), test)) return false;
-    const readsSlot = this.isInDoubt && INJECTED_BUG !== "record-uncommitted";
-    if (readsSlot && !test.passes(this.#slotKey)) return false;
+    if (this.isInDoubt && INJECTED_BUG !== "record-uncommitted" && !test.passes(this.#slotKey)) {
+      return false;
+    }
     if (INJECTED_BUG === "decided-on-uncommitted") return true;
     for (const { key } of conditions) {
       if (!test.passes(key)) return false;
@@ -139,9 +141,7 @@ export class TransactionRequest implements Request {
 
   evaluate(view: View, leader: Proposer): void {
     const { conditions, operations, once, bytesMax, valuesOnly, attempt } = this.#transaction;
-    if (INJECTED_BUG === "record-after-conditions" && attempt) {
-      checkConditions(conditions, view, leader.replica);
-    }
+    if (INJECTED_BUG === "record-after-conditions") checkEarly(this.#transaction, view, leader);
     // This comes before the preconditions, which the request's own writes have made false.
     if (attempt !== undefined && this.#replays(attempt, view)) return;
     this.#earlier = once && findEarlier(once, leader.replica);

@@ -20,13 +20,11 @@ export function isUnused(
   const positions = states.flatMap(({ provenance }) => provenance?.positions ?? []);
   const emptied = positions.filter(({ slot, syncedEpoch }) => syncedEpoch > 0 && isEmpty(slot));
   const lost = new Set(emptied.map(({ slot }) => slot)).size;
-  return (
-    INJECTED_BUG !== "first-start-stuck" &&
-    states.every(({ empty, sequence, provenance, quorum }) => {
-      const isCovered = empty || lost <= quorum.writes;
-      return sequence === 0 && provenance?.rolledBack === undefined && isCovered;
-    })
-  );
+  if (INJECTED_BUG === "first-start-stuck") return false;
+  return states.every(({ empty, sequence, provenance, quorum }) => {
+    const isCovered = empty || lost <= quorum.writes;
+    return sequence === 0 && provenance?.rolledBack === undefined && isCovered;
+  });
 }
 
 /** A node's report about itself, as in `state`. */

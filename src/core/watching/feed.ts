@@ -27,6 +27,7 @@ import { isCollection } from "../entries/formats/value.ts";
 import { Recent } from "../entries/indexes/recent.ts";
 import { covers, EVERY_DATABASE } from "../entries/keys/internal-keys.ts";
 import type { Replica } from "../entries/replica.ts";
+import { stillCurrent } from "./bug-effects.ts";
 import { GroupWatch, type Page, type Scanner, type WatchedFeed } from "./group-watch.ts";
 import { formatToken } from "./token.ts";
 import type { UnreadEvents } from "./unread-events.ts";
@@ -268,7 +269,7 @@ export class Feed implements WatchedFeed {
   #notifyUpTo(committed: number): void {
     const isShown = this.#visibility();
     for (let sequence = this.position + 1; sequence <= committed; sequence++) {
-      const write = this.#recent.write(sequence);
+      let write = this.#recent.write(sequence);
       if (write === undefined) {
         // No entry has this sequence number, for example after an election. Live watchers scan
         // across it.
@@ -276,19 +277,14 @@ export class Feed implements WatchedFeed {
         this.turn();
         return;
       }
-      this.#watches.notify(this.#shown(write), isShown, (entries) => {
+      if (INJECTED_BUG === "watch-overtaken") write = stillCurrent(write, this.#replica);
+      this.#watches.notify(write, isShown, (entries) => {
         const chunks = { get: (key: string) => this.committedAt(key, sequence) };
         const whole = entries.map((entry) => withChunksJoined(entry, chunks));
         return { type: "changes", token: this.token(sequence), entries: this.read(whole) };
       });
     }
     this.#moveTo(committed);
-  }
-
-  #shown(write: readonly Entry[]): readonly Entry[] {
-    return INJECTED_BUG === "watch-overtaken"
-      ? write.filter(({ key, sequence }) => this.#replica?.get(key)?.sequence === sequence)
-      : write;
   }
 }
 

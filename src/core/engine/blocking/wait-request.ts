@@ -14,7 +14,7 @@ import {
   type Waiting,
 } from "../../contracts/requests/wait.ts";
 import { putSlot, recordedReply, slotKeyOf, storedSerial } from "../once/slot-record.ts";
-import type { KeyFilter, Request, RequestOutcome } from "../request.ts";
+import { type KeyFilter, type Request, type RequestOutcome, UNWRITTEN } from "../request.ts";
 import { absent } from "../results.ts";
 import type { View } from "../view.ts";
 
@@ -118,8 +118,7 @@ export class WaitRequest implements Request, Waiting {
       return;
     }
     this.#decide(reply ?? "");
-    if (INJECTED_BUG === "delivery-unconfirmed" && readsGroup(this.wait))
-      this.resolve({ version: null, acks: 0, required: 0 });
+    if (INJECTED_BUG === "delivery-unconfirmed" && readsGroup(this.wait)) this.resolve(UNWRITTEN);
     // With a record, an earlier attempt that is still on its way can take nothing.
     if (earlier === undefined && (view.writes.items.length > 0 || this.#isInDoubt)) {
       this.#record(view);
@@ -227,7 +226,7 @@ export class WaitRequest implements Request, Waiting {
   #timeOut(): void {
     if (this.#state !== "parked") return;
     if (!this.#isInDoubt) {
-      this.resolve({ version: null, acks: 0, required: 0 });
+      this.resolve(UNWRITTEN);
       return;
     }
     this.#lists.unpark(this);

@@ -162,8 +162,9 @@ export class ConsumerGroup {
     const previous = this.deliveryOf(id)?.consumer;
     this.stream.set(RECORDS.pending(this.name) + name, formatDelivery(delivery));
     if (previous === delivery.consumer) return;
-    if (previous !== undefined && INJECTED_BUG !== "claim-keeps-owner")
+    if (previous !== undefined && INJECTED_BUG !== "claim-keeps-owner") {
       this.stream.delete(this.#pendingOf(previous) + name);
+    }
     this.stream.set(this.#pendingOf(delivery.consumer) + name, "");
   }
 

@@ -33,8 +33,7 @@ export function agreedTime(
   { epoch, originMs, members }: Timeline & { readonly members: number },
 ): number | undefined {
   const needed = neededOf(members);
-  const isCurrent = (report: ClockReading) =>
-    report.epoch === epoch || INJECTED_BUG === "stale-report";
+  const isCurrent = (one: ClockReading) => one.epoch === epoch || INJECTED_BUG === "stale-report";
   const times = reports.filter(isCurrent).map(({ clockMs }) => clockMs);
   if (times.length < needed && originMs !== undefined) {
     // The group clock may have lost time that these nodes do not know of.

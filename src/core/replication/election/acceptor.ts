@@ -171,9 +171,7 @@ export class Acceptor {
       return;
     }
     state.update(state.follower.core.empty ? { ...promised, identity, slot } : promised);
-    if (INJECTED_BUG !== "no-fence") {
-      this.#roles.yieldTo({ link, epoch, address });
-    }
+    if (INJECTED_BUG !== "no-fence") this.#roles.yieldTo({ link, epoch, address });
     state.afterwards(() => {
       if (!this.#fences(link, epoch)) {
         const { group } = state.options;
@@ -194,8 +192,8 @@ export class Acceptor {
     }
     const { group } = options;
     const { incarnation } = record;
-    const page = replica.above(above, Number.POSITIVE_INFINITY, PAGE_BUDGET);
-    const entries = INJECTED_BUG === "batch-split" ? page.slice(0, 4) : page;
+    let entries = replica.above(above, Number.POSITIVE_INFINITY, PAGE_BUDGET);
+    if (INJECTED_BUG === "batch-split") entries = entries.slice(0, 4);
     const upTo = entries[entries.length - 1]?.sequence ?? above;
     const last = replica.firstAbove(upTo) === undefined;
     link.send({ type: "fetched", group, epoch, incarnation, above, upTo, last, entries });
@@ -348,8 +346,8 @@ export class Acceptor {
 
   /** A removed node still knows the group's ID, and would otherwise depose the leader. */
   #isRemoved(slot: number | undefined): boolean {
-    const isKnown = slot !== undefined && INJECTED_BUG !== "removed-gets-votes";
-    return isKnown && isRemoved(this.#state.roster.recorded, slot);
+    if (INJECTED_BUG === "removed-gets-votes") return false;
+    return slot !== undefined && isRemoved(this.#state.roster.recorded, slot);
   }
 
   /** Returns true the first time it is called for a link. */

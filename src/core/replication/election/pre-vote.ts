@@ -183,9 +183,7 @@ export class PreVote {
    * write quorum. An isolated or flapping node therefore cannot depose a leader.
    */
   #decideAutomatic(): PreVoteResult | undefined {
-    if (INJECTED_BUG === "stands-unasked") {
-      return { step: "vote" };
-    }
+    if (INJECTED_BUG === "stands-unasked") return { step: "vote" };
     const { address } = this.#options.state.options;
     const led = ({ leader }: StateMessage) => leader !== "" && leader !== address;
     const free = new Map([...this.#answers].filter(([, reply]) => !led(reply)));

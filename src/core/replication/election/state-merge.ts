@@ -201,8 +201,7 @@ export class StateMerge {
         sequence += 1;
       }
       const { key } = entry;
-      const isForgotten = INJECTED_BUG === "once-forgotten" && isRemembered(key);
-      if (isForgotten || entry.value === undefined) {
+      if (entry.value === undefined || (INJECTED_BUG === "once-forgotten" && isRemembered(key))) {
         return toEntry({ key, value: undefined }, epoch, sequence);
       }
       const clientVersion = keeps && !isInternalFact(key) ? versionOf(entry) : entry.clientVersion;

@@ -35,6 +35,7 @@ import { generationOf } from "../../entries/formats/epoch.ts";
 import { type Membership, votersOf } from "../../entries/group/membership.ts";
 import { type QuorumState, stableQuorum } from "../../entries/group/quorum-entry.ts";
 import { assertRule } from "../assert-rule.ts";
+import { mostAdvanced } from "../bug-effects.ts";
 import { isUnused } from "../founding.ts";
 import { compareProgress } from "../rollback/positions.ts";
 import { newestIncarnationRecords } from "../votes.ts";
@@ -159,12 +160,8 @@ export class VoteCount {
     if (slot === this.#slot || number !== this.#lastRequest.get(slot)) {
       return [];
     }
-    if (INJECTED_BUG !== "by-address") {
-      if (answer.incarnation === this.#own.incarnation) {
-        return [];
-      }
-      this.#forgetElsewhere(slot, answer.incarnation);
-    }
+    if (answer.incarnation === this.#own.incarnation && INJECTED_BUG !== "by-address") return [];
+    if (INJECTED_BUG !== "by-address") this.#forgetElsewhere(slot, answer.incarnation);
     this.#received.set(slot, { answer, number });
     this.#incarnationRecords = newestIncarnationRecords([
       ...this.#incarnationRecords,
@@ -247,7 +244,11 @@ export class VoteCount {
     });
     const proceeds =
       options.force === true || (everybody && (this.#options.inMemory || wereRestored));
-    const sources = withLastResort(chooseSources(counted, newest), rolledBack);
+    // Entries are acknowledged out of order, so any one of the newest states may be incomplete.
+    let valid = newest;
+    if (INJECTED_BUG === "merge-all") valid = [...counted];
+    if (INJECTED_BUG === "most-advanced") valid = mostAdvanced(newest);
+    const sources = withLastResort(valid, rolledBack);
     if (sources.length === 0 || (mayLoseWrites && !proceeds)) {
       return this.#wait(short ?? { needed: 1, counted: [] });
     }
@@ -356,10 +357,10 @@ export class VoteCount {
     const least = slots.length - minOf(manual.map((quorum) => quorum.elections));
     const votes = Math.max(1, INJECTED_BUG === "r-minus-1" ? least - 1 : least);
     const copies = maxOf(manual.map((quorum) => quorum.writes)) + 1;
-    const recordsNeeded =
-      this.#own.empty && this.#missing().length > 0 && INJECTED_BUG !== "blank-votes";
+    const recordsNeeded = !hasState(this.#own) && this.#missing().length > 0;
     const together = Math.max(votes, copies);
-    const forAgain = Math.min(lessForAgain(copies), votes);
+    let forAgain = Math.min(copies, votes);
+    if (INJECTED_BUG === "again-c-minus-1") forAgain = Math.min(Math.max(1, copies - 1), votes);
     assertRule(votes + copies > slots.length, "the voters include a holder of every write");
     assertRule(forAgain + together > slots.length, "a leader's re-election meets every successor");
     return {
@@ -416,9 +417,7 @@ export class VoteCount {
    * none.
    */
   #doubtedUpTo({ incarnation, incarnationRecords }: VoteState): number {
-    if (INJECTED_BUG === "notes-ignored") {
-      return 0;
-    }
+    if (INJECTED_BUG === "notes-ignored") return 0;
     const known = new Set([incarnation, ...incarnationRecords.map((each) => each.incarnation)]);
     const unknown = [...this.#firstSeen].filter(([firstSeen]) => !known.has(firstSeen));
     return maxOf(
@@ -448,29 +447,7 @@ function hasState(answer: VoteState): boolean {
   return !answer.empty || INJECTED_BUG === "blank-votes";
 }
 
-function lessForAgain(copies: number): number {
-  return INJECTED_BUG === "again-c-minus-1" ? Math.max(1, copies - 1) : copies;
-}
-
 type Source = readonly [slot: number, answer: VoteState];
-
-/**
- * Returns all voters with the newest state. Entries are acknowledged out of order, so any one of
- * them may be incomplete.
- */
-function chooseSources(
-  counted: ReadonlyMap<number, VoteState>,
-  newest: readonly Source[],
-): readonly Source[] {
-  if (INJECTED_BUG === "merge-all") {
-    return [...counted];
-  }
-  if (INJECTED_BUG === "most-advanced") {
-    const sequence = maxOf(newest.map(([, answer]) => answer.sequence));
-    return newest.filter(([, answer]) => answer.sequence === sequence).slice(0, 1);
-  }
-  return newest;
-}
 
 function assertSources(sources: readonly Source[], counted: ReadonlyMap<number, VoteState>): void {
   const epoch = minOf(sources.map(([, { syncedEpoch }]) => syncedEpoch));

@@ -32,6 +32,7 @@ import type {
 import type { Entry } from "../../entries/formats/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { assertRule } from "../assert-rule.ts";
+import { replaceReplica } from "../bug-effects.ts";
 import type { Holding } from "../holding.ts";
 import type { Lookup } from "../rollback/missing-writes.ts";
 import { TombstoneDropper } from "../tombstone-dropper.ts";
@@ -409,9 +410,7 @@ export class Follower {
     this.#changes.clearStaged();
     this.#dropper.allow(undefined);
     this.#above = [];
-    if (INJECTED_BUG === "stale-wiped") {
-      this.#own.target = { ...this.#own.target, replica: this.#createReplica() };
-    }
+    if (INJECTED_BUG === "stale-wiped") replaceReplica(this.#own, this.#createReplica());
     return this.#incoming;
   }
 
@@ -568,8 +567,7 @@ export class Follower {
 function needsSnapshot(target: ReceivingState, { horizon = 0, upTo }: CatchUpPage): boolean {
   const has = Math.max(target.watermark.value, target.pagedTo, target.since);
   // It may have received the purged range as new entries.
-  const isStale =
-    !target.watermark.wouldReach(has, Math.min(horizon, upTo)) &&
-    INJECTED_BUG !== "stale-caught-up";
+  let isStale = !target.watermark.wouldReach(has, Math.min(horizon, upTo));
+  if (isStale && INJECTED_BUG === "stale-caught-up") isStale = false;
   return isStale || (target instanceof Overlay && target.hopeless);
 }

@@ -121,16 +121,14 @@ export class Overlay implements ReceivingState {
 
   /** Turns `base` into the leader's state and returns the changes. */
   layOver(base: Replica): { forgotten: string[]; entries: Entry[] } {
-    const merging = INJECTED_BUG === "merge-all";
-    const forgotten = [...this.#absent].filter(
-      (key) => this.replica.get(key) === undefined && !merging,
-    );
+    const forgotten = [...this.#absent].filter((key) => this.replica.get(key) === undefined);
+    if (INJECTED_BUG === "merge-all") forgotten.length = 0;
     for (const key of forgotten) {
       base.forget(key);
     }
     const entries: Entry[] = [];
     for (const entry of this.replica.all()) {
-      if (this.#isDivergent.has(entry.key) && !merging) {
+      if (this.#isDivergent.has(entry.key) && INJECTED_BUG !== "merge-all") {
         base.replace(entry);
         entries.push(entry);
       } else if (base.apply(entry)) {

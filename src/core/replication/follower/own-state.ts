@@ -171,9 +171,7 @@ export class OwnState {
 
   #switchTo(target: ReceivingState, horizon: number): void {
     this.target = target;
-    if (INJECTED_BUG !== "horizon-forgotten") {
-      target.replica.raiseHorizon(horizon);
-    }
+    if (INJECTED_BUG !== "horizon-forgotten") target.replica.raiseHorizon(horizon);
     assertRule(target.replica.horizon >= horizon, "a new state inherits its leader's horizon");
     this.compactedTo = 0;
     this.endView();

@@ -13,6 +13,7 @@ import type { BarrierReader, Freshness } from "../../contracts/interfaces/servic
 import type { BarrierMessage } from "../../contracts/protocol/messages.ts";
 import type { Link } from "../../links/network.ts";
 import { assertRule } from "../assert-rule.ts";
+import { joinLast } from "../bug-effects.ts";
 import type { FollowedLeader } from "./group-follower.ts";
 import type { FollowerHost } from "./host.ts";
 import { LeaderWait } from "./leader-wait.ts";
@@ -57,12 +58,8 @@ export class ReadBarriers {
     if (known !== undefined) {
       return known;
     }
-    const reused = INJECTED_BUG === "barrier-reused" ? this.#sent.at(-1) : undefined;
-    if (reused !== undefined) {
-      reused.readers.push(reader);
-    } else {
-      this.#enqueue(reader);
-    }
+    if (INJECTED_BUG === "barrier-reused" && joinLast(this.#sent, reader)) return undefined;
+    this.#enqueue(reader);
     return undefined;
   }
 

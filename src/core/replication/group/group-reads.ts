@@ -68,10 +68,10 @@ export class GroupReads {
   /** See KvService.readSource. */
   readSource(): ReadSource | undefined {
     const { leader, follower, replica, shown, clock, options } = this.#state;
-    const hasGaps =
-      replica.newest > follower.core.view.shownUpTo && INJECTED_BUG !== "read-with-gaps";
-    const isWhole =
-      shown === replica ? !this.showsPartlyApplied && !hasGaps : INJECTED_BUG === "command-split";
+    let hasGaps = replica.newest > follower.core.view.shownUpTo;
+    if (hasGaps && INJECTED_BUG === "read-with-gaps") hasGaps = false;
+    let isWhole = shown === replica && !this.showsPartlyApplied && !hasGaps;
+    if (shown !== replica && INJECTED_BUG === "command-split") isWhole = true;
     if (leader === undefined && !isWhole) return undefined;
     const clockMs = this.#hiddenUpToMs;
     return {

@@ -79,8 +79,8 @@ export class GroupState {
     this.#room = roomOf(options);
     const { stored, random, copy } = options;
     const empty = emptyRecord(randomId(random), copy);
-    const kept = stored === undefined ? empty : { ...empty, ...stored.record };
-    const known = INJECTED_BUG === "old-copy-kept" ? { ...kept, copy } : kept;
+    let known = stored === undefined ? empty : { ...empty, ...stored.record };
+    if (INJECTED_BUG === "old-copy-kept") known = { ...known, copy };
     const remembers = (known.rolledBack ?? known).syncedEpoch > 0 && known.copy === copy;
     // A rolled-back node counts as empty, so it gets a new incarnation at each start.
     const { incarnation } = known.syncedEpoch > 0 ? known : empty;

@@ -11,6 +11,7 @@ import type { GroupChange, ReplicaChange } from "../../contracts/interfaces/stor
 import type { ClockReading, GroupRecord } from "../../contracts/protocol/group-record.ts";
 import { isMetadata } from "../../entries/group/group-metadata.ts";
 import { assertRule } from "../assert-rule.ts";
+import { withoutPromise } from "../bug-effects.ts";
 import type { Holding } from "../holding.ts";
 import type { Lineage } from "../rollback/history.ts";
 import { see } from "../votes.ts";
@@ -153,16 +154,11 @@ export class RecordKeeper {
       this.#storedMs = nowMs;
       this.storedCommit = this.#commitWatermark;
       const reading = this.#readClock();
-      const record = stored(this.record);
+      let { record } = this;
+      if (INJECTED_BUG === "forget-promise") record = withoutPromise(record);
       this.storedPromise = record.promised;
       changes.push({ group, record: reading ? { ...record, clock: reading } : record });
     }
     return changes;
   }
-}
-
-function stored(record: GroupRecord): GroupRecord {
-  return INJECTED_BUG === "forget-promise"
-    ? { ...record, promised: record.syncedEpoch, before: 0 }
-    : record;
 }

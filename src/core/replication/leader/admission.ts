@@ -172,9 +172,7 @@ export class Admissions {
 
   /** Returns the records that this node still has to store. */
   wanted(by: number): IncarnationRecord[] {
-    if (INJECTED_BUG === "no-notes") {
-      return [];
-    }
+    if (INJECTED_BUG === "no-notes") return [];
     return [...this.#newcomers]
       .filter(([slot, { because, recordedBy }]) => {
         return slot !== by && because === undefined && !recordedBy.has(by);
@@ -216,10 +214,8 @@ export class Admissions {
       slots.filter((slot) => recordedBy.has(slot)).length > writeQuorum ||
       slots.every((slot) => recordedBy.has(slot) || isLostBeforeReplies(slot));
     const halves = [{ slots: this.#members, writeQuorum: writes }, this.#outgoing];
-    return (
-      halves.every((half) => half === undefined || isRecordedIn(half)) ||
-      INJECTED_BUG === "no-notes"
-    );
+    if (INJECTED_BUG === "no-notes") return true;
+    return halves.every((half) => half === undefined || isRecordedIn(half));
   }
 
   /** Admits nodes without records if more were empty at once than the write quorum tolerates. */

@@ -42,8 +42,8 @@ export class BarrierAnswers {
     }
     const { epoch } = leader;
     // Writes commit out of order, so some above the commit watermark are already acknowledged.
-    const sequence =
-      INJECTED_BUG === "barrier-at-commit" ? leader.commitWatermark : leader.sequence;
+    let { sequence } = leader;
+    if (INJECTED_BUG === "barrier-at-commit") sequence = leader.commitWatermark;
     // Expiry times are whole milliseconds, so rounding down changes no key's state.
     const clockMs = Math.floor(host.clock.read());
     sender.stopSparing(follower);

@@ -159,8 +159,8 @@ export class Leader<Waiter> {
 
   /** Every follower has everything up to this sequence number, and nothing older is in flight. */
   get stableWatermark(): number {
-    const isBroken = INJECTED_BUG === "tombstone-at-quorum";
-    return isBroken ? this.commitWatermark : this.#lowest("watermark");
+    if (INJECTED_BUG === "tombstone-at-quorum") return this.commitWatermark;
+    return this.#lowest("watermark");
   }
 
   /** Like `stableWatermark`, but every follower would also know it after a crash. */
@@ -383,8 +383,8 @@ export class Leader<Waiter> {
     const { from, until, reset } = range;
     const owed = progress.behind ? progress.quota.take(this.#replica) : 0;
     const quota = { entries: owed, budget: budgetMax };
-    const page = this.#replica.above(from, until, this.#pageBudget, quota);
-    const entries = INJECTED_BUG === "batch-split" ? page.slice(0, 4) : page;
+    let entries = this.#replica.above(from, until, this.#pageBudget, quota);
+    if (INJECTED_BUG === "batch-split") entries = entries.slice(0, 4);
     const newest = entries[entries.length - 1]?.sequence ?? until;
     const last = this.#replica.firstAbove(newest, until) === undefined;
     const upTo = last ? until : newest;

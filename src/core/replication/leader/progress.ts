@@ -226,14 +226,15 @@ export class Progress {
     if (this.#state.name === "catching up") {
       this.#takePaged(this.#state, ack.pagedTo);
     }
-    const countsEarly = this.learner && INJECTED_BUG === "joining-counts";
+    if (INJECTED_BUG === "joining-counts" && this.learner && !ack.synced) return 0;
     if (!ack.synced) {
-      return countsEarly ? 0 : undefined;
+      return undefined;
     }
     this.#replica = "synced";
     this.storedCommit = Math.max(this.storedCommit, ack.storedCommit ?? 0);
-    const counts = !this.learner || this.outgoing || INJECTED_BUG === "learner-counts";
-    if (this.lane < 0 || !(counts || countsEarly)) {
+    let counts = !this.learner || this.outgoing;
+    if (INJECTED_BUG === "learner-counts" || INJECTED_BUG === "joining-counts") counts = true;
+    if (this.lane < 0 || !counts) {
       return undefined;
     }
     const counted = this.#counted;

@@ -30,11 +30,10 @@ export class Purge {
 
   get raisesHorizon(): boolean {
     // The horizon would make up for each of these bugs.
-    const isBroken =
-      INJECTED_BUG === "tombstone-at-quorum" ||
-      INJECTED_BUG === "tombstones-not-kept" ||
-      INJECTED_BUG === "old-copy-kept";
-    return !isBroken;
+    if (INJECTED_BUG === "tombstone-at-quorum") return false;
+    if (INJECTED_BUG === "tombstones-not-kept") return false;
+    if (INJECTED_BUG === "old-copy-kept") return false;
+    return true;
   }
 
   /** Tombstones up to this sequence number can be dropped. */

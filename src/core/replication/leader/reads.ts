@@ -92,9 +92,7 @@ export class Reads {
 
   /** Resolves when enough nodes have answered a heartbeat sent after this call. */
   confirmed(deadlineMs: number): Promise<void> {
-    if (INJECTED_BUG === "read-unconfirmed") {
-      return Promise.resolve();
-    }
+    if (INJECTED_BUG === "read-unconfirmed") return Promise.resolve();
     const { leader, links, sender } = this.#parts;
     const required = leader.confirmationsNeeded - 1;
     if (leader.presentCount < required) {

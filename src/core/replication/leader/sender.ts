@@ -19,6 +19,7 @@ import type { EntriesMessage, HeartbeatMessage } from "../../contracts/protocol/
 import type { Entry } from "../../entries/formats/entry.ts";
 import { QUORUM_KEY } from "../../entries/group/quorum-entry.ts";
 import { assertRule } from "../assert-rule.ts";
+import { areCommitted } from "../bug-effects.ts";
 import { LagClock } from "./lag.ts";
 import type { LeaderParts } from "./leadership.ts";
 import { sizeOfAll, split } from "./message-batches.ts";
@@ -65,9 +66,7 @@ export class Sender {
       ...parts,
       tracer: this.tracer,
       deliver: (entries, follower) => {
-        if (INJECTED_BUG === "cancel-at-quorum") {
-          if (entries.every(({ sequence }) => parts.leader.isCommitted(sequence))) return;
-        }
+        if (INJECTED_BUG === "cancel-at-quorum" && areCommitted(entries, parts.leader)) return;
         this.#sendNow(entries, [follower]);
       },
     });

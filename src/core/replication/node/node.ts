@@ -29,6 +29,7 @@ import { LinkPool } from "../../links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
 import { LinkRefusals } from "../../links/refusals.ts";
+import { inheriting } from "../bug-effects.ts";
 import { Group } from "../group/group.ts";
 import { type Probed, probe } from "../membership/probe.ts";
 import { REMOVED } from "../membership/roster.ts";
@@ -283,10 +284,9 @@ export class Node {
       return open;
     }
     open?.stop();
-    const keeps = INJECTED_BUG === "old-copy-kept" && open !== undefined;
-    const stored = keeps ? storedOf(open) : this.takeStored(group);
-    const discards = open !== undefined && !keeps;
-    const opened = this.#add(group, { copy, bootstrap: undefined, stored, discards });
+    let data = { stored: this.takeStored(group), discards: open !== undefined };
+    if (INJECTED_BUG === "old-copy-kept" && open) data = inheriting(open);
+    const opened = this.#add(group, { copy, bootstrap: undefined, ...data });
     opened.roles.start();
     return opened;
   }
@@ -470,12 +470,6 @@ function silenceFor(failoverMs: number | undefined): number {
   return failoverMs === undefined
     ? SILENCE_MAX_MS
     : Math.min(SILENCE_MAX_MS, Math.max(2 * TICK_EVERY_MS, failoverMs - TICK_EVERY_MS));
-}
-
-/** Used only by the injected bug `old-copy-kept`. */
-function storedOf({ record, replica }: Group): StoredGroup {
-  const all = Number.POSITIVE_INFINITY;
-  return { group: ONLY_GROUP, record, entries: replica.above(0, all, all) };
 }
 
 /** Returns a participant that stores one change and needs no callback. */

@@ -140,9 +140,7 @@ export class Journal {
   }
 
   #commit(): void {
-    if (INJECTED_BUG === "ack-before-commit") {
-      this.#notify();
-    }
+    if (INJECTED_BUG === "ack-before-commit") this.#notify();
     if (this.#backlog.length > 0) {
       try {
         this.#store(this.#backlog);

@@ -80,11 +80,8 @@ export function isSuspect({ knownPositions }: RollbackView, vote: VoteState): bo
 
 /** The check would also catch the injected bugs that confirm what is not stored, and mask them. */
 function isBlind(): boolean {
-  return (
-    INJECTED_BUG === "rollback-unnoticed" ||
-    INJECTED_BUG === "forget-promise" ||
-    INJECTED_BUG === "ack-before-commit"
-  );
+  if (INJECTED_BUG === "forget-promise" || INJECTED_BUG === "ack-before-commit") return true;
+  return INJECTED_BUG === "rollback-unnoticed";
 }
 
 function positionOf(reply: VoteState, promised: number): MemberPosition | undefined {
