@@ -2,7 +2,7 @@
 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { nodeCommand } from "../cluster/node-process.ts";
+import { nodeCommand } from "../cluster/processes.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { defineBenchmark } from "../runner/benchmark.ts";
 import { describeEnvironment } from "../runner/environment.ts";

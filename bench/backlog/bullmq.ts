@@ -1,6 +1,6 @@
 /** A day with a backlog in BullMQ. */
 import { type JobsOptions, Queue, Worker } from "bullmq";
-import { HOST } from "../cluster/node-process.ts";
+import { HOST } from "../../test/support/processes/free-port.ts";
 import { count } from "../runner/words.ts";
 import { type Step, step } from "./step.ts";
 

@@ -1,8 +1,8 @@
 /** Runs a library's day with a backlog on a new store, for the benchmark and the tests. */
 import { join } from "node:path";
+import { freePorts, HOST } from "../../test/support/processes/free-port.ts";
 import { succeeds } from "../../test/support/runner/needs.ts";
 import { Group } from "../cluster/group.ts";
-import { freePorts, HOST } from "../cluster/node-process.ts";
 import { PYTHON } from "../queue/application.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { bullmq } from "./bullmq.ts";

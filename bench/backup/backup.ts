@@ -1,5 +1,5 @@
 /** `npm run bench:backup`: measures how a running backup affects write throughput. */
-import { nodeCommand } from "../cluster/node-process.ts";
+import { nodeCommand } from "../cluster/processes.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { inPart } from "../runner/figures.ts";
 import { common, flag, integer } from "../runner/options.ts";
@@ -48,7 +48,7 @@ export const backup = defineSuite({
 
 /** Runs `kvnode backup` and discards its output. */
 async function runBackup(node: string, signal: AbortSignal): Promise<void> {
-  const command = [...nodeCommand().words.slice(0, -1), "backup", "-", "--node", node];
+  const command = [...nodeCommand().words, "backup", "-", "--node", node];
   const child = Bun.spawn(command, { stdio: ["ignore", "ignore", "pipe"], signal });
   const errors = await child.stderr.text();
   if ((await child.exited) !== 0) throw new BenchError(errors);

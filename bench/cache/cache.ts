@@ -1,8 +1,9 @@
 /** `npm run bench:cache`: the hit ratio of EVICTION=lru, Redis and an exact LRU cache. */
 import { Redis } from "ioredis";
 import { mean } from "simple-statistics";
+import { freePorts, HOST } from "../../test/support/processes/free-port.ts";
+import { redisCommand } from "../../test/support/processes/redis-server.ts";
 import { Group } from "../cluster/group.ts";
-import { freePorts, HOST } from "../cluster/node-process.ts";
 import { Processes } from "../cluster/processes.ts";
 import type { Bench } from "../runner/bench.ts";
 import { BenchError } from "../runner/bench-error.ts";
@@ -114,11 +115,9 @@ async function measureRedis(run: Run, keys: number): Promise<Measured> {
   const directory = await run.bench.makeDirectory(run.bench.logDirectory);
   await using processes = new Processes(`${run.bench.logDirectory}/${run.pattern}-redis`);
   for (const port of [primary, replica]) {
-    processes.start(`redis${port}`, [
-      ...["redis-server", "--bind", HOST, "--port", String(port), "--dir", directory, "--save", ""],
-      ...["--maxmemory-policy", "allkeys-lru", "--repl-diskless-sync-delay", "0"],
-      ...(port === replica ? ["--replicaof", HOST, String(primary)] : []),
-    ]);
+    const flags = ["--maxmemory-policy", "allkeys-lru", "--repl-diskless-sync-delay", "0"];
+    if (port === replica) flags.push("--replicaof", HOST, String(primary));
+    processes.start(`redis${port}`, redisCommand({ port, directory, flags }));
   }
   await processes.until("Redis and its replica to start", async () => {
     return /link_status:up/.test(await ask<string>(replica, "INFO").catch(() => ""));

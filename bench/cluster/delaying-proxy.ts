@@ -1,6 +1,6 @@
 /** A TCP proxy that delays both directions, like the network between two sites. */
 import { connect, createServer, type Server, type Socket } from "node:net";
-import { freePorts, HOST } from "./node-process.ts";
+import { freePorts, HOST } from "../../test/support/processes/free-port.ts";
 
 export class DelayingProxy implements Disposable {
   /** The one-way delay. It may change at any time, and never reorders data. */

@@ -3,10 +3,11 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { FollowerStatus, NodeStatus } from "#core/contracts/api/status.ts";
 import { snapshotsIn } from "#core/storage/data-directory.ts";
+import { freePorts, HOST } from "../../test/support/processes/free-port.ts";
+import type { WaitOptions } from "../../test/support/runner/wait-until.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import type { DelayingProxy } from "./delaying-proxy.ts";
-import { freePorts, HOST, startNode } from "./node-process.ts";
-import { Processes, type WaitOptions } from "./processes.ts";
+import { Processes } from "./processes.ts";
 import { fetchOptions, type Security } from "./security.ts";
 
 const READY_MS_MAX = 120_000;
@@ -130,7 +131,7 @@ export class Group {
 
   /** Polls until the condition holds; throws BenchError on timeout or if a node exits. */
   until(what: string, condition: () => Promise<boolean>, options?: WaitOptions): Promise<void> {
-    return this.#processes.until(what, condition, { msMax: READY_MS_MAX, ...options });
+    return this.#processes.until(what, condition, { timeoutMs: READY_MS_MAX, ...options });
   }
 
   /** Waits until a node on disk has replaced its snapshot file with rows. */
@@ -172,8 +173,8 @@ export class Group {
   }
 
   /** Throws BenchError if a node has exited. */
-  check(): Promise<void> {
-    return this.#processes.check();
+  check(): void {
+    this.#processes.check();
   }
 
   /** Sends SIGKILL and waits for the nodes to exit. */
@@ -182,9 +183,8 @@ export class Group {
   }
 
   /** Sends SIGTERM and waits for the nodes to exit. */
-  end(slots: readonly number[], msMax?: number): Promise<void> {
-    const names = slots.map((slot) => this.#nameOf(slot));
-    return this.#processes.end(names, msMax);
+  end(slots: readonly number[]): Promise<void> {
+    return this.#processes.end(slots.map((slot) => this.#nameOf(slot)));
   }
 
   /** Sends SIGSTOP: the node keeps its connections open but does nothing. */
@@ -218,12 +218,7 @@ export class Group {
 
   launch(slots: readonly number[]): void {
     for (const slot of slots) {
-      startNode(
-        this.#processes,
-        this.#nameOf(slot),
-        this.#settings(slot),
-        this.#options.executable,
-      );
+      this.#processes.startNode(this.#nameOf(slot), this.#settings(slot), this.#options.executable);
     }
   }
 

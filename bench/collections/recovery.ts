@@ -25,7 +25,6 @@ const SORTED_SET = "ranking";
 const STRINGS_PER_JOB = 5;
 /** Lets the work that follows a load finish, so that it does not count toward the next step. */
 const SETTLE_MS = 2_000;
-const STOP_MS_MAX = 60_000;
 const MEASURES = [
   ["memory", "memoryMib", "MiB"],
   ["restart", "restartSeconds", "s of CPU"],
@@ -148,7 +147,7 @@ async function startRestartableKvnode(options: DeployOptions): Promise<Restartab
   return {
     ...deployment,
     async restart(slot, crashes) {
-      await (crashes ? group.kill([slot]) : group.end([slot], STOP_MS_MAX));
+      await (crashes ? group.kill([slot]) : group.end([slot]));
       if (slot === FOLLOWER) await rm(group.directoryOf(slot) as string, { recursive: true });
       group.launch([slot]);
       await group.ready(slot);

@@ -2,7 +2,7 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { nodeCommand } from "../cluster/node-process.ts";
+import { nodeCommand } from "../cluster/processes.ts";
 import { defineBenchmark } from "../runner/benchmark.ts";
 import { describeEnvironment } from "../runner/environment.ts";
 import { common, flag, integer, integers } from "../runner/options.ts";

@@ -1,7 +1,7 @@
 /** A controller and its workers as real processes. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { freePorts, HOST, startNode } from "../cluster/node-process.ts";
+import { freePorts, HOST } from "../../test/support/processes/free-port.ts";
 import { Processes } from "../cluster/processes.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { type ClusterMap, isAsPlanned, statesIn } from "./cluster-map.ts";
@@ -80,12 +80,12 @@ export class PartitionedCluster {
       CONTROLLER: this.controller,
       ...(durable ? { DATA_DIR: join(directory, nameOf(worker)) } : {}),
     };
-    startNode(this.#processes, nameOf(worker), settings);
+    this.#processes.startNode(nameOf(worker), settings);
   }
 
   /** Throws BenchError if a process has exited. */
-  check(): Promise<void> {
-    return this.#processes.check();
+  check(): void {
+    this.#processes.check();
   }
 
   kill(worker: number): Promise<void> {
@@ -119,14 +119,13 @@ export class PartitionedCluster {
 
   /** Polls the map until the condition holds. */
   until(what: string, condition: (map: ClusterMap) => boolean | Promise<boolean>): Promise<void> {
-    let state = "no map";
     const isMet = async () => {
       const map = await this.map();
-      state = statesIn(map);
-      return await condition(map);
+      if (await condition(map)) return true;
+      // A timeout reports the last of these.
+      throw new Error(statesIn(map));
     };
-    const options = { msMax: WAIT_MS_MAX, everyMs: POLL_MS, instead: () => state };
-    return this.#processes.until(what, isMet, options);
+    return this.#processes.until(what, isMet, { timeoutMs: WAIT_MS_MAX, intervalMs: POLL_MS });
   }
 
   /** Kills all processes and removes their data. */
@@ -146,7 +145,7 @@ export class PartitionedCluster {
       CHECK_INTERVAL: `${heartbeats.checkMs}ms`,
       DATA_DIR: join(directory, "controller"),
     };
-    startNode(this.#processes, "controller", settings);
+    this.#processes.startNode("controller", settings);
   }
 
   #commonSettings(): Record<string, string> {

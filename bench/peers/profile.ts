@@ -6,7 +6,6 @@ import { type PeersOptions, pointsOf } from "./plan.ts";
 
 const PRELOAD = join(import.meta.dir, "restart-profile.ts");
 const PROFILE_SECONDS = 8;
-const WRITE_MS_MAX = 60_000;
 
 export async function profile(session: Session, options: PeersOptions): Promise<void> {
   const { followers, systems } = options;
@@ -26,5 +25,5 @@ export async function profile(session: Session, options: PeersOptions): Promise<
     await session.measure({ ...each, system, deployment }, limits);
   }
   // The runtime writes the profile when the node exits.
-  await deployment.group.end(deployment.group.running, WRITE_MS_MAX);
+  await deployment.group.end(deployment.group.running);
 }

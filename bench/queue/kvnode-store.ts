@@ -1,6 +1,7 @@
 /** Three kvnode nodes in memory, with automatic failover. */
+
+import { freePorts, HOST } from "../../test/support/processes/free-port.ts";
 import { Group } from "../cluster/group.ts";
-import { freePorts, HOST } from "../cluster/node-process.ts";
 import { FREEZE_TIMEOUTS, SENTINEL_NAME, type Store, type StoreOptions } from "./store.ts";
 
 /** Clients stay at the last node, which never fails, or use Sentinel mode to follow the leader. */

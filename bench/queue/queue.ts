@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { succeeds } from "../../test/support/runner/needs.ts";
 import { DelayingProxy } from "../cluster/delaying-proxy.ts";
-import { nodeCommand } from "../cluster/node-process.ts";
+import { nodeCommand } from "../cluster/processes.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { defineBenchmark } from "../runner/benchmark.ts";
 import { describeEnvironment } from "../runner/environment.ts";

@@ -1,7 +1,7 @@
 /** A Redis primary, two replicas and three Sentinels, in memory. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts, HOST } from "../cluster/node-process.ts";
+import { freePorts, HOST } from "../../test/support/processes/free-port.ts";
 import { Processes } from "../cluster/processes.ts";
 import { ask } from "../systems/redis.ts";
 import {
@@ -12,7 +12,7 @@ import {
   type StoreOptions,
 } from "./store.ts";
 
-const WAIT = { msMax: 120_000, everyMs: 250 };
+const WAIT = { timeoutMs: 120_000, intervalMs: 250 };
 
 export async function startSentinelStore(options: StoreOptions): Promise<Store> {
   await using onError = new AsyncDisposableStack();

@@ -5,7 +5,7 @@ import { parseDelay } from "#server/config/setting.ts";
 import { DELAY_MS_MAX } from "#server/config/table.ts";
 import { Group } from "../cluster/group.ts";
 import { Lab } from "../cluster/lab.ts";
-import { nodeCommand } from "../cluster/node-process.ts";
+import { nodeCommand } from "../cluster/processes.ts";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
 import { defineBenchmark, type Mutable } from "../runner/benchmark.ts";
 import { describeEnvironment } from "../runner/environment.ts";

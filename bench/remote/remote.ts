@@ -1,8 +1,8 @@
 /** `npm run bench:remote`: measures what a distant read-only member costs writers. */
 import { join } from "node:path";
 import type { MemberList } from "#core/contracts/api/members.ts";
+import { freePorts, HOST } from "../../test/support/processes/free-port.ts";
 import { DelayingProxy } from "../cluster/delaying-proxy.ts";
-import { freePorts, HOST, startNode } from "../cluster/node-process.ts";
 import { Processes } from "../cluster/processes.ts";
 import { common, flag, integer } from "../runner/options.ts";
 import { defineSuite, ratioFigure } from "../runner/report.ts";
@@ -33,7 +33,7 @@ export const remote = defineSuite({
     using proxy = new DelayingProxy();
     const address = `http://${HOST}:${proxy.open(port)}`;
     await using replica = new Processes(join(session.bench.logDirectory, "replica"));
-    startNode(replica, "replica", { ROLE: "follower", PORT: String(port), ADDRESS: address });
+    replica.startNode("replica", { ROLE: "follower", PORT: String(port), ADDRESS: address });
     const members = `${extended.group.leader}/members`;
     const add = { method: "POST", body: JSON.stringify({ address, readOnly: true }) };
     await replica.until("the replica to be added", async () => (await fetch(members, add)).ok);

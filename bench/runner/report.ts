@@ -1,6 +1,6 @@
 /** Defines a benchmark on the shared runner, and turns its samples into tables, CSV and plots. */
 import { sum } from "simple-statistics";
-import { nodeCommand } from "../cluster/node-process.ts";
+import { nodeCommand } from "../cluster/processes.ts";
 import { barChart, lineChart } from "../plot/charts.ts";
 import type { Plot } from "../plot/render.ts";
 import { type Benchmark, defineBenchmark, type WithOut } from "./benchmark.ts";

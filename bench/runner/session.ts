@@ -299,7 +299,7 @@ export class Session implements AsyncDisposable {
     );
     // An interrupted load must not become a sample.
     this.signal.throwIfAborted();
-    await deployment.check();
+    deployment.check();
     if (load.served > 0) return load;
     throw new BenchError(`${system} did not serve any request: ${reasonOf(load)}`);
   }

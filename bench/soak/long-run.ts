@@ -199,7 +199,7 @@ export class LongRun {
       const killed = group.kill([slot]);
       let recovered = false;
       void this.#traffic.recovered().then(() => (recovered = true));
-      await group.until("a write after the kill", async () => recovered, { everyMs: 2 });
+      await group.until("a write after the kill", async () => recovered, { intervalMs: 2 });
       await killed;
     });
     await this.#sleep(SHORT_ABSENCE_HOURS * this.#traffic.hourMs);

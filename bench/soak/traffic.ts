@@ -96,7 +96,7 @@ export class Traffic implements Disposable {
         !!version && (await succeeds(`/kv/${MARKER_KEY}?atleast=${version}`)) && succeeds("/ready")
       );
     };
-    await this.#group.until(`node${slot} to catch up`, holds, { msMax: CATCH_UP_MS_MAX });
+    await this.#group.until(`node${slot} to catch up`, holds, { timeoutMs: CATCH_UP_MS_MAX });
   }
 
   /** Compares the sessions in this node's own replica with the model. */

@@ -22,7 +22,7 @@ export interface Deployment extends AsyncDisposable {
   processIds(): readonly number[];
   usage(): Promise<Usage[]>;
   /** Throws BenchError if a process has exited. */
-  check(): Promise<void>;
+  check(): void;
 }
 
 export type Connection = Pick<LoadSpec, "protocol" | "targets" | "ca"> & {

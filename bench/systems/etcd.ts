@@ -1,6 +1,6 @@
 /** etcd with its defaults: a write is acknowledged when a majority has it on disk. */
 import { join } from "node:path";
-import { freePorts, HOST } from "../cluster/node-process.ts";
+import { freePorts, HOST } from "../../test/support/processes/free-port.ts";
 import { Processes } from "../cluster/processes.ts";
 import { type Deployment, type DeployOptions, fromProcesses, localTarget } from "./deployment.ts";
 

@@ -1,9 +1,11 @@
 /** kvnode as one group or as a partitioned cluster, without simulated delay. */
+
+import { freePorts } from "../../test/support/processes/free-port.ts";
 import { Group, type GroupOptions } from "../cluster/group.ts";
 import { Lab } from "../cluster/lab.ts";
 import { Metrics } from "../cluster/metrics.ts";
-import { freePorts, nodeCommand } from "../cluster/node-process.ts";
 import { HAS_CPU_CLOCKS } from "../cluster/process-use.ts";
+import { nodeCommand } from "../cluster/processes.ts";
 import type { Security } from "../cluster/security.ts";
 import { toTarget } from "../load/load.ts";
 import type { Target } from "../load/load-spec.ts";

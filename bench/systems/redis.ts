@@ -3,7 +3,8 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import { sum } from "simple-statistics";
-import { freePorts, HOST } from "../cluster/node-process.ts";
+import { freePorts, HOST } from "../../test/support/processes/free-port.ts";
+import { redisCommand } from "../../test/support/processes/redis-server.ts";
 import { residentBytes } from "../cluster/process-use.ts";
 import { Processes } from "../cluster/processes.ts";
 import { runLoad } from "../load/run-load.ts";
@@ -34,17 +35,17 @@ export async function startRedis(options: DeployOptions, onDisk = false): Promis
   const synced = onDisk && Bun.semver.satisfies(redisVersion(), ">=7.2");
   const replicationPort = options.proxy?.open(primary) ?? primary;
   const launch = (index: number) => {
-    const port = ports[index];
-    processes.start(`redis${index}`, [
-      ...["redis-server", "--bind", HOST, "--port", String(port), "--dir", directory],
-      ...["--save", "", "--dbfilename", `${port}.rdb`, "--appendfilename", `${port}.aof`],
+    const port = ports[index] ?? 0;
+    const flags = [
+      ...["--dbfilename", `${port}.rdb`, "--appendfilename", `${port}.aof`],
       ...["--appendonly", onDisk ? "yes" : "no", "--appendfsync", "always"],
       // Large values would otherwise cause log rewrites and disconnect a lagging replica.
       ...["--auto-aof-rewrite-percentage", "0", "--client-output-buffer-limit", "replica 0 0 0"],
       // By default, the first synchronization starts after five seconds.
       ...["--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0"],
       ...(index === 0 ? [] : ["--replicaof", HOST, String(replicationPort)]),
-    ]);
+    ];
+    processes.start(`redis${index}`, redisCommand({ port, directory, flags }));
   };
   const untilReady = () =>
     processes.until("Redis and its replicas to start", async () => {

@@ -2,7 +2,6 @@
  * Runs the driver against Redis and etcd, if installed, and checks that served writes are stored.
  */
 import { afterAll, describe, expect, test } from "bun:test";
-import type { Subprocess } from "bun";
 import { LoadProcess } from "../../bench/load/load-process.ts";
 import type { LoadSpec, ProtocolSpec } from "../../bench/load/load-spec.ts";
 import { NO_FAILURES } from "../../bench/load/protocol.ts";
@@ -10,23 +9,15 @@ import { runLoad } from "../../bench/load/run-load.ts";
 import { keyOf, valueFor } from "../../bench/load/workload.ts";
 import { call } from "../support/http/call.ts";
 import { type EtcdServer, startEtcd } from "../support/processes/etcd.ts";
-import { freePort } from "../support/processes/free-port.ts";
+import { endProcesses } from "../support/processes/kvnode-process.ts";
+import { startRedisServer } from "../support/processes/redis-server.ts";
 import { has } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const hostname = "127.0.0.1";
 const directory = temporaryDirectories();
-const running: Subprocess[] = [];
-
-afterAll(async () => {
-  for (const child of running) child.kill("SIGKILL");
-  await Promise.all(running.map((child) => child.exited));
-});
-
-function start(words: readonly string[]): void {
-  running.push(Bun.spawn([...words], { stdin: "ignore", stdout: "ignore", stderr: "ignore" }));
-}
+afterAll(endProcesses);
 
 const KEYS = 50;
 
@@ -57,12 +48,8 @@ async function expectKnownCounts(protocol: ProtocolSpec, port: number): Promise<
 }
 
 describe.if(has("redis-server"))("Redis", () => {
-  async function startRedis(...more: readonly string[]): Promise<number> {
-    const port = freePort();
-    const files = ["--save", "", "--appendonly", "no", "--dir", directory()];
-    start(["redis-server", "--bind", hostname, "--port", `${port}`, ...files, ...more]);
-    await waitUntil(() => sendCommand(port, "PING"), { what: "Redis to answer" });
-    return port;
+  async function startRedis(...flags: readonly string[]): Promise<number> {
+    return (await startRedisServer({ directory: directory(), flags })).port;
   }
 
   /** Returns Redis's raw reply to a command. */

@@ -54,7 +54,6 @@ export class Arena {
   #marks = 0;
   /** Markers of refused writes, which must not appear anywhere. */
   readonly #refused = new Set<string>();
-  readonly #ended = new Set<GroupNode>();
   #spoiled = false;
   #directory = "";
 
@@ -87,10 +86,9 @@ export class Arena {
     if (options.blank) rmSync(before.env.DATA_DIR ?? "", { recursive: true, force: true });
     const node = startNode(before.env);
     this.#nodes.set(name, node);
-    void node.finished.then(() => this.#ended.add(node));
-    const started = async () => this.#ended.has(node) || (await fetch(`${node.url}/health`)).ok;
+    const started = async () => node.ended() || (await fetch(`${node.url}/health`)).ok;
     await waitUntil(started, { what: `${name} to start again`, intervalMs: 5 });
-    if (this.#ended.has(node)) throw new Finding(`${name} did not start: ${node.stderr()}`);
+    if (node.ended()) throw new Finding(`${name} did not start: ${node.stderr()}`);
   }
 
   /** Throws a Finding unless the nodes can be killed and restarted from what they have stored. */
@@ -116,7 +114,7 @@ export class Arena {
 
   /** Restarts all nodes if an earlier case has crashed or broken one. */
   async revive(): Promise<void> {
-    const died = [...this.#nodes.values()].some((node) => this.#ended.has(node));
+    const died = [...this.#nodes.values()].some((node) => node.ended());
     if (!died && !this.#spoiled) return;
     this.#spoiled = false;
     await endProcesses();
@@ -230,10 +228,6 @@ export class Arena {
         }),
       ],
     ]);
-    this.#ended.clear();
-    for (const node of this.#nodes.values()) {
-      void node.finished.then(() => this.#ended.add(node));
-    }
     for (const name of GROUP) await waitUntilReady(this.node(name));
     await this.#writeStanding();
     this.#refused.clear();
@@ -291,7 +285,7 @@ export class Arena {
   /** Describes the node's exit, if that is why it does not respond. */
   async #endOf(name: NodeName): Promise<string> {
     const node = this.node(name);
-    if (!this.#ended.has(node)) return "";
+    if (!node.ended()) return "";
     const { code, stderr, stdout } = await node.finished;
     return `; it exited with code ${code}: ${stderr}${stdout.slice(-1_000)}`;
   }

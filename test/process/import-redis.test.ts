@@ -1,7 +1,6 @@
 /** `kvnode import --from`, from real Redis servers into a real node. */
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { connect, createServer, type Socket } from "node:net";
-import type { Subprocess } from "bun";
 import { Redis } from "ioredis";
 import { duplicateFilter } from "#tools/cli/import/redis/scan.ts";
 import { checkUsedCommands } from "#tools/cli/import/redis/used-commands.ts";
@@ -14,6 +13,7 @@ import {
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { type RedisServer, startRedisServer } from "../support/processes/redis-server.ts";
 import { has } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -42,20 +42,19 @@ test("a dry run understands the statistics of modules, Redis 8, Redis 6 and Sent
 });
 
 describe.if(has("redis-server"))("an import from Redis", () => {
-  const servers: { child: Subprocess; client: Redis }[] = [];
+  const servers: { child: RedisServer; client: Redis }[] = [];
   const [port, tlsPort] = [freePort(), freePort()];
   const { tls } = new Credentials(newDirectory());
   let group: HttpGroup;
   let redis: Redis;
 
   async function startRedis(at: number, settings: Record<string, string | number>) {
-    const all = { port: at, bind: "127.0.0.1", save: "", requirepass: PASSWORD, ...settings };
+    const all = { requirepass: PASSWORD, ...settings };
     const flags = Object.entries(all).flatMap(([name, value]) => [`--${name}`, String(value)]);
-    const child = Bun.spawn(["redis-server", ...flags], { cwd: newDirectory(), stdout: "ignore" });
+    const child = await startRedisServer({ port: at, directory: newDirectory(), flags });
     const client = new Redis(at, "127.0.0.1", { password: PASSWORD, retryStrategy: () => 20 });
     client.on("error", () => {});
     servers.push({ child, client });
-    await waitUntil(() => client.ping(), { what: "Redis to start" });
     return client;
   }
 
@@ -106,7 +105,7 @@ describe.if(has("redis-server"))("an import from Redis", () => {
       client.disconnect();
       child.kill("SIGKILL");
     }
-    await Promise.all([group.stop(), ...servers.map(({ child }) => child.exited)]);
+    await Promise.all([group.stop(), ...servers.map(({ child }) => child.finished)]);
   });
 
   test("copies strings, bytes and TTLs, after a dry run that writes nothing", async () => {

@@ -6,13 +6,14 @@ import { adviceFor } from "#server/redis/commands/table/refusals.ts";
 import { COMMANDS, PARENTS } from "#server/redis/commands/table/table.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { type GroupNode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { startRedisServer } from "../support/processes/redis-server.ts";
 import { hasReference, REFERENCES, type Reference } from "../support/processes/references.ts";
 import { has } from "../support/runner/needs.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, hasRedis, portOf, redisNodes } from "./nodes.ts";
 import { times, Wire } from "./wire.ts";
 
-const { nodes } = redisNodes();
+const { nodes, directory } = redisNodes();
 const LOAD = `MSET a 1 b 2|SET c 3 EX 1000|SET d 4 EX 9|EXPIRE d 3000|SET e 5 EX 7|PERSIST e
 SET f 6 EX 7|DEL f|GET a|GET c|GET no|MGET a b no|EXISTS a no|TYPE a|STRLEN no|TTL c|GETSET a 2
 GETDEL no|GETEX b|SET b 3 GET|INCR a|APPEND b x|SETNX a 1|MULTI|GET a|GET no|EXEC`.split(/[|\n]/);
@@ -57,10 +58,9 @@ test("INFO counts keys, TTLs, hits and misses, and names the followers", async (
 });
 
 async function withRedis(use: (wire: Wire) => Promise<void>, reference: Reference = "Redis 7.4") {
-  const port = freePort();
-  using redis = start(`${REFERENCES[reference].program} --bind 127.0.0.1 --port ${port} --save`);
-  await redis.untilPrinted("Ready to accept");
-  await use(new Wire(port));
+  const { program } = REFERENCES[reference];
+  await using redis = await startRedisServer({ program, directory: directory() });
+  await use(new Wire(redis.port));
 }
 
 test.if(hasRedis())("Redis reports the same counts", () =>

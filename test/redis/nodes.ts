@@ -4,12 +4,8 @@ import type { ConnectionOptions } from "node:tls";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { GuardedNodes, PATIENT } from "../support/processes/guarded-nodes.ts";
-import {
-  type GroupNode,
-  runKvnode,
-  startKvnode,
-  stopAll,
-} from "../support/processes/kvnode-process.ts";
+import { type GroupNode, runKvnode, stopAll } from "../support/processes/kvnode-process.ts";
+import { startRedisServer } from "../support/processes/redis-server.ts";
 import { hasReference, REFERENCES, type Reference } from "../support/processes/references.ts";
 import { has } from "../support/runner/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
@@ -62,10 +58,8 @@ class RedisNodes extends GuardedNodes {
 
   /** A real Redis that keeps its files in `cwd`, for comparing replies. */
   async redisServer(port: number, cwd: string, reference: Reference = "Redis 7.4"): Promise<void> {
-    const words = ["--bind", "127.0.0.1", "--port", String(port), "--save", ""];
-    const redis = startKvnode(words, { command: [REFERENCES[reference].program], cwd });
-    this.started.push(redis);
-    await redis.untilPrinted("Ready to accept");
+    const { program } = REFERENCES[reference];
+    this.started.push(await startRedisServer({ program, port, directory: cwd }));
   }
 
   /** The port of the server that the file's tests share. The first call starts it. */

@@ -92,16 +92,12 @@ export class Deployment implements AsyncDisposable {
   /** Waits until the probe succeeds. Fails at once if the node exits. */
   async until(machine: Machine, probe: "/health" | "/ready"): Promise<void> {
     const node = this.processOf(machine);
-    let end: Finished | undefined;
-    void node.finished.then((finished) => {
-      end = finished;
-    });
-    await eventually(`${probe} of ${machine.id}`, async () => {
-      if (end) return;
+    const succeeds = async () => {
       const { status, text } = await this.#nodes.ask(node, `GET ${probe}`);
       assert.equal(status, 200, text);
-    });
-    if (end) assert.fail(`${machine.id} exited with ${end.code}: ${end.stderr}`);
+      return true;
+    };
+    await node.until(succeeds, { what: `${probe} of ${machine.id}`, timeoutMs: HANG_MS });
   }
 
   /** The leader of a group. Every worker leads some partitions. */

@@ -1,7 +1,7 @@
 /** Starts the relay: a group that exchanges the messages of a request but stores nothing. */
 import { join } from "node:path";
 import { RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
-import { freePorts, HOST } from "../../cluster/node-process.ts";
+import { freePorts, HOST } from "../../../test/support/processes/free-port.ts";
 import { Processes } from "../../cluster/processes.ts";
 import { redis } from "../../load/protocols/redis.ts";
 import { Workload } from "../../load/workload.ts";

@@ -38,7 +38,7 @@ describe.if(hasReference())("the source", () => {
   test("restarts empty", async () => {
     const { from, expectKept } = await following();
     from.child.kill("SIGKILL");
-    await from.child.exited;
+    await from.child.finished;
     await redis("", "Redis 7.4", from.port);
     await expectKept("has restarted");
   });
@@ -166,7 +166,7 @@ describe.if(hasReference())("a long list that keeps changing", () => {
     const via = await relay(from, async (request) => {
       if (!request.includes("\r\nlrange\r\n") || --pagesLeft !== 0) return;
       from.child.kill("SIGKILL");
-      await from.child.exited;
+      await from.child.finished;
     });
     const running = await follow(via, to, "--timeout", "3s");
     pagesLeft = 10;

@@ -9,6 +9,7 @@ import {
   waitUntilReady,
 } from "../../support/processes/kvnode-process.ts";
 import { type Env, processFleet } from "../../support/processes/process-fleet.ts";
+import { startRedisServer } from "../../support/processes/redis-server.ts";
 import { REFERENCES, type Reference } from "../../support/processes/references.ts";
 import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
@@ -34,10 +35,14 @@ export function followServers() {
 
   async function redis(flags = "", reference: Reference = "Redis 7.4", port = freePort()) {
     // By default, Redis answers BUSY once a test's script has taken 5 s on a busy machine.
-    const fixed = `--bind ${HOST} --enable-debug-command yes --lua-time-limit 600000`;
-    const all = `--port ${port} ${fixed} ${flags}`.trim();
-    const command = [REFERENCES[reference].program, "--save", "", ...all.split(" ")];
-    const child = Bun.spawn(command, { cwd: fleet.newDirectory(), stdout: "ignore" });
+    const all = `--enable-debug-command yes --lua-time-limit 600000 ${flags}`.trim().split(" ");
+    const { program } = REFERENCES[reference];
+    const child = await startRedisServer({
+      program,
+      port,
+      directory: fleet.newDirectory(),
+      flags: all,
+    });
     open.defer(() => child.kill("SIGKILL"));
     const client = connect(port);
     await waitUntil(() => client.ping());

@@ -3,12 +3,12 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import { SortedBackup } from "#tools/cli/transfer/sorted-backup.ts";
-import { freePort } from "../../support/processes/free-port.ts";
 import {
   type GroupNode,
   KVNODE_COMMAND,
   runKvnode,
 } from "../../support/processes/kvnode-process.ts";
+import { startRedisServer } from "../../support/processes/redis-server.ts";
 import { hasReference, REFERENCES } from "../../support/processes/references.ts";
 import { byTier } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
@@ -325,14 +325,10 @@ test("a chunk with an idempotency key is appended once, and a bad one is refused
 });
 
 test.if(hasReference())("all types are copied to and from Redis", async () => {
-  const port = freePort();
-  const flags = ["--port", String(port), "--bind", "127.0.0.1", "--save", ""];
-  await using _server = Bun.spawn([REFERENCES["Redis 7.4"].program, ...flags], {
-    cwd: directory(),
-    stdout: "ignore",
-  });
+  const { program } = REFERENCES["Redis 7.4"];
+  await using server = await startRedisServer({ program, directory: directory() });
+  const { port } = server;
   const [original, copy] = [connect(port), await emptied(worker)];
-  await waitUntil(() => original.ping(), { what: "Redis to start" });
   await fill(original);
   await addPending(original, "jobs", "workers");
   await original.xgroup("CREATE", "named", "g".repeat(1_025), "0", "MKSTREAM");

@@ -1,7 +1,11 @@
 /**
- * Ports for real processes. They are below 32768, because the system gives higher ones to outgoing
- * connections. TEST_PORTS, such as `25000-25999`, sets another range for a shared machine.
+ * Ports for the real processes of tests and benchmarks. They are below 32768, because the system
+ * gives higher ones to outgoing connections. TEST_PORTS, such as `25000-25999`, sets another range
+ * for a shared machine.
  */
+import { findTakenPorts } from "#tools/lab/cluster/ports.ts";
+
+export const HOST = "127.0.0.1";
 
 const [LOWEST, HIGHEST] = ownRange();
 
@@ -16,7 +20,7 @@ function ownRange(): readonly [number, number] {
 
 const given = new Set<number>();
 
-/** An unused port that this test process has not returned before. */
+/** An unused port that this process has not returned before. */
 export function freePort(): number {
   return freePorts(1)[0] as number;
 }
@@ -26,18 +30,9 @@ export function freePorts(count: number): readonly number[] {
   for (let attempt = 0; attempt < 200; attempt++) {
     const first = LOWEST + Math.floor(Math.random() * (HIGHEST - LOWEST - count));
     const ports = Array.from({ length: count }, (_, index) => first + index);
-    if (!ports.every((port) => !given.has(port) && isFree(port))) continue;
+    if (ports.some((port) => given.has(port)) || findTakenPorts(HOST, ports).length > 0) continue;
     for (const port of ports) given.add(port);
     return ports;
   }
   throw new Error(`found no ${count} free ports between ${LOWEST} and ${HIGHEST}`);
-}
-
-function isFree(port: number): boolean {
-  try {
-    Bun.listen({ hostname: "127.0.0.1", port, socket: { data() {} } }).stop(true);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -82,11 +82,11 @@ export class GuardedNodes implements AsyncDisposable {
   async ready(...nodes: readonly GroupNode[]): Promise<void> {
     for (const node of nodes) {
       const isReady = async () => {
-        const answer = await this.ask(node, "GET /ready").catch(() => undefined);
-        if (answer?.status === 200) return true;
-        throw new Error(`${answer?.text} ${node.stderr()}${node.stdout()}`);
+        const { status, text } = await this.ask(node, "GET /ready");
+        if (status === 200) return true;
+        throw new Error(text);
       };
-      await waitUntil(isReady, { what: `${node.url} to be ready`, timeoutMs: 30_000 });
+      await node.until(isReady, { what: `${node.url} to be ready` });
     }
   }
 

@@ -1,13 +1,16 @@
 /**
- * Runs real kvnode processes: the executable that KVNODE_BINARY names, or else the sources.
+ * The launcher of tests and benchmarks. It runs real kvnode processes, from the executable that
+ * KVNODE_BINARY names or else from the sources, and the servers beside them.
+ *
  * Processes that tests leave running are killed after the last test; a script must stop its own.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { FileSink, Subprocess } from "bun";
+import { attempt } from "#base/attempt.ts";
 import type { LinkRule } from "#server/contracts/link-rules.ts";
 import { LINK_RULES, STOP_WITH_STDIN } from "#tools/cli/parent.ts";
-import { waitUntil } from "../runner/wait-until.ts";
+import { type WaitOptions, waitUntil } from "../runner/wait-until.ts";
 import { freePorts } from "./free-port.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
@@ -34,6 +37,13 @@ export interface Launch {
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: string | Buffer;
   readonly cwd?: string;
+  /**
+   * Sends its output to this file, and its errors to the same path with `.stderr`. Unlike a pipe,
+   * a file costs this process nothing, and never makes the child wait.
+   */
+  readonly logFile?: string;
+  /** Gives it a process group of its own, which Ctrl-C does not reach. */
+  readonly detached?: boolean;
 }
 
 export interface Finished {
@@ -53,11 +63,18 @@ export interface KvnodeProcess {
   stop(signal?: NodeJS.Signals): Promise<Finished>;
   /** Waits until either of its outputs contains the text. */
   untilPrinted(text: string, timeoutMs?: number): Promise<void>;
+  /** Like `waitUntil`, but it fails at once if the process exits. Errors include its output. */
+  until<T>(probe: () => T | Promise<T>, options?: WaitOptions): Promise<NonNullable<T>>;
   /** For a node that was started with LINK_FAULTS. */
   setLinkRules(rules: readonly LinkRule[]): void;
   /** Resolves when it has exited and its output is complete. */
   readonly finished: Promise<Finished>;
+  /** The result of `finished`, once there is one. */
+  ended(): Finished | undefined;
 }
+
+/** How much of the end of a log an error shows. */
+const LOG_CHARACTERS_SHOWN = 10_000;
 
 const running = new Set<Subprocess>();
 
@@ -72,21 +89,26 @@ export async function endProcesses(): Promise<void> {
 export function startKvnode(args: readonly string[], launch: Launch = {}): KvnodeProcess {
   const { PATH = "", HOME = "" } = process.env;
   const noInput = launch.env?.[STOP_WITH_STDIN] ? "pipe" : "ignore";
+  const { logFile, detached = false } = launch;
+  const errorFile = logFile && `${logFile}.stderr`;
   const child = Bun.spawn([...(launch.command ?? KVNODE_COMMAND), ...args], {
     cwd: launch.cwd ?? ROOT,
     env: { ...JIT_THRESHOLDS, PATH, HOME, ...launch.env },
     stdin: launch.stdin === undefined ? noInput : new Blob([launch.stdin]),
-    stdout: "pipe",
-    stderr: "pipe",
+    stdout: logFile ? Bun.file(logFile) : "pipe",
+    stderr: errorFile ? Bun.file(errorFile) : "pipe",
+    detached,
   });
   running.add(child);
-  const stdout = collect(child.stdout);
-  const stderr = collect(child.stderr);
+  const stdout = logFile ? inFile(logFile) : collect(child.stdout as ReadableStream);
+  const stderr = errorFile ? inFile(errorFile) : collect(child.stderr as ReadableStream);
+  let end: Finished | undefined;
   const finished = (async () => {
     const code = await child.exited;
     running.delete(child);
     await Promise.all([stdout.ended, stderr.ended]);
-    return { code, stdout: stdout.text(), stderr: stderr.text() };
+    end = { code, stdout: stdout.text(), stderr: stderr.text() };
+    return end;
   })();
   return {
     pid: child.pid,
@@ -105,11 +127,21 @@ export function startKvnode(args: readonly string[], launch: Launch = {}): Kvnod
       };
       await waitUntil(isPrinted, { what: `the output "${text}"`, timeoutMs });
     },
+    until(probe, { what = String(probe), ...options } = {}) {
+      const check = () => {
+        if (end) throw new Error(`the process exited with ${end.code} while waiting for ${what}`);
+      };
+      return waitUntil(probe, { ...options, what, check }).catch(({ message }: Error) => {
+        const output = stderr.text() + stdout.text().slice(-LOG_CHARACTERS_SHOWN);
+        throw new Error(`${message}\n${output}`);
+      });
+    },
     setLinkRules(rules) {
       void (child.stdin as FileSink).write(`${JSON.stringify(rules)}\n`);
       void (child.stdin as FileSink).flush();
     },
     finished,
+    ended: () => end,
   };
 }
 
@@ -190,20 +222,21 @@ export function startNode(
 
 /** Resolves when the node's /ready succeeds. Fails at once if the node exits. */
 export async function waitUntilReady(node: GroupNode): Promise<void> {
-  let ended: Finished | undefined;
-  void node.finished.then((end) => {
-    ended = end;
-  });
-  await waitUntil(async () => ended !== undefined || (await fetch(`${node.url}/ready`)).ok, {
-    what: `${node.id} to be ready`,
-  });
-  if (ended) throw new Error(`${node.id} exited: ${node.stderr()}${node.stdout()}`);
+  const isReady = async () => (await fetch(`${node.url}/ready`)).ok;
+  await node.until(isReady, { what: `${node.id} to be ready` });
 }
 
-function collect(stream: ReadableStream<Uint8Array>): {
-  text: () => string;
-  ended: Promise<void>;
-} {
+interface Output {
+  text(): string;
+  /** Resolves when the text is complete, if that may be later than the exit. */
+  readonly ended?: Promise<void>;
+}
+
+function inFile(path: string): Output {
+  return { text: () => attempt(() => readFileSync(path, "utf8")) ?? "" };
+}
+
+function collect(stream: ReadableStream<Uint8Array>): Output {
   let text = "";
   const decoder = new TextDecoder();
   const ended = (async () => {

@@ -9,6 +9,8 @@ export interface WaitOptions {
   readonly timeoutMs?: number;
   /** A fixed pause between probes, for a condition that may hold only briefly. */
   readonly intervalMs?: number;
+  /** Runs after each probe. Unlike the probe, it ends the wait if it throws. */
+  readonly check?: () => void;
 }
 
 /**
@@ -17,17 +19,19 @@ export interface WaitOptions {
  */
 export async function waitUntil<T>(
   probe: () => T | Promise<T>,
-  { what = String(probe), timeoutMs = 30_000, intervalMs }: WaitOptions = {},
+  { what = String(probe), timeoutMs = 30_000, intervalMs, check }: WaitOptions = {},
 ): Promise<NonNullable<T>> {
   const startMs = performance.now();
   let last = "the condition was never true";
   for (;;) {
+    let found: T | undefined;
     try {
-      const found = await probe();
-      if (found) return found;
+      found = await probe();
     } catch (error) {
       last = error instanceof Error ? error.message : String(error);
     }
+    check?.();
+    if (found) return found;
     const waitedMs = performance.now() - startMs;
     if (waitedMs > timeoutMs) throw new Error(`waited ${timeoutMs} ms for ${what}: ${last}`);
     const pauseMs = Math.min(Math.max(waitedMs * PAUSE.shareOfWait, PAUSE.msMin), PAUSE.msMax);
