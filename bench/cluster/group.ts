@@ -115,29 +115,33 @@ export class Group {
     return (await this.#get(this.addressOf(slot), "/status?data=false")) as NodeStatus | undefined;
   }
 
+  /** Waits until the node responds. */
+  async countKeys(slot: number): Promise<number> {
+    return (await this.until("a node's status", () => this.statusOf(slot))).keys;
+  }
+
   /** Waits until an active node leads, and returns the one with the highest epoch. */
-  async findLeader(): Promise<NodeStatus & { readonly slot: number }> {
-    let found: (NodeStatus & { slot: number }) | undefined;
-    await this.until("a leader", async () => {
+  findLeader(): Promise<NodeStatus & { readonly slot: number }> {
+    return this.until("a leader", async () => {
+      let found: (NodeStatus & { slot: number }) | undefined;
       for (const slot of this.running.filter((each) => !this.#paused.has(each))) {
         const status = await this.statusOf(slot);
         if (status?.role !== "leader" || status.epoch <= (found?.epoch ?? 0)) continue;
         found = { ...status, slot };
       }
-      return found !== undefined;
+      return found;
     });
-    return found as NodeStatus & { slot: number };
   }
 
   /** Polls until the condition holds; throws BenchError on timeout or if a node exits. */
-  until(what: string, condition: () => Promise<boolean>, options?: WaitOptions): Promise<void> {
+  until<Found>(what: string, condition: () => Promise<Found>, options?: WaitOptions) {
     return this.#processes.until(what, condition, { timeoutMs: READY_MS_MAX, ...options });
   }
 
   /** Waits until a node on disk has replaced its snapshot file with rows. */
-  rowsWritten(slot: number): Promise<void> {
+  async rowsWritten(slot: number): Promise<void> {
     const isGone = async () => snapshotsIn(this.directoryOf(slot) as string).length === 0;
-    return this.until("the rows to be written", isGone);
+    await this.until("the rows to be written", isGone);
   }
 
   async ready(slot: number): Promise<void> {
@@ -251,8 +255,11 @@ export class Group {
     };
   }
 
-  #untilFollowers(what: string, condition: (follower: FollowerStatus) => boolean): Promise<void> {
-    return this.until(`the followers ${what}`, async () => {
+  async #untilFollowers(
+    what: string,
+    condition: (follower: FollowerStatus) => boolean,
+  ): Promise<void> {
+    await this.until(`the followers ${what}`, async () => {
       const elected = this.#options.failoverTimeout !== undefined;
       const { followers = [] } = (await (elected ? this.findLeader() : this.statusOf(0))) ?? {};
       return followers.filter(condition).length === this.#options.followers;

@@ -38,16 +38,7 @@ export function cpuSeconds(processId: number): number {
 }
 
 export function residentBytes(processId: number): number {
-  return bytesOf(processId, "VmRSS");
-}
-
-/** The highest resident memory since the process started. */
-export function peakResidentBytes(processId: number): number {
-  return bytesOf(processId, "VmHWM");
-}
-
-function bytesOf(processId: number, field: string): number {
-  const found = new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(read(processId, "status"));
+  const found = /^VmRSS:\s+(\d+) kB$/m.exec(read(processId, "status"));
   return Number(found?.[1]) * KIBIBYTE;
 }
 

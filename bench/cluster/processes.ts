@@ -128,11 +128,11 @@ export class Processes {
     }
   }
 
-  /** Polls until the condition holds; throws BenchError on timeout or if a process exits. */
-  async until(what: string, condition: () => Promise<boolean>, options?: WaitOptions) {
+  /** Like `waitUntil`, but throws BenchError on timeout, and at once if a process exits. */
+  async until<Found>(what: string, condition: () => Promise<Found>, options?: WaitOptions) {
     try {
       const check = () => this.check();
-      await waitUntil(condition, { what, intervalMs: POLL_MS, check, ...options });
+      return await waitUntil(condition, { what, intervalMs: POLL_MS, check, ...options });
     } catch (error) {
       if (error instanceof BenchError) throw error;
       throw new BenchError(`The benchmark ${(error as Error).message}. See ${this.#logDirectory}.`);

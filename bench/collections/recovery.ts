@@ -1,7 +1,7 @@
 /** The memory of three data sets, and the CPU time to load them again, beside Redis. */
-import { rm } from "node:fs/promises";
-import { BenchError } from "../runner/bench-error.ts";
+import { sum } from "simple-statistics";
 import { inPart } from "../runner/figures.ts";
+import { type Outage, type Recoverable, timeRecovery } from "../runner/recovery.ts";
 import type { Session } from "../runner/session.ts";
 import { count } from "../runner/words.ts";
 import type { Deployment, DeployOptions, Usage } from "../systems/deployment.ts";
@@ -10,9 +10,7 @@ import { ask, startRedis } from "../systems/redis.ts";
 import { isInstalled } from "../systems/systems.ts";
 import { type Point, resolvePoint } from "../workloads.ts";
 
-interface Restartable extends Deployment {
-  /** Restarts the leader from its disk, or a follower empty. Resolves when it has all the data. */
-  restart(slot: number, crashes?: boolean): Promise<void>;
+interface Restartable extends Recoverable {
   /** Resolves when the node has replaced its snapshot file with rows. Redis has no such work. */
   rowsWritten?(slot: number): Promise<void>;
 }
@@ -84,54 +82,42 @@ async function measurePair(session: Session, system: SystemName, point: Point) {
   await session.fill({ system, deployment, point });
   await Bun.sleep(SETTLE_MS);
   const loaded = await leaderUsage(deployment);
-  const { leader, restarted, later } = await restart(deployment, FOLLOWER, point);
+  const fillSeconds = await recover(deployment, point, "lost disk");
+  const filledSeconds = await totalCpuSeconds(deployment);
+  await deployment.rowsWritten?.(FOLLOWER);
   return {
     memoryMib: (loaded.residentBytes - idle.residentBytes) / 2 ** 20,
-    fillSeconds: leader + restarted,
-    rowsSeconds: leader + restarted + later,
+    fillSeconds,
+    rowsSeconds: fillSeconds + (await totalCpuSeconds(deployment)) - filledSeconds,
   };
 }
 
 async function measureRestart(session: Session, system: SystemName, point: Point) {
   const start = (at: DeployOptions) => SYSTEMS[system]({ ...at, followers: 0, quorum: 0 });
   await using deployment = await session.deploy<Restartable>(`${system} for restarts`, start);
-  const empty = await restart(deployment, LEADER, point);
+  const emptySeconds = await recover(deployment, point, "stop");
   await Bun.sleep(SETTLE_MS);
   const idle = await leaderUsage(deployment);
   await session.fill({ system, deployment, point });
-  const full = await restart(deployment, LEADER, point);
-  const crashed = await restart(deployment, LEADER, point, true);
-  return {
-    restartSeconds: full.restarted,
-    crashSeconds: crashed.restarted,
-    emptySeconds: empty.restarted,
-    idleMib: idle.residentBytes / 2 ** 20,
-  };
+  const restartSeconds = await recover(deployment, point, "stop");
+  const crashSeconds = await recover(deployment, point, "crash");
+  return { restartSeconds, crashSeconds, emptySeconds, idleMib: idle.residentBytes / 2 ** 20 };
 }
 
-/**
- * Returns the CPU seconds of the new process, those that its leader spent meanwhile, and those that
- * both spent `later`, until the rows were written.
- */
-async function restart(deployment: Restartable, slot: number, point: Point, crashes = false) {
+/** Returns the CPU seconds. Only a follower can lose its disk; otherwise the leader restarts. */
+async function recover(deployment: Restartable, point: Point, outage: Outage): Promise<number> {
   const { targets } = await deployment.connect(resolvePoint(point));
-  const sizeAt = (at: number) => {
-    const port = targets[at]?.port ?? 0;
-    return point.command === "ZADD" ? ask(port, "ZCARD", SORTED_SET) : ask(port, "DBSIZE");
-  };
-  const expected = await sizeAt(LEADER);
-  const before = await leaderUsage(deployment);
-  await deployment.restart(slot, crashes);
-  const seconds = async () => (await deployment.usage()).map(({ cpuSeconds }) => cpuSeconds);
-  const after = await seconds();
-  await deployment.rowsWritten?.(slot);
-  const later = (await seconds()).reduce((sum, each, at) => sum + each - (after[at] ?? 0), 0);
-  const found = await sizeAt(slot);
-  if (found !== expected) {
-    throw new BenchError(`${deployment.description} recovered ${found} of ${expected} items.`);
-  }
-  const leader = slot === LEADER ? 0 : (after[LEADER] ?? Number.NaN) - before.cpuSeconds;
-  return { leader, restarted: after[slot] ?? Number.NaN, later };
+  const countMembers = (slot: number) => ask<number>(targets[slot]?.port ?? 0, "ZCARD", SORTED_SET);
+  const { cpuSeconds } = await timeRecovery(deployment, {
+    slots: [outage === "lost disk" ? FOLLOWER : LEADER],
+    outage,
+    count: point.command === "ZADD" ? countMembers : undefined,
+  });
+  return cpuSeconds;
+}
+
+async function totalCpuSeconds(deployment: Deployment): Promise<number> {
+  return sum((await deployment.usage()).map(({ cpuSeconds }) => cpuSeconds));
 }
 
 async function leaderUsage(deployment: Deployment) {
@@ -144,15 +130,5 @@ async function startRestartableKvnode(options: DeployOptions): Promise<Restartab
   const { group } = onError.use(deployment);
   await group.upgraded();
   onError.move();
-  return {
-    ...deployment,
-    async restart(slot, crashes) {
-      await (crashes ? group.kill([slot]) : group.end([slot]));
-      if (slot === FOLLOWER) await rm(group.directoryOf(slot) as string, { recursive: true });
-      group.launch([slot]);
-      await group.ready(slot);
-      await group.synced();
-    },
-    rowsWritten: (slot) => group.rowsWritten(slot),
-  };
+  return { ...deployment, rowsWritten: (slot) => group.rowsWritten(slot) };
 }

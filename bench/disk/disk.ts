@@ -1,7 +1,10 @@
 /** `npm run bench:disk`: measures the cost of storing data on disk. */
+import { storedBytes } from "#core/storage/data-directory.ts";
 import { Metrics } from "../cluster/metrics.ts";
+import { BenchError } from "../runner/bench-error.ts";
 import { inPart } from "../runner/figures.ts";
 import { type Chosen, common, flag, integer } from "../runner/options.ts";
+import { beginOutage, type Recovery, timeRecovery } from "../runner/recovery.ts";
 import { defineSuite, failuresOf, ratioFigure } from "../runner/report.ts";
 import type { Series } from "../runner/samples.ts";
 import { type Case, DEFAULT_GROUP, type Session } from "../runner/session.ts";
@@ -11,10 +14,13 @@ const MEBIBYTE = 2 ** 20;
 /** The slot of the follower that is paused, emptied or restarted. */
 const SLOT = DEFAULT_GROUP.followers;
 const RESIDENT = "process_resident_memory_bytes";
+/** Only the part `rebuild` deletes keys, and its deletes exceed this several times. */
+const TOMBSTONE_BYTES_MAX = 1_024;
+const DELETES = 200;
 
 const OPTIONS = {
-  only: common.only(["throughput", "stopped", "catch-up", "start"] as const),
-  keys: integer("--keys <count>", "keys for catch-up and start", [1_000, 1e7], [1e6, 1e5]),
+  only: common.only(["throughput", "stopped", "catch-up", "start", "rebuild"] as const),
+  keys: integer("--keys <count>", "keys for catch-up, start and rebuild", [1_000, 1e7], [1e6, 1e5]),
   pairs: integer("--pairs <count>", "pairs of loads on disk and in memory", [1, 100], [5, 2]),
   seconds: common.seconds("duration of each load", 5),
   stopSeconds: integer(
@@ -35,20 +41,24 @@ export const disk = defineSuite({
   command: "bench:disk",
   about:
     "Measures a six-node group on disk: write throughput compared with memory, writes while a " +
-    "follower is paused or catching up, and the start time with many keys.",
+    "follower is paused or catching up, and the time of a start or a rebuild with many keys.",
   options: OPTIONS,
   async measure(session, options) {
     const { only, keys } = options;
-    await using nodes = await session.deploy("disk", (at) => startKvnode({ ...at, onDisk: true }));
+    const settingsOf = () => ({ TOMBSTONE_MAX_BYTES: String(TOMBSTONE_BYTES_MAX) });
+    await using nodes = await session.deploy("disk", (at) =>
+      startKvnode({ ...at, onDisk: true, settingsOf }),
+    );
     const emptyBytes = (await Metrics.of(nodes.group.addressOf(SLOT))).max(RESIDENT);
     if (only.includes("throughput")) await measureThroughput(session, nodes, options);
     // Runs before the fill: with many keys, replaced entries awaiting cleanup would hide its cost.
     if (only.includes("stopped")) await measurePaused(session, nodes, options);
-    if (!only.includes("catch-up") && !only.includes("start")) return;
+    if (only.every((part) => part === "throughput" || part === "stopped")) return;
     const all = writes("disk", nodes, 1);
     await session.fill({ ...all, point: { ...all.point, keys } });
     if (only.includes("catch-up")) await measureCatchUp(session, nodes, options);
     if (only.includes("start")) await measureStart(session, nodes, { keys, emptyBytes });
+    if (only.includes("rebuild")) await measureRebuild(session, nodes, options);
   },
   analyze: (series) => ({
     figures: [...series.flatMap(figuresOf), inPart("all")("failed writes", failuresOf(series))],
@@ -117,50 +127,63 @@ const measurePaused: Part = async (session, deployment, { stopSeconds }) => {
   const paused = { ...writes("stopped", deployment, 100), deployment, setUp };
   await session.fill(paused);
   await compare(session, paused, stopSeconds);
-  await time(session, "stopped", "time until all replicas are equal", () => group.equal());
+  const resumedAtMs = performance.now();
+  await group.equal();
+  const seconds = (performance.now() - resumedAtMs) / 1000;
+  record(session, "stopped", "time until all replicas are equal", { seconds });
 };
 
 const measureCatchUp: Part = async (session, deployment, { seconds }) => {
-  const { group } = deployment;
-  await group.kill([SLOT]);
-  await group.removeDisks([SLOT]);
-  const task = () =>
-    time(session, "catch-up", "time until an empty follower is synced", async () => {
-      group.launch([SLOT]);
-      await group.synced();
-    });
+  const recover = await beginOutage(deployment, { slots: [SLOT], outage: "lost disk" });
+  const task = async () =>
+    record(session, "catch-up", "time until an empty follower is synced", await recover());
   // With 20 connections, the leader has CPU time to spare.
   await compare(session, { ...writes("catch-up", deployment, 20), deployment, task }, 3 * seconds);
-  await group.equal();
+  await deployment.group.equal();
 };
 
 async function measureStart(
   session: Session,
-  { group }: OnDisk,
+  deployment: OnDisk,
   { keys, emptyBytes }: { keys: number; emptyBytes: number },
 ): Promise<void> {
-  const restart = async (slots: readonly number[]) => {
-    await group.run(slots);
-    await group.ready(slots[0] ?? 0);
-  };
+  const { group } = deployment;
   // After the catch-up, an earlier stop would leave no image to start from.
   await group.rowsWritten(SLOT);
-  await group.end([SLOT]);
-  await time(session, "start", "time until one node is ready", () => restart([SLOT]));
+  const one = await timeRecovery(deployment, { slots: [SLOT], outage: "stop" });
+  record(session, "start", "time until one node is synced after a clean stop", one);
   const bytes = (await Metrics.of(group.addressOf(SLOT))).max(RESIDENT) - emptyBytes;
-  const all = group.running;
-  await group.kill(all);
-  await time(session, "start", "time until the group is ready after kill -9", () => restart(all));
-  const missing = Math.max(0, keys - (await Metrics.of(group.leader)).max("kvnode_keys"));
+  const diskBytes = storedBytes(group.directoryOf(SLOT) ?? "");
+  const all = await timeRecovery(deployment, { slots: group.running, outage: "crash" });
+  record(session, "start", "time until the group is synced after kill -9", all);
   session.results.figures.push(
     inPart("start")("resident memory per key", bytes / keys, "bytes"),
-    inPart("start")("missing keys", missing),
+    inPart("start")("disk per key", diskBytes / keys, "bytes"),
   );
 }
 
-async function time({ results }: Session, part: string, name: string, work: () => Promise<void>) {
-  const startedAt = performance.now();
-  await work();
-  const seconds = (performance.now() - startedAt) / 1000;
-  results.figures.push(inPart(part)(name, seconds, "s", { digits: 2 }));
+/** A follower is away until the leader has forgotten deletes that it lacks. */
+const measureRebuild: Part = async (session, deployment) => {
+  const { group } = deployment;
+  const recover = await beginOutage(deployment, { slots: [SLOT], outage: "stop" });
+  for (let index = 0; index < DELETES; index++) {
+    const url = `${group.leader}/kv/deleted${index}`;
+    await fetch(url, { method: "PUT", body: '{"value":1}' });
+    await fetch(url, { method: "DELETE" });
+  }
+  await group.until("the leader to purge its tombstones", async () => {
+    const { tombstoneBytes = 0 } = await group.findLeader();
+    return tombstoneBytes <= TOMBSTONE_BYTES_MAX;
+  });
+  const recovery = await recover();
+  const metrics = await Metrics.of(group.addressOf(SLOT));
+  if (metrics.sum("kvnode_events_total", '"follower.stale"') === 0) {
+    throw new BenchError("The follower caught up without a rebuild.");
+  }
+  record(session, "rebuild", "time until a follower that was away too long is synced", recovery);
+  await group.equal();
+};
+
+function record({ results }: Session, part: string, name: string, took: Pick<Recovery, "seconds">) {
+  results.figures.push(inPart(part)(name, took.seconds, "s", { digits: 2 }));
 }

@@ -118,14 +118,14 @@ export class PartitionedCluster {
   }
 
   /** Polls the map until the condition holds. */
-  until(what: string, condition: (map: ClusterMap) => boolean | Promise<boolean>): Promise<void> {
+  async until(what: string, condition: (map: ClusterMap) => boolean | Promise<boolean>) {
     const isMet = async () => {
       const map = await this.map();
       if (await condition(map)) return true;
       // A timeout reports the last of these.
       throw new Error(statesIn(map));
     };
-    return this.#processes.until(what, isMet, { timeoutMs: WAIT_MS_MAX, intervalMs: POLL_MS });
+    await this.#processes.until(what, isMet, { timeoutMs: WAIT_MS_MAX, intervalMs: POLL_MS });
   }
 
   /** Kills all processes and removes their data. */

@@ -19,7 +19,7 @@ interface Target {
   kill(victim: number): Promise<void>;
   /** Resolves when the node has caught up. */
   restart(victim: number): Promise<void>;
-  until(what: string, condition: () => Promise<boolean>): Promise<void>;
+  until(what: string, condition: () => Promise<boolean>): Promise<unknown>;
 }
 
 export async function measureGroupPauses(session: Session, directory: string, kills: number) {

@@ -113,7 +113,7 @@ class SentinelStore implements Store {
   }
 
   /** Waits until all Sentinels name the same primary, and `accept` accepts their views. */
-  #untilAgreed(what: string, accept: (view: View) => boolean): Promise<void> {
+  async #untilAgreed(what: string, accept: (view: View) => boolean): Promise<void> {
     const isAgreed = async () => {
       const views = await Promise.all(this.#sentinels.map(viewOf));
       const named = this.#nodes.find((node) =>
@@ -123,7 +123,7 @@ class SentinelStore implements Store {
       this.#primary = named;
       return true;
     };
-    return this.#processes.until(what, isAgreed, WAIT);
+    await this.#processes.until(what, isAgreed, WAIT);
   }
 }
 

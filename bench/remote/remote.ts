@@ -39,11 +39,12 @@ export const remote = defineSuite({
     await replica.until("the replica to be added", async () => (await fetch(members, add)).ok);
 
     // A replica that has dropped out would cost nothing, so each load starts and ends with a check.
-    const untilCurrent = () =>
-      replica.until("the replica to have every write", async () => {
+    const untilCurrent = async () => {
+      await replica.until("the replica to have every write", async () => {
         const list = (await (await fetch(members)).json()) as MemberList;
         return list.members.every(({ state, lagEntries }) => state === "up" && lagEntries === 0);
       });
+    };
     const delayed = (delayMs: number) => async () => {
       proxy.delayMs = delayMs;
       await untilCurrent();

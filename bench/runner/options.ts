@@ -60,6 +60,15 @@ export function ignored(flags: string): Choice<boolean> {
   return { flag: new Option(flags).hideHelp(), usual: false, quick: false };
 }
 
+/** A hidden option that is refused with this advice, unless it has the value that is `left`. */
+export function withdrawn(flags: string, advice: string, left?: string): Choice<unknown> {
+  const choice = optional(flags, advice, (text) => {
+    if (text !== left) throw new InvalidArgumentError(advice);
+  });
+  choice.flag?.hideHelp();
+  return choice;
+}
+
 type Range = readonly [least: number, most: number];
 type Defaults<Value> = readonly [usual: Value, quick?: Value];
 

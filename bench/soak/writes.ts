@@ -1,4 +1,4 @@
-/** The `writes` part of `bench:soak`: tail latency, stalls and memory under full load. */
+/** Measures tail latency, stalls and memory under full load. */
 import { join } from "node:path";
 import { max, sum } from "simple-statistics";
 import { Lab } from "../cluster/lab.ts";

@@ -10,6 +10,7 @@ import type { Security } from "../cluster/security.ts";
 import { toTarget } from "../load/load.ts";
 import type { Target } from "../load/load-spec.ts";
 import { PartitionedCluster } from "../partitioned/cluster.ts";
+import type { Recoverable } from "../runner/recovery.ts";
 import { isPlain } from "../workloads.ts";
 import { type Deployment, type DeployOptions, localTarget, readUsage } from "./deployment.ts";
 
@@ -31,7 +32,7 @@ export interface KvnodeOptions
   readonly failover?: boolean;
 }
 
-export interface KvnodeDeployment extends Deployment {
+export interface KvnodeDeployment extends Recoverable {
   readonly group: Group;
   /** Where clients connect, by slot. */
   readonly targets: readonly Target[];
@@ -89,6 +90,16 @@ export async function startKvnode(
         ca: security?.ca,
       };
     },
+    async takeDown(slots, outage) {
+      await (outage === "stop" ? group.end(slots) : group.kill(slots));
+      if (outage === "lost disk") await group.removeDisks(slots);
+    },
+    async bringBack(slots) {
+      group.launch(slots);
+      for (const slot of slots) await group.ready(slot);
+      await group.synced();
+    },
+    countKeys: (slot) => group.countKeys(slot),
     processIds: () => group.processIds,
     usage: async () =>
       HAS_CPU_CLOCKS ? group.processIds.map(readUsage) : await usageOf(group.active, security),

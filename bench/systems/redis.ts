@@ -9,14 +9,10 @@ import { residentBytes } from "../cluster/process-use.ts";
 import { Processes } from "../cluster/processes.ts";
 import { runLoad } from "../load/run-load.ts";
 import { BenchError } from "../runner/bench-error.ts";
-import { type Deployment, type DeployOptions, fromProcesses, localTarget } from "./deployment.ts";
+import type { Recoverable } from "../runner/recovery.ts";
+import { type DeployOptions, fromProcesses, localTarget } from "./deployment.ts";
 
 const PROMPT_MS = 20;
-
-export interface RedisDeployment extends Deployment {
-  /** Restarts the primary from a new snapshot, or a replica empty, and waits until it is loaded. */
-  restart(index: number): Promise<void>;
-}
 
 /** That of the `redis-server` on the PATH. */
 export function redisVersion(): string {
@@ -24,7 +20,7 @@ export function redisVersion(): string {
 }
 
 /** Resolves when every replica acknowledges writes. */
-export async function startRedis(options: DeployOptions, onDisk = false): Promise<RedisDeployment> {
+export async function startRedis(options: DeployOptions, onDisk = false): Promise<Recoverable> {
   const { directory, followers } = options;
   const ports = freePorts(followers + 1);
   const targets = ports.map(localTarget);
@@ -61,13 +57,20 @@ export async function startRedis(options: DeployOptions, onDisk = false): Promis
     ...fromProcesses(processes, () => ports.map((_, index) => `redis${index}`)),
     [Symbol.asyncDispose]: () => running.disposeAsync(),
     usage: () => Promise.all(ports.map((port, at) => usageOf(port, processes.idOf(`redis${at}`)))),
-    async restart(index) {
-      if (index === 0) await ask(primary, "SAVE");
-      else await rm(join(directory, `${ports[index]}.rdb`), { force: true });
-      await processes.kill([`redis${index}`]);
-      launch(index);
+    async takeDown(slots, outage) {
+      for (const slot of slots) {
+        const port = ports[slot] ?? 0;
+        // Redis has no log here, so it needs a snapshot to survive a crash too.
+        if (outage === "lost disk") await rm(join(directory, `${port}.rdb`), { force: true });
+        else await ask(port, "SAVE");
+      }
+      await processes.kill(slots.map((slot) => `redis${slot}`));
+    },
+    async bringBack(slots) {
+      for (const slot of slots) launch(slot);
       await untilReady();
     },
+    countKeys: (slot) => ask(ports[slot] ?? 0, "DBSIZE"),
     description:
       `Redis ${redisVersion()} ${onDisk ? "with appendfsync always" : "in memory"}, ` +
       `replicas: ${followers}, ${synced ? "WAITAOF 1" : "WAIT"} ${options.quorum}`,

@@ -34,6 +34,8 @@ test.each([
   ["peers", "--systems mysql", '--systems "mysql": must be'],
   ["peers", "--memory-keys 5000", "must be 0 or a whole number"],
   ["soak", "--read-percent 100", '--read-percent "100": must be'],
+  ["soak", "--only writes,weeks", "weeks is withdrawn; run `npm run bench:disk`"],
+  ["soak", "--day-ms 600", "weeks is withdrawn; run `npm run bench:disk`"],
 ] as const)("%s rejects %p in one sentence", (name, args, sentence) => {
   const read = () => BENCHMARKS[name].read(args.split(" "));
   expect(read).toThrow(sentence);
@@ -45,6 +47,7 @@ test("lists, switches and zero are accepted", () => {
   expect(peers.read(["--memory-keys", "0"])?.memoryKeys).toBe(0);
   expect(partitioned.read(["--only", "away,idle"])?.only).toEqual(["away", "idle"]);
   expect([soak.read([])?.profile, soak.read(["--no-profile"])?.profile]).toEqual([true, false]);
+  expect(soak.read(["--only", "writes"])).toBeDefined();
   expect(parsePoints("writes-20, reads-100")).toEqual([
     { workload: "writes", connections: 20 },
     { workload: "reads", connections: 100 },

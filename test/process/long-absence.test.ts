@@ -1,23 +1,28 @@
 /** A node is away while sessions expire, and then returns. */
 import { expect, test } from "bun:test";
-import type { ReplicaUpkeep } from "#core/contracts/api/status.ts";
+import { median } from "simple-statistics";
+import type { NodeStatus, ReplicaUpkeep } from "#core/contracts/api/status.ts";
+import { storedBytes } from "#core/storage/data-directory.ts";
 import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
-import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { type GroupNode, waitUntilReady } from "../support/processes/kvnode-process.ts";
 import { DEPLOYMENTS, processFleet } from "../support/processes/process-fleet.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { start, startThree } = processFleet();
+const MIB = 1024 ** 2;
 const LIMIT_BYTES = 4_096;
 const SESSIONS = 400;
 /** The kept keys fill several catch-up pages. */
 const LARGE = "v".repeat(100_000);
 
+const statusOf = async ({ url }: GroupNode) => (await call("GET", `${url}/status?data=false`)).body;
+
 /** The node's replica, or all of a worker's. */
-async function replicasOf({ url }: GroupNode): Promise<ReplicaUpkeep[]> {
-  const { body } = await call("GET", `${url}/status?data=false`);
-  return body.partitions ?? [body];
+async function replicasOf(node: GroupNode): Promise<ReplicaUpkeep[]> {
+  const status = await statusOf(node);
+  return status.partitions ?? [status];
 }
 
 async function tombstoneBytesOf(node: GroupNode): Promise<number> {
@@ -53,8 +58,7 @@ test.each(byTier({ all: [DEPLOYMENTS[1]], long: [...DEPLOYMENTS] }))(
     }
     for (const node of [first, second]) {
       const isSmall = async () =>
-        (await call("GET", `${node.url}/status?data=false`)).body.keys === 20 &&
-        (await tombstoneBytesOf(node)) <= LIMIT_BYTES;
+        (await statusOf(node)).keys === 20 && (await tombstoneBytesOf(node)) <= LIMIT_BYTES;
       await waitUntil(isSmall, { what: `${node.id} to purge its tombstones` });
     }
 
@@ -94,7 +98,7 @@ test.if(LONG_SUITE)("a full node is rebuilt without holding two states in memory
   const returned = start(away.env);
   let peakShare = 0;
   const isRebuilt = async () => {
-    const { ready, memory } = (await call("GET", `${returned.url}/status?data=false`)).body;
+    const { ready, memory } = await statusOf(returned);
     peakShare = Math.max(peakShare, memory.usedBytes / memory.limitBytes);
     return ready;
   };
@@ -102,4 +106,51 @@ test.if(LONG_SUITE)("a full node is rebuilt without holding two states in memory
   expect(returned.stdout()).toContain('"follower.stale"');
   expect(peakShare).toBeLessThan(1.1);
   expect(await digestOf(returned)).toBe(await digestOf(leader));
+});
+
+function leadsOneFollower({ role, followers }: NodeStatus): boolean {
+  return role === "leader" && followers.filter(({ connected }) => connected).length === 1;
+}
+
+// A node is frozen and not restarted, because a restart would hide what it has leaked.
+test.if(LONG_SUITE)("memory and disk use stay flat while each node is away in turn", async () => {
+  const nodes = await startThree(["group", "disk"], { TOMBSTONE_MAX_BYTES: String(LIMIT_BYTES) });
+  const session = { value: "v".repeat(100), ttl: "200ms" };
+  let sessions = 0;
+
+  async function passSessionsWithout(away: GroupNode): Promise<void> {
+    const present = nodes.filter((node) => node !== away);
+    away.kill("SIGSTOP");
+    // Until its link is closed, a frozen node still receives deletes.
+    await waitUntil(async () => (await Promise.all(present.map(statusOf))).some(leadsOneFollower));
+    for (let step = 0; step < 50; step++) {
+      const writers = present.flatMap((node) => Array<GroupNode>(10).fill(node));
+      await Promise.all(writers.map((node) => change(node, "PUT", `s${sessions++}`, session)));
+    }
+    away.kill("SIGCONT");
+    for (const node of nodes) {
+      const isEmpty = async () => (await statusOf(node)).keys === 0;
+      await waitUntil(isEmpty, { what: `all sessions to expire at ${node.id}` });
+      await waitUntilReady(node);
+    }
+  }
+
+  /** Roles change, and a leader needs more than a follower, so only the largest node counts. */
+  async function measureRound() {
+    const [memory, disk]: [number[], number[]] = [[], []];
+    for (const away of nodes) {
+      await passSessionsWithout(away);
+      const statuses = await Promise.all(nodes.map(statusOf));
+      memory.push(Math.max(...statuses.map((status) => status.memory.residentBytes)));
+      disk.push(Math.max(...nodes.map(({ env }) => storedBytes(env.DATA_DIR ?? ""))));
+    }
+    return { memory: median(memory), disk: median(disk) };
+  }
+
+  // In the first round, the runtime's heap and the commit log grow to their working size.
+  await measureRound();
+  const [warm, last] = [await measureRound(), await measureRound()];
+  expect(nodes.some((node) => node.stdout().includes('"follower.stale"'))).toBe(true);
+  expect(last.memory).toBeLessThanOrEqual(1.05 * warm.memory + 24 * MIB);
+  expect(last.disk).toBeLessThanOrEqual(1.05 * warm.disk + 8 * MIB);
 });
