@@ -112,7 +112,8 @@ describe.if(has("redis-server"))("an import from Redis", () => {
     await redis.select(1);
     await redis.mset(manyKeys("many/", 2_500));
     await redis.mset("a/bytes", Buffer.from([255, 0]), "a/empty", "", "a/ü", "007");
-    await redis.set("a/session", "x", "EX", 600);
+    // A TTL is shown in whole seconds, so a fast import leaves it unchanged.
+    await redis.set("a/session", "x", "EX", 599);
     const dry = await run(urlOf(port, "1"), ["--dry-run", "--json"]);
     expect(JSON.parse(dry.stdout).entries).toBe(2_504);
     expect(await stored("a/")).toEqual([]);
