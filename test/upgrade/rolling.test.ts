@@ -34,7 +34,7 @@ describe.if(isAvailable)("a rolling upgrade, with the way back,", () => {
     UPGRADE_MS,
   );
 
-  test.if(LONG_SUITE)(
+  test(
     "of a cluster in memory, controller last",
     () => new RollingUpgrade(clusterOf("in memory")).run("leader last"),
     UPGRADE_MS,
