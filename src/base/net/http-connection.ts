@@ -86,6 +86,7 @@ export class HttpConnection {
   readonly #socket: Socket;
   /** Ends the request that is in flight, if there is one. */
   #finish: ((exchange: Exchange) => void) | undefined;
+  #extend = () => {};
   #received: Buffer[] = [];
   #receivedBytes = 0;
   #head: Head | undefined;
@@ -115,7 +116,10 @@ export class HttpConnection {
     return !this.#closed && this.#finish === undefined;
   }
 
-  /** Sends an encoded request. The connection must be `usable`. */
+  /**
+   * Sends an encoded request. The connection must be `usable`. The timeout starts again with each
+   * part of the response, which may be large and cross a slow link.
+   */
   exchange(
     request: Uint8Array,
     timeoutMs: number,
@@ -126,7 +130,11 @@ export class HttpConnection {
       return Promise.resolve({ kind: "unsent" });
     }
     const { promise, resolve } = Promise.withResolvers<Exchange>();
-    const cancelTimer = clock.after(timeoutMs, () => this.close());
+    let cancelTimer = clock.after(timeoutMs, () => this.close());
+    this.#extend = () => {
+      cancelTimer();
+      cancelTimer = clock.after(timeoutMs, () => this.close());
+    };
     this.#finish = (exchange) => {
       this.#finish = undefined;
       cancelTimer();
@@ -148,6 +156,8 @@ export class HttpConnection {
       this.close();
       return;
     }
+    // Limited to the body, so that another kind of server can't hold a request with a trickle.
+    if (this.#head !== undefined) this.#extend();
     if (this.#head?.chunked !== undefined) {
       this.#takeChunks(this.#head, this.#head.chunked, bytes);
       return;

@@ -10,6 +10,7 @@ export interface DialEvents {
   /** Called once. */
   greeted(peer: HelloMessage, helloBytes: number): void;
   message(message: LinkTraffic): void;
+  /** See LinkEvents. */
   transferring?(): void;
   /** `refusal` is set if the peer has turned the link down, and says why. */
   closed(reason: string, refusal: string | undefined): void;

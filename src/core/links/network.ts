@@ -21,13 +21,16 @@ export interface Link {
 /** A link's callbacks. None is called after `closed`. */
 export interface LinkEvents {
   message(message: PeerMessage): void;
+  /**
+   * Called when the peer has sent or read another part of a large message. No ping overtakes such a
+   * message, so on a slow link this is the only sign that the peer is alive.
+   */
+  transferring?(): void;
   closed(reason: string): void;
 }
 
 export interface ConnectEvents extends LinkEvents {
   opened(link: Link): void;
-  /** Called repeatedly while a very large message is being sent or received. */
-  transferring?(): void;
   /** Precedes `closed` if a server is there, but an operator has to correct a mismatch. */
   refused?(reason: string): void;
 }

@@ -43,6 +43,9 @@ const PINGS_PER_PROBE = 2;
  */
 const ROUND_TRIPS_KEPT = 8;
 
+/** A node of 0.7 is not told about a smaller message. */
+const REPORTED_BYTES_MIN = 4 * 1024 * 1024;
+
 /** The close reason for a link on which only the handshake arrived. */
 const TOO_NARROW =
   "the handshake succeeds, but large messages do not arrive; check the MTU of the network " +
@@ -213,10 +216,7 @@ export class PeerConnection {
     this.#link = dialLink(this.address, this.#options, {
       greeted: (peer, helloBytes) => this.#onHello(peer, helloBytes),
       message: (message) => this.#onMessage(message),
-      transferring: () => {
-        this.#lastHeardMs = this.#nowMs();
-        this.#work.transferredAtMs = this.#options.clock.nowMs();
-      },
+      transferring: () => this.#transferring(),
       closed: (reason) => this.#closed(reason),
     });
   }
@@ -267,9 +267,21 @@ export class PeerConnection {
     this.#events.up();
   }
 
-  #onMessage(message: LinkTraffic): void {
+  #heard(): void {
     this.#lastHeardMs = this.#nowMs();
     this.#options.heard?.(this.#lastHeardMs);
+  }
+
+  #transferring(): void {
+    this.#heard();
+    // A node of 0.7 does not see a message advance, and needs the reports of long work instead.
+    if (this.#peerLevelMax < 6 && this.largest.bytes > REPORTED_BYTES_MIN) {
+      this.#work.transferredAtMs = this.#options.clock.nowMs();
+    }
+  }
+
+  #onMessage(message: LinkTraffic): void {
+    this.#heard();
     if (message.type === "pong") {
       this.#answered(message);
     } else if (message.type !== "ping" && message.type !== "leave" && message.type !== "calls") {

@@ -1,9 +1,6 @@
 /**
  * A WebSocket client (RFC 6455) on a connection that is already open. The runtime's client opens
  * its own connection, which would leave no way to authenticate with the peer secret first.
- *
- * Frames use the mask 0, which changes no bytes. Masking only protects caches from scripts in
- * browsers.
  */
 
 import { hash, randomBytes } from "node:crypto";
@@ -13,17 +10,16 @@ import { headerIn, requestTo, writeRequest } from "#base/net/http-connection.ts"
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
 import { LOADING } from "#core/contracts/protocol/protocol.ts";
-import { LARGE_FRAME_BYTES, PieceWriter } from "./piece-writer.ts";
+import { SendWindow } from "./send-window.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
+import { FINAL, framed, keepFrames, MASKED, OPCODE } from "./web-socket-frames.ts";
 
 const ACCEPT_SUFFIX = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 const HEAD_BYTES_MAX = 16 * 1024;
-const OPCODE = { continuation: 0, binary: 2, close: 8, ping: 9, pong: 10 } as const;
-const FINAL = 0x80;
-const MASKED = 0x80;
-const MASK_BYTES = 4;
 const COPIED_BYTES_MAX = 128;
-const REUSED_BYTES_MIN = 16 * 1024;
+/** The server can't see how far its message has come, so the client tells it this often. */
+const RECEIPT_EVERY_MS = 100;
+const NO_BYTES = new Uint8Array(0);
 /** How long the peer has to receive a close frame. */
 const CLOSE_MS = 1_000;
 
@@ -31,7 +27,7 @@ export interface WebSocketEvents {
   opened(): void;
   /** Precedes `closed` if the server will never accept the upgrade. */
   readonly refused?: ((reason: string) => void) | undefined;
-  /** Called repeatedly while a very large message is being sent or received. */
+  /** See LinkEvents. */
   transferring?(): void;
   message(bytes: Buffer): void;
   /**
@@ -45,7 +41,7 @@ export class WebSocketClient implements Socket {
   readyState: number = WebSocket.CONNECTING;
   readonly #socket: TcpSocket;
   readonly #events: WebSocketEvents;
-  readonly #writer: PieceWriter;
+  readonly #window: SendWindow;
   readonly #key = randomBytes(16).toString("base64");
   /** The received parts of the next frame, and how many bytes are needed before parsing again. */
   #pieces: Buffer[] = [];
@@ -54,12 +50,15 @@ export class WebSocketClient implements Socket {
   /** The frames of a message that a proxy has fragmented. */
   #fragments: Buffer[] = [];
   #fragmentsBytes = 0;
+  /** Whether the bytes that are being parsed have confirmed a fragment. */
+  #hasConfirmed = false;
+  #receiptAtMs = Number.NEGATIVE_INFINITY;
 
   /** Sends the upgrade request to the node at `address`. */
   constructor(socket: TcpSocket, address: string, events: WebSocketEvents) {
     this.#socket = socket;
     this.#events = events;
-    this.#writer = new PieceWriter(socket, () => events.transferring?.());
+    this.#window = new SendWindow(socket, systemClock);
     readDirectly(socket, (bytes) => this.#take(bytes));
     socket.on("end", () => socket.destroy());
     socket.on("close", () => {
@@ -76,13 +75,18 @@ export class WebSocketClient implements Socket {
   }
 
   send(bytes: Uint8Array): void {
-    this.#write(OPCODE.binary, bytes);
+    if (this.readyState !== WebSocket.OPEN) return;
+    // Each frame in a long queue could otherwise keep a far larger buffer alive.
+    const frames = framed(OPCODE.binary, bytes, !this.#window.holdsFrames);
+    this.#window.write(frames);
+    if (this.#window.holdsFrames) keepFrames(frames);
   }
 
   close(code: number, reason: string): void {
     const payload = Buffer.from(`\0\0${reason}`);
     payload.writeUInt16BE(code);
-    this.#write(OPCODE.close, payload);
+    if (this.readyState === WebSocket.OPEN) this.#window.end();
+    this.#writeControl(OPCODE.close, payload);
     this.readyState = WebSocket.CLOSING;
     systemClock.after(CLOSE_MS, () => this.terminate());
   }
@@ -98,18 +102,23 @@ export class WebSocketClient implements Socket {
     this.#events.closed(reason);
   }
 
-  #write(opcode: number, payload: Uint8Array): void {
-    if (this.readyState !== WebSocket.OPEN) return;
-    // Each frame in a long queue could otherwise keep a far larger buffer alive.
-    const mayReuse = payload.length >= REUSED_BYTES_MIN && !this.#writer.holdsFrames;
-    this.#writer.write(framed(opcode, payload, mayReuse));
-    if (mayReuse && this.#writer.holdsFrames) spare = undefined;
+  #writeControl(opcode: number, payload: Uint8Array): void {
+    if (this.readyState === WebSocket.OPEN) this.#window.writeControl(framed(opcode, payload));
+  }
+
+  /** Called when a part of a message has arrived. A pong that nobody asked for needs no reply. */
+  #receivedPart(): void {
+    const nowMs = systemClock.nowMs();
+    if (nowMs - this.#receiptAtMs < RECEIPT_EVERY_MS) return;
+    this.#receiptAtMs = nowMs;
+    this.#writeControl(OPCODE.pong, NO_BYTES);
+    this.#events.transferring?.();
   }
 
   #take(piece: Buffer): void {
     let bytes = piece;
     if (this.#piecesBytes > 0) {
-      if (this.#wantedBytes > LARGE_FRAME_BYTES) this.#events.transferring?.();
+      if (this.readyState === WebSocket.OPEN) this.#receivedPart();
       this.#pieces.push(piece);
       this.#piecesBytes += piece.length;
       if (this.#piecesBytes < this.#wantedBytes) return;
@@ -124,6 +133,11 @@ export class WebSocketClient implements Socket {
     }
     this.#piecesBytes = this.readyState > WebSocket.OPEN ? 0 : bytes.length - at;
     if (this.#piecesBytes > 0) this.#pieces.push(bytes.subarray(at));
+    if (this.#hasConfirmed && this.readyState === WebSocket.OPEN) {
+      this.#hasConfirmed = false;
+      this.#window.flush();
+      this.#events.transferring?.();
+    }
   }
 
   /** Returns the offset of the first frame, or 0 if the response head is incomplete. */
@@ -181,10 +195,13 @@ export class WebSocketClient implements Socket {
       // Count each fragment as at least 1 KiB, or empty fragments could exhaust memory.
       this.#fragmentsBytes += Math.max(payload.length, 1_024);
     } else if (first === (FINAL | OPCODE.ping) && payload.length < 126) {
-      if (!this.#socket.writableNeedDrain) this.#write(OPCODE.pong, payload);
+      if (!this.#socket.writableNeedDrain) this.#writeControl(OPCODE.pong, payload);
     } else if (first === (FINAL | OPCODE.close)) {
       this.#end(payload.toString("utf8", 2, 125) || "the connection was closed");
-    } else if (first !== (FINAL | OPCODE.pong)) {
+    } else if (first === (FINAL | OPCODE.pong)) {
+      this.#window.confirmed();
+      this.#hasConfirmed = true;
+    } else {
       this.#end("unreadable frame: expected binary data");
     }
   }
@@ -198,34 +215,4 @@ function partOf(bytes: Buffer, start: number, length: number): Buffer {
   const part = Buffer.allocUnsafe(length);
   for (let at = 0; at < length; at++) part[at] = bytes[start + at] as number;
   return part;
-}
-
-/** Caches the last frame, because a leader sends the same payload to several followers in a row. */
-let last: Readonly<{ payload: Uint8Array; frame: Buffer; reuses: boolean }> | undefined;
-
-/** The memory of an earlier frame that every socket has written. */
-let spare: Buffer | undefined;
-
-/** The page faults and the collection of a new large buffer cost more than filling it. */
-function spareOf(bytes: number): Buffer {
-  if (spare === undefined || spare.length < bytes) spare = Buffer.allocUnsafe(bytes);
-  return spare.subarray(0, bytes);
-}
-
-/** Builds the frame as one buffer. Writing the header separately would wake the peer needlessly. */
-function framed(opcode: number, payload: Uint8Array, mayReuse: boolean): Buffer {
-  const reuses = mayReuse && payload.length <= LARGE_FRAME_BYTES;
-  if (last?.payload === payload && (reuses || !last.reuses)) return last.frame;
-  const { length } = payload;
-  const lengthBytes = length < 126 ? 0 : length < 65_536 ? 2 : 8;
-  const start = 2 + lengthBytes + MASK_BYTES;
-  const frame = reuses ? spareOf(start + length) : Buffer.allocUnsafe(start + length);
-  frame[0] = FINAL | opcode;
-  frame[1] = MASKED | (lengthBytes === 0 ? length : lengthBytes === 2 ? 126 : 127);
-  if (lengthBytes === 2) frame.writeUInt16BE(length, 2);
-  if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(length), 2);
-  frame.writeUInt32BE(0, start - MASK_BYTES);
-  frame.set(payload, start);
-  last = { payload, frame, reuses };
-  return frame;
 }

@@ -141,6 +141,10 @@ class SocketLink implements Link {
     }
   }
 
+  transferring(): void {
+    if (!this.#closed) this.events?.transferring?.();
+  }
+
   /** Handles a close by the peer or the network. */
   gone(reason: string): void {
     if (!this.#closed) {
@@ -198,7 +202,7 @@ export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: Lin
         const socket = new WebSocketClient(connection, address, {
           opened: () => events.opened(link),
           refused: events.refused,
-          transferring: () => events.transferring?.(),
+          transferring: () => link.transferring(),
           message: (bytes) => link.received(bytes),
           closed(reason) {
             if (reason === undefined) void whyClosed(address, connection).then(fail);
@@ -278,6 +282,9 @@ export function createPeerSockets(
     message(socket: ServerWebSocket<PeerSocketData>, data: string | Buffer) {
       socket.data.link?.received(data);
     },
+    // A dialer pings between the fragments that it sends, and pongs while it receives a message.
+    ping: (socket: ServerWebSocket<PeerSocketData>) => socket.data.link?.transferring(),
+    pong: (socket: ServerWebSocket<PeerSocketData>) => socket.data.link?.transferring(),
     close(socket: ServerWebSocket<PeerSocketData>, code: number, reason: string) {
       socket.data.link?.gone(reason || `closed with code ${code}`);
     },

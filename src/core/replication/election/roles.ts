@@ -216,7 +216,7 @@ export class Roles {
     return this.#electionTimer !== undefined && this.#awaited?.link === link;
   }
 
-  /** A candidate that has this node's vote may need long to store the batch that it inherits. */
+  /** A candidate that has this node's vote may need long to fetch and store what it inherits. */
   peerWorks(link: Link): void {
     if (this.awaits(link)) this.#electionTimer?.reset();
   }

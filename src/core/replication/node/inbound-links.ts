@@ -32,6 +32,8 @@ interface InboundLink {
   /** The peer's `hello`; undefined until it arrives. */
   hello: HelloMessage | undefined;
   lastHeardMs: number;
+  /** Whether a large message has advanced since the last tick. */
+  hasTransferred?: boolean;
   /** The peer's disk, from its last ping. */
   disk?: DiskStatus | undefined;
   /** Set once the link has been handed over as a call or topic link. */
@@ -74,6 +76,8 @@ export class InboundLinks {
     return {
       message: (message) =>
         inbound.callee ? inbound.callee.message(message) : this.#message(inbound, message),
+      transferring: () =>
+        inbound.callee ? inbound.callee.transferring?.() : this.#transferring(inbound),
       closed: (reason) =>
         inbound.callee ? inbound.callee.closed(reason) : this.#closed(inbound, reason),
     };
@@ -88,9 +92,10 @@ export class InboundLinks {
         link.close(`silent for more than ${silenceMs} ms`);
       } else if (hello !== undefined && this.#rejectsOutdated(link, hello)) {
         link.close("the peer runs an older kvnode");
-      } else if (hello !== undefined && this.#work.isWorking(hello.instance)) {
+      } else if (hello && (inbound.hasTransferred || this.#work.isWorking(hello.instance))) {
         for (const group of groups.values()) group.roles.peerWorks(link);
       }
+      inbound.hasTransferred = false;
     }
   }
 
@@ -116,9 +121,20 @@ export class InboundLinks {
     }
   }
 
-  #message(inbound: InboundLink, message: PeerMessage): void {
+  #heard(inbound: InboundLink): void {
     inbound.lastHeardMs = this.#work.ownClock.nowMs();
     this.#options.heard?.(inbound.lastHeardMs);
+  }
+
+  /** Before its `hello`, a dialer could keep the link open forever with pings. */
+  #transferring(inbound: InboundLink): void {
+    if (inbound.hello === undefined) return;
+    inbound.hasTransferred = true;
+    this.#heard(inbound);
+  }
+
+  #message(inbound: InboundLink, message: PeerMessage): void {
+    this.#heard(inbound);
     const { link, hello } = inbound;
     if (message.type === "hello" && hello !== undefined) {
       link.close("received a second hello on the same link");

@@ -100,6 +100,7 @@ export class ReleaseCheck {
           this.#dialedBy(message);
         }
       },
+      transferring: () => events.transferring?.(),
       closed: (reason) => {
         this.#held.delete(link);
         events.closed(reason);

@@ -66,8 +66,7 @@ export class IncomingCalls implements LinkEvents {
 
   message(message: PeerMessage): void {
     const { link, held } = this.#options;
-    this.#active = true;
-    this.#waits.heard();
+    this.transferring();
     if (message.type === "calls") {
       this.#stream.receive(message);
       if (!message.last) held();
@@ -76,6 +75,11 @@ export class IncomingCalls implements LinkEvents {
     } else {
       link.close(`unexpected ${message.type} on a call link`);
     }
+  }
+
+  transferring(): void {
+    this.#active = true;
+    this.#waits.heard();
   }
 
   /** Starts no more calls, and tells the caller so. It closes the link after the last reply. */

@@ -72,6 +72,8 @@ export class OutgoingCalls {
   readonly #withdrawals: number[] = [];
   /** The number of the last call that the peer may have run. */
   #lastSent = 0;
+  /** The number of the last call that has timed out. */
+  #lastExpired = 0;
   /** How many sent calls have no reply, including those that have timed out. */
   #unanswered = 0;
   /** The peer's name; undefined until its `hello` arrives. */
@@ -80,6 +82,8 @@ export class OutgoingCalls {
   /** Whether calls wait for a `hello` or a `pong`. */
   #waits = true;
   #heardAtMs = Number.NEGATIVE_INFINITY;
+  /** A sent call has until then, whatever its deadline. On the same clock. */
+  #excusedUntilMs = Number.NEGATIVE_INFINITY;
   #retired = false;
   #cancelSweep: Cancel;
 
@@ -90,6 +94,7 @@ export class OutgoingCalls {
     this.#link = dialLink(address, options, {
       greeted: (peer) => this.#onHello(peer),
       message: (message) => this.#message(message),
+      transferring: () => this.#transferring(),
       closed: () => this.#closed(),
     });
     this.#stream = new BatchStream(this.#link, clock, {
@@ -135,6 +140,13 @@ export class OutgoingCalls {
     this.#blocked.heard(this.#heardAtMs);
   }
 
+  /** A call or its reply may be behind that message, and the callee then needs its full time. */
+  #transferring(): void {
+    const { clock, timeoutMs } = this.#options;
+    this.#heard();
+    this.#excusedUntilMs = clock.longWork.sharedClock.at(this.#heardAtMs) + timeoutMs;
+  }
+
   #message(message: LinkTraffic): void {
     this.#heard();
     if (message.type === "calls") {
@@ -160,9 +172,13 @@ export class OutgoingCalls {
     this.#stream.flushSoon();
   }
 
+  /** Calls that timed out before they were sent are skipped. */
+  get #firstUnsent(): number {
+    return Math.max(this.#lastSent, this.#lastExpired) + 1;
+  }
+
   #write(to: ByteWriter): boolean {
-    // Calls that timed out before they were sent are skipped.
-    const id = Math.max(this.#lastSent + 1, this.#calls.first);
+    const id = this.#firstUnsent;
     const call = this.#calls.get(id);
     if (this.#waits) return false;
     // These go first, because the next write may need the memory that they release.
@@ -232,20 +248,25 @@ export class OutgoingCalls {
     const nowMs = clock.nowMs();
     const dueMs = clock.longWork.sharedClock.at(nowMs);
     let isSilent = false;
-    let oldest = calls.get(calls.first);
-    for (; oldest && oldest.deadlineMs <= dueMs; oldest = calls.get(calls.first)) {
-      isSilent ||= this.#heardAtMs < oldest.madeAtMs;
-      oldest.resolve(calls.first <= this.#lastSent ? LOST : UNSENT);
-      calls.delete(calls.first);
+    let id = dueMs < this.#excusedUntilMs ? this.#firstUnsent : calls.first;
+    for (; id <= calls.newest; id++) {
+      const call = calls.get(id);
+      if (call === undefined) continue;
+      if (call.deadlineMs > dueMs) break;
+      isSilent ||= this.#heardAtMs < call.madeAtMs;
+      this.#lastExpired = Math.max(this.#lastExpired, id);
+      calls.delete(id);
+      call.resolve(id <= this.#lastSent ? LOST : UNSENT);
     }
-    const isEmpty = oldest === undefined && this.#blocked.size === 0;
+    const isEmpty = calls.size + this.#blocked.size === 0;
     const isUnused = isEmpty && (this.#retired || nowMs - this.#heardAtMs >= IDLE_MS);
     if (isSilent || isUnused) {
       this.#close(isSilent ? `silent for more than ${timeoutMs} ms` : "no longer needed");
       return;
     }
     this.#withdrawUnwanted(nowMs);
-    const leftMs = oldest ? Math.min(oldest.deadlineMs - dueMs, BUSY_SWEEP_MS_MAX) : timeoutMs;
+    const nextMs = (calls.get(id)?.deadlineMs ?? Number.POSITIVE_INFINITY) - dueMs;
+    const leftMs = calls.size > 0 ? Math.min(nextMs, BUSY_SWEEP_MS_MAX) : timeoutMs;
     this.#cancelSweep = clock.after(Math.min(Math.ceil(leftMs), SWEEP_MS_MAX), () => this.#sweep());
   }
 

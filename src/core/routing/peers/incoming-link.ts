@@ -79,6 +79,10 @@ export class IncomingLink implements LinkEvents {
     }
   }
 
+  transferring(): void {
+    this.#active = true;
+  }
+
   close(reason: string): void {
     this.#options.link.close(reason);
   }

@@ -70,6 +70,7 @@ export class OutgoingLink {
         this.#greeted = peer;
       },
       message: (message) => this.#message(message),
+      transferring: () => this.#heard(),
       closed: (reason, refusal) => {
         this.#closed = true;
         this.#cancelCheck();
@@ -98,7 +99,6 @@ export class OutgoingLink {
   }
 
   #message(message: LinkTraffic): void {
-    this.#quietSinceMs = this.#work.ownClock.nowMs();
     if (message.type === "calls") {
       this.#stream.receive(message);
       if (this.#stream.heldBytes > this.#parts.bytesMax) this.close("an answer is too large");
@@ -107,6 +107,11 @@ export class OutgoingLink {
     } else {
       this.close(`unexpected ${message.type}`);
     }
+    this.#heard();
+  }
+
+  #heard(): void {
+    this.#quietSinceMs = this.#work.ownClock.nowMs();
     if (this.instance !== undefined && !this.#closed) this.#events.responds(true);
   }
 

@@ -62,7 +62,7 @@ export class TurnWatch {
     }
   }
 
-  /** The other end of a link hears nothing until a message is complete. */
+  /** A node of 0.7 hears nothing until a message is complete. */
   #watchTransfer(nowMs: number): void {
     const { transferredAtMs, phase } = this.#work;
     const endsAtMs = transferredAtMs + TRANSFER_GAP_MS;

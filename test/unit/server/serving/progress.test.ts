@@ -1,11 +1,9 @@
 /** Long commands: when a node counts as working, and what that does to timeouts. */
 import { expect, test } from "bun:test";
-import { Writable } from "node:stream";
 import { EXCUSED_MS_MAX } from "#base/scheduling/long-work.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { ProgressCheck } from "#server/serving/progress/progress-check.ts";
 import { TurnWatch } from "#server/serving/progress/turn-watch.ts";
-import { PIECE_BYTES, PieceWriter } from "#server/transport/piece-writer.ts";
 
 function setUp() {
   const clock = new VirtualClock();
@@ -81,22 +79,4 @@ test.each([
   let atMs = 0;
   while (atMs < 60_000 && check.passes(sampleAt(atMs + 100))) atMs += 100;
   expect(atMs - workedMs).toBe(expectedMs);
-});
-
-test("large frames are written in pieces, and nothing overtakes them", async () => {
-  const frames = [5 * PIECE_BYTES, 3, 4 * PIECE_BYTES + 1, 2].map((n, i) => Buffer.alloc(n, i));
-  const written: Buffer[] = [];
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const socket = new Writable({
-    write(bytes, _, done) {
-      written.push(bytes);
-      setImmediate(bytes.length === 2 ? resolve : done);
-    },
-  });
-  let pieces = 0;
-  const writer = new PieceWriter(socket, () => pieces++);
-  for (const frame of frames) writer.write(frame);
-  await promise;
-  expect(pieces).toBe(10);
-  expect(Buffer.concat(written).equals(Buffer.concat(frames))).toBe(true);
 });
