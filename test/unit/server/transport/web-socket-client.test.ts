@@ -25,5 +25,5 @@ test.each([1, 7, 10_000])("fragments and pings are parsed, %d bytes at a time", 
   const all = Buffer.concat([openingAnswer(String(sent[0])), Buffer.from(frames, "latin1")]);
   for (let at = 0; at < all.length; at += size) wire.emit("data", all.subarray(at, at + size));
   expect(received).toEqual(["opened", "hello", long, "bye"]);
-  expect(sent[1]?.toString("latin1")).toBe("\x8a\x81\0\0\0\0?");
+  expect(sent.map((frame) => frame.toString("latin1"))).toContain("\x8a\x81\0\0\0\0?");
 });

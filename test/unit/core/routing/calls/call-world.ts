@@ -31,6 +31,8 @@ export class CallWorld extends VirtualWorld {
   dialed = 0;
   open = 0;
   lastLink: Link | undefined;
+  /** Tells the caller that a large message has advanced on its last link. */
+  transferring = () => {};
   /** Runs each transaction that reaches the callee. */
   serve: (transaction: Transaction) => Promise<TransactionAnswer> = async () => DONE;
   /** Starts each wait that reaches the callee. */
@@ -107,6 +109,7 @@ export class CallWorld extends VirtualWorld {
     const connect: Network["connect"] = (address, events): Link => {
       this.dialed += 1;
       this.open += 1;
+      this.transferring = () => events.transferring?.();
       this.lastLink = this.network.connect(address, {
         opened: (link) => events.opened(link),
         message: (message) => {

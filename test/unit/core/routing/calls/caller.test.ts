@@ -196,6 +196,23 @@ describe("a call without a reply", () => {
     expect(kinds).toEqual([...Array(9).fill("lost"), ...Array(3).fill("unsent")]);
   });
 
+  test("that was sent outlasts a large message on its link by its timeout", async () => {
+    const { world } = await connected();
+    world.network.stall(TO);
+    const large = world.caller.execute(TO, put("large", `"${"x".repeat(2 ** 24)}"`));
+    const behind = world.caller.execute(TO, put("behind"));
+    const kinds: string[] = [];
+    for (const call of [large, behind]) void call.then(({ kind }) => kinds.push(kind));
+    for (let second = 0; second < 60; second++) {
+      await world.clock.advance(1_000);
+      world.transferring();
+    }
+    await world.clock.advance(TIMEOUT_MS - 1);
+    expect([kinds, world.open]).toEqual([["unsent"], 1]);
+    await world.clock.advance(300);
+    expect(kinds).toEqual(["unsent", "lost"]);
+  });
+
   test("holds back later calls once too many are unanswered", async () => {
     const { world } = await connected();
     const held = Promise.withResolvers<TransactionAnswer>();
