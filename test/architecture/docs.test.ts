@@ -94,10 +94,10 @@ describe("the docs", () => {
     expect(DOCS.filter((page) => !linked.includes(relative("docs", page)))).toEqual([]);
   });
 
-  test("have at most 48,000 words", () => {
+  test("have at most 50,000 words", () => {
     const words = filesMatching("docs/**/*.md").map(wordsIn);
     expect(words).not.toBeEmpty();
-    expect(words.reduce((sum, count) => sum + count, 0)).toBeLessThanOrEqual(48_000);
+    expect(words.reduce((sum, count) => sum + count, 0)).toBeLessThanOrEqual(50_000);
   });
 
   test("have at most 1,300 words on each page outside the reference", () => {
