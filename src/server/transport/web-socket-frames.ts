@@ -22,7 +22,7 @@ export const STEP_BYTES = headBytesOf(FRAGMENT_BYTES) + FRAGMENT_BYTES + PING_BY
 
 const REUSED_BYTES = { min: 16 * 1024, max: 4 * 1024 * 1024 };
 
-/** Caches the last frames, because a leader sends the same payload to several followers in a row. */
+/** Caches the last frames, because a leader sends one payload to several followers in a row. */
 let last: Readonly<{ payload: Uint8Array; frames: Buffer; reuses: boolean }> | undefined;
 
 /** The memory of earlier frames that every socket has written. */
