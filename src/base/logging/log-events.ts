@@ -29,6 +29,8 @@ const OF_ALL = [
   "certificate.unusable",
   "certificate.expiring",
   "peer.untrusted",
+  "dns.failed",
+  "dns.recovered",
   "http.failed",
 ] as const;
 

@@ -38,6 +38,8 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "certificate.unusable": "The new TLS files can't be used.",
   "certificate.expiring": "The node's certificate is valid only until {validUntil}.",
   "peer.untrusted": "The node can't establish trust with {address}.",
+  "dns.failed": "The name {name} can't be resolved.",
+  "dns.recovered": "DNS resolves {name} again.",
   "peer.outdated": "{peer} runs an earlier release and was rejected.",
   "possible.loss": "Acknowledged writes may be lost.",
   "keys.repaired": "Keys that lacked part of their changes were repaired: {count}.",

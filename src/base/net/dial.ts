@@ -7,10 +7,10 @@
  * have moved; the runtime's `fetch` and `WebSocket` cache addresses for 30 s.
  */
 
-import { connect, type Socket } from "node:net";
+import { connect, isIP, type LookupFunction, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { timeoutSignal } from "../clock.ts";
-import { hostnameOf } from "../loopback.ts";
+import { hostnameOf, withoutMapping } from "../loopback.ts";
 import { systemRandom } from "../random.ts";
 import type { TimeoutClock } from "../scheduling/long-work.ts";
 import { systemClock } from "../scheduling/system-clock.ts";
@@ -32,6 +32,41 @@ let detour: Detour | undefined;
 export function takeDetour(next: Detour): void {
   detour = next;
 }
+
+/** Finds the IP addresses of host names, and learns from connections. */
+export interface Resolver {
+  /** Returns the addresses to try, in order. Rejects if there are none. */
+  resolve(name: string): Promise<readonly string[]>;
+  reached?(name: string, ip: string): void;
+  dialedBy?(name: string, ip: string): void;
+}
+
+/** Without one, as in the command line, the runtime looks up each name. */
+let resolver: Resolver | undefined;
+
+/** Makes `next` resolve the names of all later connections from this thread. */
+export function useResolver(next: Resolver): void {
+  resolver = next;
+}
+
+/** Notes that the server at this URL has completed a handshake on this connection. */
+export function noteReached(address: string, { remoteAddress }: Socket): void {
+  if (remoteAddress) resolver?.reached?.(hostnameOf(address), remoteAddress);
+}
+
+/** Notes that the node that advertises this URL has opened a link from this IP address. */
+export function noteDialedBy(address: string, ip: string): void {
+  if (URL.canParse(address)) resolver?.dialedBy?.(hostnameOf(address), withoutMapping(ip));
+}
+
+/** Sockets ask for all addresses, and try one after another. */
+const lookup: LookupFunction = (name, _, found) => {
+  const entryOf = (address: string) => ({ address, family: isIP(address) });
+  resolver?.resolve(name).then(
+    (addresses) => found(null, addresses.map(entryOf)),
+    (error) => found(error, []),
+  );
+};
 
 /** Opens one connection to the node, using TLS if options are given. */
 export type Connect = (tls: ConnectionOptions | undefined) => Promise<Socket>;
@@ -62,14 +97,17 @@ export function tlsFor(address: string): ConnectionOptions | undefined {
 
 /** Connects to the host and port of this URL. A failed attempt leaves no socket open. */
 export function dial(address: string, signal: AbortSignal): Promise<Socket> {
-  const connect: Connect = async (tls) =>
-    connectTo(detour === undefined ? address : await detour(address, signal), signal, tls);
+  const via = detour;
+  if (via === undefined) return dialDirectly(address, signal);
+  const connect: Connect = async (tls) => connectTo(await via(address, signal), signal, tls);
   return dialer.open(address, connect, signal);
 }
 
 /** Like `dial`, but ignores any detour. */
-export function dialDirectly(address: string, signal: AbortSignal): Promise<Socket> {
-  return dialer.open(address, (tls) => connectTo(address, signal, tls), signal);
+export async function dialDirectly(address: string, signal: AbortSignal): Promise<Socket> {
+  const socket = await dialer.open(address, (tls) => connectTo(address, signal, tls), signal);
+  noteReached(address, socket);
+  return socket;
 }
 
 /** Opens a raw connection, without authenticating or sending anything. */
@@ -80,7 +118,8 @@ export function connectTo(
 ): Promise<Socket> {
   if (signal.aborted) return Promise.reject(signal.reason);
   const { promise, resolve, reject } = Promise.withResolvers<Socket>();
-  const place = { host: hostnameOf(address), port: Number(new URL(address).port || 80) };
+  const port = Number(new URL(address).port || 80);
+  const place = { host: hostnameOf(address), port, ...(resolver && { lookup }) };
   const socket = tls === undefined ? connect(place) : connectTls({ ...tls, ...place });
   // Whatever the other end does, its socket must not keep a stopped process alive.
   socket.once(

@@ -5,11 +5,11 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { lookup } from "node:dns/promises";
 import { networkInterfaces } from "node:os";
 import type { Clock } from "#base/clock.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import { hostnameOf, isSamePlace } from "#base/loopback.ts";
+import type { Resolver } from "#base/net/dial.ts";
 import { derive, isSameProof, mac } from "./peer-proof.ts";
 
 const CHALLENGE_MS = 10_000;
@@ -125,7 +125,12 @@ interface OwnPlace {
  * True for the node's ADDRESS, and for its port on any name that resolves to where it listens. A
  * proof that was made for any other address has been relayed.
  */
-export async function isOwnAddress(own: OwnPlace, target: string): Promise<boolean> {
+export async function isOwnAddress(
+  own: OwnPlace,
+  target: string,
+  names: Resolver,
+): Promise<boolean> {
+  const addressesOf = (name: string) => names.resolve(name).catch((): readonly string[] => []);
   if (isSamePlace(own.address, target)) return true;
   const url = URL.parse(target);
   if (url === null || Number(url.port || 80) !== own.port) return false;
@@ -138,9 +143,4 @@ export async function isOwnAddress(own: OwnPlace, target: string): Promise<boole
 
 function interfaceAddresses(): string[] {
   return Object.values(networkInterfaces()).flatMap((all = []) => all.map((one) => one.address));
-}
-
-async function addressesOf(name: string): Promise<string[]> {
-  const found = await lookup(name, { all: true }).catch(() => []);
-  return found.map(({ address }) => address);
 }

@@ -39,7 +39,7 @@ export function serveController(options: ServeInput<ControllerSettings>): Promis
     async start({ port, connections, security, stalls, stopping, closeLast, fail }) {
       const settings = withListeningPort(configured, port);
       const parts = { settings, logger, closeLast, onOldRelease: fail };
-      const { service, end } =
+      const { service, peers, end } =
         configured.etcd === undefined
           ? startupStep(() => startEmbedded(parts))
           : await unlessAborted(stopping, startOnEtcd(parts, configured.etcd)).catch(failStartup);
@@ -56,7 +56,7 @@ export function serveController(options: ServeInput<ControllerSettings>): Promis
         overTls: security.certificates.server !== undefined,
         metrics: new ControllerMetrics(logger.counts),
       });
-      return { fetch, end };
+      return { fetch, peers, end };
     },
   });
 }
@@ -68,14 +68,18 @@ interface StartParts {
   onOldRelease(error: Error): void;
 }
 
-interface Started extends Pick<Application, "end"> {
+interface Started extends Pick<Application, "peers" | "end"> {
   readonly service: ControllerService;
 }
 
 function startEmbedded(parts: StartParts): Started {
   const controller = new Controller({ ...SYSTEM, ...parts, store: openDirectory(parts) });
   controller.start();
-  return { service: new ControllerView(controller), end: () => controller.stop() };
+  return {
+    service: new ControllerView(controller),
+    peers: () => controller.state?.workers.map(({ record }) => record.address) ?? [],
+    end: () => controller.stop(),
+  };
 }
 
 async function startOnEtcd(parts: StartParts, etcd: EtcdSettings): Promise<Started> {
@@ -87,7 +91,11 @@ async function startOnEtcd(parts: StartParts, etcd: EtcdSettings): Promise<Start
   closeLast(store);
   const service = new ElectedController({ ...SYSTEM, ...parts, address, store, former });
   await service.start();
-  return { service, end: () => atMost(systemClock, STEP_DOWN_MS, service.stop()) };
+  return {
+    service,
+    peers: () => [...etcd.endpoints, ...service.addresses()],
+    end: () => atMost(systemClock, STEP_DOWN_MS, service.stop()),
+  };
 }
 
 function openDirectory({ settings, closeLast }: StartParts): ControllerStore {

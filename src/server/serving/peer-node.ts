@@ -196,7 +196,7 @@ async function startNode<S extends PeerSettings>(
   closeLast(new Housekeeping({ node, storage, garbage, clock, logger }));
   embedder?.started({ service: anyKey, port, redisPort: redis?.port });
   return {
-    recipients: () => recipientsOf(served, faults),
+    ...contactsOf(served, faults),
     fetch: (request) => fetchInTurn(app, request, garbage),
     async end() {
       server.discovery.stop();
@@ -217,6 +217,20 @@ function warnOfRedisFiles(settings: PeerSettings, served: Served, logger: Logger
   const places = [dataDirectory, servesRedis(settings) && role !== "follower" && "."];
   const reason = places.map((place) => place && adviceForRedisFiles(place, address)).find(Boolean);
   if (reason && served.here.status().keys === 0) logger.warn("redis.files_ignored", { reason });
+}
+
+function contactsOf(served: Served, faults: LinkFaults | undefined) {
+  return { peers: () => peersOf(served), recipients: () => recipientsOf(served, faults) };
+}
+
+function peersOf({ node, directory, controllers = [] }: Served): string[] {
+  const others = [...directory.addresses(), ...controllers];
+  if (others.length === 0 || node.settings.role === "worker") return others;
+  const { roster, leaderAddress } = node.group;
+  // The handshake resolves the name under which this node is dialed, unless that is its ADDRESS.
+  const own = roster.own?.address === node.settings.address ? undefined : roster.own?.address;
+  const leader = leaderAddress === node.settings.address ? undefined : leaderAddress;
+  return [...others, own, leader].filter((address) => typeof address === "string");
 }
 
 /** Those who would take this node's silence for a failure. */

@@ -22,6 +22,8 @@ import { failStartup, startupStep } from "./start-failure.ts";
 
 /** How long the last responses get before the remaining client connections are closed. */
 const LAST_ANSWERS_MS = 100;
+/** How often the list of peers is checked for new names, in ticks of the stall monitor. */
+const TICKS_PER_WATCH = 10;
 
 /** The inputs for starting a node of one role. */
 export interface ServeInput<S> {
@@ -53,6 +55,8 @@ export interface Application {
   fetch(request: Request): Response | Promise<Response>;
   /** Shuts down gracefully, finishing the requests in progress. The result is awaited. */
   end(): unknown;
+  /** The URLs of all that it may ever have to connect to. */
+  peers(): readonly string[];
   /** Who must hear of a long command. Undefined if the process runs no commands. */
   readonly recipients?: ProgressReportsParts["recipients"];
 }
@@ -118,7 +122,9 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     const recipients = embedder ? undefined : application.recipients;
     const reports = recipients && new ProgressReports({ ...security, recipients, logger });
     if (reports !== undefined) stores.push(reports);
+    let ticks = 0;
     stalls.start(() => {
+      if (ticks++ % TICKS_PER_WATCH === 0) security.names.watch(application.peers());
       reports?.tick();
       checkMemory();
     });

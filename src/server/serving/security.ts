@@ -1,7 +1,9 @@
 /** Sets up a process's TLS, tokens and peer secret from its settings. */
 
 import type { Logger } from "#base/logging/log.ts";
-import { useDialer } from "#base/net/dial.ts";
+import { useDialer, useResolver } from "#base/net/dial.ts";
+import { lookUp } from "#base/net/lookup.ts";
+import { Names } from "#base/net/names.ts";
 import { systemClock as clock } from "#base/scheduling/system-clock.ts";
 import { withListeningPort } from "../config/read-settings.ts";
 import { securityWarnings } from "../config/security.ts";
@@ -28,6 +30,8 @@ export function startSecurity(configured: CommonSettings, logger: Logger, port: 
   const secrets = peerSecrets ?? (tokens && [""]);
   const material = () => certificates.material;
   useDialer(new SecureDialler({ material, requiresTls, secrets, logger }));
+  const names = new Names({ clock, logger, lookUp });
+  useResolver(names);
   const waitingMax = Math.floor(WAITING_SHARE * configured.maxConnections);
   const access: Access | undefined = secrets && {
     tokens,
@@ -37,11 +41,12 @@ export function startSecurity(configured: CommonSettings, logger: Logger, port: 
       // Either end may start a long command in the middle of a handshake.
       clock: clock.longWork.sharedClock,
       overTls: certificates.server !== undefined,
-      isOwnAddress: (target) => isOwnAddress(withListeningPort(configured, port()), target),
+      isOwnAddress: (target) => isOwnAddress(withListeningPort(configured, port()), target, names),
     }),
   };
   return {
     certificates,
+    names,
     /** Undefined if authentication is disabled. */
     access,
     credentials: (): DialCredentials => ({ material: material(), requiresTls, secrets }),

@@ -6,7 +6,7 @@
 import type { Server, ServerWebSocket } from "bun";
 import { FrameError } from "#base/codec.ts";
 import { seenFrom } from "#base/loopback.ts";
-import { DialError, dialDirectly, whyClosed } from "#base/net/dial.ts";
+import { DialError, dialDirectly, noteDialedBy, whyClosed } from "#base/net/dial.ts";
 import { EXCUSED_MS_MAX } from "#base/scheduling/long-work.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { REFUSED } from "#core/contracts/protocol/protocol.ts";
@@ -248,6 +248,7 @@ function greetedFrom(
       link.events = events;
       if (message.type !== "hello") return events.message(message);
       if (faults !== undefined) link.socket = faults.around(link.socket, message.address);
+      noteDialedBy(message.address, ip);
       events.message({ ...message, address: seenFrom(ip, message.address) });
     },
     closed: (reason) => events.closed(reason),

@@ -83,6 +83,14 @@ export class ElectedController implements ControllerService {
     return this.#presences.workers;
   }
 
+  /** The addresses of the workers and the other controllers, as far as this one knows them. */
+  addresses(): string[] {
+    const { term, other, standbys } = this.#election;
+    const workers = term?.controller.state?.workers.map(({ record }) => record) ?? [];
+    const all = [...workers, ...this.heardWorkers(), ...standbys, ...(other ? [other] : [])];
+    return all.map(({ address }) => address);
+  }
+
   drain(worker: string, draining: boolean): Promise<WorkerView> {
     return this.whenStored(() => this.#term().view.drain(worker, draining));
   }

@@ -10,7 +10,7 @@ import type { ConnectionOptions } from "node:tls";
 import { timeoutSignal } from "#base/clock.ts";
 import { tryParse } from "#base/json-text.ts";
 import { hostnameOf } from "#base/loopback.ts";
-import { connectTo } from "#base/net/dial.ts";
+import { connectTo, noteReached } from "#base/net/dial.ts";
 import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
 import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "#base/net/tls-failure.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
@@ -135,6 +135,7 @@ export class EtcdClient {
       const address = endpoint.replace(/^https:/, "http:");
       const signal = timeoutSignal(systemClock, TIMEOUT_MS);
       const socket = await connectTo(address, signal, this.#tls(endpoint));
+      noteReached(address, socket);
       return new HttpConnection(socket.unref());
     } catch (error) {
       throw failure(endpoint, whyNotConnected(endpoint, error));

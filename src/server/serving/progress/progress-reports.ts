@@ -2,6 +2,7 @@
 
 import type { Cancel } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
+import type { Names } from "#base/net/names.ts";
 import { observeProgress } from "#base/progress.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { DialCredentials } from "../../security/secure-dialler.ts";
@@ -17,6 +18,7 @@ const TICKS_PER_REFRESH = 5;
 
 export interface ProgressReportsParts {
   readonly logger: Logger;
+  readonly names: Pick<Names, "known">;
   recipients(): readonly Recipient[];
   credentials(): DialCredentials;
 }
@@ -53,7 +55,8 @@ export class ProgressReports implements Reporter {
     if (recipients.length === 0 && this.#thread === undefined) return;
     this.#cancelLinger?.();
     const credentials = this.#parts.credentials();
-    const order: ReportOrder = { steps: this.#steps, recipients, credentials };
+    const { known } = this.#parts.names;
+    const order: ReportOrder = { steps: this.#steps, recipients, credentials, known };
     try {
       this.#thread ??= this.#startThread();
       this.#thread.postMessage(order);

@@ -1,7 +1,7 @@
 /** The program of the thread that reports progress to other nodes while the main thread works. */
 
 import { silentLogger } from "#base/logging/log.ts";
-import { dialDirectly, useDialer } from "#base/net/dial.ts";
+import { dialDirectly, useDialer, useResolver } from "#base/net/dial.ts";
 import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
 import { REPORT_EVERY_MS } from "#base/scheduling/long-work.ts";
 import { PEER_PATH, PROGRESS_HEADER } from "#core/contracts/interfaces/forward-port.ts";
@@ -27,6 +27,8 @@ export interface ReportOrder {
   readonly steps: Int32Array;
   readonly recipients: readonly Recipient[];
   readonly credentials: DialCredentials;
+  /** The IP addresses of host names. A lookup here could outlast the work. */
+  readonly known: ReadonlyMap<string, readonly string[]>;
 }
 
 const connections = new Map<string, HttpConnection>();
@@ -42,6 +44,13 @@ self.onmessage = ({ data: order }: MessageEvent<ReportOrder | null>) => {
   }
   const { material, ...others } = order.credentials;
   useDialer(new SecureDialler({ ...others, material: () => material, logger: silentLogger }));
+  useResolver({
+    async resolve(name) {
+      const addresses = order.known.get(name);
+      if (!addresses?.length) throw new Error(`the address of ${name} is unknown`);
+      return addresses;
+    },
+  });
   recipients = order.recipients;
   timer ??= startReports(order.steps);
 };

@@ -5,6 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Clock } from "#base/clock.ts";
 import { silentLogger } from "#base/logging/log.ts";
+import { lookUp } from "#base/net/lookup.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { readSettings } from "#server/config/read-settings.ts";
 import { securityWarnings } from "#server/config/security.ts";
@@ -84,7 +85,9 @@ test.each([
   ["127.0.0.2", "http://127.0.0.3:5000", false],
   ["0.0.0.0", "rubbish", false],
 ])("a node on %s:5000 behind db1:80 recognizes %s as its address: %p", async (host, target, is) => {
-  expect(await isOwnAddress({ address: "http://db1:80", host, port: 5000 }, target)).toBe(is);
+  expect(
+    await isOwnAddress({ address: "http://db1:80", host, port: 5000 }, target, { resolve: lookUp }),
+  ).toBe(is);
 });
 
 describe("settings", () => {

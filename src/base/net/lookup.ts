@@ -1,0 +1,43 @@
+/**
+ * Looks up host names without starving the process. The system's resolver blocks one of the
+ * runtime's few threads, which also read the files of tokens and certificates, and a silent name
+ * server holds it for ten seconds or more. So it gets only one name at a time.
+ */
+
+import dns, { type LookupAddress } from "node:dns";
+import { atMost } from "../clock.ts";
+import { systemClock } from "../scheduling/system-clock.ts";
+
+/** How long a lookup waits for its turn. */
+const TURN_MS_MAX = 500;
+/** The options that the runtime's sockets use. */
+const OPTIONS = { all: true, hints: process.platform === "win32" ? 0 : dns.ADDRCONFIG } as const;
+
+let running: Promise<unknown> | undefined;
+
+/** Whether the system's resolver is at work. It can't be interrupted, and delays the exit. */
+export function isLookingUp(): boolean {
+  return running !== undefined;
+}
+
+/** Resolves to at least one IP address. */
+export async function lookUp(name: string): Promise<string[]> {
+  const deadlineMs = systemClock.nowMs() + TURN_MS_MAX;
+  while (running !== undefined && systemClock.nowMs() < deadlineMs) {
+    await atMost(systemClock, deadlineMs - systemClock.nowMs(), running);
+  }
+  // One name that hangs must not hide the others. c-ares needs no thread, but is the second choice
+  // because it knows only DNS and the hosts file.
+  const found = isLookingUp() ? Bun.dns.lookup(name, { backend: "c-ares" }) : askSystem(name);
+  return (await found).map(({ address }) => address);
+}
+
+function askSystem(name: string): Promise<LookupAddress[]> {
+  const found = new Promise<LookupAddress[]>((resolve, reject) => {
+    dns.lookup(name, OPTIONS, (error, all) => (error ? reject(error) : resolve(all)));
+  });
+  running = Promise.allSettled([found]).then(() => {
+    running = undefined;
+  });
+  return found;
+}

@@ -1,0 +1,152 @@
+/**
+ * Remembers where host names led, so that a DNS outage changes nothing for a running node. Every
+ * dial still asks, because a node may have moved. A remembered address gets no more trust than an
+ * answer: certificates and identities are checked against the name.
+ */
+
+import { isIP } from "node:net";
+import { atMost, type Clock } from "../clock.ts";
+import type { Logger } from "../logging/log.ts";
+import { hostnameOf } from "../loopback.ts";
+import type { Resolver } from "./dial.ts";
+
+/** How long a dial waits for an answer if it has an alternative. Some time out after 500 ms. */
+const PATIENCE_MS = 200;
+/** A lookup that takes longer counts as failed, until its answer arrives. */
+const SLOW_MS = 1_000;
+/** The least time between two lookups of a peer's name that no dial has caused. */
+const ASK_AGAIN_MS = { failing: 1_000, working: 5_000 };
+/** Handshakes can name any host. Beyond this number, only the peers are kept. */
+const NAMES_MAX = 4_096;
+
+interface Host {
+  readonly name: string;
+  /** The last answer, however late it was. */
+  answer: readonly string[];
+  /** Where this node last completed a handshake with it. */
+  reached?: string;
+  /** Where its last link to this node came from. A gateway may have changed that address. */
+  origin?: string;
+  /** Why the last lookup has no answer. */
+  error?: Error | undefined;
+  /** Whether the last lookup outlasted a dial's patience, so that the next dial does not wait. */
+  isSlow?: boolean;
+  isLogged?: boolean;
+  lookup?: Promise<void> | undefined;
+  askedAtMs: number;
+}
+
+export interface NamesParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  lookUp(name: string): Promise<readonly string[]>;
+}
+
+export class Names implements Resolver {
+  readonly #parts: NamesParts;
+  readonly #hosts = new Map<string, Host>();
+  #peers = new Set<Host>();
+
+  constructor(parts: NamesParts) {
+    this.#parts = parts;
+  }
+
+  async resolve(name: string): Promise<readonly string[]> {
+    if (isIP(name) !== 0) return [name];
+    const host = this.#host(name);
+    const lookup = this.#ask(host);
+    if (!host.isSlow) await atMost(this.#parts.clock, PATIENCE_MS, lookup);
+    if (addressesOf(host).length === 0) await lookup;
+    const addresses = addressesOf(host);
+    if (addresses.length === 0) throw host.error;
+    return addresses;
+  }
+
+  reached(name: string, ip: string): void {
+    if (isIP(name) === 0) this.#host(name).reached = ip;
+  }
+
+  dialedBy(name: string, ip: string): void {
+    if (isIP(name) === 0) this.#host(name).origin = ip;
+  }
+
+  /** What `resolve` would return now without a new answer, for each name. */
+  get known(): ReadonlyMap<string, readonly string[]> {
+    return new Map(this.#hosts.values().map((host) => [host.name, addressesOf(host)]));
+  }
+
+  /**
+   * Keeps the names in these URLs current if it is called regularly. A follower first dials the
+   * other followers in an election, when it may be too late to ask.
+   */
+  watch(urls: readonly string[]): void {
+    const names = urls.filter((url) => URL.canParse(url)).map(hostnameOf);
+    this.#peers = new Set(names.flatMap((name) => (isIP(name) === 0 ? this.#host(name) : [])));
+    // Each name is asked less often in a large cluster, to limit the load on the name server.
+    const workingMs = Math.max(ASK_AGAIN_MS.working, this.#peers.size * ASK_AGAIN_MS.failing);
+    for (const host of this.#peers) {
+      const ageMs = this.#parts.clock.nowMs() - host.askedAtMs;
+      if (ageMs >= (host.error ? ASK_AGAIN_MS.failing : workingMs)) void this.#ask(host);
+    }
+  }
+
+  #host(name: string): Host {
+    if (this.#hosts.size > NAMES_MAX + this.#peers.size) {
+      for (const host of this.#hosts.values()) {
+        if (!this.#peers.has(host)) this.#hosts.delete(host.name);
+      }
+    }
+    const askedAtMs = Number.NEGATIVE_INFINITY;
+    return this.#hosts.getOrInsertComputed(name, () => ({ name, answer: [], askedAtMs }));
+  }
+
+  /** Joins the lookup that is running, if there is one. Never rejects. */
+  #ask(host: Host): Promise<void> {
+    host.lookup ??= this.#lookUp(host).finally(() => {
+      host.lookup = undefined;
+    });
+    return host.lookup;
+  }
+
+  async #lookUp(host: Host): Promise<void> {
+    const { clock, logger, lookUp } = this.#parts;
+    host.askedAtMs = clock.nowMs();
+    let isPrompt = true;
+    let cancel = clock.after(PATIENCE_MS, () => {
+      host.isSlow = true;
+      // A second timer, so that an answer that arrived during a stall is read before it fires.
+      cancel = clock.after(SLOW_MS - PATIENCE_MS, () => {
+        isPrompt = false;
+        this.#failed(host, new Error("no answer within a second"));
+      });
+    });
+    try {
+      host.answer = await lookUp(host.name);
+      host.error = undefined;
+      if (isPrompt && host.isLogged) logger.info("dns.recovered", { name: host.name });
+      if (isPrompt) host.isLogged = false;
+    } catch (error) {
+      this.#failed(host, error as Error);
+    }
+    cancel();
+    host.isSlow = clock.nowMs() - host.askedAtMs >= PATIENCE_MS;
+  }
+
+  #failed(host: Host, error: Error): void {
+    host.error = error;
+    if (host.isLogged || (host.answer.length === 0 && !this.#peers.has(host))) return;
+    host.isLogged = true;
+    const [ip] = addressesOf(host);
+    const meanwhile = ip === undefined ? "no address is known" : `${ip} is used until it works`;
+    const reason =
+      `The DNS lookup failed (${error.message}), and ${meanwhile}; check the name and the ` +
+      "name server.";
+    this.#parts.logger.warn("dns.failed", { name: host.name, reason });
+  }
+}
+
+/** The addresses to try, in order. */
+function addressesOf({ answer, reached, origin, error }: Host): readonly string[] {
+  if (error === undefined && answer.length > 0) return answer;
+  return [...new Set([reached, ...answer, origin])].filter((ip) => ip !== undefined);
+}

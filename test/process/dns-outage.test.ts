@@ -1,0 +1,99 @@
+/** Real nodes with TLS and a peer secret, which know each other only by name. */
+import { expect, test } from "bun:test";
+import { FailingNames, nameOf } from "../support/faults/failing-names.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { freePorts } from "../support/processes/free-port.ts";
+import { GuardedNodes, logged, PATIENT } from "../support/processes/guarded-nodes.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+const IDS = ["db0", "db1", "db2"];
+
+function setUp() {
+  const directory = newDirectory();
+  const credentials = new Credentials(directory);
+  const aliases = IDS.map((id) => `own-${id}`);
+  credentials.renew({ hosts: ["127.0.0.1", ...[...IDS, ...aliases, "ctl"].map(nameOf)] });
+  const names = new FailingNames(directory);
+  const ports = freePorts(IDS.length);
+  const places = IDS.map((id, index) => `${nameOf(id)}:${ports[index]}`);
+  const { PEER_SECRET } = credentials.access;
+  const env = { ...credentials.tls, PEER_SECRET, ...names.env, ...PATIENT, LOG_FORMAT: "json" };
+  return { nodes: new GuardedNodes(credentials), names, ports, places, env };
+}
+
+function untilWritten(nodes: GuardedNodes, node: GroupNode, key: string) {
+  const write = async () => {
+    const { status, text } = await nodes.ask(node, `PUT /kv/${key}`, { body: { value: 1 } });
+    if (status !== 200) throw new Error(text);
+    return true;
+  };
+  return node.until(write, { what: `a write of ${key} at ${node.url}` });
+}
+
+function namesIn(node: GroupNode, event: string): unknown[] {
+  return logged(node, event).map(({ name }) => name);
+}
+
+test("a group fails over and forwards while its name server is silent", async () => {
+  const { names, ports, places, env, ...rest } = setUp();
+  await using nodes = rest.nodes;
+  const all = ports.map((port, index) =>
+    nodes.start({
+      ...env,
+      PORT: String(port),
+      // Nobody has a reason to resolve this name before its node leads.
+      ADDRESS: `http://${nameOf(`own-${IDS[index]}`)}:${port}`,
+      ROLE: index === 0 ? "leader" : "follower",
+      ...(index === 0 && { FOLLOWERS: places.slice(1).join() }),
+      FAILOVER_TIMEOUT: "2s",
+    }),
+  );
+  await nodes.ready(...all);
+  const [leader, one, other] = all as [GroupNode, GroupNode, GroupNode];
+  const name = nameOf("db2");
+  for (const node of [one, other]) {
+    await node.until(() => ["db1", "db2"].every((id) => names.hasAnswered(node, nameOf(id))));
+  }
+
+  names.fail("silent");
+  await one.until(() => namesIn(one, "dns.failed").includes(name));
+  await leader.stop("SIGKILL");
+  for (const node of [one, other]) await untilWritten(nodes, node, "after");
+
+  names.recover();
+  await one.until(() => namesIn(one, "dns.recovered").includes(name));
+  expect(namesIn(one, "dns.failed").filter((each) => each === name)).toHaveLength(1);
+});
+
+test("a cluster replaces a worker while its name server refuses", async () => {
+  const { names, ports, places, env, ...rest } = setUp();
+  await using nodes = rest.nodes;
+  const shared = { ...env, PARTITIONS: "6", REPLICAS: "3", HEARTBEAT_INTERVAL: "100ms" };
+  const own = { ROLE: "controller", DATA_DIR: newDirectory(), WORKERS: places.join() };
+  const controller = nodes.start({ ...shared, ...own });
+  const CONTROLLER = controller.url.replace("127.0.0.1", nameOf("ctl"));
+  const workers = IDS.map((id, index) => {
+    const place = { NODE_ID: id, PORT: String(ports[index]), ADDRESS: `http://${places[index]}` };
+    return nodes.start({ ...shared, ...place, CONTROLLER });
+  }) as [GroupNode, GroupNode, GroupNode];
+  await nodes.ready(...workers);
+  const isPlaced = async () => {
+    const { body } = await nodes.ask(controller, "GET /map");
+    return body.partitions.every(({ state }: { state: string }) => state === "ok");
+  };
+  await waitUntil(isPlaced, { what: "all partitions to be placed" });
+  await controller.until(() => names.hasAnswered(controller, nameOf("db1")));
+
+  names.fail("refusing");
+  const [dead, ...others] = workers;
+  await dead.stop("SIGKILL");
+  for (const node of others) {
+    for (const key of "abcdefgh") await untilWritten(nodes, node, key);
+  }
+  const via = await nodes.ask(controller, "GET /via/db1/status");
+  expect(via.body.node).toBe("db1");
+  await controller.until(() => namesIn(controller, "dns.failed").includes(nameOf("db1")));
+});

@@ -1,0 +1,19 @@
+/** Runs before a process of `failing-names.ts`, and answers its lookups from the test's file. */
+import { appendFileSync, readFileSync } from "node:fs";
+import type { NamesState } from "./failing-names.ts";
+
+const SILENCE_MS = 10_000;
+const { lookup } = Bun.dns;
+
+// node:dns and the sockets of node:net use this function too.
+Bun.dns.lookup = async (name, options) => {
+  if (!name.endsWith(".kvnode.test")) return lookup(name, options);
+  const file = process.env.TEST_NAMES_FILE as string;
+  const { server, moved }: NamesState = JSON.parse(readFileSync(file, "utf8"));
+  if (server === "working") {
+    appendFileSync(`${file}.answered`, `${process.pid} ${name}\n`);
+    return [{ address: moved[name] ?? "127.0.0.1", family: 4, ttl: 0 }];
+  }
+  if (server === "silent") await Bun.sleep(SILENCE_MS);
+  throw Object.assign(new Error(`getaddrinfo EAI_AGAIN ${name}`), { code: "EAI_AGAIN" });
+};
