@@ -3,7 +3,6 @@
 import type { Logger } from "#base/logging/log.ts";
 import { useDialer, useResolver } from "#base/net/dial.ts";
 import { lookUp } from "#base/net/lookup.ts";
-import { Names } from "#base/net/names.ts";
 import { systemClock as clock } from "#base/scheduling/system-clock.ts";
 import { withListeningPort } from "../config/read-settings.ts";
 import { securityWarnings } from "../config/security.ts";
@@ -14,6 +13,7 @@ import { Certificates } from "../security/certificates.ts";
 import { isOwnAddress, PeerSessions } from "../security/peer-sessions.ts";
 import { type DialCredentials, SecureDialler } from "../security/secure-dialler.ts";
 import { Tokens } from "../security/tokens.ts";
+import { Names } from "../transport/names.ts";
 
 /** The share of MAX_CONNECTIONS that delayed authentication failures may occupy. */
 const WAITING_SHARE = 0.25;

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { delay } from "#base/clock.ts";
-import { Names } from "#base/net/names.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
+import { Names } from "#server/transport/names.ts";
 import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
 
 const [OLD, NEW] = ["10.0.0.1", "10.0.0.2"];

@@ -5,10 +5,10 @@
  */
 
 import { isIP } from "node:net";
-import { atMost, type Clock } from "../clock.ts";
-import type { Logger } from "../logging/log.ts";
-import { hostnameOf } from "../loopback.ts";
-import type { Resolver } from "./dial.ts";
+import { atMost, type Clock } from "#base/clock.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { hostnameOf } from "#base/loopback.ts";
+import type { Resolver } from "#base/net/dial.ts";
 
 /** How long a dial waits for an answer if it has an alternative. Some time out after 500 ms. */
 const PATIENCE_MS = 200;
