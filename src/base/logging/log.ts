@@ -1,7 +1,9 @@
 /** The logging interface. A log line is an event name plus fields; callers depend on no library. */
 
+import type { Clock } from "../clock.ts";
 import type { LogEvent } from "./log-events.ts";
 import { RecentEvents } from "./recent-events.ts";
+import { Repetitions } from "./repetitions.ts";
 
 export type LogFields = Readonly<Record<string, unknown>>;
 
@@ -28,22 +30,32 @@ export interface CountingLogger extends Logger {
   readonly counts: EventCounts;
   /** Includes them too. */
   readonly recent: RecentEvents;
+  /** Writes the counts of repeated events that are not due yet, before the process ends. */
+  flush(): void;
 }
 
-/** A logger that keeps what `/metrics` and `/events` report, and passes each event to `logger`. */
-export function countingLogger(logger: Logger): CountingLogger {
+/**
+ * A logger that keeps what `/metrics` and `/events` report, and passes the events to `logger`, with
+ * their repetitions as counts.
+ */
+export function countingLogger(logger: Logger, clock: Clock): CountingLogger {
   const counts = new Map<LogEvent, number>();
   const recent = new RecentEvents();
+  const repetitions = new Repetitions(clock, (line, countOf) => {
+    recent.add(line, countOf);
+    logger[line.level](line.event, line.fields);
+  });
   const counted = (level: keyof Logger): Logger[typeof level] => {
-    return (event, fields) => {
+    return (event, fields = {}) => {
       counts.set(event, (counts.get(event) ?? 0) + 1);
-      if (level !== "debug") recent.add(level, event, fields);
-      logger[level](event, fields);
+      if (level === "debug") logger.debug(event, fields);
+      else repetitions.add({ level, event, fields });
     };
   };
   return {
     counts,
     recent,
+    flush: () => repetitions.flush(),
     debug: counted("debug"),
     info: counted("info"),
     warn: counted("warn"),

@@ -3,12 +3,18 @@
  * role may see them, so audit lines, failed logins, security gaps and stack traces are left out.
  */
 
-import { duration } from "../words.ts";
+import { count, duration } from "../words.ts";
 import type { LogEvent } from "./log-events.ts";
 
 export const EVENTS_KEPT = 200;
 
 type Level = "info" | "warn" | "error";
+
+export interface LogLine {
+  readonly level: Level;
+  readonly event: LogEvent;
+  readonly fields: Readonly<Record<string, unknown>>;
+}
 
 export interface NodeEvent {
   readonly number: number;
@@ -87,28 +93,37 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
 };
 
 export class RecentEvents {
-  readonly #events: NodeEvent[] = [];
+  /** Oldest first. A count is kept under the name of what it counts, and others by number. */
+  readonly #events = new Map<string | number, NodeEvent>();
+  #number = 0;
 
-  /** Keeps the event if it is notable. */
-  add(level: Level, type: LogEvent, fields: Readonly<Record<string, unknown>> = {}): void {
+  /** Keeps the event if it is notable. A count replaces the previous one with that `countOf`. */
+  add({ level, event: type, fields }: LogLine, countOf?: string): void {
     const sentence = SENTENCES[type];
     if (sentence === undefined) return;
-    const { partition, reason } = fields;
-    const filled = sentence.replace(/\{(\w+)\}/g, (_, name) => shown(name, fields[name]));
-    this.#events.push({
-      number: (this.#events.at(-1)?.number ?? 0) + 1,
+    const { partition, reason, repeats } = fields;
+    const sentences = [
+      sentence.replace(/\{(\w+)\}/g, (_, name) => shown(name, fields[name])),
+      typeof reason === "string" && asSentence(reason),
+      typeof repeats === "number" && `Repeated ${count(repeats, "time")} in the last minute.`,
+    ];
+    const number = ++this.#number;
+    this.#events.delete(countOf ?? number);
+    this.#events.set(countOf ?? number, {
+      number,
       at: new Date().toISOString(),
       type,
-      message: typeof reason === "string" ? `${filled} ${asSentence(reason)}` : filled,
+      message: sentences.filter(Boolean).join(" "),
       level,
       ...(typeof partition === "number" && { partition }),
     });
-    if (this.#events.length > EVENTS_KEPT) this.#events.shift();
+    const [oldest = 0] = this.#events.keys();
+    if (this.#events.size > EVENTS_KEPT) this.#events.delete(oldest);
   }
 
   /** The events with a higher number, oldest first. */
   after(number: number): readonly NodeEvent[] {
-    return this.#events.filter((event) => event.number > number);
+    return [...this.#events.values()].filter((event) => event.number > number);
   }
 }
 

@@ -55,3 +55,8 @@ export function dialLink(
   });
   return link;
 }
+
+/** A peer that closes a link calls itself "this node", which in the log would mean the wrong one. */
+export function naming(peer: Pick<HelloMessage, "node"> | undefined, reason: string): string {
+  return reason.replace(/^this node/, () => `the node ${peer?.node}`);
+}

@@ -21,7 +21,7 @@ import type {
 } from "../contracts/protocol/messages.ts";
 import { LOADING, REFUSED } from "../contracts/protocol/protocol.ts";
 import { type Builds, levelMaxOf } from "./builds.ts";
-import { type DialParts, dialLink, type LinkTraffic } from "./handshake.ts";
+import { type DialParts, dialLink, type LinkTraffic, naming } from "./handshake.ts";
 import { FIRST_PROBE, LATER_PROBE } from "./mtu-probe.ts";
 import type { Link } from "./network.ts";
 
@@ -37,6 +37,8 @@ export const SILENCE_MAX_MS = 3_000;
 
 /** Every n-th ping is preceded by a probe that checks whether large messages still arrive. */
 const PINGS_PER_PROBE = 2;
+/** A peer that can't work closes the link before it has had this many pings. */
+const PINGS_UNTIL_USEFUL = 3;
 
 /**
  * The fastest of this many round trips is reported, because the others include waiting for a CPU.
@@ -102,6 +104,8 @@ export class PeerConnection {
   /** The most recent round trips, in ms. */
   #roundTripsMs: readonly number[] = [];
   #failures = 0;
+  /** How many links in a row came up without being of use, as when the peer's disk has failed. */
+  #uselessLinks = 0;
   #lastReason = "";
   /**
    * Why the peer was last rejected, kept until it is usable again so that it is logged only once.
@@ -150,6 +154,7 @@ export class PeerConnection {
   /** Records how many bytes the peer has received on this connection, and that it is usable. */
   confirmed(receivedBytes: number): void {
     this.#rejection = "";
+    this.#uselessLinks = 0;
     this.#received(receivedBytes);
   }
 
@@ -251,6 +256,7 @@ export class PeerConnection {
       this.send(this.#pings === 0 ? FIRST_PROBE : LATER_PROBE);
     }
     this.#pings += 1;
+    if (this.#pings > PINGS_UNTIL_USEFUL) this.#uselessLinks = 0;
     this.#pingedAtMs = probes ? undefined : this.#options.clock.nowMs();
     this.send({ type: "ping", disk: this.#options.disk?.status });
     this.#pingedBytes = this.sentBytes;
@@ -258,7 +264,7 @@ export class PeerConnection {
 
   #up(): void {
     this.connected = true;
-    this.#failures = 0;
+    this.#failures = this.#uselessLinks++;
     if (this.#rejection === "") {
       this.#lastReason = "";
       const { address } = this;
@@ -323,7 +329,8 @@ export class PeerConnection {
     if (reason !== this.#lastReason && reason !== this.#rejection) {
       this.#lastReason = reason;
       const event = wasUp ? "follower.lost" : "follower.unreachable";
-      this.#options.logger.warn(event, { address: this.address, reason });
+      const why = wasUp ? naming(this.peer, reason) : reason;
+      this.#options.logger.warn(event, { address: this.address, reason: why });
     }
     // A refusal costs little, and an empty node must hear of its group before it starts another.
     if (reason === REFUSED || reason === LOADING) this.#failures = Math.min(this.#failures, 1);

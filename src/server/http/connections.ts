@@ -54,7 +54,6 @@ const LINKS_MAX = 64;
 /** The runtime checks timeouts every 4 seconds, so this means 8 to 12. */
 const UNREAD_SECONDS_MAX = 10;
 const POLL_INTERVAL_MS = 250;
-const WARN_EVERY_MS = 10_000;
 /** While the reserve is short, this is the time that a new connection has for its request. */
 const SWEEP_INTERVAL_MS = 100;
 /** With more open files, less than half of the reserve is left. */
@@ -81,7 +80,6 @@ export class Connections {
   #open: number | undefined;
   #closed = 0;
   #refused = 0;
-  #warnedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: { connectionsMax: number; logger: Logger }) {
     this.#connectionsMax = options.connectionsMax;
@@ -225,8 +223,6 @@ export class Connections {
     if (open <= this.#openMax) return;
     const closed = this.#sum((server) => server.closeIdleConnections());
     this.#closed += closed;
-    if (performance.now() - this.#warnedAtMs < WARN_EVERY_MS) return;
-    this.#warnedAtMs = performance.now();
     this.#logger.warn("connections.crowded", { open, maxConnections: this.#openMax, closed });
   }
 

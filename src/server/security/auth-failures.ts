@@ -11,8 +11,6 @@ const DELAY_MS = { first: 25, most: 750 };
 /** An address's count resets after this long without a failure. */
 const RESET_AFTER_MS = 60_000;
 const ADDRESSES_MAX = 10_000;
-/** Warnings per second across all addresses. Further failures are logged at `debug`. */
-const WARNINGS_MAX = 10;
 
 export interface AuthFailuresOptions {
   readonly clock: Clock;
@@ -26,7 +24,6 @@ export class AuthFailures {
   /** Keyed by address, with the least recently seen first. */
   readonly #seen = new Map<string, { readonly tries: number; readonly atMs: number }>();
   #waiting = 0;
-  #warned = { second: 0, lines: 0 };
 
   constructor(options: AuthFailuresOptions) {
     this.#options = options;
@@ -36,11 +33,7 @@ export class AuthFailures {
   async refuse(from: string, reason: string): Promise<void> {
     const { clock, logger, waitingMax } = this.#options;
     const tries = this.#count(from, clock.nowMs());
-    const second = Math.floor(clock.nowMs() / 1_000);
-    if (second !== this.#warned.second) this.#warned = { second, lines: 0 };
-    this.#warned.lines += 1;
-    const level = this.#warned.lines <= WARNINGS_MAX ? "warn" : "debug";
-    logger[level]("access.denied", { from, tries, reason });
+    logger.warn("access.denied", { from, tries, reason });
     if (this.#waiting >= waitingMax) return;
     this.#waiting += 1;
     const delayMs = Math.min(DELAY_MS.most, DELAY_MS.first * 2 ** (tries - 1));

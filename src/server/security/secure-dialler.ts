@@ -29,8 +29,6 @@ export interface DialCredentials extends Pick<SecureDiallerOptions, "requiresTls
 
 export class SecureDialler implements Dialer {
   readonly #options: SecureDiallerOptions;
-  /** The last reason for rejecting each address, so that it is logged only once. */
-  readonly #refused = new Map<string, string>();
 
   constructor(options: SecureDiallerOptions) {
     this.#options = options;
@@ -59,13 +57,11 @@ export class SecureDialler implements Dialer {
     try {
       socket = await this.#connect(address, connect);
       if (secrets !== undefined) await shakeHands(socket, address, secrets);
-      this.#refused.delete(address);
       return socket;
     } catch (error) {
       destroy();
       signal.throwIfAborted();
-      if (error instanceof DialError && this.#refused.get(address) !== error.message) {
-        this.#refused.set(address, error.message);
+      if (error instanceof DialError) {
         logger.warn("peer.untrusted", { address, reason: error.message });
       }
       throw error;

@@ -142,6 +142,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     await endServer(server, connections);
     for (const store of stores.toReversed()) store.close();
   }
+  logger.flush();
   logger.info("node.stopped");
 }
 

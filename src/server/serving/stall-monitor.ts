@@ -14,7 +14,7 @@ const TICK_EVERY_MS = 20;
 const STALL_MS = 100;
 /** A stall this long may cause an election, so it is logged as a warning. */
 const SEVERE_MS = 1_000;
-/** How long a stall counts as recent, and the least time between two log lines of one level. */
+/** How long a stall counts as recent. */
 const RECENT_MS = 60_000;
 
 export interface StallMonitorParts {
@@ -30,7 +30,6 @@ export class StallMonitor {
   #totalMs = 0;
   /** The recent stalls, oldest first; at most RECENT_MS / STALL_MS. */
   #recent: { readonly endedMs: number; readonly durationMs: number }[] = [];
-  readonly #loggedMs = { info: Number.NEGATIVE_INFINITY, warn: Number.NEGATIVE_INFINITY };
 
   constructor(parts: StallMonitorParts) {
     this.#parts = parts;
@@ -66,10 +65,7 @@ export class StallMonitor {
     this.#dropOld(nowMs);
     this.#recent.push({ endedMs: nowMs, durationMs });
     const level = durationMs >= SEVERE_MS ? "warn" : "info";
-    if (nowMs - this.#loggedMs[level] >= RECENT_MS) {
-      this.#loggedMs[level] = nowMs;
-      this.#parts.logger[level]("node.stalled", { durationMs, stalls: this.#count });
-    }
+    this.#parts.logger[level]("node.stalled", { durationMs, stalls: this.#count });
   }
 
   #dropOld(nowMs: number): void {

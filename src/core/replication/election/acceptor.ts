@@ -41,7 +41,6 @@ export class Acceptor {
    * Links that already caused a log message, so that a peer that repeats itself cannot flood the
    * log.
    */
-  readonly #loggedLinks = new WeakSet<Link>();
   /** The messages that the leader has sent in this turn. */
   #inbox: { readonly link: Link; readonly message: FlowMessage }[] = [];
 
@@ -209,13 +208,11 @@ export class Acceptor {
       return;
     }
     if (this.#isForeign(identity)) {
-      if (this.#isNew(link)) {
-        logger.error("leader.foreign", {
-          leader: address,
-          reason:
-            "this node holds data of another group; start it with an empty DATA_DIR to let it join",
-        });
-      }
+      logger.error("leader.foreign", {
+        leader: address,
+        reason:
+          "this node holds data of another group; start it with an empty DATA_DIR to let it join",
+      });
       state.afterwards(() => this.#sendState(link, epoch));
       return;
     }
@@ -316,11 +313,9 @@ export class Acceptor {
     if (epoch >= promised || INJECTED_BUG === "no-fence") {
       return false;
     }
-    if (this.#isNew(link)) {
-      const fields = { epoch: generationOf(epoch), promised: generationOf(promised) };
-      // In a partitioned cluster, leaders are replaced routinely.
-      options.logger[copy > 0 ? "info" : "warn"]("leader.fenced", fields);
-    }
+    const fields = { epoch: generationOf(epoch), promised: generationOf(promised) };
+    // In a partitioned cluster, leaders are replaced routinely.
+    options.logger[copy > 0 ? "info" : "warn"]("leader.fenced", fields);
     link.send({ type: "fenced", group: options.group, epoch, promised });
     return true;
   }
@@ -348,13 +343,6 @@ export class Acceptor {
   #isRemoved(slot: number | undefined): boolean {
     if (INJECTED_BUG === "removed-gets-votes") return false;
     return slot !== undefined && isRemoved(this.#state.roster.recorded, slot);
-  }
-
-  /** Returns true the first time it is called for a link. */
-  #isNew(link: Link): boolean {
-    const isNew = !this.#loggedLinks.has(link);
-    this.#loggedLinks.add(link);
-    return isNew;
   }
 
   #isForeign(identity: GroupIdentity): boolean {

@@ -25,8 +25,6 @@ type FromPeer = Exclude<PeerMessage, { type: "hello" | "refuse" | "calls" }>;
 /** The last-message time of a leader that sent `leave`, so that followers need not wait for it. */
 const LEFT = Number.NEGATIVE_INFINITY;
 
-const OUTDATED_KEPT = 32;
-
 interface InboundLink {
   readonly link: Link;
   /** The peer's `hello`; undefined until it arrives. */
@@ -61,8 +59,6 @@ export class InboundLinks {
   readonly #options: InboundLinksOptions;
   readonly #work: LongWork;
   readonly #inbound = new Set<InboundLink>();
-  /** The instances that were last rejected as too old, so that each is logged only once. */
-  #outdated: readonly string[] = [];
 
   constructor(options: InboundLinksOptions) {
     this.#options = options;
@@ -197,10 +193,7 @@ export class InboundLinks {
     if (reason === undefined) {
       return false;
     }
-    if (!this.#outdated.includes(hello.instance)) {
-      this.#outdated = [...this.#outdated, hello.instance].slice(-OUTDATED_KEPT);
-      logger.error("peer.outdated", { peer: hello.node, address: hello.address, reason });
-    }
+    logger.error("peer.outdated", { peer: hello.node, address: hello.address, reason });
     link.send({ type: "refuse", reason });
     return true;
   }

@@ -13,7 +13,6 @@ export const SILENT_BYTES_MAX = 8 * 1024 * 1024;
 export const RETRY_MS = 250;
 /** An attempt that fails within this time was refused, so waiting for another one costs little. */
 const REFUSED_WITHIN_MS = 100;
-const WARN_EVERY_MS = 60_000;
 
 export interface DestinationParts extends LinkParts {
   readonly logger: Logger;
@@ -34,7 +33,6 @@ export class Destination {
   #cancelRetry: Cancel | undefined;
   /** Whether the node is known not to respond in time. */
   #silent = false;
-  #warnedAtMs = Number.NEGATIVE_INFINITY;
   /** Whether it has had a message whose loss matters to a client. */
   #matters = false;
   #stopped = false;
@@ -157,10 +155,6 @@ export class Destination {
   }
 
   #warn(reason: string): void {
-    const { clock, logger } = this.#parts;
-    if (this.#matters && clock.nowMs() - this.#warnedAtMs >= WARN_EVERY_MS) {
-      this.#warnedAtMs = clock.nowMs();
-      logger.warn("peer.missed", { address: this.#address, reason });
-    }
+    if (this.#matters) this.#parts.logger.warn("peer.missed", { address: this.#address, reason });
   }
 }

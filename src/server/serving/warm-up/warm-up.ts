@@ -93,7 +93,7 @@ function start(
     configured,
     described,
     embedder,
-    logger: countingLogger(silentLogger),
+    logger: countingLogger(silentLogger, systemClock),
   });
   const ended = served.catch(listening.reject);
   stack.defer(() => {

@@ -67,7 +67,7 @@ test("a controller exposes a series for each event from the start, at 0", async 
 });
 
 test("every logged event is counted, whatever its level", async () => {
-  const logger = countingLogger(silentLogger);
+  const logger = countingLogger(silentLogger, systemClock);
   const metrics = new Metrics({ events: logger.counts });
   logger.debug("follower.lost");
   logger.warn("follower.lost");

@@ -2,9 +2,10 @@
 import { expect, test } from "bun:test";
 import { countingLogger, silentLogger } from "#base/logging/log.ts";
 import { EVENTS_KEPT } from "#base/logging/recent-events.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
 
 test("notable events become sentences, and debug and security events are left out", () => {
-  const logger = countingLogger(silentLogger);
+  const logger = countingLogger(silentLogger, systemClock);
   logger.debug("leader.leads", { epoch: 1 });
   logger.info("audit", { who: "ops" });
   logger.warn("access.denied", { from: "10.0.0.1" });
@@ -17,7 +18,7 @@ test("notable events become sentences, and debug and security events are left ou
 });
 
 test("only the newest events are kept, and their numbers keep counting", () => {
-  const logger = countingLogger(silentLogger);
+  const logger = countingLogger(silentLogger, systemClock);
   for (let epoch = 1; epoch <= EVENTS_KEPT + 5; epoch++) logger.info("leader.leads", { epoch });
   expect(logger.recent.after(0)).toHaveLength(EVENTS_KEPT);
   expect(logger.recent.after(EVENTS_KEPT + 4)).toMatchObject([{ number: EVENTS_KEPT + 5 }]);

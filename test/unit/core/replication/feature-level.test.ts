@@ -186,7 +186,7 @@ test("afterward an old leader or candidate gets no vote, and is told why", async
   await group.clock.advance(20_000);
   expect(group.leader.node.group.role).toBe("candidate");
   expect(group.lines).toContainEqual(expect.stringMatching(/refused: leader runs an older kvnode/));
-  expect(group.lines.filter((line) => line.startsWith("peer.outdated"))).toHaveLength(2);
+  expect(group.lines).toContainEqual(expect.stringMatching(/^peer.outdated/));
 });
 
 test("workers get it from their controller, and keep it without one", async () => {

@@ -4,6 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { countingLogger, silentLogger } from "#base/logging/log.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
 import { ByKey } from "#core/engine/by-key.ts";
 import { PendingMembers } from "#core/engine/collections/pending-members.ts";
 import { bodyLength } from "#core/entries/formats/body.ts";
@@ -145,7 +146,7 @@ async function start(env: Record<string, string>) {
     configured,
     described,
     embedder,
-    logger: countingLogger(silentLogger),
+    logger: countingLogger(silentLogger, systemClock),
   });
   const stop = () => Promise.resolve(stops.resolve()).then(() => ended);
   stack.defer(stop);

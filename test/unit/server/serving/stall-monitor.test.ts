@@ -39,10 +39,10 @@ test("gaps of 100 ms or more are counted, and the longest is shown for a minute"
   expect(read()).toEqual({ count: 2, totalMs: 400, longestMs: 0 });
 });
 
-test("stalls are logged once a minute, and short ones do not hide a long one", () => {
+test("a long stall has another level, so the repetitions of short ones do not hide it", () => {
   const { lines, tickAfter, idle } = startMonitor();
   tickAfter(150, 200, 1_000, 2_000);
   idle(60_000);
   tickAfter(120);
-  expect(lines).toEqual(["info 150", "warn 1000", "info 120"]);
+  expect(lines).toEqual(["info 150", "info 200", "warn 1000", "warn 2000", "info 120"]);
 });
