@@ -43,7 +43,7 @@ async function amongClients(all: readonly GroupNode[], command: () => Promise<vo
     expect(await popped).toEndWith(bulk("job"));
   });
   await Promise.all([...clients, command().finally(() => (isOver = true))]);
-  const events = ["leader.lost", "follower.lost", "progress.failed"];
+  const events = ["leader.lost", "follower.lost", "progress.failed", "forward.failed"];
   expect(all.flatMap((node) => events.flatMap((event) => logged(node, event)))).toEqual([]);
 }
 

@@ -98,7 +98,7 @@ function untilReplies(node: GroupNode, line: Line, reply: string) {
 }
 
 function expectNoneLost(all: readonly GroupNode[]): void {
-  const events = ["follower.lost", "leader.lost", "peer.missed"];
+  const events = ["follower.lost", "leader.lost", "peer.missed", "forward.failed"];
   expect(all.flatMap((node) => events.flatMap((event) => logged(node, event)))).toEqual([]);
 }
 

@@ -88,6 +88,8 @@ const OF_NODES_AND_WORKERS = [
   "subscriber.dropped",
   "subscribers.isolated",
   "peer.missed",
+  "forward.failed",
+  "forward.recovered",
   "follower.connected",
   "follower.lost",
   "follower.unreachable",

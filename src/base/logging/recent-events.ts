@@ -72,6 +72,8 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "leader.missing": "No leader has contacted the node.",
   "leader.fenced": "The node rejected a leader from the earlier epoch {epoch}.",
   "leader.foreign": "{leader}, the leader of another group, connected.",
+  "forward.failed": "The node can't connect to its leader at {address}.",
+  "forward.recovered": "The node can connect to its leader at {address} again.",
   "follower.connected": "The link to {follower} at {address} is up.",
   "follower.lost": "The link to {address} broke.",
   "follower.unreachable": "{address} is unreachable.",

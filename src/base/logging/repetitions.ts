@@ -28,6 +28,7 @@ const CHANGES: readonly (readonly LogEvent[])[] = [
   ["follower.stale", "follower.snapshot", "follower.image"],
   ["takeover.waits", "takeover.defers"],
   ["storage.failed", "storage.recovered", "storage.slow", "storage.fast"],
+  ["forward.failed", "forward.recovered"],
   ["memory.full", "memory.available"],
   ["controller.lost", "controller.back", "controller.standby", "controller.deposed"],
   ["etcd.failed", "etcd.recovered"],

@@ -160,6 +160,11 @@ export class LinkPool {
     if (connection?.connected && connection.peer?.node !== node) this.check(address);
   }
 
+  /** Whether a connection to this address is wanted, and not up. */
+  isDown(address: string): boolean {
+    return this.#kept.get(address)?.connection.connected === false;
+  }
+
   /** Called when the node at this address has dialed this one, and so is running. */
   retryNow(address: string): void {
     this.#kept.get(address)?.connection.retryNow();

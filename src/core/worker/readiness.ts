@@ -37,6 +37,8 @@ export function readinessOf({ node, map, controller, contact }: ReadinessOptions
   if (paused?.pauseReason !== undefined) {
     return notReady(paused.pauseReason);
   }
+  const { cannotForward } = node.reachability;
+  if (cannotForward !== undefined) return notReady(cannotForward);
   const behind = [...map.assignments.values()]
     .filter((one) => replicasOf(one).some(({ worker }) => worker === node.settings.nodeId))
     .filter(({ partition, primary }) => !isSynced(node, partition, primary))

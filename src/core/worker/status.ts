@@ -47,6 +47,7 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
     partitions,
     possibleLoss: groups.flatMap(([, { possibleLoss }]) => possibleLoss),
     ...node.builds.status,
+    ...node.reachability.status,
     memory: node.memory.status,
     ...upkeepOf(node),
   };

@@ -4,8 +4,10 @@ import { list } from "#base/words.ts";
 import type { Note } from "#core/contracts/api/overview.ts";
 import type { ControllerStatus, StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
 import { clusterWait } from "./catch-up.ts";
+import { clockWarnings } from "./clocks.ts";
 import { waitForLoading } from "./group-advice.ts";
 import { note, notReady, repairs, reportsOf } from "./note.ts";
+import { pairWarnings } from "./pairs.ts";
 import { resourceWarnings } from "./resources.ts";
 import type { WorkerReports } from "./survey.ts";
 
@@ -20,11 +22,19 @@ export function warningsOf(status: ControllerStatus, reports: WorkerReports): No
     ...reportsOf(workers, whyUnheard),
     // The table of partitions already shows what those reasons refer to.
     ...reportsOf(workers, (own) => notReady(own).filter((why) => !why.includes("kvnode status"))),
+    ...workerPairWarnings(status, reports),
+    ...clockWarnings([status, ...workers]),
     ...resourceWarnings(workers),
     ...reportsOf(workers, ({ possibleLoss }) => lossWarnings(possibleLoss)),
     ...reportsOf(workers, repairs),
     ...(wait === undefined ? [] : [note(wait)]),
   ];
+}
+
+export function workerPairWarnings({ workers }: ControllerStatus, { statuses }: WorkerReports) {
+  return pairWarnings(
+    workers.map(({ id, address }) => ({ name: id, address, status: statuses.get(id) })),
+  );
 }
 
 export function standbyWarnings({ node, election }: ControllerStatus): Note[] {

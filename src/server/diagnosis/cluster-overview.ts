@@ -4,9 +4,10 @@ import { count, list } from "#base/words.ts";
 import type { Finding, Overview, OverviewNode } from "#core/contracts/api/overview.ts";
 import type { ControllerName, ControllerStatus, WorkerView } from "#core/contracts/api/status.ts";
 import { workerCatchUps } from "./catch-up.ts";
-import { adviceOf, standbyWarnings, warningsOf } from "./cluster-notes.ts";
+import { adviceOf, standbyWarnings, warningsOf, workerPairWarnings } from "./cluster-notes.ts";
 import { note } from "./note.ts";
 import { figuresOf, plainNote } from "./overview-parts.ts";
+import { unlessCut } from "./pairs.ts";
 import type { WorkerReports } from "./survey.ts";
 
 export interface SeenCluster {
@@ -63,7 +64,9 @@ export function clusterOverview(seen: SeenCluster): Overview {
     partitioned: true,
     leader: status ? name : null,
     writeQuorum: status?.cluster?.writeQuorum ?? null,
-    headline: status ? clusterHeadline(status) : withoutController(unavailable, down),
+    headline: status
+      ? unlessCut(clusterHeadline(status), workerPairWarnings(status, reports))
+      : withoutController(unavailable, down),
     warnings: [
       ...(status ? warningsOf(status, reports) : []),
       ...(status?.refused ?? []).map(({ id, message }) =>

@@ -11,6 +11,7 @@ import {
   votingFollowers,
 } from "../contracts/quorum-risk.ts";
 import { groupWait } from "./catch-up.ts";
+import { clockWarnings } from "./clocks.ts";
 import { type Group, type Member, nameOf, refusalsIn, uniqueName } from "./group.ts";
 import {
   memberCommand,
@@ -22,6 +23,7 @@ import {
   reportsOf,
   type TlsFlags,
 } from "./note.ts";
+import { pairWarnings } from "./pairs.ts";
 import { type Answering, planRecovery, type Recovery, rolledBackOf, votersOf } from "./recovery.ts";
 import { resourceWarnings } from "./resources.ts";
 
@@ -238,6 +240,13 @@ export function sharedNameWarnings({ members }: Group): Note[] {
   });
 }
 
+/** Leaves out the nodes with a mismatch, which explains their pairs better. */
+export function pairWarningsOf(group: Group): Note[] {
+  const refused = refusalsIn(group).map(({ to }) => to);
+  const others = group.members.filter(({ address }) => !refused.includes(address));
+  return pairWarnings(others.map((one) => ({ ...one, name: uniqueName(one, group.members) })));
+}
+
 /** Everything that needs attention. The next step comes last, where the eye ends up. */
 export function notesOf(group: Group, flags: TlsFlags): Note[] {
   const nodes = group.members.flatMap(({ status }) => status ?? []);
@@ -260,6 +269,8 @@ export function notesOf(group: Group, flags: TlsFlags): Note[] {
     ...[...Map.groupBy(refusals, ({ to, reason }) => `${to}: ${reason}`)].map(([what, same]) =>
       note(`No link from ${list(same.map(({ from }) => named(from)))} to ${what}.`),
     ),
+    ...pairWarningsOf(group),
+    ...clockWarnings(nodes),
     upgradeNote(group),
     ...sharedNameWarnings(group),
     ...resourceWarnings(nodes),

@@ -6,9 +6,10 @@ import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { quorumRisk, quorumWeakness, votingFollowers } from "../contracts/quorum-risk.ts";
 import { groupWait } from "./catch-up.ts";
 import { addressesOf, type Group, type Member, refusalsIn, uniqueName } from "./group.ts";
-import { notesOf } from "./group-advice.ts";
+import { notesOf, pairWarningsOf } from "./group-advice.ts";
 import { note } from "./note.ts";
 import { figuresOf, plainNote } from "./overview-parts.ts";
+import { unlessCut } from "./pairs.ts";
 import { planRecovery, votersOf } from "./recovery.ts";
 
 /** Describes the group. A leader that this server can't reach is shown as down. */
@@ -100,7 +101,7 @@ export function groupHeadline(group: Group): Finding {
     const sentence = "The warnings below say which.";
     return { tone: "bad", title: "Writes may have been lost.", sentence };
   }
-  return withLeader(leader.status, members);
+  return unlessCut(withLeader(leader.status, members), pairWarningsOf(group));
 }
 
 function withoutLeader(group: Group, statuses: readonly StatusAnswer[]): Finding {

@@ -33,7 +33,7 @@ function ofMember(node: Node): Standing {
   const isMember = !node.removed && (node.notMember ?? node.secondGroup) === undefined;
   return {
     id: roster.own?.address ?? node.settings.address,
-    fault: diskFault(node) ?? (isMember ? undefined : "is not a member of its group"),
+    fault: faultOf(node) ?? (isMember ? undefined : "is not a member of its group"),
     epoch: (leader ?? follower.leadership)?.epoch ?? 0,
     leads: leader !== undefined,
     commits: leader?.reachesQuorum ?? false,
@@ -59,7 +59,7 @@ function ofWorker(node: Node, { peers }: Parts): Standing {
   const leader = node.groups.values().find((group) => group.leader !== undefined)?.leader;
   return {
     id: node.settings.nodeId,
-    fault: diskFault(node),
+    fault: faultOf(node),
     epoch: 0,
     leads: false,
     commits: leader?.quorum.writes === 0,
@@ -72,6 +72,7 @@ function ofWorker(node: Node, { peers }: Parts): Standing {
   };
 }
 
-function diskFault({ journal }: Node): string | undefined {
-  return journal.failure && "has a full or failing disk";
+function faultOf({ journal, reachability }: Node): string | undefined {
+  if (journal.failure) return "has a full or failing disk";
+  return reachability.cannotForward && "can't connect to its leader";
 }

@@ -190,6 +190,7 @@ async function startNode<S extends PeerSettings>(
     watchGroup(node, server);
     metrics.addRedis(() => redis.counts());
   }
+  watchPeers(served, redis !== undefined);
   served.start();
   started = node;
   warnOfRedisFiles(settings, served, logger);
@@ -204,6 +205,14 @@ async function startNode<S extends PeerSettings>(
       await end();
       await Promise.all([callee.stop(LAST_REPLIES_MS), atMost(clock, LAST_REPLIES_MS, drained)]);
     },
+  };
+}
+
+function watchPeers({ node, directory, service, anyKey }: Served, hasRedisPort: boolean): void {
+  node.reachability.watched = {
+    addresses: () => (directory.identity() === undefined ? [] : directory.addresses()),
+    forwards: () =>
+      hasRedisPort || service === anyKey || node.group.roster.own?.role === "read-only",
   };
 }
 

@@ -6,6 +6,7 @@ import { CLUSTER_EVENTS } from "#base/logging/log-events.ts";
 import { CLUSTER_IDENTITY } from "../protocol/assignment.ts";
 import { DISK } from "../protocol/disk.ts";
 import {
+  about,
   choice,
   type Fields,
   flag,
@@ -28,6 +29,8 @@ import { CATCH_UP, TRAFFIC } from "./overview.ts";
 const LEADER_URL = "http://127.0.0.1:5000";
 const FOLLOWER_URL = "http://127.0.0.1:5001";
 const WORKER_URL = "http://worker1:8001";
+
+const WALL_CLOCK = optional(about(time(), "The time on the node's wall clock."));
 
 const STALLS = object(
   {
@@ -79,6 +82,8 @@ const PROCESS = {
   disk: optional(DISK),
   memory: optional(MEMORY),
   possibleLoss: texts([], "Describes any writes that may have been lost. Normally empty."),
+  unreachable: optional(textsByName({}, "By address, why this node can't connect to another.")),
+  uptimeMs: optional(whole(60_000, "The time since the node loaded its data.")),
   ...LEVEL,
 };
 
@@ -202,6 +207,7 @@ export const SERVER_STATUS = {
   maxDelay: text("1ms"),
   ready: flag(true, "As in `/ready`."),
   reason: orNull(text(null, "Why the node is not ready.")),
+  time: WALL_CLOCK,
   stalls: optional(STALLS),
   traffic: optional(TRAFFIC),
   redis: optional(REDIS),
@@ -315,6 +321,7 @@ export const CONTROLLER_STATUS = object({
   cluster: orNull(CLUSTER_IDENTITY, "Null until the first worker registers."),
   mapVersion: whole(7),
   uptimeMs: real(60_000),
+  time: WALL_CLOCK,
   workers: list(WORKER_VIEW),
   partitions: list(PARTITION_VIEW),
   moving: list(MOVE, "The replicas that are catching up."),

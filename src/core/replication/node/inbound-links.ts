@@ -106,6 +106,11 @@ export class InboundLinks {
     return [...this.#inbound].findLast(({ hello }) => hello?.address === address)?.disk;
   }
 
+  /** Whether a large message has advanced on any link since the last tick. */
+  get isBusy(): boolean {
+    return this.#inbound.values().some(({ hasTransferred }) => hasTransferred);
+  }
+
   /** How the connected nodes have introduced themselves. */
   get dialers(): HelloMessage[] {
     return [...this.#inbound].flatMap(({ hello }) => hello ?? []);

@@ -29,6 +29,7 @@ import { naming } from "../../links/handshake.ts";
 import { LinkPool } from "../../links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
+import { Reachability } from "../../links/reachability.ts";
 import { LinkRefusals } from "../../links/refusals.ts";
 import { inheriting } from "../bug-effects.ts";
 import { Group } from "../group/group.ts";
@@ -75,6 +76,7 @@ export class Node {
   /** What the other nodes support. */
   readonly builds: Builds;
   readonly refusals: LinkRefusals;
+  readonly reachability: Reachability;
   /** The `hello` that this node sends on each link. */
   readonly hello: HelloMessage;
   readonly #parts: NodeParts;
@@ -167,6 +169,14 @@ export class Node {
         this.dialed(dialer);
       },
       acceptors: this.acceptors,
+    });
+    this.reachability = new Reachability({
+      ...linkParts,
+      failoverMs: settings.failoverMs,
+      leaders: () =>
+        [...this.#groups.values()].flatMap((one) => one.follower.leadership?.address ?? []),
+      lacksLink: (peer) => this.#pool.isDown(peer),
+      hasDialed: (peer) => this.#inbound.dialers.some((one) => one.instance === peer.instance),
     });
     this.#urgency = new Urgency({
       nodeId: settings.nodeId,
@@ -392,6 +402,7 @@ export class Node {
     }
     this.#pool.stop();
     this.#prober.stop();
+    this.reachability.stop();
     this.journal.stop();
     this.#inbound.stop();
   }
@@ -459,6 +470,8 @@ export class Node {
     this.#pool.tick(unreadMs);
     for (const dialer of this.#inbound.dialers) this.#pool.checkClaim(dialer);
     this.#lookForLeader();
+    const links = { hears: this.silentMs < TICK_EVERY_MS, isBusy: this.#inbound.isBusy };
+    this.reachability.tick(TICK_EVERY_MS, links);
     this.#inbound.tick(unreadMs);
   }
 }

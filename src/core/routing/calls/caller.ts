@@ -12,7 +12,7 @@ import { EXECUTE, type Method, READ, SETTLE } from "./methods.ts";
 import { type Call, OutgoingCalls } from "./outgoing-calls.ts";
 
 export interface CallerOptions {
-  readonly node: Pick<Node, "hello" | "builds">;
+  readonly node: Pick<Node, "hello" | "builds" | "reachability">;
   readonly network: Network;
   readonly clock: ProcessClock;
   /** How long a call may take, including the time to open its link. */
@@ -32,7 +32,9 @@ export function linkedForward(options: CallerOptions): KeyForward {
       address,
       hello: helloFor("calls", node.hello),
       greeted: (peer) => node.builds.met(address, peer),
+      responded: (peer) => node.reachability.reached(address, peer),
       retired: () => links.delete(address),
+      failed: () => node.reachability.suspect(address),
     });
   }
 

@@ -55,6 +55,10 @@ export interface OutgoingCallsOptions {
   readonly clock: ProcessClock;
   readonly timeoutMs: number;
   greeted(peer: HelloMessage): void;
+  /** Called about once a second while the peer sends anything. */
+  responded(peer: HelloMessage): void;
+  /** Called if the link has closed before the peer's `hello`. */
+  failed(): void;
   /** Called once, when this link takes no more calls. */
   retired(): void;
 }
@@ -76,9 +80,8 @@ export class OutgoingCalls {
   #lastExpired = 0;
   /** How many sent calls have no reply, including those that have timed out. */
   #unanswered = 0;
-  /** The peer's name; undefined until its `hello` arrives. */
-  #node: string | undefined;
-  #peerAddress: string | undefined;
+  /** Undefined until its `hello` arrives. */
+  #peer: HelloMessage | undefined;
   /** Whether calls wait for a `hello` or a `pong`. */
   #waits = true;
   #heardAtMs = Number.NEGATIVE_INFINITY;
@@ -162,8 +165,7 @@ export class OutgoingCalls {
   #onHello(peer: HelloMessage): void {
     this.#heard();
     this.#options.greeted(peer);
-    this.#node = peer.node;
-    this.#peerAddress = peer.address;
+    this.#peer = peer;
     this.#resume();
   }
 
@@ -204,7 +206,7 @@ export class OutgoingCalls {
   }
 
   #read(from: ByteReader): void {
-    const reply = readReply(from, this.#node as string);
+    const reply = readReply(from, this.#peer?.node as string);
     if (reply.kind === "served" || reply.kind === "failed") {
       this.#blocked.replied(reply);
       if (reply.kind === "failed") this.#redialAfter(reply.error);
@@ -236,7 +238,7 @@ export class OutgoingCalls {
   #redialAfter({ code, details }: KvError): void {
     const { address } = this.#options;
     // A worker refuses with another code, and names the primary that was meant to be dialed.
-    const isOtherWorker = details.primary === address && this.#peerAddress !== address;
+    const isOtherWorker = details.primary === address && this.#peer?.address !== address;
     if (code !== "not_leader" && !isOtherWorker) return;
     if (this.#heardAtMs - this.#dialedAtMs >= REDIAL_MS) this.retire();
   }
@@ -264,6 +266,7 @@ export class OutgoingCalls {
       this.#close(isSilent ? `silent for more than ${timeoutMs} ms` : "no longer needed");
       return;
     }
+    if (this.#peer && nowMs - this.#heardAtMs < SWEEP_MS_MAX) this.#options.responded(this.#peer);
     this.#withdrawUnwanted(nowMs);
     const nextMs = (calls.get(id)?.deadlineMs ?? Number.POSITIVE_INFINITY) - dueMs;
     const leftMs = calls.size > 0 ? Math.min(nextMs, BUSY_SWEEP_MS_MAX) : timeoutMs;
@@ -293,6 +296,7 @@ export class OutgoingCalls {
 
   #closed(): void {
     this.#cancelSweep();
+    if (this.#peer === undefined) this.#options.failed();
     this.#endAfter(this.#lastSent, UNSENT);
     this.#endAfter(0, LOST);
     this.#blocked.endAll();

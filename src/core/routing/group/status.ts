@@ -48,6 +48,7 @@ export function statusOf(node: Node): NodeStatus {
     removed: group.roster.removed,
     names: node.builds.namesOf(addressesOf(members)),
     refusals: refusalsOf(node),
+    ...node.reachability.status,
     groupId: record.identity?.groupId ?? null,
     electionQuorum: group.quorum?.elections ?? null,
     ledLast: !group.empty && record.led === record.syncedEpoch,
@@ -101,6 +102,8 @@ export function readinessOf(node: Node): Readiness {
       node.notMember ?? why ?? group.waitsFor?.message ?? whyLeaderless(node.asFollower()),
     );
   }
+  const { cannotForward } = node.reachability;
+  if (cannotForward !== undefined) return notReady(cannotForward);
   if (!group.follower.core.catchingUp) return { ready: true };
   const reason =
     "This node is catching up with its leader; reads here may miss recent writes until it " +

@@ -50,7 +50,8 @@ export function ownStatus(parts: HttpParts): StatusAnswer {
 
 function serverFields({ service, stalls, metrics, redis }: HttpParts) {
   const readiness = readinessFields(service.readiness());
-  return { stalls: stalls?.(), redis, traffic: metrics.traffic(), ...readiness };
+  const time = new Date().toISOString();
+  return { time, stalls: stalls?.(), redis, traffic: metrics.traffic(), ...readiness };
 }
 
 /** The status fields of the native API. */

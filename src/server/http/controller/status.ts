@@ -49,7 +49,7 @@ export function cluster(parts: ControllerHttpParts) {
       atLeader(request, () => jsonOf({ workers: service.workers() })),
     ),
     route("GET /status", STATUS_DOC, (request) =>
-      atLeader(request, () => jsonOf(statusOf(service))),
+      atLeader(request, () => jsonOf({ ...statusOf(service), time: new Date().toISOString() })),
     ),
     route("GET /events", EVENTS_DOC, (request, query) => {
       const after = countOf(query, "after") ?? 0;

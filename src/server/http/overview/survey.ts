@@ -10,6 +10,7 @@ import type {
   StatusAnswer,
   WorkerStatus,
 } from "#core/contracts/api/status.ts";
+import { askedSince } from "../../diagnosis/clocks.ts";
 import { clusterOverview } from "../../diagnosis/cluster-overview.ts";
 import { groupOf, type Member } from "../../diagnosis/group.ts";
 import { groupOverview } from "../../diagnosis/group-overview.ts";
@@ -34,7 +35,9 @@ export class Survey {
     const ask = async (address: string) => {
       return { ...known(address), ...(await this.#ask<StatusAnswer>(request, address)) };
     };
-    const self = own ? [{ ...known(own.address ?? ""), status: own }] : [];
+    const self = own
+      ? [{ ...known(own.address ?? ""), status: askedSince(performance.now(), own) }]
+      : [];
     const nodes = withoutAliases(await surveyGroup(ask, self, addresses));
     const entry = own ? nodes[0] : nodes.find(({ status }) => status && !status.removed);
     this.last = groupOverview(groupOf(entry, nodes));
@@ -72,11 +75,13 @@ export class Survey {
 
   async #ask<Status>(client: Request, address: string): Promise<Report<Status>> {
     const request = onBehalfOf(client, { signal: timeoutSignal(systemClock, TIMEOUT_MS) });
+    const startMs = performance.now();
     try {
       const response = await this.#proxy(request, nodeAt(address, "The node"), "status?data=false");
       // Among themselves, nodes write addresses with http:// even if they use TLS.
       const body = JSON.parse((await response.text()).replaceAll("https://", "http://"));
-      if (response.ok && typeof body.role === "string") return { status: body };
+      if (response.ok && typeof body.role === "string")
+        return { status: askedSince(startMs, body) };
       const unavailable = body.error === "controller_unavailable" ? body.message : undefined;
       return { isLoading: body.loading !== undefined, unavailable };
     } catch {

@@ -2,6 +2,7 @@
 
 import { CommandError, EXIT } from "#base/exit-code.ts";
 import type { ControllerStatus, StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
+import { askedSince } from "#server/diagnosis/clocks.ts";
 import { addressesOf, type Group, groupOf, type Member, nameOf } from "#server/diagnosis/group.ts";
 import { surveyGroup, surveyWorkers, type WorkerReports } from "#server/diagnosis/survey.ts";
 import type { Answer } from "../../client/exchange.ts";
@@ -71,7 +72,7 @@ export async function findPartitioned(entry: NodeClient): Promise<PartitionedClu
 }
 
 export async function readCluster(controller: NodeClient): Promise<PartitionedCluster> {
-  const status = await controller.get<ControllerStatus>("/status");
+  const status = askedSince(performance.now(), await controller.get<ControllerStatus>("/status"));
   if (status.role !== "controller" || ![status.workers, status.partitions].every(Array.isArray)) {
     throw new CommandError(
       `${controller.url} is not a controller, or runs an incompatible version.`,

@@ -6,6 +6,7 @@
 import { inDatabase } from "#base/databases.ts";
 import { type CommandError, EXIT, UsageError } from "#base/exit-code.ts";
 import type { StatusAnswer } from "#core/contracts/api/status.ts";
+import { askedSince } from "#server/diagnosis/clocks.ts";
 import {
   type Answer,
   exchange,
@@ -120,8 +121,8 @@ export class NodeClient {
     return reply.body as Body;
   }
 
-  status<Status = StatusAnswer>(signal?: AbortSignal): Promise<Status> {
-    return this.get("/status?data=false", signal);
+  async status<Status extends object = StatusAnswer>(signal?: AbortSignal): Promise<Status> {
+    return askedSince(performance.now(), await this.get<Status>("/status?data=false", signal));
   }
 
   async #send<T>(

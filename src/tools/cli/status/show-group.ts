@@ -103,6 +103,7 @@ function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
   }
   if (!follower) return colors.yellow("unknown to leader");
   if (!follower.connected) return colors.yellow("not connected");
+  if (!own.ready && own.unreachable?.[own.leader ?? ""]) return colors.red("can't forward");
   return follower.synced && own.ready !== false
     ? colors.green("synced")
     : colors.yellow(`catching up${progress}`);

@@ -6,6 +6,7 @@ import { describe, expect, test } from "bun:test";
 import { kvErrorOf } from "../../../support/checks/kv-error.ts";
 import { keptStorages } from "../../../support/in-process/kept-storages.ts";
 import { type Member, startWithKey } from "../../../support/in-process/memory-cluster.ts";
+import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
 
 const newStorages = keptStorages();
 
@@ -60,6 +61,20 @@ describe("a leader whose disk fails", () => {
 });
 
 describe("a follower whose disk fails", () => {
+  test("is named in the log, is redialed with a backoff, and is soon back", async () => {
+    const [storages, { logger, reasons }] = [newStorages(), recordedLog()];
+    const options = { followers: 2, writeQuorum: 1, createStorage: storages.create, logger };
+    const group = await startWithKey(options);
+    storages.fail("follower1");
+    await group.outcome(group.write("key", "2"));
+    await group.clock.advance(60_000);
+    const lost = reasons("warn", "follower.lost");
+    expect(new Set(lost)).toEqual(new Set(["the node follower1's disk has failed"]));
+    expect(lost.length).toBeLessThan(60);
+    storages.mend("follower1");
+    await group.untilHolds(() => group.synced === 2, 3_500);
+  });
+
   test("acknowledges and exposes nothing new until the disk is fixed", async () => {
     const { group, storages } = await withDisks(2);
     storages.fail("follower1");

@@ -1,0 +1,196 @@
+/**
+ * Finds the peers that this node can't dial. Links that others have opened prove nothing about
+ * that, and neither do old ones, so it opens a call link now and then and closes it at once.
+ */
+import type { Logger } from "#base/logging/log.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import type { HelloMessage } from "../contracts/protocol/messages.ts";
+import { helloFor } from "./builds.ts";
+import { dialLink } from "./handshake.ts";
+import type { Link, Network } from "./network.ts";
+import { SILENCE_MAX_MS } from "./peer-connection.ts";
+
+/** However many peers there are, a healthy node dials one leader this often, and one other peer. */
+const EVERY_MS = { leader: 3_000, other: 10_000 };
+const RETRY_MS = 1_000;
+/** Attempts overlap, so that a slow one can finish and a dropped one delays no recovery. */
+const ATTEMPT_MS = 12_000;
+/** Each round trip of a handshake may wait behind a large message, so that time counts less. */
+const BUSY_RATE = SILENCE_MAX_MS / ATTEMPT_MS;
+
+export interface ReachabilityParts {
+  readonly network: Network;
+  readonly hello: HelloMessage;
+  readonly clock: ProcessClock;
+  readonly logger: Logger;
+  readonly failoverMs: number | undefined;
+  /** The addresses of the leaders that this node follows. */
+  leaders(): string[];
+  /** Whether this node wants a replication link to that address, and has none. */
+  lacksLink(address: string): boolean;
+  /** Whether that process has a link open to this node, as a leader has. */
+  hasDialed(peer: HelloMessage): boolean;
+}
+
+export interface Watched {
+  addresses(): readonly string[];
+  /** Whether this node forwards requests to its leaders. */
+  forwards(): boolean;
+}
+
+interface Peer {
+  leads: boolean;
+  /** When it was last dialed, or answered a call. */
+  checkedAtMs: number;
+  /** Set from a dial until a success. */
+  failure?: { forMs: number; reason?: string; isLasting?: boolean } | undefined;
+}
+
+const NEVER = -Number.MAX_VALUE;
+
+export class Reachability {
+  /** Nothing is dialed until this is set. */
+  watched: Watched | undefined;
+  readonly #parts: ReachabilityParts;
+  readonly #peers = new Map<string, Peer>();
+  readonly #dialing = new Set<Link>();
+  readonly #startedAtMs: number;
+  readonly #dueAtMs = { leader: NEVER, other: NEVER };
+
+  constructor(parts: ReachabilityParts) {
+    this.#parts = parts;
+    this.#startedAtMs = parts.clock.nowMs();
+  }
+
+  get status() {
+    const lasting = [...this.#peers].filter(([, { failure }]) => failure?.isLasting);
+    return {
+      unreachable: Object.fromEntries(lasting.map(([address, peer]) => [address, reasonOf(peer)])),
+      uptimeMs: Math.round(this.#parts.clock.nowMs() - this.#startedAtMs),
+    };
+  }
+
+  /**
+   * Why this node can't serve, if it reaches none of its leaders. One is not enough, or a worker
+   * that accepts no connections would make all others unready.
+   */
+  get cannotForward(): string | undefined {
+    const [address, peer] = [...this.#peers].find(([, one]) => isBlockedLeader(one)) ?? [];
+    const leaders = peer === undefined ? [] : this.#parts.leaders();
+    const isBlocked = (leader: string) => isBlockedLeader(this.#peers.get(leader));
+    if (!peer || leaders.length === 0 || !leaders.every(isBlocked)) return undefined;
+    return (
+      `This node hears its leader, but can't connect to it at ${address} ` +
+      `(${reasonOf(peer)}), so it can't forward requests. Check the firewall between them, ` +
+      "and the leader's ADDRESS."
+    );
+  }
+
+  /** Called when a call link to this address has been answered. */
+  reached(address: string, hello: HelloMessage): void {
+    const { clock, logger, hasDialed } = this.#parts;
+    const peer = this.#peers.get(address);
+    if (peer === undefined) return;
+    if (peer.leads && !hasDialed(hello)) {
+      if (peer.failure) peer.failure.reason = `${hello.node} answers there`;
+      return;
+    }
+    if (isBlockedLeader(peer)) logger.info("forward.recovered", { address });
+    peer.failure = undefined;
+    peer.checkedAtMs = clock.nowMs();
+  }
+
+  /** Checks this peer at once, because another link to it has failed. */
+  suspect(address: string): void {
+    const peer = this.#peers.get(address);
+    if (peer !== undefined && peer.failure === undefined) this.#dial(address, peer);
+  }
+
+  /**
+   * Time is counted in ticks, so a stall of this node counts as one. `hears` is false while its
+   * links are silent, and `isBusy` true while a large message advances on one.
+   */
+  tick(tickMs: number, { hears, isBusy }: { hears: boolean; isBusy: boolean }): void {
+    if (this.watched === undefined) return;
+    const { clock, lacksLink } = this.#parts;
+    this.#update(this.watched);
+    // Whoever runs a long command answers no dial.
+    if (clock.longWork.isAnyPeerWorking) return;
+    const nowMs = clock.nowMs();
+    const oldestFirst = [...this.#peers].sort(([, a], [, b]) => a.checkedAtMs - b.checkedAtMs);
+    for (const [address, peer] of oldestFirst) {
+      const ageMs = nowMs - peer.checkedAtMs;
+      const kind = peer.leads ? "leader" : "other";
+      if (peer.failure !== undefined) {
+        // A silent leader is the election's business.
+        if (hears || !peer.leads) this.#count(address, peer, tickMs * (isBusy ? BUSY_RATE : 1));
+        if (ageMs >= RETRY_MS) this.#dial(address, peer);
+      } else if (ageMs >= EVERY_MS[kind] && nowMs >= this.#dueAtMs[kind]) {
+        this.#dueAtMs[kind] = nowMs + EVERY_MS[kind];
+        this.#dial(address, peer);
+      } else if (ageMs >= EVERY_MS.leader && lacksLink(address)) {
+        this.#dial(address, peer);
+      }
+    }
+  }
+
+  stop(): void {
+    this.watched = undefined;
+    this.#peers.clear();
+    for (const link of this.#dialing) link.close("this node is stopping");
+  }
+
+  #update(watched: Watched): void {
+    const leaders = new Set(watched.forwards() ? this.#parts.leaders() : []);
+    const all = new Set([...leaders, ...watched.addresses()]);
+    for (const address of this.#peers.keys()) if (!all.has(address)) this.#peers.delete(address);
+    for (const address of all) {
+      const peer = this.#peers.getOrInsert(address, { leads: false, checkedAtMs: NEVER });
+      // A new leader may have been down a moment ago.
+      if (!peer.leads && leaders.has(address) && peer.failure) peer.failure = { forMs: 0 };
+      peer.leads = leaders.has(address);
+    }
+  }
+
+  #count(address: string, peer: Peer, elapsedMs: number): void {
+    const { failoverMs = SILENCE_MAX_MS, logger } = this.#parts;
+    const { failure, leads } = peer;
+    if (failure === undefined || failure.isLasting) return;
+    failure.forMs += elapsedMs;
+    // Over a long distance, the round trips of a handshake may exceed a short FAILOVER_TIMEOUT.
+    failure.isLasting = failure.forMs >= Math.max(failoverMs, failure.reason ? 0 : SILENCE_MAX_MS);
+    if (!failure.isLasting || !leads) return;
+    logger.warn("forward.failed", { address, reason: reasonOf(peer) });
+    for (const [other, each] of this.#peers) if (each.leads) this.suspect(other);
+  }
+
+  #dial(address: string, peer: Peer): void {
+    const { network, hello, clock } = this.#parts;
+    peer.checkedAtMs = clock.nowMs();
+    peer.failure ??= { forMs: 0 };
+    const { failure } = peer;
+    const finish = () => this.#dialing.delete(link) && link.close("the check has finished");
+    const cancelTimeout = clock.after(ATTEMPT_MS, finish);
+    const parts = { network, hello: helloFor("calls", hello) };
+    const link: Link = dialLink(address, parts, {
+      greeted: (answer) => {
+        finish();
+        this.reached(address, answer);
+      },
+      message() {},
+      closed: (reason) => {
+        cancelTimeout();
+        if (this.#dialing.delete(link)) failure.reason = reason;
+      },
+    });
+    this.#dialing.add(link);
+  }
+}
+
+function isBlockedLeader(peer: Peer | undefined): boolean {
+  return peer?.leads === true && peer.failure?.isLasting === true;
+}
+
+function reasonOf({ failure }: Peer): string {
+  return failure?.reason ?? "no response";
+}

@@ -1,0 +1,36 @@
+/** Names the pairs of running nodes of which one can't connect to the other. */
+
+import { nodeInSentence } from "#base/words.ts";
+import type { Finding, Note } from "#core/contracts/api/overview.ts";
+import type { StatusAnswer } from "#core/contracts/api/status.ts";
+import { note } from "./note.ts";
+
+/** The others may need this long to notice that a node has started. */
+const NEW_MS = 3_000;
+
+export interface PairedNode {
+  readonly name: string;
+  readonly address: string;
+  readonly status?: Pick<StatusAnswer, "unreachable" | "uptimeMs"> | undefined;
+}
+
+/** A node without a status is left out, because it is probably just down. */
+export function pairWarnings(nodes: readonly PairedNode[]): Note[] {
+  const running = nodes.filter(({ status }) => status && (status.uptimeMs ?? NEW_MS) >= NEW_MS);
+  return running.flatMap(({ name, address }) => {
+    const failing = nodes.filter(({ status }) => status?.unreachable?.[address] !== undefined);
+    const byReason = Map.groupBy(failing, ({ status }) => status?.unreachable?.[address]);
+    return [...byReason].map(([reason, same]) =>
+      note(
+        `warning: ${same.map((one) => nodeInSentence(one.name)).join(", ")} can't connect to ` +
+          `${nodeInSentence(name)} at ${address} (${reason}). Check the firewall between them.`,
+      ),
+    );
+  });
+}
+
+/** Replaces a headline that says that all is well. */
+export function unlessCut(headline: Finding, warnings: readonly Note[]): Finding {
+  if (headline.tone !== "ok" || warnings.length === 0) return headline;
+  return { ...headline, tone: "warn", title: "Some nodes can't connect to each other." };
+}
