@@ -43,8 +43,6 @@ const READS_MESSAGE_IN = [
   "src/core/contracts/requests/transaction.ts",
   // The errors are etcd's.
   "src/core/storage/etcd/",
-  // It looks for a command line in the advice.
-  "src/server/diagnosis/group-advice.ts",
   // The first word of a Redis error is its code.
   "src/server/redis/dispatch/dispatch.ts",
 ];

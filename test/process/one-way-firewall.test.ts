@@ -14,9 +14,11 @@ nodes.endWith("each test");
 test("a follower that can't dial its leader sends clients away, until it can", async () => {
   using gate = new CuttingProxy();
   const port = freePort();
-  const address = await gate.listen(port);
-  const follower = nodes.start({ ROLE: "follower", NODE_ID: "db2" });
-  const own = { PORT: String(port), ADDRESS: address, NODE_ID: "db1" };
+  const address = (await gate.listen(port)).replace("http:", "https:");
+  const { tls, access, authority } = nodes.credentials;
+  const secure = { ...tls, PEER_SECRET: access.PEER_SECRET };
+  const follower = nodes.start({ ...secure, ROLE: "follower", NODE_ID: "db2" });
+  const own = { ...secure, PORT: String(port), ADDRESS: address, NODE_ID: "db1" };
   const leader = nodes.start({ ...own, FOLLOWERS: follower.url, WRITE_QUORUM: "1" });
   await nodes.ready(leader, follower);
 
@@ -24,16 +26,16 @@ test("a follower that can't dial its leader sends clients away, until it can", a
   gate.cut();
   const isReady = async () => (await nodes.ask(follower, "GET /ready")).status === 200;
   await waitUntil(async () => !(await isReady()), { what: "it to be unready", timeoutMs: 30_000 });
-  using wire = dial(follower);
+  using wire = dial(follower, { ca: authority.cert });
   expect(await wire.ask("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster")).toStartWith("-IDONTKNOW");
-  const { stdout } = await runKvnode(["status", "--node", leader.url]);
+  const { stdout } = await runKvnode(["status", "--node", leader.url, "--ca", tls.TLS_CA]);
   expect(stdout).toContain(`db2 can't connect to db1 at ${address}`);
   expect(await wire.ask("SET key 1")).toStartWith("-");
   expect(await wire.ask("PING")).toBe("");
 
   gate.bytesLeft = Number.POSITIVE_INFINITY;
   await waitUntil(isReady, { what: "it to recover" });
-  using again = dial(follower);
+  using again = dial(follower, { ca: authority.cert });
   expect(await again.ask("SET key 1")).toBe(OK);
   expect(logged(follower, "forward.failed")).toHaveLength(1);
 });

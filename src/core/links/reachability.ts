@@ -5,6 +5,7 @@
 import type { Logger } from "#base/logging/log.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { HelloMessage } from "../contracts/protocol/messages.ts";
+import { REFUSED } from "../contracts/protocol/protocol.ts";
 import { helloFor } from "./builds.ts";
 import { dialLink } from "./handshake.ts";
 import type { Link, Network } from "./network.ts";
@@ -192,5 +193,6 @@ function isBlockedLeader(peer: Peer | undefined): boolean {
 }
 
 function reasonOf({ failure }: Peer): string {
-  return failure?.reason ?? "no response";
+  // The usual advice, to start the node, would mislead.
+  return failure?.reason === REFUSED ? "refused" : (failure?.reason ?? "no response");
 }

@@ -2,6 +2,7 @@
 
 import { printableKey } from "#base/binary-keys.ts";
 import { type ErrorCode, KvError, refusal } from "#base/errors.ts";
+import type { Cause } from "../contracts/api/status.ts";
 import type { Readiness } from "../contracts/interfaces/service.ts";
 import { formatVersion, type Version } from "../entries/formats/version.ts";
 import { clientKey } from "../entries/keys/databases.ts";
@@ -71,6 +72,10 @@ export function readLost(to: string, details: KvError["details"]): KvError {
   });
 }
 
-export function notReady(reason: string, error: ErrorCode = "recovering"): Readiness {
-  return { ready: false, reason, error };
+export function notReady(
+  reason: string,
+  error: ErrorCode = "recovering",
+  cause?: Cause,
+): Readiness {
+  return { ready: false, reason, error, ...(cause && { cause }) };
 }

@@ -38,7 +38,7 @@ export function readinessOf({ node, map, controller, contact }: ReadinessOptions
     return notReady(paused.pauseReason);
   }
   const { cannotForward } = node.reachability;
-  if (cannotForward !== undefined) return notReady(cannotForward);
+  if (cannotForward) return notReady(cannotForward, "recovering", { cannotForward: true });
   const behind = [...map.assignments.values()]
     .filter((one) => replicasOf(one).some(({ worker }) => worker === node.settings.nodeId))
     .filter(({ partition, primary }) => !isSynced(node, partition, primary))
@@ -49,7 +49,7 @@ export function readinessOf({ node, map, controller, contact }: ReadinessOptions
   const advice = how.reason ?? "Run kvnode status to see what they are waiting for.";
   const late = `${behind.length} of this worker's replicas are not up to date`;
   const reason = `${late} (partitions ${firstFew(behind)}). ${advice}`;
-  return notReady(reason);
+  return notReady(reason, "recovering", how.reason ? undefined : { behind: true });
 }
 
 /**

@@ -31,7 +31,7 @@ export function clockWarnings(nodes: readonly Timed[]): Note[] {
   if (!ahead || !behind || !(differenceMs > DIFFERENCE_MS_MAX)) return [];
   const message =
     `warning: The clock of ${nodeInSentence(ahead.node)} is ${duration(differenceMs)} ahead of ` +
-    `that of ${nodeInSentence(behind.node)}, so the meaning of a Unix time in a command depends ` +
-    "on which node leads. Synchronize the clocks, for example with NTP.";
+    `that of ${nodeInSentence(behind.node)}. Synchronize the clocks, for example with NTP, ` +
+    "because a leader's clock decides when a Unix time has passed.";
   return [note(message)];
 }

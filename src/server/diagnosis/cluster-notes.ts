@@ -11,6 +11,9 @@ import { pairWarnings } from "./pairs.ts";
 import { resourceWarnings } from "./resources.ts";
 import type { WorkerReports } from "./survey.ts";
 
+/** Shorter than it takes the other workers to list one that has crashed as unreachable. */
+const HEARD_MS = 2_000;
+
 /** Returns what needs attention at the controller and at the workers that responded. */
 export function warningsOf(status: ControllerStatus, reports: WorkerReports): Note[] {
   const { problem } = status;
@@ -21,7 +24,7 @@ export function warningsOf(status: ControllerStatus, reports: WorkerReports): No
     ...standbyWarnings(status),
     ...reportsOf(workers, whyUnheard),
     // The table of partitions already shows what those reasons refer to.
-    ...reportsOf(workers, (own) => notReady(own).filter((why) => !why.includes("kvnode status"))),
+    ...reportsOf(workers, (own) => (own.cause?.behind ? [] : notReady(own))),
     ...workerPairWarnings(status, reports),
     ...clockWarnings([status, ...workers]),
     ...resourceWarnings(workers),
@@ -32,9 +35,11 @@ export function warningsOf(status: ControllerStatus, reports: WorkerReports): No
 }
 
 export function workerPairWarnings({ workers }: ControllerStatus, { statuses }: WorkerReports) {
-  return pairWarnings(
-    workers.map(({ id, address }) => ({ name: id, address, status: statuses.get(id) })),
-  );
+  const nodes = workers.map(({ id, address, heartbeatAgeMs }) => {
+    const isHeard = heartbeatAgeMs !== null && heartbeatAgeMs < HEARD_MS;
+    return { name: id, address, status: statuses.get(id), isHeard };
+  });
+  return pairWarnings(nodes);
 }
 
 export function standbyWarnings({ node, election }: ControllerStatus): Note[] {

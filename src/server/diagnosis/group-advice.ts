@@ -3,7 +3,7 @@
 import { maxOf } from "#base/arrays.ts";
 import { anyOf, list, nodeAsSubject, nodeInSentence } from "#base/words.ts";
 import type { Note } from "#core/contracts/api/overview.ts";
-import type { LevelStatus } from "#core/contracts/api/status.ts";
+import type { LevelStatus, StatusAnswer } from "#core/contracts/api/status.ts";
 import {
   quorumRisk,
   quorumWeakness,
@@ -12,7 +12,7 @@ import {
 } from "../contracts/quorum-risk.ts";
 import { groupWait } from "./catch-up.ts";
 import { clockWarnings } from "./clocks.ts";
-import { type Group, type Member, nameOf, refusalsIn, uniqueName } from "./group.ts";
+import { type Group, isFollowing, type Member, nameOf, refusalsIn, uniqueName } from "./group.ts";
 import {
   memberCommand,
   note,
@@ -72,7 +72,7 @@ function adviceWithoutWaiting(group: Group, flags: TlsFlags): Note | undefined {
 
 /** If the followers are in contact with the leader, says why it is unreachable from here. */
 function leaderOutOfReach({ members, leader }: Group): Note | undefined {
-  const following = members.find(({ status }) => status?.role === "follower" && status.ready);
+  const following = members.find(({ status }) => isFollowing(status));
   if (leader !== undefined || following === undefined) return undefined;
   const problem = members.find(({ address }) => address === following.status?.leader)?.problem;
   return note(problem ?? "A leader has just been elected; run kvnode status again.");
@@ -193,13 +193,21 @@ export function slowLeaderAdvice({ leader, members }: Group, flags: TlsFlags): N
   );
 }
 
-/** Moves the command that a waiting node suggests to a line of its own, and adds the TLS flags. */
-function withJoinCommand(report: Note, flags: TlsFlags): Note {
-  const sentenceWithCommand = /(?<=\.) [^.]*\bkvnode member add (\S+) --node (\S+)/;
-  const [found, url = "", node = ""] = sentenceWithCommand.exec(report.message) ?? [];
-  if (found === undefined) return report;
-  const message = `${report.message.replace(found, "")} To add it:`;
-  return note(message, memberCommand({ ...flags, node }, "add", url));
+/** Why nodes are not ready. One that waits to be added gets the command, with the TLS flags. */
+function notReadyNotes(nodes: readonly StatusAnswer[], flags: TlsFlags): Note[] {
+  const joining = nodes.flatMap((status) => {
+    const { cause: { joinAt: node } = {}, address } = status;
+    if (node === undefined || address === null) return [];
+    const command = memberCommand({ ...flags, node }, "add", address);
+    return reportsOf([status], notReady).map((one) => note(`${one.message} To add it:`, command));
+  });
+  return [
+    ...reportsOf(
+      nodes.filter(({ cause }) => !cause?.joinAt),
+      notReady,
+    ),
+    ...joining,
+  ];
 }
 
 /** Names the members that an incomplete upgrade waits for. */
@@ -244,7 +252,11 @@ export function sharedNameWarnings({ members }: Group): Note[] {
 export function pairWarningsOf(group: Group): Note[] {
   const refused = refusalsIn(group).map(({ to }) => to);
   const others = group.members.filter(({ address }) => !refused.includes(address));
-  return pairWarnings(others.map((one) => ({ ...one, name: uniqueName(one, group.members) })));
+  return pairWarnings(
+    others.map((one) => {
+      return { ...one, name: uniqueName(one, group.members), isHeard: one.follower?.connected };
+    }),
+  );
 }
 
 /** Everything that needs attention. The next step comes last, where the eye ends up. */
@@ -263,9 +275,7 @@ export function notesOf(group: Group, flags: TlsFlags): Note[] {
   const named = (member: Member) => nodeInSentence(uniqueName(member, group.members));
   const wait = groupWait(group);
   return [
-    ...reportsOf([...others, ...(removed ? [removed] : [])], notReady).map((each) =>
-      withJoinCommand(each, flags),
-    ),
+    ...notReadyNotes([...others, ...(removed ? [removed] : [])], flags),
     ...[...Map.groupBy(refusals, ({ to, reason }) => `${to}: ${reason}`)].map(([what, same]) =>
       note(`No link from ${list(same.map(({ from }) => named(from)))} to ${what}.`),
     ),

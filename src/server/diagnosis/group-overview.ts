@@ -5,7 +5,14 @@ import type { Finding, Note, Overview, OverviewNode } from "#core/contracts/api/
 import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { quorumRisk, quorumWeakness, votingFollowers } from "../contracts/quorum-risk.ts";
 import { groupWait } from "./catch-up.ts";
-import { addressesOf, type Group, type Member, refusalsIn, uniqueName } from "./group.ts";
+import {
+  addressesOf,
+  type Group,
+  isFollowing,
+  type Member,
+  refusalsIn,
+  uniqueName,
+} from "./group.ts";
 import { notesOf, pairWarningsOf } from "./group-advice.ts";
 import { note } from "./note.ts";
 import { figuresOf, plainNote } from "./overview-parts.ts";
@@ -105,7 +112,7 @@ export function groupHeadline(group: Group): Finding {
 }
 
 function withoutLeader(group: Group, statuses: readonly StatusAnswer[]): Finding {
-  const following = statuses.find(({ role, ready }) => role === "follower" && ready);
+  const following = statuses.find(isFollowing);
   if (following !== undefined) {
     const sentence = `${nodeAsSubject(following.node)} still follows ${following.leader}.`;
     return { tone: "warn", title: "The leader is not responding.", sentence };
@@ -119,9 +126,9 @@ function isElecting(group: Group): boolean {
   if (refusalsIn(group).length > 0) return false;
   return votersOf(group.members).some((voter) => {
     const { votesLacking, followersLacking } = planRecovery(group.members, voter);
-    // A candidate that is cut off from nodes that respond here names them in its reason.
-    const { role, reason } = voter.status;
-    const isWaiting = voter.status.members.some((address) => reason?.includes(address));
+    // A candidate may be cut off from nodes that respond here.
+    const { role, cause } = voter.status;
+    const isWaiting = (cause?.waitsFor?.length ?? 0) > 0;
     return role === "candidate" && votesLacking + followersLacking === 0 && !isWaiting;
   });
 }

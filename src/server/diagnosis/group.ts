@@ -102,6 +102,11 @@ export function refusalsIn({ leader, members }: Group) {
   );
 }
 
+/** Whether the node hears a leader, which may be out of reach from here. */
+export function isFollowing(status: StatusAnswer | undefined): boolean {
+  return status?.role === "follower" && (status.ready || status.cause?.cannotForward === true);
+}
+
 export function addressesOf({ status }: Member): readonly string[] {
   if (status === undefined) return [];
   const leader = status.leader === null ? [] : [status.leader];

@@ -21,10 +21,10 @@ export function reportsOf<Status extends { readonly node: string }>(
 }
 
 /** Returns why a node is not ready, for `reportsOf`. Older nodes do not report `ready`. */
-export function notReady({ ready, reason }: Pick<StatusAnswer, "ready" | "reason">): string[] {
-  if (ready !== false || typeof reason !== "string") return [];
-  // A follower without a leader refers to the report that this note is part of.
-  return [`not ready: ${reason.replace(/: kvnode status\b.*/, ".")}`];
+export function notReady(status: Pick<StatusAnswer, "ready" | "reason" | "cause">): string[] {
+  const { ready, reason, cause } = status;
+  // The advice in `reason` refers to the report that this note is part of, or is added to it.
+  return ready === false && reason ? [`not ready: ${cause?.summary ?? reason}`] : [];
 }
 
 /** Says how many keys a node has repaired, for `reportsOf`. */

@@ -11,12 +11,16 @@ const NEW_MS = 3_000;
 export interface PairedNode {
   readonly name: string;
   readonly address: string;
+  /** Whether its leader or controller hears it. */
+  readonly isHeard?: boolean | undefined;
   readonly status?: Pick<StatusAnswer, "unreachable" | "uptimeMs"> | undefined;
 }
 
-/** A node without a status is left out, because it is probably just down. */
+/** Leaves out a node that nobody hears, because it is probably just down. */
 export function pairWarnings(nodes: readonly PairedNode[]): Note[] {
-  const running = nodes.filter(({ status }) => status && (status.uptimeMs ?? NEW_MS) >= NEW_MS);
+  const running = nodes.filter(({ status, isHeard }) =>
+    status ? (status.uptimeMs ?? NEW_MS) >= NEW_MS : isHeard,
+  );
   return running.flatMap(({ name, address }) => {
     const failing = nodes.filter(({ status }) => status?.unreachable?.[address] !== undefined);
     const byReason = Map.groupBy(failing, ({ status }) => status?.unreachable?.[address]);

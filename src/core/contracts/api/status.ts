@@ -200,6 +200,18 @@ const REDIS = object({
   settings: textsByName({ SENTINEL_NAME: "mymaster" }, "Those that all nodes should share."),
 });
 
+const CAUSE = object(
+  {
+    summary: rare(text("No leader is known.", "`reason` without its advice to run a command.")),
+    joinAt: rare(text(LEADER_URL, "The leader that can add this node to its group.")),
+    waitsFor: rare(texts([FOLLOWER_URL], "The nodes that keep this candidate from winning.")),
+    cannotForward: rare(flag(true, "It hears its leader, but can't connect to it.")),
+    behind: rare(flag(true, "The only problem is that some replicas are not up to date.")),
+  },
+  "Parts of `reason`, for programs.",
+);
+export type Cause = TypeOf<typeof CAUSE>;
+
 /** What the HTTP layer adds to the status of a member or a worker. */
 export const SERVER_STATUS = {
   address: orNull(text(LEADER_URL, "The address at which other nodes reach this node.")),
@@ -207,6 +219,7 @@ export const SERVER_STATUS = {
   maxDelay: text("1ms"),
   ready: flag(true, "As in `/ready`."),
   reason: orNull(text(null, "Why the node is not ready.")),
+  cause: rare(CAUSE),
   time: WALL_CLOCK,
   stalls: optional(STALLS),
   traffic: optional(TRAFFIC),

@@ -15,7 +15,13 @@ import type { ListOptions } from "../../entries/replica.ts";
 import type { Usage } from "../api/answers.ts";
 import type { Held, HoldCall } from "../api/hold.ts";
 import type { MemberService } from "../api/members.ts";
-import type { Delays, NodeStatus, PartitionGeneration, WorkerStatus } from "../api/status.ts";
+import type {
+  Cause,
+  Delays,
+  NodeStatus,
+  PartitionGeneration,
+  WorkerStatus,
+} from "../api/status.ts";
 import type { WriteTrace } from "../api/write-trace.ts";
 import type { Assignment } from "../protocol/assignment.ts";
 import type {
@@ -114,6 +120,7 @@ export type Readiness =
       readonly reason: string;
       /** The code that a write would fail with. */
       readonly error: ErrorCode;
+      readonly cause?: Cause | undefined;
     };
 
 export interface KvService {

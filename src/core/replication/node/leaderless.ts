@@ -5,6 +5,7 @@
  * Usually the leader is down. But if the follower has moved, even a live leader cannot find it,
  * because a group stores its members' addresses. Only the follower can detect that case.
  */
+import type { Cause } from "../../contracts/api/status.ts";
 import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
 import { configuredMembers, howToMove } from "../members.ts";
 
@@ -23,6 +24,9 @@ export interface LeaderlessState {
   /** Whether it is empty and so has no data that could be stale. */
   readonly empty: boolean;
 }
+
+/** Why a node is not ready, in words and in fields. */
+export type Explanation = Cause & { readonly reason: string };
 
 export class Leaderless {
   /** The warning text; undefined while there is a leader. */
@@ -49,28 +53,29 @@ export class Leaderless {
     if (this.warning !== undefined || nowMs - this.#sinceMs < WARN_AFTER_MS) {
       return false;
     }
-    const why = whyLeaderless(follower);
+    const why = whyLeaderless(follower).reason;
     this.warning = `This node has no contact with a leader, so its data may be stale. ${why}`;
     return !this.#logged;
   }
 }
 
 /** Explains why the follower has no leader and what to do. */
-export function whyLeaderless({ address, leaderAddress, record }: LeaderlessState): string {
+export function whyLeaderless({ address, leaderAddress, record }: LeaderlessState): Explanation {
   const moved = configuredMembers(record, address);
   if (moved !== undefined) {
-    return (
+    const reason =
       `Its group expects it at ${record.identity?.members[record.slot]}, but its ADDRESS is ` +
-      `${address}: start it at the old address, or ${howToMove(moved)}.`
-    );
+      `${address}: start it at the old address, or ${howToMove(moved)}.`;
+    return { reason };
   }
   if (record.identity === undefined) {
-    return (
+    const reason =
       "No leader has contacted this node. Start the leader; if the group is already running, " +
-      "check that this node is one of its members, or add it with kvnode member add."
-    );
+      "check that this node is one of its members, or add it with kvnode member add.";
+    return { reason };
   }
   const leader =
     leaderAddress === null ? "No leader is known" : `Its leader ${leaderAddress} is not responding`;
-  return `${leader}: kvnode status shows which nodes to start or promote.`;
+  const reason = `${leader}: kvnode status shows which nodes to start or promote.`;
+  return { reason, summary: `${leader}.` };
 }

@@ -19,6 +19,7 @@ import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
 import { addressesIn } from "../election/pre-vote.ts";
 import { PRE_VOTE } from "../membership/probe.ts";
 import { hasMoved } from "../membership/roster.ts";
+import type { Explanation } from "./leaderless.ts";
 import type { Node } from "./node.ts";
 
 /** Short enough that the peer does not close the link as silent. */
@@ -48,7 +49,7 @@ interface Peer {
   /** When it was dialed or last sent a message. */
   heardAtMs: number;
   /** Why this node is not a member of the peer's group, according to the peer's last reply. */
-  verdict?: string | undefined;
+  verdict?: Explanation | undefined;
 }
 
 export class MembershipCheck {
@@ -190,8 +191,8 @@ export class MembershipCheck {
 
   #report(): void {
     const { node, logger } = this.#parts;
-    const reason = [...this.#peers.values()].find(({ verdict }) => verdict)?.verdict;
-    node.notMember = reason;
+    node.notMember = [...this.#peers.values()].find(({ verdict }) => verdict)?.verdict;
+    const reason = node.notMember?.reason;
     if (reason === undefined || reason === this.#logged) return;
     this.#logged = reason;
     logger.warn("settings.differ", { reason });
@@ -230,7 +231,7 @@ function announceMove(link: Link, reply: StateMessage, { group, settings }: Node
 /**
  * Returns undefined if this node is a member, or if the peer has no leader and may be out of date.
  */
-function whyNotMember(reply: StateMessage, parts: MembershipCheckParts): string | undefined {
+function whyNotMember(reply: StateMessage, parts: MembershipCheckParts): Explanation | undefined {
   const { node, overTls = false } = parts;
   const { identity, leader } = reply;
   const { record, roster } = node.group;
@@ -239,23 +240,25 @@ function whyNotMember(reply: StateMessage, parts: MembershipCheckParts): string 
   const members = addressesIn(reply);
   const verdict = `This node (${address}) is not a member of the group of ${members.join(", ")}`;
   if (record.syncedEpoch > 0 && record.identity?.groupId !== identity.groupId) {
-    return (
+    const reason =
       `${verdict}: it holds the data of another group. Correct its DATA_DIR, MEMBERS or ` +
-      "FOLLOWERS; only a node with an empty DATA_DIR can join."
-    );
+      "FOLLOWERS; only a node with an empty DATA_DIR can join.";
+    return { reason };
   }
   const isReachable = !isLoopback(address) || isLoopback(leader);
   if (node.group.rolledBack && isReachable && !members.some((one) => isSamePlace(one, address))) {
-    return (
+    const reason =
       `${verdict}: it holds an outdated copy of a member's data. Start it at that member's ` +
-      "address, or start it with an empty DATA_DIR and add it with kvnode member add."
-    );
+      "address, or start it with an empty DATA_DIR and add it with kvnode member add.";
+    return { reason };
   }
   const own = ownAddresses(node);
   if (members.some((member) => own.some((one) => isSamePlace(one, member)))) return undefined;
   if (!isReachable) {
-    return `${verdict}. To join it, first set ADDRESS to the URL at which they can reach it.`;
+    const advice = "To join it, first set ADDRESS to the URL at which they can reach it.";
+    return { reason: `${verdict}. ${advice}` };
   }
   const command = `kvnode member add ${address} --node ${leader}`;
-  return `${verdict}. To join it, run: ${overTls ? withHttps(command) : command}`;
+  const reason = `${verdict}. To join it, run: ${overTls ? withHttps(command) : command}`;
+  return { reason, summary: `${verdict}.`, joinAt: leader };
 }

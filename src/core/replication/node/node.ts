@@ -43,7 +43,7 @@ import { Memory } from "../resources/memory.ts";
 import { Pace } from "../resources/pace.ts";
 import { ConfigRevert } from "./config-revert.ts";
 import { InboundLinks, type LinkAcceptors } from "./inbound-links.ts";
-import { Leaderless, type LeaderlessState } from "./leaderless.ts";
+import { type Explanation, Leaderless, type LeaderlessState } from "./leaderless.ts";
 import { RowWriter } from "./row-writer.ts";
 import { Urgency } from "./urgency.ts";
 
@@ -99,7 +99,7 @@ export class Node {
   /** Filled in by Callee and Mesh. */
   readonly acceptors: LinkAcceptors = {};
   /** Why this node is not a member of its configured group; set by MembershipCheck. */
-  notMember: string | undefined;
+  notMember: Explanation | undefined;
   /** Why this node's group must take no more writes, if it is a second one; set by the same. */
   secondGroup: string | undefined;
   /** Called with the address of each node that opens a link to this one. */
@@ -236,7 +236,7 @@ export class Node {
   /** Why this node's data may be stale, if it may be. */
   get warning(): string | undefined {
     if (this.removed) return REMOVED;
-    return this.secondGroup ?? this.notMember ?? this.#leaderless.warning;
+    return this.secondGroup ?? this.notMember?.reason ?? this.#leaderless.warning;
   }
 
   /**

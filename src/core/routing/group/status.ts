@@ -5,7 +5,7 @@ import type { Readiness } from "../../contracts/interfaces/service.ts";
 import { generationOf } from "../../entries/formats/epoch.ts";
 import { type GroupMember, isVoter } from "../../entries/group/membership.ts";
 import { REMOVED } from "../../replication/membership/roster.ts";
-import { whyLeaderless } from "../../replication/node/leaderless.ts";
+import { type Explanation, whyLeaderless } from "../../replication/node/leaderless.ts";
 import type { Node } from "../../replication/node/node.ts";
 import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
 import { notReady } from "../refusals.ts";
@@ -83,9 +83,7 @@ export function readinessOf(node: Node): Readiness {
   }
   if (node.secondGroup !== undefined) return notReady(node.secondGroup);
   if (group.roster.removed) return notReady(REMOVED);
-  if (group.rolledBack) {
-    return notReady(node.notMember ?? ROLLED_BACK);
-  }
+  if (group.rolledBack) return explained(node.notMember ?? { reason: ROLLED_BACK });
   const { tooSlow } = node;
   if (tooSlow !== undefined) return notReady(tooSlow, "overloaded");
   if (group.leader !== undefined) {
@@ -95,18 +93,27 @@ export function readinessOf(node: Node): Readiness {
   if (group.pauseReason !== undefined) {
     return notReady(group.pauseReason);
   }
-  if (group.follower.leadership === undefined) {
-    const [refused] = Object.entries(node.refusals.recent);
-    const why = refused && `This node has no leader, and can't link to ${refused.join(": ")}.`;
-    return notReady(
-      node.notMember ?? why ?? group.waitsFor?.message ?? whyLeaderless(node.asFollower()),
-    );
-  }
+  if (group.follower.leadership === undefined) return explained(whyNoLeader(node));
   const { cannotForward } = node.reachability;
-  if (cannotForward !== undefined) return notReady(cannotForward);
+  if (cannotForward) return notReady(cannotForward, "recovering", { cannotForward: true });
   if (!group.follower.core.catchingUp) return { ready: true };
   const reason =
     "This node is catching up with its leader; reads here may miss recent writes until it " +
     "is done.";
   return notReady(reason);
+}
+
+function whyNoLeader(node: Node): Explanation {
+  if (node.notMember !== undefined) return node.notMember;
+  const [refused] = Object.entries(node.refusals.recent);
+  if (refused)
+    return { reason: `This node has no leader, and can't link to ${refused.join(": ")}.` };
+  const { waitsFor } = node.group;
+  if (waitsFor === undefined) return whyLeaderless(node.asFollower());
+  const { missing, leader } = waitsFor.details;
+  return { reason: waitsFor.message, waitsFor: [missing ?? leader ?? []].flat().map(String) };
+}
+
+function explained({ reason, ...cause }: Explanation): Readiness {
+  return notReady(reason, "recovering", cause);
 }

@@ -72,7 +72,7 @@ export class GroupTopology implements Topology {
     const group = this.#group;
     if (group.rolledBack) throw new KvError({ code: "recovering", message: ROLLED_BACK });
     if (group.leader === undefined && group.replica.keys === 0 && group.empty) {
-      throw new KvError({ code: "recovering", message: notMember ?? NO_DATA });
+      throw new KvError({ code: "recovering", message: notMember?.reason ?? NO_DATA });
     }
     if (group.reads.showsPartlyApplied) {
       throw new KvError({ code: "recovering", message: HALF_A_BATCH });
@@ -96,7 +96,7 @@ export class GroupTopology implements Topology {
   notLeader(): KvError {
     const { leaderAddress: leader, waitsFor, follower } = this.#group;
     const { notMember, settings } = this.#node;
-    if (notMember !== undefined) return refusal("not_leader", notMember);
+    if (notMember !== undefined) return refusal("not_leader", notMember.reason);
     if (waitsFor !== undefined) return waitsFor;
     if (leader === null) return refusal("not_leader", NO_LEADER_YET);
     if (isSamePlace(leader, settings.address)) {

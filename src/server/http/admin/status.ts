@@ -69,7 +69,8 @@ export function statusFields(status: NodeStatus, address: string | undefined) {
 }
 
 export function readinessFields(readiness: Readiness) {
-  return { ready: readiness.ready, reason: readiness.ready ? null : readiness.reason };
+  if (readiness.ready) return { ready: true, reason: null };
+  return { ready: false, reason: readiness.reason, cause: readiness.cause };
 }
 
 /** The cost grows with the number of replicas, not with the number of keys. */

@@ -95,6 +95,7 @@ function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
   if (own.rolledBack) return colors.red(`rolled back${progress && `, rebuilding${progress}`}`);
   if (own.role === "candidate") return colors.yellow("requesting votes");
   if (own.rebuilding) return colors.yellow(`rebuilding${progress}`);
+  if (own.cause?.cannotForward) return colors.red("can't forward");
   if (own.blank) return colors.yellow("empty: no data yet");
   if (leader === undefined) {
     return own.ready
@@ -103,7 +104,6 @@ function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
   }
   if (!follower) return colors.yellow("unknown to leader");
   if (!follower.connected) return colors.yellow("not connected");
-  if (!own.ready && own.unreachable?.[own.leader ?? ""]) return colors.red("can't forward");
   return follower.synced && own.ready !== false
     ? colors.green("synced")
     : colors.yellow(`catching up${progress}`);

@@ -128,7 +128,25 @@ describe("the headline of a group", () => {
       {},
     ],
     ["warn: The leader is not responding. b still follows http://a.", undefined, {}, {}],
+    [
+      "warn: The leader is not responding. b still follows http://a.",
+      undefined,
+      { ready: false, cause: { cannotForward: true } },
+      ALONE,
+    ],
+    [
+      "warn: Some nodes can't connect to each other. A write waits for 1 of 2 followers.",
+      leading(READY, READY),
+      { unreachable: { "http://c": "refused" } },
+      {},
+    ],
     [`bad: There is no leader. ${REFUSED}`, undefined, ALONE, ALONE],
+    [
+      `bad: There is no leader. ${REFUSED}`,
+      undefined,
+      ALONE,
+      { ...ALONE, role: "candidate", cause: { waitsFor: ["http://b"] } },
+    ],
     [
       `bad: An election is in progress. ${REFUSED}`,
       undefined,

@@ -138,9 +138,10 @@ test("the advice for lost partitions depends on the workers' disks", () => {
   expect(adviceWith(false)).toContain("Start or reconnect a and b.");
 });
 
-test.each(["To join it, run:", "Add it with"])("a command after %j gets its own line", (words) => {
-  const reason = `It is not a member. ${words} kvnode member add http://d.x --node http://a.x`;
-  const status = { node: "d", ready: false, reason, possibleLoss: [], members: [], blank: true };
+test("the command that adds a waiting node gets its own line", () => {
+  const cause = { summary: "It is not a member.", joinAt: "http://a.x" };
+  const own = { node: "d", address: "http://d.x", ready: false, reason: "Reworded.", cause };
+  const status = { ...own, possibleLoss: [], members: [], blank: true };
   const members = [{ address: "http://d.x", url: "http://d.x", status } as unknown as Member];
   expect(notesOf({ members, leader: undefined, reportedLeader: null }, { ca: "c" })[0]).toEqual({
     message: "not ready: It is not a member. (reported by d) To add it:",
