@@ -28,8 +28,8 @@ test("a follower that can't dial its leader sends clients away, until it can", a
   await waitUntil(async () => !(await isReady()), { what: "it to be unready", timeoutMs: 30_000 });
   using wire = dial(follower, { ca: authority.cert });
   expect(await wire.ask("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster")).toStartWith("-IDONTKNOW");
-  const { stdout } = await runKvnode(["status", "--node", leader.url, "--ca", tls.TLS_CA]);
-  expect(stdout).toContain(`db2 can't connect to db1 at ${address}`);
+  const { stderr } = await runKvnode(["status", "--node", leader.url, "--ca", tls.TLS_CA]);
+  expect(stderr).toContain(`db2 can't connect to db1 at ${address}`);
   expect(await wire.ask("SET key 1")).toStartWith("-");
   expect(await wire.ask("PING")).toBe("");
 

@@ -55,11 +55,3 @@ export function dialLink(
   });
   return link;
 }
-
-/**
- * A peer that stops calls itself "this node", and so does a node of 0.7 whose disk has failed. In
- * the log, that would mean the wrong one.
- */
-export function naming(peer: Pick<HelloMessage, "node"> | undefined, reason: string): string {
-  return reason.replace(/^this node/, () => `the node ${peer?.node}`);
-}

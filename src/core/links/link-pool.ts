@@ -184,7 +184,7 @@ export class LinkPool {
     }
     for (const pooled of this.#kept.values()) {
       pooled.cancelEnd();
-      pooled.connection.stop("this node is stopping");
+      pooled.connection.stop(`the node ${this.parts.hello.node} is stopping`);
     }
     this.#kept.clear();
   }

@@ -21,7 +21,7 @@ import type {
 } from "../contracts/protocol/messages.ts";
 import { LOADING, REFUSED } from "../contracts/protocol/protocol.ts";
 import { type Builds, levelMaxOf } from "./builds.ts";
-import { type DialParts, dialLink, type LinkTraffic, naming } from "./handshake.ts";
+import { type DialParts, dialLink, type LinkTraffic } from "./handshake.ts";
 import { FIRST_PROBE, LATER_PROBE } from "./mtu-probe.ts";
 import type { Link } from "./network.ts";
 
@@ -329,7 +329,8 @@ export class PeerConnection {
     if (reason !== this.#lastReason && reason !== this.#rejection) {
       this.#lastReason = reason;
       const event = wasUp ? "follower.lost" : "follower.unreachable";
-      const why = wasUp ? naming(this.peer, reason) : reason;
+      // A peer that closes the link calls itself "this node", which here would be the wrong one.
+      const why = wasUp ? reason.replace(/^this node/, `the node ${this.peer?.node}`) : reason;
       this.#options.logger.warn(event, { address: this.address, reason: why });
     }
     // A refusal costs little, and an empty node must hear of its group before it starts another.

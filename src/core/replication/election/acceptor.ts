@@ -204,7 +204,7 @@ export class Acceptor {
     const { group, logger } = state.options;
     const slot = this.#slotIn(message, address);
     if (state.storageFailure !== undefined) {
-      link.close(`the disk of ${state.options.nodeId} has failed`);
+      link.close("this node's disk has failed");
       return;
     }
     if (this.#isForeign(identity)) {

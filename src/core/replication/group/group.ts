@@ -354,6 +354,6 @@ export class Group implements Participant {
     // A follower must not apply entries that it cannot store. The leader keeps reconnecting.
     const { leadership } = this.follower;
     this.follower.unfollow();
-    leadership?.link.close(`the disk of ${this.#state.options.nodeId} has failed`);
+    leadership?.link.close("this node's disk has failed");
   }
 }

@@ -25,7 +25,6 @@ import { FEATURE_LEVEL_MAX, isOldLevel } from "../../contracts/protocol/protocol
 import type { Replica } from "../../entries/replica.ts";
 import { Builds, instanceOf } from "../../links/builds.ts";
 import { CrashProber } from "../../links/crash-prober.ts";
-import { naming } from "../../links/handshake.ts";
 import { LinkPool } from "../../links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
@@ -424,7 +423,7 @@ export class Node {
     if (this.#stopping) return;
     this.#checkForCrash(address);
     if (reason !== undefined) {
-      this.#parts.logger.warn("leader.lost", { leader, reason: naming({ node: leader }, reason) });
+      this.#parts.logger.warn("leader.lost", { leader, reason });
       this.#leaderless.logged();
       this.leaderDisconnected();
     }
