@@ -190,8 +190,7 @@ async function startNode<S extends PeerSettings>(
     watchGroup(node, server);
     metrics.addRedis(() => redis.counts());
   }
-  watchPeers(served, redis !== undefined);
-  served.start();
+  startServing(served, redis !== undefined);
   started = node;
   warnOfRedisFiles(settings, served, logger);
   closeLast(new Housekeeping({ node, storage, garbage, clock, logger }));
@@ -208,12 +207,14 @@ async function startNode<S extends PeerSettings>(
   };
 }
 
-function watchPeers({ node, directory, service, anyKey }: Served, hasRedisPort: boolean): void {
+function startServing(served: Served, hasRedisPort: boolean): void {
+  const { node, directory, service, anyKey } = served;
   node.reachability.watched = {
     addresses: () => (directory.identity() === undefined ? [] : directory.addresses()),
     forwards: () =>
       hasRedisPort || service === anyKey || node.group.roster.own?.role === "read-only",
   };
+  served.start();
 }
 
 function openRedis(options: RedisListenerOptions) {

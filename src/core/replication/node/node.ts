@@ -169,14 +169,7 @@ export class Node {
       },
       acceptors: this.acceptors,
     });
-    this.reachability = new Reachability({
-      ...linkParts,
-      failoverMs: settings.failoverMs,
-      leaders: () =>
-        [...this.#groups.values()].flatMap((one) => one.follower.leadership?.address ?? []),
-      lacksLink: (peer) => this.#pool.isDown(peer),
-      hasDialed: (peer) => this.#inbound.dialers.some((one) => one.instance === peer.instance),
-    });
+    this.reachability = this.#createReachability();
     this.#urgency = new Urgency({
       nodeId: settings.nodeId,
       groups: this.#groups,
@@ -197,6 +190,18 @@ export class Node {
     this.#images = new Images({ ...parts, ...room, pieceBytes: settings.catchUpBytes });
     this.#rowWriter = files && new RowWriter({ ...parts, files, groups: this.#groups });
     if (role !== "worker") this.#addOnlyGroup();
+  }
+
+  #createReachability(): Reachability {
+    return new Reachability({
+      ...this.#parts,
+      hello: this.hello,
+      failoverMs: this.settings.failoverMs,
+      leaders: () =>
+        [...this.#groups.values()].flatMap((one) => one.follower.leadership?.address ?? []),
+      lacksLink: (address) => this.#pool.isDown(address),
+      hasDialed: (peer) => this.#inbound.dialers.some((one) => one.instance === peer.instance),
+    });
   }
 
   #addOnlyGroup(): void {
