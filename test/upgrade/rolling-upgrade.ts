@@ -11,7 +11,7 @@ import { PARTITIONS } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
 import { commandOf, LEVELS, PREVIOUS } from "./releases.ts";
 import { type Endpoint, SAMPLES } from "./samples.ts";
-import { httpWrite, redisWrite, scriptWrite, Writer } from "./writer.ts";
+import { httpWrite, largeWrite, redisWrite, scriptWrite, Writer } from "./writer.ts";
 
 /** `leader` stands for the controller in a partitioned cluster. */
 export type Order = "leader first" | "leader last";
@@ -86,6 +86,7 @@ export class RollingUpgrade {
       new Writer(httpWrite(() => next(this.#fleet.writable).url)),
       new Writer(redisWrite(port), "redis"),
       new Writer(scriptWrite(port), "script"),
+      new Writer(largeWrite(port), "beside-large"),
     ];
   }
 

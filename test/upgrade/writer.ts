@@ -30,6 +30,25 @@ export function redisWrite(port: () => number): Write {
   };
 }
 
+/** Above 4 MiB, a node of 0.7 needs reports while the value crosses its link. */
+const LARGE = byTier({
+  all: { bytes: 200_000, every: 5 },
+  long: { bytes: 5_000_000, every: 50 },
+});
+
+/** Like `redisWrite`, but some writes also replace a large value. */
+export function largeWrite(port: () => number): Write {
+  return async (key, value) => {
+    using wire = new Wire(port());
+    const large = ["SET", "large", `${value}`.padEnd(LARGE.bytes, ".")];
+    const replies = await wire.oneByOne([
+      ...(value % LARGE.every === 0 ? [large] : []),
+      `SET ${key} ${value}`,
+    ]);
+    return replies.find((reply) => reply !== OK);
+  };
+}
+
 /** Runs a script that sets the key, and adds its value to a sorted set and a hash. */
 export function scriptWrite(port: () => number): Write {
   const script = `redis.call('zadd', KEYS[2], ARGV[1], ARGV[1])
