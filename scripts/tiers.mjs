@@ -144,6 +144,7 @@ export const EXTENDED = [
   "test/redis/overload.test.ts",
   "test/redis/shortcuts.test.ts",
   "test/rehearsal/rehearsal.test.ts",
+  "test/rehearsal/wide-network.test.ts",
   "test/unit/core/entries/formats/image.test.ts",
   "test/unit/core/storage/cheap-check.test.ts",
   "test/unit/core/storage/image.test.ts",

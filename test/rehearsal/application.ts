@@ -149,7 +149,7 @@ export class Application implements Disposable {
       },
       http: (call) => {
         const { machines } = deployment;
-        const urls = machines.map(({ url }) => url);
+        const urls = machines.map(({ localUrl }) => localUrl);
         const client =
           clients.get(machines) ?? connect(urls, { token, tls: { ca }, timeout: "30s" });
         clients.set(machines, client);

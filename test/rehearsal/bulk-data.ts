@@ -2,23 +2,24 @@
 import assert from "node:assert/strict";
 import { bulk, OK, times, Wire } from "../redis/wire.ts";
 import type { Deployment, Machine } from "./deployment.ts";
-import { KEYS } from "./size.ts";
 
 /** The keys of a batch share a hash tag, so that one MSET can write them in a cluster too. */
 const BATCH = 1000;
-const BATCHES = Math.ceil(KEYS / BATCH);
 const WRITERS = 4;
 const SAMPLES = 4;
 
-function keysOf(batch: number): string[] {
-  return times(Math.min(BATCH, KEYS - batch * BATCH), (index) => `bulk/{${batch}}${index}`);
+function keysOf(batch: number, total: number): string[] {
+  return times(Math.min(BATCH, total - batch * BATCH), (index) => `bulk/{${batch}}${index}`);
 }
 
 function valueFor(key: string): string {
   return key.padEnd(100, ".");
 }
 
-async function open({ credentials }: Deployment, { redisPort }: Machine): Promise<Wire> {
+export async function openAsAdmin(
+  { credentials }: Deployment,
+  { redisPort }: Machine,
+): Promise<Wire> {
   const wire = new Wire(redisPort, { ca: credentials.authority.cert });
   assert.equal(await wire.ask(`AUTH ${credentials.tokens.admin}`), OK);
   return wire;
@@ -26,17 +27,18 @@ async function open({ credentials }: Deployment, { redisPort }: Machine): Promis
 
 export async function loadBulkData(deployment: Deployment): Promise<void> {
   const leader = await deployment.leader();
+  const { keys } = deployment.size;
   let next = 0;
   const write = async () => {
-    using wire = await open(deployment, leader);
-    while (next < BATCHES) {
-      const pairs = keysOf(next++).flatMap((key) => [key, valueFor(key)]);
+    using wire = await openAsAdmin(deployment, leader);
+    while (next * BATCH < keys) {
+      const pairs = keysOf(next++, keys).flatMap((key) => [key, valueFor(key)]);
       assert.equal(await wire.ask(["MSET", ...pairs]), OK);
     }
   };
   await Promise.all(times(WRITERS, write));
 
-  using wire = await open(deployment, leader);
+  using wire = await openAsAdmin(deployment, leader);
   await wire.ask("SELECT 1");
   const page = "x".repeat(8192);
   // Only a leader counts evictions, and another node may have taken over by now.
@@ -52,10 +54,12 @@ export async function loadBulkData(deployment: Deployment): Promise<void> {
 export async function verifyBulkData(deployment: Deployment): Promise<void> {
   const leader = await deployment.leader();
   const usage = await deployment.kvnode(`usage --prefix bulk/ --json --node ${leader.url}`);
-  assert.equal(JSON.parse(usage.stdout).keys, KEYS);
-  using wire = await open(deployment, leader);
-  for (let batch = 0; batch < BATCHES; batch += Math.ceil(BATCHES / SAMPLES)) {
-    const keys = keysOf(batch);
+  const total = deployment.size.keys;
+  const batches = Math.ceil(total / BATCH);
+  assert.equal(JSON.parse(usage.stdout).keys, total);
+  using wire = await openAsAdmin(deployment, leader);
+  for (let batch = 0; batch < batches; batch += Math.ceil(batches / SAMPLES)) {
+    const keys = keysOf(batch, total);
     const values = keys.map((key) => bulk(valueFor(key))).join("");
     assert.equal(await wire.ask(["MGET", ...keys]), `*${keys.length}\r\n${values}`);
   }

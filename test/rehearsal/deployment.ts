@@ -9,24 +9,39 @@ import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
 import { type Finished, type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
+import { FAST_ROOT } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { eventually } from "./eventually.ts";
-import { HANG_MS, IS_SMALL, type Kind } from "./size.ts";
+import { type MachineId, WideNetwork } from "./network.ts";
+import { HANG_MS, type Kind, type Size, settingsOf } from "./size.ts";
 
 type Env = Readonly<Record<string, string>>;
 
 /** A place for a node. It keeps its addresses and its directory when the process is replaced. */
 export interface Machine {
-  readonly id: string;
+  readonly id: MachineId;
+  /** For other nodes and the operator's commands. */
   readonly url: string;
+  /** For the application, which runs beside the nodes. */
+  readonly localUrl: string;
   readonly redisPort: number;
   readonly directory: string;
 }
 
+export interface Plan {
+  readonly kind: Kind;
+  readonly size: Size;
+  /** Whether the machines are on a `WideNetwork`, instead of the loopback address. */
+  readonly isWide?: boolean;
+  readonly env?: Env;
+}
+
 export class Deployment implements AsyncDisposable {
   readonly kind: Kind;
+  readonly size: Size;
   readonly directory: string;
   readonly credentials: Credentials;
+  readonly network: WideNetwork | undefined;
   /** The members of the group, or the workers. This is also the clients' list of nodes. */
   machines: readonly Machine[];
   readonly controller: Machine | undefined;
@@ -37,13 +52,15 @@ export class Deployment implements AsyncDisposable {
   readonly #startMs = performance.now();
   readonly #running = new Map<Machine, GroupNode>();
 
-  constructor(kind: Kind, root: string, env: Env) {
+  constructor({ kind, size, isWide, env }: Plan) {
     this.kind = kind;
-    this.directory = mkdtempSync(join(root, "kvnode-rehearsal-"));
+    this.size = size;
+    this.directory = mkdtempSync(join(size.isSmall ? FAST_ROOT : tmpdir(), "kvnode-rehearsal-"));
     this.credentials = new Credentials(this.directory);
+    this.network = isWide ? new WideNetwork(this.directory, this.credentials) : undefined;
     this.#nodes = new GuardedNodes(this.credentials);
-    this.#env = env;
-    this.machines = ["db1", "db2", "db3"].map((id) => this.newMachine(id));
+    this.#env = { ...settingsOf(kind, size), ...this.network?.names.env, ...env };
+    this.machines = (["db1", "db2", "db3"] as const).map((id) => this.newMachine(id));
     this.controller = kind === "cluster" ? this.newMachine("ctl") : undefined;
   }
 
@@ -51,14 +68,17 @@ export class Deployment implements AsyncDisposable {
     return this.controller ? [...this.machines, this.controller] : this.machines;
   }
 
-  newMachine(id: string): Machine {
-    const url = `https://127.0.0.1:${freePort()}`;
-    return { id, url, redisPort: freePort(), directory: join(this.directory, id) };
+  newMachine(id: MachineId): Machine {
+    const port = freePort();
+    const localUrl = `https://127.0.0.1:${port}`;
+    const url = this.network?.connect(id, port) ?? localUrl;
+    return { id, url, localUrl, redisPort: freePort(), directory: join(this.directory, id) };
   }
 
   /** Like `systemctl start`: it does not wait until the node is ready. */
   start(machine: Machine): void {
-    const place = { NODE_ID: machine.id, PORT: new URL(machine.url).port };
+    const address = this.network && { ADDRESS: machine.url };
+    const place = { NODE_ID: machine.id, PORT: new URL(machine.localUrl).port, ...address };
     const env = { ...this.credentials.env, ...this.#env, ...place, DATA_DIR: machine.directory };
     const node = this.#nodes.start({ ...env, ...this.#roleOf(machine) });
     this.#running.set(machine, node);
@@ -132,7 +152,7 @@ export class Deployment implements AsyncDisposable {
   /** Runs a command line as an administrator, and checks its exit code. */
   async kvnode(line: string, expectedCode = 0): Promise<Finished> {
     const { tokens, tls } = this.credentials;
-    const env = { KVNODE_TOKEN: tokens.admin, KVNODE_CA: tls.TLS_CA };
+    const env = { KVNODE_TOKEN: tokens.admin, KVNODE_CA: tls.TLS_CA, ...this.network?.names.env };
     this.announce(`kvnode ${line}`);
     const end = await runKvnode(line.split(" "), { env, cwd: this.directory });
     const output = `kvnode ${line} exited with ${end.code}:\n${end.stdout}${end.stderr}`;
@@ -143,7 +163,7 @@ export class Deployment implements AsyncDisposable {
   /** Shows the progress of a large rehearsal, which takes most of an hour. */
   announce(text: string): void {
     const seconds = Math.round((performance.now() - this.#startMs) / 1000);
-    if (!IS_SMALL) process.stderr.write(`${this.kind}, ${seconds} s: ${text}\n`);
+    if (!this.size.isSmall) process.stderr.write(`${this.kind}, ${seconds} s: ${text}\n`);
   }
 
   /** Returns a directory that outlasts the deployment. */
@@ -157,6 +177,7 @@ export class Deployment implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#nodes[Symbol.asyncDispose]();
+    this.network?.[Symbol.dispose]();
     rmSync(this.directory, { recursive: true });
   }
 

@@ -5,7 +5,6 @@ import { logged } from "../support/processes/guarded-nodes.ts";
 import { isGone } from "../support/processes/kvnode-process.ts";
 import type { Deployment, Machine } from "./deployment.ts";
 import { eventually } from "./eventually.ts";
-import { MAX_MEMORY_MIB } from "./size.ts";
 
 const STOP_MS = 2000;
 /** A stop may also take as long as a node waits for its handover and its pending writes. */
@@ -44,19 +43,19 @@ function cpuWaitSinceNow(pid: number): () => number {
   return () => read() - beforeMs;
 }
 
-/** The bound of docs/reference/limits.md, which holds from 256 MiB up. */
-const RESIDENT_MIB_MAX = 1.25 * Math.max(256, MAX_MEMORY_MIB) + 64;
-
 /** Restarts, elections and rebuilds may exceed the bound for a while, by as much as the limit. */
 export async function checkMemory(deployment: Deployment): Promise<void> {
+  const { maxMemoryMib } = deployment.size;
+  // The bound of docs/reference/limits.md, which holds from 256 MiB up.
+  const boundMib = 1.25 * Math.max(256, maxMemoryMib) + 64;
   for (const machine of deployment.all) {
     const expectAtMost = (field: string, mibMax: number) => {
       const status = procFile(deployment.processOf(machine).pid, "status");
       const mib = Number(new RegExp(`${field}:\\s*(\\d+)`).exec(status)?.[1] ?? 0) / 1024;
       assert(mib <= mibMax, `${field} of ${machine.id} is ${mib} MiB, above ${mibMax}`);
     };
-    await eventually("memory to return", () => expectAtMost("VmRSS", RESIDENT_MIB_MAX));
-    expectAtMost("VmHWM", RESIDENT_MIB_MAX + MAX_MEMORY_MIB);
+    await eventually("memory to return", () => expectAtMost("VmRSS", boundMib));
+    expectAtMost("VmHWM", boundMib + maxMemoryMib);
   }
 }
 

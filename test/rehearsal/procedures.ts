@@ -129,7 +129,7 @@ async function restoreIntoNewStore(deployment: Deployment, application: Applicat
   await check(deployment, first);
 }
 
-async function rejoin(deployment: Deployment, machine: Machine): Promise<void> {
+export async function rejoin(deployment: Deployment, machine: Machine): Promise<void> {
   deployment.start(machine);
   await deployment.until(machine, "/ready");
   const [unused] = logged(deployment.processOf(machine), "image.unused");

@@ -2,7 +2,6 @@
  * Runs the application against a healthy group, and samples each node's heap once a minute. It
  * prints a line of JSON for each sample.
  */
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -10,7 +9,7 @@ import { Application } from "./application.ts";
 import { loadBulkData } from "./bulk-data.ts";
 import { Deployment, type Machine } from "./deployment.ts";
 import type { HeapSample } from "./heap-probe.ts";
-import { settingsOf } from "./size.ts";
+import { SIZE } from "./size.ts";
 
 const { values } = parseArgs({
   options: {
@@ -20,7 +19,7 @@ const { values } = parseArgs({
 });
 
 const probe = { BUN_OPTIONS: `--preload ${join(import.meta.dir, "heap-probe.ts")}` };
-await using deployment = new Deployment("group", tmpdir(), { ...settingsOf("group"), ...probe });
+await using deployment = new Deployment({ kind: "group", size: SIZE, env: probe });
 await deployment.startAll();
 await loadBulkData(deployment);
 using application = new Application(deployment, Number(values["pause-ms"]));

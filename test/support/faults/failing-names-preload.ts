@@ -17,3 +17,16 @@ Bun.dns.lookup = async (name, options) => {
   if (server === "silent") await Bun.sleep(SILENCE_MS);
   throw Object.assign(new Error(`getaddrinfo EAI_AGAIN ${name}`), { code: "EAI_AGAIN" });
 };
+
+// The commands use `fetch`, which has a resolver of its own.
+const { fetch } = globalThis;
+const fetchByName = async (to: string | URL | Request, options?: RequestInit) => {
+  if (to instanceof Request || !new URL(to).hostname.endsWith(".kvnode.test")) {
+    return fetch(to, options);
+  }
+  const url = new URL(to);
+  const [found] = await Bun.dns.lookup(url.hostname);
+  url.hostname = found?.address ?? "";
+  return fetch(url, options);
+};
+globalThis.fetch = Object.assign(fetchByName, { preconnect: fetch.preconnect });

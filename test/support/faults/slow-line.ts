@@ -1,6 +1,7 @@
 /** A TCP proxy in front of a local port, with the bandwidth and round trip of a real link. */
+import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
-import { listenLocally } from "../stand-ins/local-server.ts";
+import { freePort } from "../processes/free-port.ts";
 
 export const MBIT = 125_000;
 
@@ -38,8 +39,8 @@ export class SlowLine implements Disposable {
     return this.#outward.bytes;
   }
 
-  /** Resolves to the proxy's own port. */
-  listen(port: number): Promise<number> {
+  /** Forwards to `port`, and resolves to the proxy's own. */
+  async listen(port: number, ownPort = freePort()): Promise<number> {
     this.#server.on("connection", (client) => {
       const server = connect({ host: "127.0.0.1", port, noDelay: true, allowHalfOpen: true });
       for (const socket of [client, server]) {
@@ -49,7 +50,8 @@ export class SlowLine implements Disposable {
       void this.#carry(client, server, this.#inward);
       void this.#carry(server, client, this.#outward);
     });
-    return listenLocally(this.#server);
+    await once(this.#server.listen(ownPort, "127.0.0.1"), "listening");
+    return ownPort;
   }
 
   [Symbol.dispose](): void {
