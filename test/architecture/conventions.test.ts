@@ -47,6 +47,19 @@ const READS_MESSAGE_IN = [
   "src/server/redis/dispatch/dispatch.ts",
 ];
 
+/** Any wall clock but that of a view, which only the leader has. */
+const OWN_WALL_CLOCK = /\b(Date|Temporal|timeOrigin)\b|\btimeOfDayMs\s*(\?\.)?\(/;
+
+/** The files that read it once, only to show it. */
+const OWN_WALL_CLOCK_IN = [
+  "src/server/http/kv/backup.ts",
+  "src/server/http/metrics/process.ts",
+  // TIME.
+  "src/server/redis/commands/server/info.ts",
+  "src/server/redis/commands/server/slowlog.ts",
+  "src/server/redis/session/monitor.ts",
+];
+
 function nodeFilesOutside(places: readonly string[]): string[] {
   return ["base", "core", "server"]
     .flatMap((folder) => filesIn(`src/${folder}`))
@@ -91,6 +104,15 @@ describe("project conventions", () => {
     expect(linesWhere(files, (line) => UNOWNED_TIMER.test(line), false)).toEqual([]);
     const importsIt = (line: string) => line.includes('/system-clock.ts"');
     expect(linesWhere(nodeFilesOutside(PROCESS_CLOCK_IN), importsIt)).toEqual([]);
+  });
+
+  test("no code at a client's node judges a time by its own wall clock", () => {
+    const folders = ["server/redis", "server/http", "server/contracts", "core/routing"];
+    const all = folders.flatMap((folder) => filesIn(`src/${folder}`));
+    const files = all.filter((file) => !file.endsWith("/bug-effects.ts"));
+    const reads = (line: string) => OWN_WALL_CLOCK.test(line);
+    const places = linesWhere(files, reads, false).map((line) => line.split(":")[0]);
+    expect(places.toSorted()).toEqual(OWN_WALL_CLOCK_IN);
   });
 
   test("an error is recognized by its code or another field, never by its message", () => {

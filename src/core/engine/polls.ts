@@ -3,7 +3,7 @@
  * replicating it would make each poll a write. An unknown time is taken to be as late as it can be,
  * so that a live consumer never looks dead.
  */
-import type { ReadSource } from "../contracts/interfaces/proposer.ts";
+import type { Proposer } from "../contracts/interfaces/proposer.ts";
 
 /** A worker leads many partitions, so each gets less. */
 const BYTES_MAX = { group: 4 * 1024 * 1024, partition: 512 * 1024 };
@@ -16,7 +16,7 @@ export class Polls {
   #completeSinceMs: number;
   #roomBytes: number;
 
-  constructor(leader: Pick<ReadSource, "partition" | "timeOfDayMs">) {
+  constructor(leader: Pick<Proposer, "partition" | "timeOfDayMs">) {
     this.#completeSinceMs = Math.floor(leader.timeOfDayMs());
     this.#roomBytes = leader.partition === undefined ? BYTES_MAX.group : BYTES_MAX.partition;
   }

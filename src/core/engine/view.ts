@@ -5,11 +5,13 @@
  */
 
 import { type KvError, refusal } from "#base/errors.ts";
+import { invariant } from "#base/invariant.ts";
 import { madeProgress } from "#base/progress.ts";
 import { type TextBytes, utf8Length } from "#base/utf8.ts";
 import type { ReadSource } from "../contracts/interfaces/proposer.ts";
 import { checkWritable } from "../contracts/requests/keys.ts";
 import type { Operation, RedisCall, TimeToLive } from "../contracts/requests/operations.ts";
+import { TTL_MS_MAX } from "../contracts/requests/transaction.ts";
 import { chunkSize } from "../entries/collections/member-chunks.ts";
 import type { CollectionMember } from "../entries/collections/member-entry.ts";
 import { type BodyBytes, valueBytesIn } from "../entries/formats/body.ts";
@@ -150,9 +152,9 @@ export class View {
     return this.#clockMs;
   }
 
-  /** This node's wall clock in whole ms, which stream IDs and deliveries record. */
+  /** The leader's wall clock in whole ms, which stream IDs and deliveries record. */
   get timeOfDayMs(): number {
-    return Math.floor(this.#source.timeOfDayMs());
+    return Math.floor(this.#readWallClock());
   }
 
   /**
@@ -161,7 +163,7 @@ export class View {
    */
   get clockOriginMs(): number {
     const source = this.#source;
-    const measure = () => Math.round(source.timeOfDayMs() - source.clockMs());
+    const measure = () => Math.round(this.#readWallClock() - source.clockMs());
     const known = ORIGINS.get(source) ?? Number.NaN;
     if (Math.abs(measure() - known) <= ORIGIN_SLACK_MS) return known;
     // The process may have been paused between its readings of the two clocks.
@@ -393,13 +395,26 @@ export class View {
     if (ttlMs === 0) return Math.floor(this.clockMs);
     if (typeof ttlMs === "number") return Math.ceil(this.clockMs + ttlMs);
     if (ttlMs == null) return undefined;
-    return Math.max(Math.floor(this.clockMs), ttlMs.unixMs - this.clockOriginMs);
+    const nowMs = Math.floor(this.clockMs);
+    return Math.min(Math.max(nowMs, ttlMs.unixMs - this.clockOriginMs), nowMs + TTL_MS_MAX);
+  }
+
+  /** Whether this is a Unix time that has passed. */
+  hasPassed(ttlMs: TimeToLive | undefined): boolean {
+    if (ttlMs == null || typeof ttlMs === "number") return false;
+    return ttlMs.unixMs - this.clockOriginMs <= this.clockMs;
   }
 
   /** What this request or an earlier one of its batch has written. */
   written(key: string): Write | undefined {
     this.checked.check(key);
     return this.#written(key);
+  }
+
+  #readWallClock(): number {
+    const timeOfDayMs = this.#source.timeOfDayMs?.();
+    invariant(timeOfDayMs !== undefined, "a command that reads the wall clock runs at the leader");
+    return timeOfDayMs;
   }
 
   #written(key: string): Write | undefined {

@@ -83,7 +83,8 @@ export interface Proposer {
 
 /** What reading keys takes. A follower can provide it too. */
 export type ReadSource = Pick<Proposer, "replica" | "partition" | "clockMs" | "isCommitted"> & {
-  timeOfDayMs(): number;
+  /** Absent in a local read, because only the leader's wall clock counts. */
+  timeOfDayMs?(): number;
   readonly downtime: Pick<Downtime, "checkExpiry">;
   /** Absent if the reader never waits for uncommitted writes. */
   readonly commitWatermark?: number;

@@ -22,6 +22,9 @@ export type Operation =
 /** A TTL in ms, or the time by the leader's wall clock at which it ends. */
 export type ExpiryTime = number | { readonly unixMs: number };
 
+/** The limit of either form, which keeps expiry times valid. A user's, TTL_MS_MAX, is lower. */
+export const EXPIRY_MS_MAX = 2 ** 48;
+
 /** Null means no expiry. */
 export type TimeToLive = ExpiryTime | null;
 

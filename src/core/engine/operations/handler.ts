@@ -4,7 +4,11 @@ import { type Codec, FrameError, oneOf } from "#base/codec.ts";
 import { COLLECTION_TYPES } from "#base/collection-types.ts";
 import { KvError } from "#base/errors.ts";
 import { checkStoredKey } from "../../contracts/requests/keys.ts";
-import type { Operation, TimeToLive } from "../../contracts/requests/operations.ts";
+import {
+  EXPIRY_MS_MAX,
+  type Operation,
+  type TimeToLive,
+} from "../../contracts/requests/operations.ts";
 import type { PresentValue } from "../../entries/formats/value.ts";
 import type { DraftResult } from "../results.ts";
 import type { View } from "../view.ts";
@@ -53,8 +57,7 @@ export function ttlCodec(
       const kind = kindCodec.read(from);
       if (kind == null) return kind;
       const ms = kind === "ms" ? from.number() : from.count();
-      // The limit keeps expiry times valid. The user's limit, TTL_MS_MAX, is lower.
-      if (ms < 0 || ms > 2 ** 48) throw new FrameError("a TTL is out of range");
+      if (ms < 0 || ms > EXPIRY_MS_MAX) throw new FrameError("a TTL is out of range");
       return kind === "ms" ? ms : { unixMs: ms };
     },
   };

@@ -78,11 +78,20 @@ function run(operations: readonly Operation[], view: View, declare: boolean): Dr
     }
     if (declare) view.checked.reset(operation.do === "call" ? operation.keys : operation.key);
     const handler = handlerOf(operation.do);
-    const result = handler.run(operation, view);
+    const setsTtl = operation.do === "put" || operation.do === "renew";
+    const hasPassed = setsTtl && view.hasPassed(operation.ttlMs);
+    const result = hasPassed ? runPassed(operation, view) : handler.run(operation, view);
     results.push(result);
     skipped = handler.skips?.(operation, result) ?? 0;
     view.events?.ran(operation);
     view.work.checkTouched();
   }
   return results;
+}
+
+/** With a Unix time that has passed, the key is deleted at once, so no replica has the value. */
+function runPassed(operation: Operation, view: View): DraftResult {
+  const steps: Operation[] = operation.do === "put" ? [{ ...operation, ttlMs: 0 }] : [];
+  steps.push({ do: "delete", key: operation.key });
+  return runOperations(steps, view).at(-1) as DraftResult;
 }

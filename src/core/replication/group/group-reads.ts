@@ -78,7 +78,6 @@ export class GroupReads {
       replica,
       partition: undefined,
       clockMs,
-      timeOfDayMs: () => options.clock.timeOfDayMs(),
       downtime: clock,
       isCommitted: () => true,
       workBytesMax: options.memory.workBytesMax,

@@ -43,10 +43,8 @@ export const STREAM_PENDING = inGroup("stream", {
     syntax: "key group [[IDLE min-idle-time] start end count [consumer]]",
     since: "5.0.0",
     level: 5,
-    ...reads(-3, (args, session, view) => {
-      if (args.length === 3) return summary(open(args, session, view), session);
-      return array(view.work.passing(args, () => rowsOf(args, session, view), lengthOf));
-    }),
+    // Idle times refer to the leader's wall clock.
+    ...reads(-3, listPending, { local: false }),
   },
   xclaim: {
     summary: "Takes over these pending entries.",
@@ -69,6 +67,11 @@ export const STREAM_PENDING = inGroup("stream", {
     ...writes(-6, OWN_EVENTS, claimOldest),
   },
 });
+
+function listPending(args: Args, session: Session, view: View): Reply {
+  if (args.length === 3) return summary(open(args, session, view), session);
+  return array(view.work.passing(args, () => rowsOf(args, session, view), lengthOf));
+}
 
 /** The time may come from a leader whose clock is ahead. */
 export function msSince(timeMs: number, nowMs: number): number {

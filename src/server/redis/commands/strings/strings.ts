@@ -253,9 +253,7 @@ function set(key: string, args: Args, session: Session): Plan {
   const ttlMs = hasTime ? expiryOf(time, expiry, "set") : undefined;
   const write = put(key, args[2], session, ttlMs);
   const steps: Operation[] = [expiry === "KEEPTTL" ? { ...write, keepsTtl: true } : write];
-  // Removing a key that has expired sends `expired`, and no replica ever has the value.
-  if (ttlMs === 0) steps.push({ do: "delete", key });
-  if (compares) steps.unshift(comparison(key, compares, compared, steps.length));
+  if (compares) steps.unshift(comparison(key, compares, compared, 1));
   const operations = only === undefined ? steps : guarded([{ key, is: only }], steps);
   return gets ? getAnd(key, operations) : { operations, reply: okOrNil };
 }

@@ -2,13 +2,17 @@
 
 import { madeProgress } from "#base/progress.ts";
 import { keyOfBytes } from "#core/contracts/requests/keys.ts";
-import type { ExpiryTime } from "#core/contracts/requests/operations.ts";
+import { EXPIRY_MS_MAX, type ExpiryTime } from "#core/contracts/requests/operations.ts";
 import { checkValueBytes, TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
+import { FIRST_EPOCH_MS } from "#core/entries/formats/epoch.ts";
 import { DATABASES, storedKey } from "#core/entries/keys/databases.ts";
 import { fail, ReplyError } from "../../resp/reply.ts";
 import type { Session } from "../../session/client.ts";
 
 const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
+
+/** Redis refuses a duration that overflows when it adds the time, which needs no real clock. */
+const ROUGHLY_NOW_MS = FIRST_EPOCH_MS;
 
 const NOT_POSITIVE = "ERR value is out of range, must be positive";
 export const NO_INTEGER = "ERR value is not an integer or out of range";
@@ -68,20 +72,19 @@ export const TIME_UNITS = ["EX", "PX", "EXAT", "PXAT"] as const;
 
 export type TimeUnit = (typeof TIME_UNITS)[number];
 
-/** Returns 0 if the time has passed by this machine's clock, and at most the longest TTL. */
+/** Returns 0 if the time has passed by any clock. The leader judges every other Unix time. */
 export function toExpiry(arg: string, unit: TimeUnit, command: string): ExpiryTime {
   const unitMs = unit === "EX" || unit === "EXAT" ? 1_000 : 1;
   const isAbsolute = unit === "EXAT" || unit === "PXAT";
   const ms = toInteger(arg) * unitMs;
   if (Math.abs(ms) > 2 ** 62) {
     // Redis accepts whatever fits in 64 bits, which a double is too coarse to tell.
-    const exactMs = BigInt(arg) * BigInt(unitMs) + BigInt(isAbsolute || ms < 0 ? 0 : Date.now());
+    const exactMs =
+      BigInt(arg) * BigInt(unitMs) + BigInt(isAbsolute || ms < 0 ? 0 : ROUGHLY_NOW_MS);
     if (BigInt.asIntN(64, exactMs) !== exactMs) throw invalidExpiry(command);
   }
-  const leftMs = isAbsolute ? ms - Date.now() : ms;
-  if (leftMs <= 0) return 0;
-  if (leftMs > TTL_MS_MAX) return TTL_MS_MAX;
-  return isAbsolute ? { unixMs: ms } : leftMs;
+  if (ms <= 0) return 0;
+  return isAbsolute && ms <= EXPIRY_MS_MAX ? { unixMs: ms } : Math.min(ms, TTL_MS_MAX);
 }
 
 export function invalidExpiry(command: string): ReplyError {
@@ -91,6 +94,6 @@ export function invalidExpiry(command: string): ReplyError {
 export function toBlockMs(arg: string | undefined): number {
   const timeoutMs = toInteger(arg, "ERR timeout is not an integer or out of range");
   if (timeoutMs < 0) fail("timeout is negative");
-  if (timeoutMs + Date.now() >= 2 ** 63) fail("timeout is out of range");
+  if (timeoutMs + ROUGHLY_NOW_MS >= 2 ** 63) fail("timeout is out of range");
   return timeoutMs;
 }
