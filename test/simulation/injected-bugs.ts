@@ -130,6 +130,8 @@ const CONNECTION_BUGS = {
   "draws-clients": "a node that cannot serve sends Sentinel clients to itself, and keeps them",
   "invalidation-overtakes": "an invalidation may reach a client before the reply that it outdates",
   "silence-unflushed": "a node that no longer hears from a leader lets clients keep their caches",
+  "lost-write-counted": "WAIT counts the followers of a leader that has lost the client's write",
+  "own-wall-clock": "the client's node decides by its own clock that a Unix time has passed",
 } satisfies Descriptions;
 
 /** Bugs in how the group clock counts the time for which the whole group was down. */

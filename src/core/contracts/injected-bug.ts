@@ -94,6 +94,8 @@ export type InjectedBug =
   | "draws-clients"
   | "invalidation-overtakes"
   | "silence-unflushed"
+  | "lost-write-counted"
+  | "own-wall-clock"
   | "one-report"
   | "largest-report"
   | "stale-report"

@@ -225,9 +225,11 @@ export class TransactionRequest implements Request {
     assignVersion(results, earlier === undefined ? outcome.version : earlier.version);
     if (earlier !== undefined) {
       const { version, required } = earlier;
-      this.#answer.resolve({ version, results, acks: required, required, replayed: true });
+      const acks = this.#acksUpTo(this.#leader.sequence, required);
+      this.#answer.resolve({ version, results, acks, required, replayed: true });
     } else if (this.#wrote) {
-      const { version, acks, required } = outcome;
+      const { version, required } = outcome;
+      const acks = this.#acksUpTo(version?.sequence ?? 0, outcome.acks);
       this.#answer.resolve({ version, results, acks, required });
     } else {
       this.#answer.resolve(this.#unwritten(outcome));
@@ -238,6 +240,11 @@ export class TransactionRequest implements Request {
     this.timing?.stop(this.#leader.monotonicMs());
     if (this.#recovery === undefined) this.#answer.reject(error);
     else this.#answer.resolve(this.#recovery.recover(error));
+  }
+
+  /** Followers acknowledge out of order, but WAIT needs those that have the earlier writes too. */
+  #acksUpTo(sequence: number, acks: number): number {
+    return this.versioned ? acks : Math.min(acks, this.#leader.holdersOf(sequence));
   }
 
   #unwritten({ acks, required }: RequestOutcome): TransactionAnswer {

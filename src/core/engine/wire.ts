@@ -20,6 +20,7 @@ import {
 } from "#base/codec.ts";
 import { COLLECTION_TYPES } from "#base/collection-types.ts";
 import { tryParse } from "#base/json-text.ts";
+import type { HoldersQuestion } from "../contracts/requests/holders.ts";
 import {
   FAILURES,
   type Operation,
@@ -228,11 +229,14 @@ const ATTEMPT = optional(
 );
 const COLLECTION_TYPE = oneOf(COLLECTION_TYPES);
 const TIMEOUT = optional(NUMBER);
+/** It follows an empty list of awaited keys, at which a node of 0.7 closes the link. */
+const HOLDERS = fields<HoldersQuestion>({ partition: COUNT, upTo: COUNT, seen: TEXT });
 
 export const WAIT: Codec<Wait> = {
-  write(to, { call, awaited, type, timeoutMs, attempt }) {
+  write(to, { call, awaited, holders, type, timeoutMs, attempt }) {
     CALL_HANDLERS.call.codec.write(to, call);
     KEYS.write(to, awaited);
+    if (holders !== undefined) HOLDERS.write(to, holders);
     COLLECTION_TYPE.write(to, type);
     TIMEOUT.write(to, Number.isFinite(timeoutMs) ? timeoutMs : undefined);
     ATTEMPT.write(to, attempt);
@@ -240,12 +244,13 @@ export const WAIT: Codec<Wait> = {
   read(from) {
     const call = CALL_HANDLERS.call.codec.read(from);
     const awaited = KEYS.read(from);
+    const holders = awaited.length === 0 ? HOLDERS.read(from) : undefined;
     const keys = new Set(call.keys);
-    if (call.script || awaited.length === 0 || !awaited.every((key) => keys.has(key))) {
+    if (call.script || !awaited.every((key) => keys.has(key))) {
       throw new FrameError("a wait is malformed");
     }
     const type = COLLECTION_TYPE.read(from);
     const timeoutMs = TIMEOUT.read(from) ?? Number.POSITIVE_INFINITY;
-    return { call, awaited, type, timeoutMs, attempt: ATTEMPT.read(from) };
+    return { call, awaited, holders, type, timeoutMs, attempt: ATTEMPT.read(from) };
   },
 };

@@ -124,7 +124,7 @@ export class Service {
   };
 
   block(wait: Wait): Waiting {
-    const partition = this.#partitionOfAll(transactionOf(wait.call));
+    const partition = wait.holders?.partition ?? this.#partitionOfAll(transactionOf(wait.call));
     if (this.#waits !== undefined) return this.#waits.start(partition, wait);
     const leader = this.#node.groups.get(partition)?.leader;
     if (leader === undefined) throw this.#topology.notLeader(partition);

@@ -44,7 +44,8 @@ export interface MachineWorld {
 export abstract class Machine<P extends Process = Process, W extends MachineWorld = MachineWorld> {
   readonly slot: number;
   readonly id: string;
-  /** How far its wall clock is from the true time. */
+  /** How far its wall clock is always ahead, and how far a fault has moved it from there. */
+  wallOffsetMs = 0;
   wallErrorMs = 0;
   protected readonly world: W;
   #process: P | undefined;
@@ -109,7 +110,7 @@ export abstract class Machine<P extends Process = Process, W extends MachineWorl
           gate,
           offsetMs: random.next() * 1_000_000,
           rate: 1 + (random.next() * 2 - 1) * world.parameters.clockDrift,
-          wallAheadMs: () => world.skippedMs + this.wallErrorMs,
+          wallAheadMs: () => world.skippedMs + this.wallOffsetMs + this.wallErrorMs,
         }),
       ),
       encoder: new FrameEncoder(),

@@ -20,6 +20,7 @@ import { Scripts } from "../redis/scripts/scripts.ts";
 import { endpointOf } from "../redis/sentinel/endpoint.ts";
 import type { Client } from "../redis/session/client.ts";
 import { Counts } from "../redis/session/counts.ts";
+import { HolderCounts } from "../redis/session/holder-counts.ts";
 import type { RedisParts } from "../redis/session/parts.ts";
 import { Tracking } from "../redis/tracking/tracking.ts";
 import { createDiscovery } from "./discovery.ts";
@@ -46,6 +47,10 @@ export function createCommands(options: CommandParts) {
   const storedFlags = () => node.groups.values().next().value?.replica.get(EVENT_FLAGS_KEY)?.value;
   const clients = new Map<number, Client>();
   const notifier = new Notifier({ ...parts, channels, clients, storedFlags });
+  const ancestryOf = (partition: number) => {
+    const record = node.groups.get(partition)?.record;
+    return record && { ...record, epoch: record.syncedEpoch, history: record.history ?? [] };
+  };
   const server = {
     service,
     peers,
@@ -58,6 +63,7 @@ export function createCommands(options: CommandParts) {
     clients,
     budgets,
     counts: new Counts(),
+    holderCounts: new HolderCounts({ service, peers, clock, ancestryOf }),
     maxValueBytes: settings.maxValueBytes,
     requestTimeoutMs: requestTimeoutOf(settings),
     scripts: new Scripts(parts),

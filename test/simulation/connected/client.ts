@@ -119,17 +119,7 @@ export class ConnectedClient {
     return new TcpConnection(port, { clock: world.clock, ip: this.#ip, latencyMs, isCut });
   }
 
-  /** Resolves to all replies, or to undefined after a timeout or the end of the connection. */
   #ask(connection: TcpConnection, commands: string): Promise<string | undefined> {
-    const { promise, resolve } = Promise.withResolvers<string | undefined>();
-    let replies = "";
-    connection.onReply = (text) => {
-      replies += text;
-      if (text === undefined) resolve(undefined);
-      else if (replies.endsWith("+PONG\r\n")) resolve(replies);
-    };
-    connection.send(`${commands}PING\r\n`);
-    const timeoutMs = this.#timeoutMs + this.slackMs;
-    return promise.finally(this.#parts.world.clock.after(timeoutMs, () => resolve(undefined)));
+    return connection.ask(commands, this.#timeoutMs + this.slackMs);
   }
 }

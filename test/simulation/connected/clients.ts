@@ -7,6 +7,7 @@ import type { ProcessOf, SimulatedWorld } from "../world/simulated-world.ts";
 import { AbandonedWrites } from "./abandoned-writes.ts";
 import { Caches } from "./caches.ts";
 import { CachingClients } from "./caching.ts";
+import { CarefulClient, type CarefulKeys } from "./careful-client.ts";
 import { ConnectedClient } from "./client.ts";
 import { openPort, type Port, type Served } from "./port.ts";
 
@@ -27,8 +28,8 @@ interface ObservedWorld<M extends NodeMachine> extends SimulatedWorld<M> {
 export interface ConnectedOptions<M extends NodeMachine> {
   readonly count: number;
   servedBy(process: ProcessOf<M>): Served;
-  /** The key of each client. */
-  keyOf(client: number): string;
+  /** A key that starts with this name. In a cluster, the number chooses its partition. */
+  keyOf(name: string, partition: number): string;
   /** The keys of the clients with caches, from `drawCachedNames`. */
   readonly cachedKeys: readonly string[];
 }
@@ -50,13 +51,30 @@ export class ConnectedClients<M extends NodeMachine = NodeMachine> {
   readonly #world: ObservedWorld<M>;
   readonly #options: ConnectedOptions<M>;
   readonly #ports = new Map<Process, Port>();
+  readonly #carefulKeys: CarefulKeys;
+  #careful: CarefulClient | undefined;
   #clients: ConnectedClient[] = [];
   #caching: CachingClients | undefined;
 
   constructor(world: ObservedWorld<M>, options: ConnectedOptions<M>) {
     this.#world = world;
     this.#options = options;
-    this.keys = Array.from({ length: options.count }, (_, client) => options.keyOf(client));
+    const { count, keyOf } = options;
+    const appended = [0, 1].map((at) => keyOf(`counted${at}`, at));
+    this.#carefulKeys = { appended, expiring: keyOf("timed", 2) };
+    const own = Array.from({ length: count }, (_, client) => keyOf(`c${client}`, 0));
+    this.keys = [...own, ...appended, this.#carefulKeys.expiring];
+  }
+
+  /** Opens the Redis ports for a client that checks WAIT and Unix times. */
+  openCareful(): CarefulClient {
+    if (this.#careful !== undefined) return this.#careful;
+    const world = this.#world;
+    const careful = new CarefulClient({ world, portOf: this.#portAt }, this.#carefulKeys);
+    for (const process of world.processes) careful.stepped(this.#portOf(process));
+    world.observers.push((process) => careful.stepped(this.#portOf(process)));
+    this.#careful = careful;
+    return careful;
   }
 
   /** Opens the Redis ports for connections with caches. */
@@ -67,14 +85,16 @@ export class ConnectedClients<M extends NodeMachine = NodeMachine> {
 
   /** The first call opens the Redis ports. Clients keep their connections after `stop`. */
   start(): void {
-    if (this.#clients.length < this.keys.length) this.#create();
+    if (this.#clients.length < this.#options.count) this.#create();
     for (const client of this.#clients) client.isWorking = true;
     this.#caching?.start();
+    if (this.#careful) this.#careful.isWorking = true;
   }
 
   stop(): void {
     for (const client of this.#clients) client.isWorking = false;
     this.#caching?.stop();
+    if (this.#careful) this.#careful.isWorking = false;
   }
 
   /** Lengthens every client's timeout by this much. */
@@ -104,7 +124,8 @@ export class ConnectedClients<M extends NodeMachine = NodeMachine> {
 
   #create(): void {
     const world = this.#world;
-    const abandoned = new AbandonedWrites(world, this.keys);
+    const own = this.keys.slice(0, this.#options.count);
+    const abandoned = new AbandonedWrites(world, own);
     const ports = () => world.processes.map((process) => this.#portOf(process));
     let names = 0;
     const parts = {
@@ -119,10 +140,11 @@ export class ConnectedClients<M extends NodeMachine = NodeMachine> {
     world.clock.every(LOOK_EVERY_MS, () => {
       for (const port of ports()) abandoned.look(port);
     });
-    this.#clients = this.keys.map(
+    this.#clients = own.map(
       (key) => new ConnectedClient(parts, createStream(world.parameters.seed, key), key),
     );
     for (const client of this.#clients) void client.run();
+    void this.openCareful().run(createStream(world.parameters.seed, "careful client"));
     const keys = this.#options.cachedKeys;
     if (keys.length === 0) return;
     const random = createStream(world.parameters.seed, "caching clients");

@@ -15,7 +15,7 @@ export function connectToGroup(world: World): ConnectedClients<Member> {
     servedBy: ({ node, forwarding }) => {
       return { node, service: forwarding, directory: groupDirectory(node) };
     },
-    keyOf: (client) => `c${client}`,
+    keyOf: (name) => name,
     cachedKeys: drawCachedNames(seed),
   });
 }

@@ -60,6 +60,19 @@ export class TcpConnection {
     this.#send(Buffer.from(text));
   }
 
+  /** Resolves to all replies, or to undefined after a timeout or the end of the connection. */
+  ask(commands: string, timeoutMs: number): Promise<string | undefined> {
+    const { promise, resolve } = Promise.withResolvers<string | undefined>();
+    let replies = "";
+    this.onReply = (text) => {
+      replies += text;
+      if (text === undefined) resolve(undefined);
+      else if (replies.endsWith("+PONG\r\n")) resolve(replies);
+    };
+    this.send(`${commands}PING\r\n`);
+    return promise.finally(this.#path.clock.after(timeoutMs, () => resolve(undefined)));
+  }
+
   close(): void {
     this.onReply = () => {};
     this.port.process.unanswered.delete(this.#died);

@@ -39,6 +39,8 @@ export const RULES = {
   served: "while a quorum is connected, every client that keeps trying is served",
   cached:
     "a tracked read is fresh, and an invalidation, a flush or a close follows its next change",
+  counted: "WAIT and WAITAOF count only followers that have every write of the connection",
+  absolute: "only the leader's wall clock decides when a key with a Unix time is gone",
   expiry: "a key or field with a TTL expires on time and never early, even across elections",
   downtime: "TTLs run while the group is down, and one wrong wall clock expires nothing early",
   evicted: "a leader removes only committed keys that have expired or that its policy may evict",

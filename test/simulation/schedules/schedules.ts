@@ -6,6 +6,7 @@
 import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 import type { Parameters } from "../parameters.ts";
 import * as caches from "./caches.ts";
+import * as careful from "./careful.ts";
 import * as collections from "./collections.ts";
 import * as elections from "./elections.ts";
 import * as files from "./files.ts";
@@ -298,6 +299,12 @@ export const SCHEDULES = {
   },
   "cache-cut-off": { finds: "silence-unflushed", needs: THREE, play: caches.cacheCutOff },
   "opted-out": { finds: undefined, needs: THREE, play: caches.optedOut },
+  "wait-after-loss": {
+    finds: "lost-write-counted",
+    needs: { ...ASYNCHRONOUS, ...SLOW_REPLICATION },
+    play: careful.waitAfterLoss,
+  },
+  "clocks-apart": { finds: "own-wall-clock", needs: THREE, play: careful.clocksApart },
   "power-fails": { finds: "file-unsynced", needs: SMALL_PAGES, play: files.powerFails },
   "purged-from-file": {
     finds: "file-revives",

@@ -13,6 +13,7 @@ import type { Clients } from "../clients.ts";
 import { CollectionClients } from "../collections/clients.ts";
 import { requestOf } from "../collections/workload.ts";
 import type { Caches } from "../connected/caches.ts";
+import type { CarefulClient } from "../connected/careful-client.ts";
 import type { ConnectedClients } from "../connected/clients.ts";
 import { GroupVictims } from "../faults/group-victims.ts";
 import { Operators } from "../faults/operators.ts";
@@ -192,6 +193,14 @@ export class Stage extends PlayStage<World, number> {
     const caches = this.#connected.openCaches();
     this.heals.push(() => caches.closeAll());
     return caches;
+  }
+
+  /** Connects the client that checks WAIT and Unix times, until the end of the schedule. */
+  connectCareful(slot: number): CarefulClient {
+    const client = this.#connected.openCareful();
+    client.connect(this.at(slot));
+    this.heals.push(() => client.close());
+    return client;
   }
 
   /** Returns the steps of a loss beyond the guarantees. The schedule must play them to the end. */

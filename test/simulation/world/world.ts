@@ -26,6 +26,7 @@ import { FaultyNetwork, type Tamper } from "./faulty-network.ts";
 import { Member } from "./member.ts";
 import { memorySettingsOf } from "./memory-limits.ts";
 import { SimulatedWorld } from "./simulated-world.ts";
+import { offsetWallClocks } from "./wall-offsets.ts";
 
 /** The key for the final progress check. It is separate so that it cannot mask a lost write. */
 export const PROBE_KEY = "probe";
@@ -116,6 +117,7 @@ export class World extends SimulatedWorld<Member> {
     this.listeners.push((message, from) => this.candidates.sent(message, from));
     this.observers.push((process) => this.candidates.stepped(process));
     this.machines = Array.from({ length: nodes }, (_, slot) => new Member(this, slot));
+    offsetWallClocks(this);
   }
 
   /** The true time, including the skipped downtime. */

@@ -61,6 +61,9 @@ export interface EndedEpoch {
   readonly last: number;
 }
 
+/** The history is stored with every group record, so it is kept short. */
+export const EPOCHS_KEPT = 16;
+
 /** Describes the data that a rolled-back node keeps until it is rebuilt. */
 export type RolledBackState = Pick<GroupRecord, "syncedEpoch" | "watermark" | "commitWatermark">;
 

@@ -186,6 +186,12 @@ export interface RedisCall {
   readonly pins?: boolean | undefined;
 }
 
+/** A step that a node asks of a leader by itself, so that no token's prefix applies. */
+export function keylessCall(args: readonly string[], writes: boolean): RedisCall {
+  const session = { protocol: 2, database: 0, script: undefined, grant: undefined } as const;
+  return { do: "call", key: "", keys: [], args, writes, ...session };
+}
+
 /** Why an operation had no effect. The rest of its transaction still applies. */
 export const FAILURES = ["skipped", "no number", "overflow", "too large", "wrong type"] as const;
 

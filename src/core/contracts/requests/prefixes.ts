@@ -91,6 +91,8 @@ export interface DeletePrefixOptions {
   readonly signal: StopSignal;
   /** Called after each batch with the number of keys deleted so far. It may throw to stop. */
   readonly onProgress?: ((deleted: number) => void) | undefined;
+  /** Called after each batch that has deleted keys, in this epoch or a later one. */
+  readonly onWrite?: (partition: number, epoch: number) => void;
 }
 
 /** How far a prefix delete has come in one partition. Entries after its start are new. */

@@ -166,6 +166,7 @@ export interface TransactionAnswer {
   readonly version: Version | null;
   /** One result per operation, in order. */
   readonly results: readonly OperationResult[];
+  /** For an unversioned transaction, only the followers that have all earlier writes count. */
   readonly acks: number;
   readonly required: number;
   /** Set if it wrote nothing. */

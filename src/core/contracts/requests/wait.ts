@@ -2,6 +2,7 @@
 
 import type { CollectionType } from "#base/collection-types.ts";
 import { refusal } from "#base/errors.ts";
+import type { HoldersQuestion } from "./holders.ts";
 import type { RedisCall } from "./operations.ts";
 import type { Origin } from "./origin.ts";
 import type { SlotAttempt } from "./retry-slot.ts";
@@ -15,6 +16,8 @@ export interface Wait {
   readonly type: CollectionType;
   /** Infinite for none. With 0 it is tried once. */
   readonly timeoutMs: number;
+  /** Set if it awaits followers instead of keys. Its call is then never run. */
+  readonly holders?: HoldersQuestion | undefined;
   readonly origin?: Origin | undefined;
   /** Set by the router. Without it, nothing is recorded, and a lost answer can't be repeated. */
   readonly attempt?: Attempt | undefined;

@@ -23,6 +23,7 @@ import type { Replica } from "../../entries/replica.ts";
 import type { Holding } from "../holding.ts";
 import { memberIsChanging } from "../membership/refusals.ts";
 import { BarrierAnswers } from "./barrier-answers.ts";
+import { HolderWaits } from "./holder-waits.ts";
 import { Joining } from "./joining.ts";
 import { Leader } from "./leader.ts";
 import type { GroupLeaderOptions, Leadership } from "./leadership.ts";
@@ -30,6 +31,7 @@ import { MemberChanges } from "./member-changes.ts";
 import { PageSender } from "./page-sender.ts";
 import { LeaderProposer } from "./proposer.ts";
 import type { WantedQuorum } from "./quorum-change.ts";
+import { handingOver } from "./refusals.ts";
 import { Sender } from "./sender.ts";
 
 /** Approximate size of one catch-up page, in UTF-16 code units. */
@@ -47,6 +49,7 @@ export class GroupLeader {
   /** Runs the requests of clients. */
   readonly engine: Engine;
   readonly memberChanges: MemberChanges;
+  readonly holderWaits: HolderWaits;
   readonly #options: GroupLeaderOptions;
   readonly #leader: Leader<Waiter>;
   readonly #proposer: LeaderProposer;
@@ -78,6 +81,7 @@ export class GroupLeader {
     const onRemoved = (index: number) => this.#proposer.memory.peerDown(index);
     this.#joining = new Joining({ ...parts, sender, pages }, onRemoved);
     this.memberChanges = new MemberChanges({ ...parts, sender }, this.#joining);
+    this.holderWaits = new HolderWaits(parts, () => this.confirmLeadership());
     this.#barriers = new BarrierAnswers({ ...parts, sender });
   }
 
@@ -260,6 +264,7 @@ export class GroupLeader {
     }
     this.#sender.purge.tick();
     this.memberChanges.tick();
+    this.holderWaits.check();
     if (!this.#sender.quiet) {
       this.#sender.requestHeartbeat();
     }
@@ -278,6 +283,7 @@ export class GroupLeader {
   end(why: "stops" | "deposed"): void {
     this.#pages.stop();
     this.#proposer.end(why);
+    this.holderWaits.end(handingOver);
     this.#sender.stop();
   }
 
@@ -293,6 +299,7 @@ export class GroupLeader {
     this.#options.changed();
     this.#proposer.markIndeterminate("followers lost", this.#leader.left(index));
     this.#proposer.memory.peerDown(index);
+    this.holderWaits.check();
   }
 
   message(index: number, message: AnswerMessage): void {
@@ -340,6 +347,7 @@ export class GroupLeader {
       default:
         break;
     }
+    this.holderWaits.check();
   }
 
   #onAcknowledge(index: number, { ack, receivedBytes }: AcknowledgeMessage): void {

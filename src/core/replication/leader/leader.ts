@@ -145,7 +145,7 @@ export class Leader<Waiter> {
   get availableCount(): number {
     let count = 0;
     for (const follower of this.#followers) {
-      if (isPresent(follower) && !follower.behind) {
+      if (follower.isPresent && !follower.behind) {
         count += 1;
       }
     }
@@ -154,7 +154,7 @@ export class Leader<Waiter> {
 
   /** Like `availableCount`, but includes followers that are paused because their queue is full. */
   get presentCount(): number {
-    return this.#followers.filter(isPresent).length;
+    return this.#followers.filter(({ isPresent }) => isPresent).length;
   }
 
   /** Every follower has everything up to this sequence number, and nothing older is in flight. */
@@ -226,9 +226,13 @@ export class Leader<Waiter> {
   }
 
   /** Returns how many counting followers have everything up to this sequence number. */
-  holdersOf(sequence: number, only = (_index: number) => true): number {
-    const holds = (each: Progress) => isPresent(each) && each.watermark >= sequence;
-    return this.#followers.filter((each, index) => holds(each) && only(index)).length;
+  holdersOf(sequence: number, only?: (index: number) => boolean): number {
+    let count = 0;
+    for (let index = 0; index < this.#followers.length; index++) {
+      const { isPresent, watermark } = this.#progress(index);
+      if (isPresent && watermark >= sequence && (only?.(index) ?? true)) count += 1;
+    }
+    return count;
   }
 
   isCommitted(sequence: number): boolean {
@@ -437,7 +441,7 @@ export class Leader<Waiter> {
     if (outgoing && outgoing.followers.filter(hasAnswered).length < outgoing.required) {
       return 0;
     }
-    return 1 + this.#followers.filter((each) => isPresent(each) && each.round >= round).length;
+    return 1 + this.#followers.filter((each) => each.isPresent && each.round >= round).length;
   }
 
   /**
@@ -540,9 +544,4 @@ export class Leader<Waiter> {
     invariant(progress !== undefined, "the index belongs to a follower of this group");
     return progress;
   }
-}
-
-/** Whether the follower can acknowledge a write, now or once its queue has drained. */
-function isPresent(follower: Progress): boolean {
-  return !follower.learner && follower.connected && follower.synced;
 }

@@ -133,6 +133,11 @@ export class Progress {
     return this.#replica === "synced";
   }
 
+  /** Whether it can acknowledge a write, now or once its queue has drained. */
+  get isPresent(): boolean {
+    return !this.learner && this.connected && this.synced;
+  }
+
   /** Whether new entries are withheld because it cannot keep up. */
   get behind(): boolean {
     const state = this.#state;

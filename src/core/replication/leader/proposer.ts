@@ -116,7 +116,8 @@ export class LeaderProposer implements Proposer {
 
   holdersOf(sequence: number, onDisk = false): number {
     const { leader, links } = this.#parts;
-    return leader.holdersOf(sequence, (index) => !onDisk || hasDisk(links.peers[index]?.peer));
+    if (!onDisk) return leader.holdersOf(sequence);
+    return leader.holdersOf(sequence, (index) => hasDisk(links.peers[index]?.peer));
   }
 
   get levelPending(): KvError | undefined {

@@ -4,11 +4,8 @@
  */
 
 import { maxOf, minOf } from "#base/arrays.ts";
-import type { EndedEpoch } from "../../contracts/protocol/group-record.ts";
+import { type EndedEpoch, EPOCHS_KEPT } from "../../contracts/protocol/group-record.ts";
 import type { VoteState } from "../../contracts/protocol/replica-state.ts";
-
-/** The history is stored with every group record, so it is kept short. */
-const EPOCHS_KEPT = 16;
 
 /** The epoch of a state, and the earlier ones that it derives from, oldest first. */
 export interface Lineage {

@@ -179,7 +179,9 @@ export class RoutedWait implements Waiting {
 
   #retry(): void {
     this.#attempt = undefined;
-    if (!this.#endIfOver()) this.#room.pause(this);
+    // The caller must learn that nobody vouches for the holders that it has seen.
+    if (this.#wait.holders?.seen) this.#end(undefined);
+    else if (!this.#endIfOver()) this.#room.pause(this);
   }
 
   #endIfOver(): boolean {
@@ -222,6 +224,7 @@ export class RoutedWait implements Waiting {
 
 /** Starts one attempt at this node's leadership. Throws if it is refused. */
 export function blockHere(leader: GroupLeader, wait: Wait, topology: Topology): Waiting {
+  if (wait.holders !== undefined) return leader.holderWaits.start(wait.holders);
   if (topology.admitWrite() !== undefined) throw PAUSED;
   return leader.engine.block(wait);
 }

@@ -22,7 +22,7 @@ export interface DeleteTarget {
 /** See KvService.deletePrefix. */
 export async function deletePrefix(
   { clock, partitions, deleteBatch }: DeleteTarget,
-  { prefix, signal, onProgress }: DeletePrefixOptions,
+  { prefix, signal, onProgress, onWrite }: DeletePrefixOptions,
 ): Promise<number> {
   const slice = clock.scheduler.slice(signal);
   const errors: unknown[] = [];
@@ -36,6 +36,7 @@ export async function deletePrefix(
         if (errors.length > 0) return;
         const batch = await deleteBatch(step);
         deleted += batch.deleted;
+        if (batch.deleted > 0 && step.cursor) onWrite?.(step.partition, step.cursor.epoch);
         if (batch.next !== null) steps.push({ ...step, cursor: batch.next });
         onProgress?.(deleted);
       } catch (error) {

@@ -3,12 +3,10 @@
 import { KvError } from "#base/errors.ts";
 import type { Wait } from "#core/contracts/requests/wait.ts";
 import { callOf } from "../commands/toolkit/plans.ts";
-import { errorReply, isUnavailable } from "../resp/errors.ts";
+import { errorReply, isUnavailable, UNBLOCKED } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { fromBytes, nil, type Reply } from "../resp/reply.ts";
 import { type Blocking, type Client, notAdmitted, type ViewCommand } from "../session/client.ts";
-
-const UNBLOCKED = "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n";
 
 /** Sets `client.unblock` until the reply is known. A `timeoutMs` of 0 means none. */
 export function block(command: ViewCommand, args: Args, timeoutMs: number, client: Client) {
@@ -35,6 +33,7 @@ async function blocked(wait: Wait, pins: boolean, client: Client): Promise<Reply
     return unserved(client);
   } catch (error) {
     if (!(error instanceof KvError)) throw error;
+    client.keyspace.writes.failed(error);
     if (client.ended) return hangUp(client);
     if (wait.call.writes && isUnavailable(error)) client.writeRefused();
     if (client.unblockedBy && error.outcome === "refused") return unserved(client);
@@ -54,6 +53,10 @@ function unserved({ unblockedBy, protocol }: Client): Reply {
 async function replyTo(wait: Wait, client: Client): Promise<string | undefined> {
   const waiting = client.keyspace.service.block(wait);
   client.unblock = () => waiting.cancel();
+  // XREADGROUP creates its consumer even if it then gets nothing.
+  if (wait.type === "stream" && wait.call.writes) {
+    client.keyspace.writes.addUnseen(client.keyspace.partitionOf(wait.call.key));
+  }
   const answer = await waiting.answer;
   return answer && client.keyspace.served(answer).results[0]?.value;
 }

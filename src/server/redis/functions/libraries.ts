@@ -1,8 +1,9 @@
 /** Takes a change of the libraries from the client's node to every partition; see DESIGN.md. */
 import { KvError } from "#base/errors.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
-import type { RedisCall } from "#core/contracts/requests/operations.ts";
+import { keylessCall, type RedisCall } from "#core/contracts/requests/operations.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
+import type { Version } from "#core/entries/formats/version.ts";
 import { ReplyError } from "../resp/reply.ts";
 import type { ResultOf, Step } from "./leader-steps.ts";
 import { checkLibraryBytes, type Library } from "./library.ts";
@@ -18,11 +19,15 @@ export interface LibraryChange {
   readonly text: string;
 }
 
+type OnWrite = (partition: number, version: Version) => void;
+
 export class Libraries {
   readonly #service: KvService;
+  readonly #onWrite: OnWrite | undefined;
 
-  constructor(service: KvService) {
+  constructor(service: KvService, onWrite?: OnWrite) {
     this.#service = service;
+    this.#onWrite = onWrite;
   }
 
   async list(partition = FIRST, withSources = true): Promise<Library[]> {
@@ -71,15 +76,15 @@ export class Libraries {
 
   async #run<Name extends Step>(partition: number, step: Name, args: string[]) {
     const transaction = { ...transactionOf(callOfStep(step, args)), partition };
-    return resultOf<Name>((await this.#service.execute(transaction)).results[0]?.value);
+    const { version, results } = await this.#service.execute(transaction);
+    if (version !== null) this.#onWrite?.(partition, version);
+    return resultOf<Name>(results[0]?.value);
   }
 }
 
 /** The leader finds the steps as the `evaluate` of FUNCTION LOAD. */
 export function callOfStep(step: Step, stepArgs: readonly string[]): RedisCall {
-  const args = ["FUNCTION", "LOAD", step, ...stepArgs];
-  const session = { protocol: 2, database: 0, script: undefined, grant: undefined } as const;
-  return { do: "call", key: "", keys: [], args, writes: step !== "list", ...session };
+  return keylessCall(["FUNCTION", "LOAD", step, ...stepArgs], step !== "list");
 }
 
 export function resultOf<Name extends Step>(reply = "null"): ResultOf<Name> {

@@ -12,6 +12,7 @@ const CODES: Partial<Record<ErrorCode, string>> = {
   out_of_memory: "OOM",
 };
 
+export const UNBLOCKED = "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n";
 export const WRONG_TYPE = "WRONGTYPE Operation against a key holding the wrong kind of value";
 
 /** Whether the error fails only its command. Others refuse the whole transaction or script. */

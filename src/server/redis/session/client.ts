@@ -241,7 +241,7 @@ export class Client implements Session {
   ended = false;
   /** No reply can reach it any more, so only its writes are run. */
   closed = false;
-  /** Set while it is blocked on keys. Cancels the wait. */
+  /** Set while it is blocked on keys or in WAIT. Cancels the wait. */
   unblock: (() => void) | undefined;
   /** How CLIENT UNBLOCK has asked that wait to end. */
   unblockedBy: "timeout" | "error" | undefined;

@@ -3,10 +3,10 @@
  * FreshReads, and tracks its writes for WAIT.
  */
 
-import { minOf } from "#base/arrays.ts";
 import { KvError, refusal, withOutcome } from "#base/errors.ts";
 import type { Account } from "#base/scheduling/scheduler.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
+import { INJECTED_BUG } from "#core/contracts/injected-bug.ts";
 import type { KeyService, ListPage } from "#core/contracts/interfaces/service.ts";
 import type { Operation, OperationResult } from "#core/contracts/requests/operations.ts";
 import type { Origin } from "#core/contracts/requests/origin.ts";
@@ -31,7 +31,9 @@ import { databaseService } from "../../contracts/database-service.ts";
 import { isUnavailable } from "../resp/errors.ts";
 import { ARG_OVERHEAD_BYTES } from "../resp/parser.ts";
 import { amended } from "../scripts/amended.ts";
+import { judgeTimesHere } from "./bug-effects.ts";
 import type { FreshReads } from "./fresh-reads.ts";
+import { OwnWrites } from "./own-writes.ts";
 import type { RedisParts } from "./parts.ts";
 import type { ReplyRoom } from "./reply-memory.ts";
 import { ALLOWS, type Modes } from "./shortcuts.ts";
@@ -63,26 +65,21 @@ interface Owner extends Modes {
 }
 
 const NO_CONDITIONS: readonly Condition[] = [];
-const NO_PARTITIONS: readonly number[] = [];
 
 export class Keyspace {
   /** Restricted to the prefix of the connection's token, if it has one. */
   service: KeyService;
   /** The waits of the command in progress. */
   readonly timing: Timing;
-  /** The fewest acknowledgements that any of its writes had. Undefined before the first. */
-  acks: number | undefined;
+  readonly writes: OwnWrites;
   readonly #parts: RedisParts;
   readonly #reads: FreshReads;
   readonly #room: ReplyRoom;
   readonly #owner: Owner;
-  /** The sequence number of the connection's last write to each partition. */
-  readonly #written = new Map<number, number>();
-  /** The partitions that it has flushed, until `#written` covers that. */
-  #flushed = NO_PARTITIONS;
 
   constructor(parts: RedisParts, owner: Owner) {
     this.timing = new Timing(owner.controls.origin);
+    this.writes = new OwnWrites(parts.clock);
     this.#owner = owner;
     this.#room = owner.room;
     this.#parts = parts;
@@ -184,7 +181,7 @@ export class Keyspace {
     const error = errors.find(({ outcome }) => outcome !== "refused") ?? errors[0];
     if (!(error instanceof KvError) || !results.some(({ existed }) => existed)) throw error;
     const message = `Only some of the keys were deleted: ${error.message}`;
-    throw new KvError({ code: error.code, message, outcome: "indeterminate" });
+    throw this.writes.failed(new KvError({ code: error.code, message, outcome: "indeterminate" }));
   }
 
   /** Returns preconditions that hold as long as these keys are unchanged. */
@@ -229,7 +226,7 @@ export class Keyspace {
     const reads = this.#reads;
     await this.passBarrier();
     if (reads.isBehind) {
-      const { span } = await this.#askLeader(0, this.timing);
+      const { span } = await this.#askLeader();
       if (span) reads.expect(span.to);
     }
     await reads.caughtUp();
@@ -239,21 +236,18 @@ export class Keyspace {
 
   /** Deletes the keys of a database that the token may access. Resolves to their number. */
   deleteAll(database: number): Promise<number> {
-    const options = { prefix: "", origin: this.timing.origin, signal: UNSTOPPABLE };
+    const onWrite = (partition: number, epoch: number) =>
+      this.writes.add(partition, { epoch, sequence: Number.POSITIVE_INFINITY });
+    const options = { prefix: "", origin: this.timing.origin, signal: UNSTOPPABLE, onWrite };
     return databaseService(this.service, database).deletePrefix(options);
   }
 
-  /** Makes later reads, and WAIT, cover the writes of `deleteAll`, which reports no version. */
+  /** Makes later reads cover the writes of `deleteAll`, which reports no version. */
   async deletedAll(): Promise<void> {
-    this.acks = 0;
-    const { partitioned } = this.#parts.service;
-    if (partitioned !== undefined) {
-      // A worker reads at the primaries, so only WAIT needs their positions.
-      this.#flushed = Array.from({ length: partitioned.countPartitions() }, (_, at) => at);
-      return;
-    }
+    // A worker reads at the primaries.
+    if (this.#parts.service.partitioned !== undefined) return;
     this.#reads.expect("unknown");
-    const { span, node } = await this.#askLeader(0, this.timing);
+    const { span, node } = await this.#askLeader();
     if (span) this.#wrote(0, span.to, 0, node);
   }
 
@@ -265,30 +259,9 @@ export class Keyspace {
     return promise.then(() => this.timing.stop(performance.now()));
   }
 
-  /** The partitions that it has written to, each with a sequence number that covers its writes. */
-  async lastWrites(): Promise<[partition: number, upTo: number][]> {
-    const [written, flushed] = [this.#written, this.#flushed];
-    const cover = async (partition: number) => {
-      const { span } = await this.#askLeader(partition, undefined);
-      written.set(partition, Math.max(written.get(partition) ?? 0, span?.to.sequence ?? 0));
-    };
-    await Promise.all(flushed.map(cover));
-    if (this.#flushed === flushed) this.#flushed = NO_PARTITIONS;
-    // Before the connection's first write, every synced follower counts.
-    return written.size > 0 ? [...written] : [[0, 0]];
-  }
-
-  /** Counts the followers that now have all of the connection's writes. */
-  async countHolders(): Promise<number> {
-    const written = await this.lastWrites();
-    const asked = written.map(([partition, upTo]) => this.#askLeader(partition, undefined, upTo));
-    return minOf((await Promise.all(asked)).map(({ acks }) => acks));
-  }
-
   /** Runs an empty transaction. It reveals no data, so the token's scope does not apply. */
-  #askLeader(partition: number, timing: Timing | undefined, holdersOf?: number) {
-    const empty = { ...transactionOf([]), partition, holdersOf };
-    return this.#readAtLeader(empty, timing, this.#parts.service);
+  #askLeader() {
+    return this.#readAtLeader(transactionOf([]), this.timing, this.#parts.service);
   }
 
   /** Times one of a command's parallel requests. The command has the waits of the last to end. */
@@ -315,6 +288,7 @@ export class Keyspace {
     transaction.bytesMax = Math.min(TOUCHED_BYTES_MAX, bytesMax);
     // Routing shares only the transactions that name no client.
     if (!ALLOWS.sharedWrite(this.#owner)) transaction.client = this.#owner.id;
+    if (INJECTED_BUG === "own-wall-clock") judgeTimesHere(operations, this.#parts.clock);
     const retry = async (error: unknown) => {
       if (mayGrow && isTouchesTooMuch(error)) {
         await room.grow();
@@ -336,15 +310,16 @@ export class Keyspace {
 
   #changed(answer: TransactionAnswer, beganAtMs: number, writes = 1): TransactionAnswer {
     const ms = performance.now() - beganAtMs;
-    for (let left = writes; left > 0; left--) this.#parts.meter.writeAcknowledged(ms, answer.acks);
-    return this.served(answer);
+    const acks = Math.max(answer.acks, answer.required);
+    for (let left = writes; left > 0; left--) this.#parts.meter.writeAcknowledged(ms, acks);
+    return this.served(answer, answer.acks);
   }
 
   /** Makes later reads, and WAIT, cover a request. Unlike a write, a blocked one is not timed. */
-  served(answer: TransactionAnswer): TransactionAnswer {
-    const { version, acks, node, results, span } = answer;
+  served(answer: TransactionAnswer, holders = 0): TransactionAnswer {
+    const { version, node, results, span } = answer;
     const key = results[0]?.key || (results.find((result) => result.key !== "")?.key ?? "");
-    if (version !== null) this.#wrote(this.partitionOf(key), version, acks, node);
+    if (version !== null) this.#wrote(this.partitionOf(key), version, holders, node);
     else if (node === undefined) this.#reads.expect(undefined);
     else this.#reads.expect(span?.to ?? "unknown");
     return answer;
@@ -371,10 +346,9 @@ export class Keyspace {
   }
 
   /** `node` is the leader's name if the write was forwarded. */
-  #wrote(partition: number, written: Version, acks: number, node: string | undefined): void {
-    this.#written.set(partition, written.sequence);
+  #wrote(partition: number, written: Version, holders: number, node: string | undefined): void {
+    this.writes.add(partition, written, holders);
     this.#owner.tracker?.wrote();
-    this.acks = Math.min(acks, this.acks ?? acks);
     this.#reads.expect(node === undefined ? undefined : written);
   }
 
@@ -383,7 +357,7 @@ export class Keyspace {
     const ms = performance.now() - beganAtMs;
     for (let left = writes; left > 0; left--) this.#parts.meter.writeFailed(ms, error);
     if (isUnavailable(error)) this.#owner.writeRefused();
-    return error;
+    return this.writes.failed(error);
   }
 }
 

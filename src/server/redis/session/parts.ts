@@ -15,6 +15,7 @@ import type { Scripts } from "../scripts/scripts.ts";
 import type { Discovery } from "../sentinel/discovery.ts";
 import type { Tracking } from "../tracking/tracking.ts";
 import type { Counts } from "./counts.ts";
+import type { HolderCounts } from "./holder-counts.ts";
 
 /** A leader runs commands with these, even if it has no Redis port. */
 export interface LeaderCommandParts {
@@ -28,6 +29,7 @@ export interface LeaderCommandParts {
   readonly tracking: Tracking;
   readonly discovery: Discovery;
   readonly counts: Counts;
+  readonly holderCounts: HolderCounts;
   readonly stalls: ReadStalls;
   readonly clock: ProcessClock;
   /** The executable's version. */

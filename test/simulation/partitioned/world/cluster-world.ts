@@ -32,6 +32,7 @@ import type { Rule } from "../../invariants/violation.ts";
 import { Upgrades } from "../../upgrades.ts";
 import { FaultyNetwork } from "../../world/faulty-network.ts";
 import { SimulatedWorld } from "../../world/simulated-world.ts";
+import { offsetWallClocks } from "../../world/wall-offsets.ts";
 import { Decisions } from "../invariants/decisions.ts";
 import { describeCluster } from "../invariants/describe-cluster.ts";
 import { Leaderships } from "../invariants/leaderships.ts";
@@ -103,7 +104,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
       count: drawConnected(seed),
       servedBy: (process) => this.#servedBy(process),
       cachedKeys: this.keys.cached,
-      keyOf: (client) => keyOf(`c${client}`, 0, partitions),
+      keyOf: (name, at) => keyOf(name, at % partitions, partitions),
     });
     this.decisions = new Decisions((rule, message) => this.broken(rule, message));
     this.machines = Array.from({ length: workers }, (_, slot) => new WorkerMachine(this, slot));
@@ -115,6 +116,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
         return upgrades.levelMaxAt(workers);
       },
     });
+    offsetWallClocks(this);
     this.#checkers = Array.from({ length: partitions }, (_, partition) =>
       this.#createCheckers(partition),
     );

@@ -3,18 +3,21 @@
  * write before it confirms it. So they block only for more followers.
  */
 import { minOf } from "#base/arrays.ts";
-import { atMost, delay } from "#base/clock.ts";
-import { KvError } from "#base/errors.ts";
+import type { Cancel } from "#base/clock.ts";
 import type { View } from "#core/engine/view.ts";
+import { UNBLOCKED } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, fail, integer, type Reply } from "../../resp/reply.ts";
 import type { Client, Session } from "../../session/client.ts";
+import { type Count, NOBODY } from "../../session/holder-counts.ts";
+import { Written } from "../../session/own-writes.ts";
 import { toBlockMs, toCount, toInteger } from "../toolkit/arguments.ts";
-import { evaluateAtLeader } from "../toolkit/at-leader.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 
-/** The longest pause between polls. The pause doubles each time. */
-const PAUSE_MS_MAX = 50;
+/** However short its timeout is, a command waits this long for the leaders' first counts. */
+const FIRST_COUNT_MS = 500;
+/** A timer with a longer delay would fire at once. */
+const DELAY_MS_MAX = 2 ** 31 - 1;
 const NO_DISK = "WAITAOF cannot be used when numlocal is set but appendonly is disabled.";
 
 export const WAITS = inGroup("generic", {
@@ -41,6 +44,7 @@ export const WAITS = inGroup("generic", {
     ...atNode(4, (args, client) => waitForDisks(args, client, true), {
       slowOnPurpose: true,
       runInMulti: (args, client) => waitForDisks(args, client, false),
+      // For the nodes that poll, as all do while one runs 0.7.
       evaluate: ([, sequence], { server }, view) =>
         `${Number(server.durable)} ${view.holdersOf(toInteger(sequence), true)}`,
       inScript: waitForDisksInScript,
@@ -74,68 +78,92 @@ function parseWaitForDisks([, local, followers, timeout]: Args, { server }: Sess
 
 function wait(args: Args, client: Client, blocks: boolean): Reply | Promise<Reply> {
   const { wanted, timeoutMs } = parseWait(args);
-  const { acks } = client.keyspace;
-  if (acks !== undefined && acks >= wanted) return integer(acks);
-  let holders = acks ?? 0;
-  const count = async () => {
-    holders = Math.max(holders, (await client.keyspace.countHolders().catch(ignoreRefusal)) ?? 0);
-  };
-  const ended = blocks
-    ? block(client, { count, isDone: () => holders >= wanted, timeoutMs })
-    : atMost(client.server.clock, PAUSE_MS_MAX, count());
-  return ended.then(() => integer(holders));
+  const { writes } = client.keyspace;
+  const known = writes.isInDoubt ? undefined : writes.recentHolders();
+  if (known !== undefined && known >= wanted) return integer(known);
+  const isEnough = ({ followers }: Total) => followers >= wanted;
+  const counting = count(client, { onDisk: false, blocks, timeoutMs, isEnough });
+  return counting.then((total) => (total ? integer(total.followers) : UNBLOCKED));
 }
 
 async function waitForDisks(args: Args, client: Client, blocks: boolean): Promise<Reply> {
   const { leaders, wanted, timeoutMs } = parseWaitForDisks(args, client);
-  let [local, holders, isCounted] = [0, 0, false];
-  const count = async () => {
-    const counts = await countDisks(client).catch(ignoreRefusal);
-    if (counts !== undefined) [local, holders] = [counts.local, Math.max(holders, counts.holders)];
-    isCounted ||= counts !== undefined || leaders === 0;
-  };
-  const isDone = () => isCounted && (holders >= wanted || local < leaders);
-  await (blocks ? block(client, { count, isDone, timeoutMs }) : count());
-  if (isCounted && local < leaders) fail(NO_DISK);
-  return array([local, holders].map(integer));
+  const lacksDisk = ({ local }: Total) => leaders > 0 && local === false;
+  const isEnough = (total: Total) =>
+    lacksDisk(total) || (total.followers >= wanted && Number(total.local ?? 0) >= leaders);
+  const total = await count(client, { onDisk: true, blocks, timeoutMs, isEnough });
+  if (total === undefined) return UNBLOCKED;
+  if (lacksDisk(total)) fail(NO_DISK);
+  return array([total.local ?? false, total.followers].map(integer));
 }
 
 /** The lowest counts among the partitions that the connection has written to. */
-async function countDisks({ server, keyspace }: Client) {
-  const asked = (await keyspace.lastWrites()).map(([partition, upTo]) =>
-    evaluateAtLeader(server, partition, { args: ["WAITAOF", `${upTo}`, "", ""], writes: false }),
-  );
-  const answers = await Promise.all(asked);
-  const lowest = (at: number) => minOf(answers.map((answer) => Number(answer.split(" ")[at])));
-  return { local: lowest(0), holders: lowest(1) };
-}
+type Total = Exclude<Count, "lost">;
 
-/** Without a leader, the previous count stays. */
-function ignoreRefusal(error: unknown): undefined {
-  if (!(error instanceof KvError)) throw error;
-}
-
-interface Polling {
-  count(): Promise<void>;
-  isDone(): boolean;
+interface Goal {
+  readonly onDisk: boolean;
+  readonly blocks: boolean;
   /** 0 for none. */
   readonly timeoutMs: number;
+  isEnough(total: Total): boolean;
 }
 
-async function block(client: Client, { count, isDone, timeoutMs }: Polling): Promise<void> {
-  const { clock, counts } = client.server;
-  const deadlineMs = clock.nowMs() + (timeoutMs || Number.POSITIVE_INFINITY);
-  const leftMs = () => deadlineMs - clock.nowMs();
-  let polling: Promise<void> | undefined;
-  counts.blocked += 1;
-  try {
-    for (let pauseMs = 0.5; ; pauseMs = Math.min(PAUSE_MS_MAX, 2 * pauseMs)) {
-      polling ??= count().then(() => (polling = undefined));
-      await atMost(clock, PAUSE_MS_MAX, polling);
-      if (isDone() || leftMs() <= 0 || client.ended) return;
-      await delay(clock, Math.min(pauseMs, leftMs()));
-    }
-  } finally {
-    counts.blocked -= 1;
+/** Resolves to undefined if CLIENT UNBLOCK has asked for an error. */
+async function count(client: Client, goal: Goal): Promise<Total | undefined> {
+  const { writes } = client.keyspace;
+  const total = writes.isInDoubt ? "lost" : await block(client, goal);
+  const { unblockedBy } = client;
+  client.unblockedBy = undefined;
+  if (total !== "lost") return unblockedBy === "error" ? undefined : total;
+  writes.writeOff();
+  return NOBODY;
+}
+
+function block(client: Client, { onDisk, blocks, timeoutMs, isEnough }: Goal): Promise<Count> {
+  const { clock, counts, holderCounts } = client.server;
+  const { byPartition } = client.keyspace.writes;
+  // Before the connection's first write, every synced follower counts.
+  const partitions = byPartition.size > 0 ? [...byPartition] : [[0, new Written()] as const];
+  const known = new Map<number, Total>();
+  const { promise, resolve } = Promise.withResolvers<Count>();
+  const stops: Cancel[] = [];
+  let isOver = false;
+
+  function check(): void {
+    if (known.size < partitions.length) return;
+    const total = lowestOf([...known.values()]);
+    if (isOver || isEnough(total)) resolve(total);
   }
+  function endWithin(graceMs: number): void {
+    isOver = true;
+    check();
+    stops.push(clock.after(Math.max(0, graceMs), () => resolve(NOBODY)));
+  }
+
+  for (const [partition, written] of partitions) {
+    const counted = (count: Count) => {
+      if (count === "lost") return resolve(count);
+      known.set(partition, count);
+      check();
+    };
+    stops.push(holderCounts.watch({ partition, written, onDisk, counted }));
+  }
+  if (timeoutMs > 0 && timeoutMs <= DELAY_MS_MAX) {
+    stops.push(clock.after(timeoutMs, () => endWithin(FIRST_COUNT_MS - timeoutMs)));
+  }
+  // A client that has only stopped sending still reads the reply.
+  if (!blocks || client.ended) endWithin(FIRST_COUNT_MS);
+  else client.unblock = () => endWithin(FIRST_COUNT_MS);
+  counts.blocked += 1;
+  return promise.finally(() => {
+    counts.blocked -= 1;
+    client.unblock = undefined;
+    for (const stop of stops) stop();
+  });
+}
+
+function lowestOf(counts: readonly Total[]): Total {
+  const followers = minOf(counts.map((each) => each.followers));
+  const isUnknown = counts.some(({ local }) => local === undefined);
+  return isUnknown ? { followers } : { followers, local: counts.every(({ local }) => local) };
 }

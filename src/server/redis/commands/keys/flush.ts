@@ -47,7 +47,7 @@ async function flush(args: Args, client: Client): Promise<Reply> {
   } catch (error) {
     audit(error);
     client.writeRefused();
-    throw error;
+    throw client.keyspace.writes.failed(error);
   }
   audit();
   return OK;

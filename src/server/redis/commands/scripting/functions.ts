@@ -2,7 +2,7 @@
 import { compileGlob } from "#base/glob.ts";
 import { beyondPrefix } from "../../../security/scope.ts";
 import { runStep } from "../../functions/leader-steps.ts";
-import { callOfStep, type LibraryChange, resultOf } from "../../functions/libraries.ts";
+import { callOfStep, Libraries, type LibraryChange, resultOf } from "../../functions/libraries.ts";
 import { type Library, NAME_LENGTH_MAX } from "../../functions/library.ts";
 import { badSubcommand } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
@@ -136,9 +136,12 @@ function changing(arity: number, changeOf: (args: Args) => LibraryChange): Comma
     const { server, keyspace } = client;
     if (server.service.partitioned !== undefined) {
       const change = changeOf(args);
-      return audited(change, client, await server.libraries.change(change));
+      const { writes } = keyspace;
+      const libraries = new Libraries(server.service, (at, version) => writes.add(at, version));
+      const name = await libraries.change(change).catch((it) => Promise.reject(writes.failed(it)));
+      return audited(change, client, name);
     }
-    // In a group it is an ordinary write, which WAIT then covers.
+    // In a group it is an ordinary write.
     const plan = planHere(args, client);
     return plan.reply(await keyspace.run(plan.operations), client);
   }

@@ -3,16 +3,17 @@
 import { KvError } from "#base/errors.ts";
 import { compileGlob } from "#base/glob.ts";
 import { EVENT_FLAGS, parseEventFlags } from "#core/contracts/requests/event-flags.ts";
+import { keylessCall } from "#core/contracts/requests/operations.ts";
 import { SLOW_REQUESTS_KEPT } from "#core/contracts/requests/slow-log.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { EVENT_FLAGS_KEY } from "#core/engine/key-events.ts";
 import type { View } from "#core/engine/view.ts";
 import { DATABASES } from "#core/entries/keys/databases.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { bulk, fail, map, OK, type Reply } from "../../resp/reply.ts";
-import type { Client, Server, Session } from "../../session/client.ts";
+import type { Client, Session } from "../../session/client.ts";
 import { auditOf } from "../keys/flush.ts";
-import { evaluateAtLeader } from "../toolkit/at-leader.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { policyOf, resetStatistics } from "./info.ts";
 
@@ -70,11 +71,11 @@ function settingsOf({ server, database }: Client): Record<string, string | numbe
 }
 
 async function get(args: Args, client: Client): Promise<Reply> {
-  const { server, protocol } = client;
+  const { protocol } = client;
   const names = args.slice(2).map((arg) => arg.toLowerCase());
   const settings = settingsOf(client);
   // Dashboards send `CONFIG GET *`, which must work without a leader.
-  if (names.includes(NOTIFY)) settings[NOTIFY] = await atLeader(server, FIRST);
+  if (names.includes(NOTIFY)) settings[NOTIFY] = await atLeader(client, FIRST);
   const patterns = names.map((name) => compileGlob(name));
   const asked = Object.entries(settings).filter(([name]) => patterns.some((fits) => fits(name)));
   return map(protocol, Object.fromEntries(asked.map(([name, is]) => [name, bulk(String(is))])));
@@ -109,22 +110,25 @@ async function setEventFlags(letters: string, client: Client): Promise<Reply> {
   const others = Array.from({ length: count - 1 }, (_, at) => at + 1);
   const audit = auditOf("CONFIG SET", client, { [NOTIFY]: flags });
   try {
-    await Promise.all(others.map((partition) => atLeader(server, partition, flags)));
-    await atLeader(server, FIRST, flags);
+    await Promise.all(others.map((partition) => atLeader(client, partition, flags)));
+    await atLeader(client, FIRST, flags);
   } catch (error) {
     audit(error);
-    if (count === 1 || !(error instanceof KvError)) throw error;
+    if (count === 1 || !(error instanceof KvError)) throw client.keyspace.writes.failed(error);
     const message = "Only some partitions may have the new value; repeat the command.";
-    throw new KvError({ code: error.code, message, outcome: "indeterminate" });
+    const partly = new KvError({ code: error.code, message, outcome: "indeterminate" });
+    throw client.keyspace.writes.failed(partly);
   }
   audit();
   return OK;
 }
 
-function atLeader(server: Server, partition: number, flags?: string): Promise<string> {
+async function atLeader(client: Client, partition: number, flags?: string): Promise<string> {
   const writes = flags !== undefined;
-  const args = writes ? ["CONFIG", "SET", NOTIFY, flags] : ["CONFIG", "GET", NOTIFY];
-  return evaluateAtLeader(server, partition, { args, writes });
+  const call = keylessCall(["CONFIG", writes ? "SET" : "GET", NOTIFY].concat(flags ?? []), writes);
+  const answer = await client.server.service.execute({ ...transactionOf(call), partition });
+  if (answer.version) client.keyspace.writes.add(partition, answer.version);
+  return answer.results[0]?.value ?? "";
 }
 
 /** Stores the flags if there are any. Its reply is not for the client: it is the bare value. */
