@@ -1,6 +1,7 @@
-/** WAITAOF among nodes with and without a disk, and both waits in scripts. */
+/** What WAIT and WAITAOF count among real nodes, also in scripts. */
 import { expect, test } from "bun:test";
 import { PATIENT } from "../support/processes/guarded-nodes.ts";
+import { stopAll } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { OK, times } from "./wire.ts";
@@ -50,4 +51,52 @@ test("WAITAOF covers writes and flushes in all partitions", async () => {
     using wire = dial(workers[0]);
     expect((await wire.pipelined([...writes, "WAITAOF 1 1 0"])).pop()).toBe(counts(1, 1));
   }
+});
+
+test("WAIT at a worker covers flushes, libraries, CONFIG SET and blocking pops", async () => {
+  const delayMs = 150;
+  const { workers } = await nodes.cluster(directory(), { WRITE_QUORUM: "1" }, () => ({
+    MIN_DELAY: `${delayMs}ms`,
+  }));
+  const library = "#!lua name=waited\nredis.register_function('f', function() end)";
+  using other = dial(workers[0]);
+  await other.oneByOne(["RPUSH jobs 1 2", "WAIT 1 0"]);
+  for (const write of [
+    ["FUNCTION", "LOAD", library],
+    "CONFIG SET notify-keyspace-events KEA",
+    "BLPOP jobs 0",
+    "FLUSHDB",
+  ]) {
+    using wire = dial(workers[0]);
+    const sentAtMs = performance.now();
+    expect((await wire.pipelined([write, "WAIT 1 0"]))[1]).toBe(":1\r\n");
+    expect(performance.now() - sentAtMs).toBeGreaterThanOrEqual(delayMs);
+  }
+});
+
+test("a follower that is gone, or lacks an indeterminate write, is not counted", async () => {
+  const env = { ...PATIENT, WRITE_QUORUM: "2", REPLICATION_TIMEOUT: "1s" };
+  const [near, far] = [0, 1].map(() => nodes.start({ ...env, ROLE: "follower" }));
+  const leader = nodes.start({ ...env, FOLLOWERS: `${near!.url},${far!.url}` });
+  await nodes.ready(leader, near!, far!);
+  using wire = dial(leader);
+  using earlier = dial(near!);
+  const write = (at: typeof wire) => waitUntil(async () => (await at.ask("SET k 1")) === OK);
+  far!.pause();
+  expect(await wire.ask("SET k 2")).toStartWith("-INDETERMINATE");
+  far!.resume();
+  await write(wire);
+  const none = await wire.oneByOne(["WAIT 2 0", "GET k", "WAITAOF 0 2 0"]);
+  expect(none).toEqual([":0\r\n", "$1\r\n1\r\n", counts(0, 0)]);
+  for (const at of [wire, earlier]) {
+    await waitUntil(async () => (await at.pipelined(["SET k 3", "WAIT 2 0"]))[1] === ":2\r\n");
+  }
+  const waiting = earlier.ask("WAIT 3 0");
+  await stopAll([far!], "SIGKILL");
+  await waitUntil(async () => (await wire.ask("WAIT 2 1")) === ":1\r\n");
+  using admin = dial(near!);
+  const id = /id=(\d+) .* flags=b /.exec(await admin.ask("CLIENT LIST"))?.[1];
+  expect(await admin.ask(`CLIENT UNBLOCK ${id} ERROR`)).toBe(":1\r\n");
+  expect(await waiting).toStartWith("-UNBLOCKED");
+  await waitUntil(async () => (await earlier.ask("WAIT 1 1")) === ":1\r\n");
 });
