@@ -27,8 +27,11 @@ test.each(["leader", "follower"] as const)("a time set at the %s is exact", asyn
 
 test("a time beyond the longest TTL is stored as that", async () => {
   using wire = dial(pair.follower);
-  expect(await wire.ask(`SET far 1 EXAT ${Date.now()}`)).toBe(OK);
-  expect(Number((await wire.ask("PTTL far")).slice(1)) / TTL_MS_MAX).toBeCloseTo(1, 6);
+  // The second time is small enough to reach the leader.
+  for (const time of [`EXAT ${Date.now()}`, `PXAT ${2 ** 48}`]) {
+    expect(await wire.ask(`SET far 1 ${time}`)).toBe(OK);
+    expect(Number((await wire.ask("PTTL far")).slice(1)) / TTL_MS_MAX).toBeCloseTo(1, 6);
+  }
 });
 
 const ALL = `SET k 1 EX @|SET k 1 PX @|SET k 1 EXAT @|SET k 1 PXAT @|SETEX k @ 1|PSETEX k @ 1

@@ -82,9 +82,9 @@ test("a follower that is gone, or lacks an indeterminate write, is not counted",
   using wire = dial(leader);
   using earlier = dial(near!);
   const write = (at: typeof wire) => waitUntil(async () => (await at.ask("SET k 1")) === OK);
-  far!.pause();
+  far!.kill("SIGSTOP");
   expect(await wire.ask("SET k 2")).toStartWith("-INDETERMINATE");
-  far!.resume();
+  far!.kill("SIGCONT");
   await write(wire);
   const none = await wire.oneByOne(["WAIT 2 0", "GET k", "WAITAOF 0 2 0"]);
   expect(none).toEqual([":0\r\n", "$1\r\n1\r\n", counts(0, 0)]);

@@ -261,7 +261,8 @@ export class Keyspace {
 
   /** Runs an empty transaction. It reveals no data, so the token's scope does not apply. */
   #askLeader() {
-    return this.#readAtLeader(transactionOf([]), this.timing, this.#parts.service);
+    const empty = { ...transactionOf([]), partition: 0 };
+    return this.#readAtLeader(empty, this.timing, this.#parts.service);
   }
 
   /** Times one of a command's parallel requests. The command has the waits of the last to end. */
