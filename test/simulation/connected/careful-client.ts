@@ -31,7 +31,7 @@ interface Session {
   writes: Appended[];
   /** Whether a write was indeterminate since the last count. */
   isInDoubt: boolean;
-  /** When the expiring key was last given a time, and how long it had left by its leader's clock. */
+  /** When the expiring key was last given a time, and the TTL that it then had. */
   lives?: { sinceMs: number; leftMs: number } | undefined;
 }
 

@@ -69,7 +69,7 @@ export class RoutedWait implements Waiting {
     const isFirst = !this.#tried && target !== undefined;
     if (this.#ended || (!isFirst && this.#endIfOver())) return;
     if (target === undefined) {
-      this.#room.pause(this);
+      this.#retry();
       return;
     }
     if (!isWanted && this.#waitsForCheck(target)) return;

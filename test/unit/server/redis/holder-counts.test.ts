@@ -20,7 +20,10 @@ function createNode(featureLevel = 6, hasReplica = true) {
     block(wait: Wait) {
       const question: (typeof asked)[number] = { ...Promise.withResolvers(), wait };
       asked.push(question);
-      return { answer: question.promise, cancel: () => void (question.isCanceled = true) };
+      return {
+        answer: question.promise,
+        cancel: () => Object.assign(question, { isCanceled: true }),
+      };
     },
   };
   const ancestryOf = () => (hasReplica ? SECOND : undefined);
@@ -84,7 +87,7 @@ test("a worker without the replica can't tell what a new leader of 0.7 has kept"
   expect(createNode(5, false).watch({ epoch: 1, sequence: 10 }).seen).toEqual(["lost"]);
 });
 
-test("a write from before the leader's history is kept, unless an election was forced since", () => {
+test("a write older than the leader's history is kept, unless an election was forced since", () => {
   const history = Array.from({ length: 16 }, (_, at) => ({ epoch: 5 + at, complete: 9, last: 9 }));
   const write = { epoch: 2, sequence: 7 };
   expect(mayHaveLost({ epoch: 21, forcedEpoch: 2, history }, write)).toBe(false);

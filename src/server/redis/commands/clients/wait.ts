@@ -152,7 +152,7 @@ function block(client: Client, { onDisk, blocks, timeoutMs, isEnough }: Goal): P
     stops.push(clock.after(timeoutMs, () => endWithin(FIRST_COUNT_MS - timeoutMs)));
   }
   // A client that has only stopped sending still reads the reply.
-  if (!blocks || client.ended) endWithin(FIRST_COUNT_MS);
+  if (!blocks || client.ended || isEnough(NOBODY)) endWithin(FIRST_COUNT_MS);
   else client.unblock = () => endWithin(FIRST_COUNT_MS);
   counts.blocked += 1;
   return promise.finally(() => {
