@@ -289,3 +289,8 @@ function formatLine(section: string, values: readonly [string, unknown][]): stri
 function short(value: number): string {
   return Number.isInteger(value) ? String(value) : value.toPrecision(3);
 }
+
+/** Whether a key expires early can be told only if the monotonic clocks are exact. */
+export function checksDowntime({ durable, clockDrift, rates }: Parameters): boolean {
+  return durable && clockDrift === 0 && rates.clockJump === 0;
+}

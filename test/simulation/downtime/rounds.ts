@@ -5,6 +5,7 @@
 import { createStream } from "#playground/simulation/draw.ts";
 import { between, chance, logUniform } from "../draw.ts";
 import type { Faults } from "../faults/faults.ts";
+import { checksDowntime } from "../parameters.ts";
 import type { Recovery } from "../recovery.ts";
 import type { World } from "../world/world.ts";
 import { HOUR_MS, stepWallClock, switchOff, WRONG_CLOCK } from "./outage.ts";
@@ -15,11 +16,8 @@ const ELECTION_MS = 4_000;
 
 /** Call it after the group has recovered. */
 export function playOutages(world: World, parts: { recovery: Recovery; faults: Faults }): void {
-  const { seed, durable, clockDrift, rates } = world.parameters;
-  const random = createStream(seed, "outages");
-  // Whether a key expires early can be told only if the monotonic clocks are exact.
-  const isExact = clockDrift === 0 && rates.clockJump === 0;
-  if (!durable || !isExact) return;
+  if (!checksDowntime(world.parameters)) return;
+  const random = createStream(world.parameters.seed, "outages");
 
   const { recovery, faults } = parts;
   using sessions = new Sessions(world);

@@ -20,7 +20,7 @@ import { Proposals } from "../invariants/proposals.ts";
 import { StateWatch } from "../invariants/state-watch.ts";
 import { checkStoredReplicas } from "../invariants/stored-replicas.ts";
 import type { Rule } from "../invariants/violation.ts";
-import type { Parameters } from "../parameters.ts";
+import { checksDowntime, type Parameters } from "../parameters.ts";
 import { Upgrades } from "../upgrades.ts";
 import { FaultyNetwork, type Tamper } from "./faulty-network.ts";
 import { Member } from "./member.ts";
@@ -117,7 +117,8 @@ export class World extends SimulatedWorld<Member> {
     this.listeners.push((message, from) => this.candidates.sent(message, from));
     this.observers.push((process) => this.candidates.stepped(process));
     this.machines = Array.from({ length: nodes }, (_, slot) => new Member(this, slot));
-    offsetWallClocks(this);
+    // The promises about downtime assume that at most one wall clock is wrong.
+    if (!checksDowntime(parameters)) offsetWallClocks(this);
   }
 
   /** The true time, including the skipped downtime. */
