@@ -52,6 +52,8 @@ const OWN_WALL_CLOCK = /\b(Date|Temporal|timeOrigin)\b|\btimeOfDayMs\s*(\?\.)?\(
 
 /** The files that read it once, only to show it. */
 const OWN_WALL_CLOCK_IN = [
+  "src/server/http/admin/status.ts",
+  "src/server/http/controller/status.ts",
   "src/server/http/kv/backup.ts",
   "src/server/http/metrics/process.ts",
   // TIME.
