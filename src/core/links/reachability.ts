@@ -18,6 +18,8 @@ const RETRY_MS = 1_000;
 const ATTEMPT_MS = 12_000;
 /** Each round trip of a handshake may wait behind a large message, so that time counts less. */
 const BUSY_RATE = SILENCE_MAX_MS / ATTEMPT_MS;
+/** A handshake is overdue when it has taken this many times as long as the recent ones. */
+const PATIENCE = 10;
 
 export interface ReachabilityParts {
   readonly network: Network;
@@ -43,6 +45,8 @@ interface Peer {
   leads: boolean;
   /** When it was last dialed, or answered a call. */
   checkedAtMs: number;
+  /** The longest recent handshake. Each later one lets it fade by a quarter. */
+  handshakeMs: number;
   /** Set from a dial until a success. */
   failure?: { forMs: number; reason?: string; isLasting?: boolean } | undefined;
 }
@@ -146,7 +150,11 @@ export class Reachability {
     const all = new Set([...leaders, ...watched.addresses()]);
     for (const address of this.#peers.keys()) if (!all.has(address)) this.#peers.delete(address);
     for (const address of all) {
-      const peer = this.#peers.getOrInsert(address, { leads: false, checkedAtMs: NEVER });
+      const peer = this.#peers.getOrInsert(address, {
+        leads: false,
+        checkedAtMs: NEVER,
+        handshakeMs: 0,
+      });
       // A new leader may have been down a moment ago.
       if (!peer.leads && leaders.has(address) && peer.failure) peer.failure = { forMs: 0 };
       peer.leads = leaders.has(address);
@@ -158,8 +166,9 @@ export class Reachability {
     const { failure, leads } = peer;
     if (failure === undefined || failure.isLasting) return;
     failure.forMs += elapsedMs;
-    // Over a long distance, the round trips of a handshake may exceed a short FAILOVER_TIMEOUT.
-    failure.isLasting = failure.forMs >= Math.max(failoverMs, failure.reason ? 0 : SILENCE_MAX_MS);
+    // A long distance or a busy machine makes each of a handshake's round trips slow.
+    const overdueMs = Math.min(ATTEMPT_MS, Math.max(SILENCE_MAX_MS, PATIENCE * peer.handshakeMs));
+    failure.isLasting = failure.forMs >= Math.max(failoverMs, failure.reason ? 0 : overdueMs);
     if (!failure.isLasting || !leads) return;
     logger.warn("forward.failed", { address, reason: reasonOf(peer) });
     for (const [other, each] of this.#peers) if (each.leads) this.suspect(other);
@@ -167,7 +176,8 @@ export class Reachability {
 
   #dial(address: string, peer: Peer): void {
     const { network, hello, clock } = this.#parts;
-    peer.checkedAtMs = clock.nowMs();
+    const dialedAtMs = clock.nowMs();
+    peer.checkedAtMs = dialedAtMs;
     peer.failure ??= { forMs: 0 };
     const { failure } = peer;
     const finish = () => this.#dialing.delete(link) && link.close("the check has finished");
@@ -176,6 +186,7 @@ export class Reachability {
     const link: Link = dialLink(address, parts, {
       greeted: (answer) => {
         finish();
+        peer.handshakeMs = Math.max(clock.nowMs() - dialedAtMs, 0.75 * peer.handshakeMs);
         this.reached(address, answer);
       },
       message() {},

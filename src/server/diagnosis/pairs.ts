@@ -26,7 +26,8 @@ export function pairWarnings(nodes: readonly PairedNode[]): Note[] {
     const byReason = Map.groupBy(failing, ({ status }) => status?.unreachable?.[address]);
     return [...byReason].map(([reason, same]) =>
       note(
-        `warning: ${same.map((one) => nodeInSentence(one.name)).join(", ")} can't connect to ` +
+        `warning: ${same.length > 1 ? "The nodes" : "The node"} ` +
+          `${same.map((one) => one.name).join(", ")} can't connect to ` +
           `${nodeInSentence(name)} at ${address} (${reason}). Check the firewall between them.`,
       ),
     );

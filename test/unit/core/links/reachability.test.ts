@@ -116,6 +116,21 @@ describe("a follower that hears its leader", () => {
     expect(await clock.runUntil(() => !follower.service.readiness().ready, 60_000)).toBe(false);
   });
 
+  test("is more patient where handshakes are slow", async () => {
+    const { group, staysReady } = await start();
+    const { network, clock } = group;
+    const connect = network.connect.bind(network);
+    let delayMs = 1_000;
+    network.connect = (address, events) =>
+      connect(address, {
+        ...events,
+        message: (one) => clock.after(delayMs, () => events.message(one)),
+      });
+    expect(await staysReady(10_000)).toBe(true);
+    delayMs = 7_000;
+    expect(await staysReady(60_000)).toBe(true);
+  });
+
   test("does not blame the network for a leader that is silent", async () => {
     const { group, events, rules } = await start({ failoverMs: 5_000 });
     rules.set(LEADER, DROPPED);
