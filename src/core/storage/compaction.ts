@@ -30,6 +30,8 @@ const OVERSIZED = 2;
 const OVERSIZED_BY_WASTE = 1.5;
 /** Background work leaves this much of the disk to commits. */
 const RESERVED_BYTES = 16 * MIB;
+/** Work that takes much space begins only if it leaves this much: the log and the WAL at work. */
+export const COMMIT_ROOM_BYTES = 2 * RESERVED_BYTES;
 /** How many passes go without a rewrite after one has failed. */
 const PASSES_AFTER_FAILURE = 600;
 /** How many rows of a dropped side one step deletes. Each may be on a page of its own. */
@@ -102,7 +104,7 @@ export class Compaction {
     const { path, logged } = this.#parts;
     const packedBytes = this.#rewrittenBytes(liveBytes);
     if (packedBytes === undefined || logged.failed) return undefined;
-    const neededBytes = Math.ceil(packedBytes) + 2 * RESERVED_BYTES;
+    const neededBytes = Math.ceil(packedBytes) + COMMIT_ROOM_BYTES;
     if (freeDiskBytes(path) < neededBytes) return { type: "no-room", neededBytes };
     const beforeBytes = this.#parts.connected().tables.bytes;
     this.#passesToSkip = PASSES_AFTER_FAILURE;

@@ -27,10 +27,13 @@ import { removeWal } from "./wal.ts";
 
 export const DATABASE_FILE = "kvnode.db";
 export const SNAPSHOT_PREFIX = "kvnode.snapshot-";
+/** Exactly the names that a node gives. Any other file may be an operator's. */
+const SNAPSHOT_NAME = /^kvnode\.snapshot-(image-)?[1-9]\d*$/;
+const OWN_NAME = /^kvnode\.((db(\.new)?|lock)(-wal|-shm|-journal)?|log-[01]|image)$/;
 
 export function snapshotsIn(directory: string): string[] {
   const names = attempt(() => readdirSync(directory)) ?? [];
-  return names.flatMap((name) => (name.startsWith(SNAPSHOT_PREFIX) ? join(directory, name) : []));
+  return names.flatMap((name) => (SNAPSHOT_NAME.test(name) ? join(directory, name) : []));
 }
 
 /** The paths of a database's commit log files (see commit-log.ts). */
@@ -58,18 +61,21 @@ export function storedBytes(directory: string): number {
   return files.filter(existsSync).reduce((sum, file) => sum + statSync(file).size, 0);
 }
 
-/** Creates and locks the directory, and ensures that it contains a database with this schema. */
+/**
+ * Creates and locks the directory, and ensures that it contains a database with this schema.
+ * `makeRoom` gets the database's path, under the lock and before anything is written.
+ */
 export function openDataDirectory(
   directory: string,
   nodeId: string,
-  schema = NODE_SCHEMA,
+  { schema = NODE_SCHEMA, makeRoom }: { schema?: Schema; makeRoom?: (path: string) => void },
 ): { readonly lock: DirectoryLock; readonly path: string } {
   const run = <T>(what: string, step: () => T) => withAdvice(step, { directory, what });
   run(`The directory ${directory} can't be created`, () => makeDirectory(directory));
-  checkAccess(directory);
-  const lock = lockDirectory(directory, nodeId);
+  checkAccess(directory, (name) => OWN_NAME.test(name) || SNAPSHOT_NAME.test(name));
+  const path = join(directory, DATABASE_FILE);
+  const lock = lockDirectory(directory, nodeId, () => makeRoom?.(path));
   try {
-    const path = join(directory, DATABASE_FILE);
     if (existsSync(path)) {
       run(`${path} can't be read`, () => checkFile(path, schema));
       // A crash may have left a part of a rewrite.

@@ -15,13 +15,21 @@ export interface DirectoryLock {
   release(): void;
 }
 
-/** Locks the directory for this node, or throws a StorageError that names the holder if known. */
-export function lockDirectory(directory: string, nodeId: string): DirectoryLock {
+/**
+ * Locks the directory for this node, or throws a StorageError that names the holder if known.
+ * `makeRoom` runs under the lock before the holder's name is written, which needs disk space.
+ */
+export function lockDirectory(
+  directory: string,
+  nodeId: string,
+  makeRoom: () => void,
+): DirectoryLock {
   const path = join(directory, LOCK_FILE);
   let database: Database | undefined;
   try {
     database = new Database(path, { create: true, readwrite: true });
     database.run("BEGIN IMMEDIATE");
+    makeRoom();
     database.run("CREATE TABLE IF NOT EXISTS holder (node TEXT, process INTEGER)");
     database.run("DELETE FROM holder");
     database.run("INSERT INTO holder VALUES (?1, ?2)", [nodeId, process.pid]);

@@ -5,13 +5,10 @@
  */
 import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs";
 import { Replica } from "../entries/replica.ts";
-import { freeDiskBytes } from "./compaction.ts";
+import { COMMIT_ROOM_BYTES, freeDiskBytes } from "./compaction.ts";
 import { imagePathOf, logPathsOf, removeImage } from "./data-directory.ts";
 import { FRAME_BYTES, FrameReader, FrameWriter, NoImage } from "./image-stream.ts";
 import { walBytes } from "./wal.ts";
-
-/** An image must leave as much disk space free as it takes, plus this. */
-const RESERVED_BYTES = 32 * 1024 * 1024;
 
 export interface Image {
   /** By group. Any other group is loaded from its rows. */
@@ -29,8 +26,8 @@ export interface ImageContext {
 /** Returns the file's size. Throws NoImage or a system error, and then leaves no file. */
 export function writeImage(image: Image, context: ImageContext, isLate: () => boolean): number {
   const { databasePath, build, maxMemoryBytes } = context;
-  const bytes = image.replicas.values().reduce((sum, replica) => sum + replica.bytes, 0);
-  if (freeDiskBytes(databasePath) < 2 * bytes + RESERVED_BYTES) {
+  const bytes = image.replicas.values().reduce((sum, replica) => sum + replica.imageBytes, 0);
+  if (freeDiskBytes(databasePath) < 2 * bytes + COMMIT_ROOM_BYTES) {
     throw new NoImage("The disk has too little free space.");
   }
   const checkTime = () => {

@@ -42,7 +42,7 @@ function permissionAdvice(directory: string): string {
 }
 
 /** Throws StorageError unless this process can read and write the directory and kvnode's files. */
-export function checkAccess(directory: string): void {
+export function checkAccess(directory: string, isOwn: (name: string) => boolean): void {
   const { R_OK, W_OK, X_OK } = constants;
   const check = <T>(path: string, access: () => T) =>
     withAdvice(access, {
@@ -53,7 +53,7 @@ export function checkAccess(directory: string): void {
   check(directory, () => accessSync(directory, R_OK | W_OK | X_OK));
   for (const name of check(directory, () => readdirSync(directory))) {
     const path = join(directory, name);
-    if (name.startsWith("kvnode.")) check(path, () => accessSync(path, R_OK | W_OK));
+    if (isOwn(name)) check(path, () => accessSync(path, R_OK | W_OK));
   }
 }
 

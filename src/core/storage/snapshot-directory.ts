@@ -4,14 +4,18 @@ import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { openFile } from "#base/net/open-files.ts";
 import { type Directory, StorageError } from "../contracts/interfaces/storage.ts";
-import { spareDiskBytes } from "./compaction.ts";
+import { COMMIT_ROOM_BYTES, freeDiskBytes } from "./compaction.ts";
 import { DATABASE_FILE, removeQuietly, SNAPSHOT_PREFIX, snapshotsIn } from "./data-directory.ts";
 import { RECOVERY_ADVICE, toStorageError } from "./disk-error.ts";
 import { own, syncFile, syncPath } from "./drive.ts";
 
+export function snapshotPathOf(directory: string, name: string): string {
+  return join(directory, SNAPSHOT_PREFIX + name);
+}
+
 export function snapshotDirectory(directory: string): Directory {
   const databasePath = join(directory, DATABASE_FILE);
-  const pathOf = (name: string) => join(directory, SNAPSHOT_PREFIX + name);
+  const pathOf = (name: string) => snapshotPathOf(directory, name);
 
   function damaged(name: string): StorageError {
     const problem = existsSync(pathOf(name)) ? "damaged" : "missing";
@@ -36,7 +40,7 @@ export function snapshotDirectory(directory: string): Directory {
     damaged,
     list: () => snapshotsIn(directory).map((path) => path.slice(pathOf("").length)),
     remove: (name) => removeQuietly(pathOf(name)),
-    spareBytes: () => attempt(() => spareDiskBytes(databasePath)) ?? 0,
+    spareBytes: () => attempt(() => freeDiskBytes(databasePath) - COMMIT_ROOM_BYTES) ?? 0,
     write(name, { position, parts, synced }) {
       withFile(name, constants.O_RDWR | (position === 0 ? constants.O_CREAT : 0), (handle) => {
         let at = position;

@@ -10,6 +10,7 @@ import {
   type Directory,
   FILES_GROUP,
   type GroupChange,
+  ROW_SPACE,
   type RowStorage,
   type SnapshotFiles,
   type Storage,
@@ -40,7 +41,9 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
 
   constructor(rows: RowStorage, directory: Directory) {
     this.#rows = rows;
-    this.directory = directory;
+    const owedBytes = () =>
+      ROW_SPACE * this.adopted.values().reduce((sum, it) => sum + it.bytes, 0);
+    this.directory = { ...directory, spareBytes: () => directory.spareBytes() - owedBytes() };
   }
 
   load(): StoredGroup[] {
@@ -48,8 +51,7 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
     const files = groups.find(({ group }) => group === FILES_GROUP)?.record.files ?? [];
     this.adopted = new Map(files.map((file) => [file.group, file]));
     this.#lastNumber = files.reduce((last, { name }) => Math.max(last, Number(name)), 0);
-    // If one is missing or cut off, a file without a record may be what the operator needs.
-    for (const { name, bytes } of files) this.directory.read(name, bytes - 1, 1);
+    checkLengths(files, this.directory);
     this.#removeUnused(this.directory.list());
     return groups.flatMap((stored) => {
       const file = this.adopted.get(stored.group);
@@ -87,17 +89,20 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
     this.#staged.has(group) ||
     ((adopt || forgotten?.length) && this.adopted.has(group));
 
-  /** Works on copies, so that a failure changes nothing. */
+  /** Works on copies, so that a failure changes no state that its retry needs. */
   #commitWithFiles(changes: readonly GroupChange[]): void {
+    const abandoned = this.#abandon(changes);
     const [staged, adopted] = [new Map(this.#staged), new Map(this.adopted)];
     const names = this.#usedNames;
     let number = this.#lastNumber;
-    for (const { group, clearIncoming, blocks = [], adopt, forgotten = [] } of changes) {
+    for (const change of changes) {
+      const { group, clearIncoming, blocks = [], adopt, forgotten = [] } = change;
       if (clearIncoming) staged.delete(group);
       if (blocks.length > 0) {
         const file = staged.get(group) ?? { group, name: `${++number}`, bytes: 0, checksum: 0 };
         names.add(file.name);
-        staged.set(group, this.#append(file, blocks));
+        if (abandoned.has(change)) this.directory.remove(file.name);
+        staged.set(group, abandoned.has(change) ? file : this.#append(file, blocks));
       }
       let live = (adopt ? staged : adopted).get(group);
       if (adopt) staged.delete(group);
@@ -112,6 +117,23 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
     this.#rows.commit(differs ? [...changes, naming(adopted)] : changes);
     [this.#staged, this.adopted, this.#lastNumber] = [staged, adopted, number];
     this.#removeUnused(names);
+  }
+
+  /**
+   * Removes the staged files that these changes clear, because the commit may need their room.
+   * Returns the changes whose blocks a later one clears.
+   */
+  #abandon(changes: readonly GroupChange[]): Set<GroupChange> {
+    const [cleared, abandoned] = [new Set<number>(), new Set<GroupChange>()];
+    for (const change of changes.toReversed()) {
+      if (change.adopt) cleared.delete(change.group);
+      if (cleared.has(change.group)) abandoned.add(change);
+      if (change.clearIncoming) cleared.add(change.group);
+    }
+    for (const [group, { name }] of this.#staged) {
+      if (cleared.has(group)) this.directory.remove(name);
+    }
+    return abandoned;
   }
 
   get #usedNames(): Set<string> {
@@ -151,6 +173,11 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
     }
     if (checksum !== last) throw this.directory.damaged(name);
   }
+}
+
+/** If one is missing or cut off, a file without a record may be what the operator needs. */
+export function checkLengths(files: readonly SnapshotFile[], directory: Directory): void {
+  for (const { name, bytes } of files) directory.read(name, bytes - 1, 1);
 }
 
 function naming(files: Files): GroupChange {

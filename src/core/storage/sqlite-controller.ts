@@ -25,7 +25,9 @@ interface Connected {
 
 /** Like `openSqliteStorage`, for a controller's file. */
 export function openControllerStore(options: DirectoryOptions): ControllerStore {
-  const { lock, path } = openDataDirectory(options.directory, options.nodeId, CONTROLLER_SCHEMA);
+  const { lock, path } = openDataDirectory(options.directory, options.nodeId, {
+    schema: CONTROLLER_SCHEMA,
+  });
   let connection: Reconnecting<Connected>;
   try {
     connection = new Reconnecting((before) => {

@@ -19,6 +19,7 @@ import { type DirectoryOptions, openDatabase } from "./database.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
 import { DamagedRow, isDamage, toOpeningError, toStorageError } from "./disk-error.ts";
 import { FLUSHES_DRIVE } from "./drive.ts";
+import { removeLeftovers } from "./leftovers.ts";
 import type { LoggedChange } from "./log-record.ts";
 import { LoggedCommits, spanBytesFor } from "./logged-commits.ts";
 import { recordFromJson, recordToJson } from "./record-json.ts";
@@ -55,7 +56,7 @@ export interface SqliteOptions extends DirectoryOptions {
  * replaces such a file with an empty one.
  */
 export function openSqliteStorage({ directory, nodeId, ...options }: SqliteOptions): DiskStorage {
-  const { lock, path } = openDataDirectory(directory, nodeId);
+  const { lock, path } = openDataDirectory(directory, nodeId, { makeRoom: removeLeftovers });
   let storage: SqliteStorage | undefined;
   try {
     storage = new SqliteStorage({ path, lock, options });
@@ -83,7 +84,7 @@ export async function openSqliteStorageInSteps(
   { directory, nodeId, ...options }: SqliteOptions,
   opening: Opening,
 ): Promise<DiskStorage> {
-  const { lock, path } = openDataDirectory(directory, nodeId);
+  const { lock, path } = openDataDirectory(directory, nodeId, { makeRoom: removeLeftovers });
   let storage: SqliteStorage | undefined;
   try {
     const hasImage = await opening.loadImage?.();

@@ -93,6 +93,12 @@ export interface RowStorage extends Storage {
   writeRows(group: number, entries: readonly Entry[]): void;
 }
 
+/**
+ * The disk space to allow for rows, per byte of their entries in memory or in a snapshot file. A
+ * row may leave half of its page empty, and the index repeats its key.
+ */
+export const ROW_SPACE = 3;
+
 /** See src/core/replication/follower/BULK.md. */
 export interface SnapshotFiles extends Pick<RowStorage, "writeRows"> {
   readonly directory: Directory;
@@ -109,7 +115,7 @@ export interface Directory {
   write(name: string, what: { position: number; parts: Uint8Array[]; synced: boolean }): void;
   read(name: string, position: number, length: number): Uint8Array;
   remove(name: string): void;
-  /** The free space, apart from a reserve for commits. */
+  /** The free space, apart from a reserve for commits and for the rows of adopted files. */
   spareBytes(): number;
   damaged(name: string): StorageError;
 }

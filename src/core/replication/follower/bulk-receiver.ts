@@ -1,6 +1,7 @@
-/** A follower's decisions about offers and images; see BULK.md. This file is pure. */
+/** A follower's decisions about offers, images and files; see BULK.md. This file is pure. */
 import type { ImagePiece, SnapshotOffer } from "../../contracts/protocol/replica-state.ts";
 import type { Replica } from "../../entries/replica.ts";
+import type { Medium } from "./changes.ts";
 import { checksumOf, IncomingImage } from "./incoming-image.ts";
 import { Overlay } from "./overlay.ts";
 import type { Room } from "./room.ts";
@@ -24,28 +25,49 @@ export class BulkReceiver {
   /** The epoch in which the current snapshot has had its one attempt at an image. */
   #triedIn = 0;
   #confirmed = 0;
+  #offeredBytes = Number.POSITIVE_INFINITY;
+  /** Set after a snapshot was abandoned. The next one goes into rows, so that it is sure to end. */
+  #avoidsFile = false;
 
   constructor(host: BulkHost) {
     this.#host = host;
   }
 
+  /** The size of the leader's state. It is infinite if the leader has not said. */
+  get offeredBytes(): number {
+    return this.#offeredBytes;
+  }
+
+  mediumFor(bytes: number): Medium {
+    const medium = this.#host.room.medium(bytes);
+    return medium === "file" && this.#avoidsFile ? "rows" : medium;
+  }
+
   reconnected(): void {
     this.#offer = undefined;
+    this.#offeredBytes = Number.POSITIVE_INFINITY;
   }
 
   synced(): void {
     this.#triedIn = 0;
+    this.#avoidsFile = false;
+  }
+
+  abandoned(): void {
+    this.#avoidsFile = true;
   }
 
   takeOffer(epoch: number, offer: SnapshotOffer): void {
     const { room, targetOf, beginSnapshot, reportState } = this.#host;
     const target = targetOf(epoch);
     this.#offer = offer;
+    this.#offeredBytes = offer.bytes;
     if (target === undefined || target instanceof Snapshot) return;
     if (target instanceof Overlay && target.mayShowLoss) return;
     // A worker that was away gets an offer for each of its partitions.
     if (target.watermark.value > offer.from || !room.wouldFit(offer.bytes, true)) return;
-    beginSnapshot(epoch, offer.needs);
+    if (room.medium(offer.bytes) === "rows") return;
+    beginSnapshot(epoch, offer.needs).claimedBytes = offer.bytes;
     reportState();
   }
 
@@ -59,7 +81,7 @@ export class BulkReceiver {
     if (snapshot === undefined || offer === undefined) return undefined;
     this.#offer = undefined;
     const fits = this.#host.room.wouldFit(offer.bytes - snapshot.bytes);
-    return fits && this.#takesImage(snapshot) ? 0 : undefined;
+    return fits && this.#mediumOfImage(snapshot) ? 0 : undefined;
   }
 
   takePiece(epoch: number, piece: ImagePiece): void {
@@ -84,15 +106,20 @@ export class BulkReceiver {
     const snapshot = this.#snapshotOf(epoch);
     // Only the checksum shows that `upTo` can be trusted.
     const isIntact = room.build !== undefined && checksumOf(piece, room.build) === piece.checksum;
-    if (isIntact && snapshot && this.#takesImage(snapshot) && piece.upTo >= snapshot.since) {
-      const image = new IncomingImage(piece, createReplica(), room.medium());
-      beginSnapshot(epoch, piece.upTo).image = image;
+    const medium = snapshot && this.#mediumOfImage(snapshot);
+    if (isIntact && medium && piece.upTo >= snapshot.since) {
+      const begun = beginSnapshot(epoch, piece.upTo);
+      begun.image = new IncomingImage(piece, createReplica(), medium);
+      begun.claimedBytes = this.#offeredBytes;
     } else reportState();
     [this.#triedIn, this.#confirmed] = [epoch, 0];
   }
 
-  #takesImage({ epoch, place }: Snapshot): boolean {
-    return this.#triedIn !== epoch && place === "memory" && this.#host.room.medium() !== "rows";
+  /** Undefined if this snapshot takes no image. */
+  #mediumOfImage({ epoch, place }: Snapshot): Medium | undefined {
+    if (this.#triedIn === epoch || place !== "memory") return undefined;
+    const medium = this.mediumFor(this.#offeredBytes);
+    return medium === "rows" ? undefined : medium;
   }
 
   #snapshotOf(epoch: number): Snapshot | undefined {

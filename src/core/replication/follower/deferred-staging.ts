@@ -20,15 +20,21 @@ export const BLOCK_COST = 1 / 8;
 
 export class DeferredStaging {
   readonly replica: Replica;
-  /** Whether new entries are left to this. Afterward they must be staged as they arrive. */
-  collecting = true;
   #workedBytes = 0;
-  readonly #medium: Medium;
-  readonly #steps: Iterator<number>;
+  #medium: Medium = "none";
+  #steps: Iterator<number> | undefined;
 
-  constructor(replica: Replica, medium: Medium, changes: UnstoredChanges) {
+  constructor(replica: Replica) {
     replica.deferIndexes("version");
     this.replica = replica;
+  }
+
+  /** Whether new entries are left to this. Afterward they must be staged as they arrive. */
+  get collecting(): boolean {
+    return this.#steps === undefined;
+  }
+
+  begin(medium: Medium, changes: UnstoredChanges): void {
     this.#medium = medium;
     this.#steps = this.#staging(changes);
   }
@@ -43,7 +49,7 @@ export class DeferredStaging {
   /** Does about `bytesMax` of work, but at least one step. Returns true after the last one. */
   continue(bytesMax: number): boolean {
     const endBytes = this.#workedBytes + bytesMax;
-    while (!this.collecting && this.#workedBytes <= endBytes) {
+    while (this.#steps !== undefined && this.#workedBytes <= endBytes) {
       const step = this.#steps.next();
       if (step.done) return true;
       this.#workedBytes += step.value;

@@ -202,6 +202,21 @@ export class Follower {
     this.#dropper.allow(undefined);
   }
 
+  /**
+   * Drops a snapshot that takes more disk space than the slow path, if the disk has failed or no
+   * longer has that room. If it returns true, the rest of the leader's messages must be ignored.
+   */
+  abandonsSnapshot(hasDiskFailed: boolean): boolean {
+    const snapshot = this.#snapshot;
+    if (snapshot === undefined || snapshot.claimedBytes === 0 || this.loading) return false;
+    const bytes = Math.max(snapshot.claimedBytes, snapshot.replica.bytes);
+    if (!hasDiskFailed && this.#room.holdsRows(bytes)) return false;
+    this.#incoming = undefined;
+    this.#changes.clearStaged();
+    this.bulk.abandoned();
+    return true;
+  }
+
   /** Call this when a leader or another follower takes over the replica. */
   retire(): void {
     this.#own.endView();
@@ -253,7 +268,7 @@ export class Follower {
     }
     this.#makeRoom();
     if (incoming instanceof Snapshot && incoming.replica.bytes > this.#room.stagingBytes) {
-      incoming.deferStaging(this.#room.medium(), this.#changes);
+      incoming.deferStaging();
     }
     target.pagedTo = Math.max(target.pagedTo, page.upTo);
     if (page.last) {
@@ -406,7 +421,9 @@ export class Follower {
   }
 
   #beginSnapshot(epoch: number, since: number): Snapshot {
+    const claimedBytes = this.#snapshot?.claimedBytes ?? 0;
     this.#incoming = new Snapshot(epoch, this.#createReplica(), since);
+    this.#incoming.claimedBytes = claimedBytes;
     this.#changes.clearStaged();
     this.#dropper.allow(undefined);
     this.#above = [];
@@ -423,12 +440,14 @@ export class Follower {
     const incoming = this.#incoming;
     // An overlay has already listed the keys in which the own state may differ.
     if (incoming === undefined) this.#applyRemovals(Number.POSITIVE_INFINITY);
-    const medium = this.#room.medium();
-    const helps = medium !== "none" && this.replica.bytes > 0;
-    if (helps && incoming instanceof Snapshot && incoming.place === "memory") {
-      if (medium === "file") incoming.deferStaging(medium, this.#changes);
-      incoming.leaveMemory(this.#createReplica());
-    }
+    const snapshot = this.#snapshot;
+    if (snapshot?.place !== "memory" || this.replica.bytes === 0) return;
+    const { offeredBytes } = this.bulk;
+    const medium = this.bulk.mediumFor(offeredBytes);
+    if (medium === "none") return;
+    if (medium === "file") snapshot.deferStaging();
+    snapshot.stageIn(medium, offeredBytes, this.#changes);
+    snapshot.leaveMemory(this.#createReplica());
   }
 
   /** Whether the next vote would use this state. Votes wait for a snapshot that is loading. */
@@ -528,8 +547,10 @@ export class Follower {
     if (incoming === undefined || target !== incoming || !incoming.complete) {
       return;
     }
-    if (this.#snapshot?.unstaged !== undefined) {
-      this.#snapshot.unstaged.collecting = false;
+    if (incoming instanceof Snapshot && incoming.unstaged !== undefined) {
+      // Only now is its size certain.
+      const { bytes } = incoming;
+      incoming.stageIn(this.bulk.mediumFor(bytes), bytes, this.#changes);
       return;
     }
     const lookup = (key: string) => incoming.replica.get(key);

@@ -1,12 +1,14 @@
-/** How much a follower may keep in memory next to its replica while it catches up. */
+/** How much a follower may keep next to its replica while it catches up, in memory and on disk. */
 
-import type { Storage } from "../../contracts/interfaces/storage.ts";
+import { ROW_SPACE, type Storage } from "../../contracts/interfaces/storage.ts";
 import type { Build } from "../../contracts/protocol/replica-state.ts";
 import type { Medium } from "./changes.ts";
 
 export interface Room {
-  /** Where a large snapshot is staged. With a disk, it can be built there alone. */
-  medium(): Medium;
+  /** Where a large snapshot of this size is staged. With a disk, it can be built there alone. */
+  medium(bytes: number): Medium;
+  /** Whether the disk has room for the rows of a snapshot of this size. */
+  holdsRows(bytes: number): boolean;
   readonly build?: Build | undefined;
   /** An overlay takes committed entries only up to this size; see Overlay. */
   readonly overlayBytes: number;
@@ -26,6 +28,7 @@ const EXCESS_SHARE = 1 / 32;
 
 export const AMPLE_ROOM: Room = {
   medium: () => "none",
+  holdsRows: () => true,
   overlayBytes: MIB,
   divergentBytes: 16 * MIB,
   stagingBytes: MIB / 2,
@@ -45,14 +48,20 @@ interface RoomOptions extends Pick<Room, "build"> {
 
 export function roomOf(options: RoomOptions): Room {
   const { memory, durable, storage, build, catchUpBytes, catchUpFits } = options;
-  const medium = () => (!durable ? "none" : storage.files ? "file" : "rows");
+  const holds = (bytes: number) => storage.files && bytes <= storage.files.directory.spareBytes();
+  // All replicas of a worker may need a snapshot at once, so each gets an equal share of the disk.
+  const holdsFile = (bytes: number) => holds((1 + ROW_SPACE) * bytes * options.replicaCount());
+  const disk: Pick<Room, "medium" | "holdsRows"> = {
+    medium: (bytes) => (!durable ? "none" : holdsFile(bytes) ? "file" : "rows"),
+    holdsRows: (bytes) => holds(ROW_SPACE * bytes) ?? true,
+  };
   if (catchUpBytes !== undefined) {
     const fits = (extraBytes: number) => catchUpFits === true || extraBytes <= catchUpBytes;
     const sizes = { overlayBytes: catchUpBytes / 4, stagingBytes: catchUpBytes / 4 };
-    return { medium, build, ...sizes, divergentBytes: catchUpBytes, fits, wouldFit: fits };
+    return { ...disk, build, ...sizes, divergentBytes: catchUpBytes, fits, wouldFit: fits };
   }
   const wouldFit = (bytes: number, forEach = false) =>
     bytes * (forEach ? options.replicaCount() : 1) <=
     memory.roomBytes + EXCESS_SHARE * memory.limitBytes;
-  return { ...AMPLE_ROOM, medium, build, fits: () => wouldFit(0), wouldFit };
+  return { ...AMPLE_ROOM, ...disk, build, fits: () => wouldFit(0), wouldFit };
 }

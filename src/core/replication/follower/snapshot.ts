@@ -32,8 +32,14 @@ export class Snapshot implements ReceivingState {
   unstaged: DeferredStaging | undefined;
   /** Set while an image is arriving in the place of its pages. */
   image: IncomingImage | undefined;
+  /**
+   * Its expected size, if it takes disk space that the slow path would not: it has a file, or it
+   * replaces an ordinary catch-up. Otherwise 0.
+   */
+  claimedBytes = 0;
   /** Staging is deferred only once, so that repeated catch-ups can't postpone the end forever. */
-  #deferredTo: Medium | undefined;
+  #wasDeferred = false;
+  #medium: Medium = "rows";
   #received = 0;
 
   constructor(epoch: number, replica: Replica, since: number) {
@@ -71,16 +77,26 @@ export class Snapshot implements ReceivingState {
     this.#received += 1;
     const isNew = this.place === "disk" || this.replica.apply(entry, true);
     if (isNew && this.unstaged?.collecting !== true) {
-      changes.stage(entry, this.#deferredTo ?? "rows");
+      changes.stage(entry, this.#medium);
     }
   }
 
   /** Stops indexing and staging entries as they arrive. */
-  deferStaging(medium: Medium, changes: UnstoredChanges): void {
-    if (this.place !== "memory" || this.#deferredTo !== undefined) return;
-    this.#deferredTo = medium;
-    if (medium === "file") changes.clearStaged();
-    this.unstaged = new DeferredStaging(this.replica, medium, changes);
+  deferStaging(): void {
+    if (this.place !== "memory" || this.#wasDeferred) return;
+    this.#wasDeferred = true;
+    this.unstaged = new DeferredStaging(this.replica);
+  }
+
+  /** Begins to stage the deferred entries, if any. `bytes` is the size that `medium` must hold. */
+  stageIn(medium: Medium, bytes: number, changes: UnstoredChanges): void {
+    if (this.unstaged?.collecting !== true) return;
+    this.#medium = medium;
+    if (medium === "file") {
+      this.claimedBytes = bytes;
+      changes.clearStaged();
+    }
+    this.unstaged.begin(medium, changes);
   }
 
   /** Does about this much of the work on its image or its deferred entries. */
@@ -98,14 +114,14 @@ export class Snapshot implements ReceivingState {
     this.pagedTo = image.upTo;
     this.watermark.raiseTo(image.upTo);
     this.#received = image.replica.size;
-    this.#deferredTo = image.medium;
+    this.#wasDeferred = true;
+    this.#medium = image.medium;
     return outcome;
   }
 
   /** Continues on disk alone. `empty` takes the entries when they are loaded. */
   leaveMemory(empty: Replica): void {
     this.place = "disk";
-    if (this.unstaged !== undefined) this.unstaged.collecting = false;
     this.replica = empty;
   }
 }

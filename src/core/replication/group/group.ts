@@ -221,6 +221,7 @@ export class Group implements Participant {
   }
 
   tick(): void {
+    this.#checkDiskRoom();
     this.#state.clock.sync();
     this.#countMemory();
     this.#memoryReports.send(this.#countedBytes, true);
@@ -328,9 +329,20 @@ export class Group implements Participant {
     }
     this.#state.persisted();
     this.leader?.persisted();
+    this.#checkDiskRoom();
     this.follower.sendReplies(this.#state.storedCommit);
     this.#loader.persisted();
     this.watches.notify();
+  }
+
+  /** After an abandoned snapshot, a new link makes the leader go on from the state that is left. */
+  #checkDiskRoom(): void {
+    if (!this.follower.core.abandonsSnapshot(this.storageFailure !== undefined)) return;
+    const link = this.follower.leadership?.link;
+    this.#state.schedule();
+    if (link === undefined) return;
+    this.linkClosed(link, this.clock.nowMs());
+    link.close("this node's disk has no room for a bulk transfer");
   }
 
   turnEnded(): void {

@@ -469,6 +469,7 @@ export class Node {
     }
     this.configRevert.tick();
     this.memory.tick();
+    this.#images.freeDiskIfShort();
     this.#rowWriter?.startNext();
     this.#urgency.check();
     this.#pool.tick(unreadMs);

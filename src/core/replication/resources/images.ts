@@ -41,6 +41,8 @@ export class Images {
   #heldBytes = 0;
   #restsUntilMs = Number.NEGATIVE_INFINITY;
   #files = 0;
+  /** The names of the images on disk. */
+  readonly #names = new Set<string>();
 
   constructor(parts: ImagesParts) {
     this.#parts = parts;
@@ -88,6 +90,14 @@ export class Images {
     }
   }
 
+  /** Called periodically, because a follower that is stuck asks for no piece. */
+  freeDiskIfShort(): void {
+    const { directory } = this.#parts;
+    if (directory === undefined || this.#names.size === 0 || directory.spareBytes() > 0) return;
+    for (const name of this.#names) directory.remove(name);
+    this.#names.clear();
+  }
+
   #inMemory() {
     const pieces: Uint8Array[] = [];
     const shift = () => {
@@ -108,6 +118,7 @@ export class Images {
 
   #onDisk(directory: Directory) {
     const name = `image-${++this.#files}`;
+    this.#names.add(name);
     const { build } = this.#parts;
     const kept: { position: number; length: number; checksum: number | undefined }[] = [];
     let position = 0;
@@ -123,7 +134,9 @@ export class Images {
         const piece = next && attempt(() => directory.read(name, next.position, next.length));
         return piece && build?.crc32(piece) === next?.checksum ? piece : undefined;
       },
-      drop: () => directory.remove(name),
+      drop: () => {
+        if (this.#names.delete(name)) directory.remove(name);
+      },
     };
   }
 }
