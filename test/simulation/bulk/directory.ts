@@ -15,6 +15,10 @@ export class SimulatedDirectory {
     return [...this.#cached.keys()];
   }
 
+  get bytes(): number {
+    return this.#cached.values().reduce((sum, { length }) => sum + length, 0);
+  }
+
   copy(): SimulatedDirectory {
     const copy = new SimulatedDirectory();
     copy.#cached = new Map(this.#cached);

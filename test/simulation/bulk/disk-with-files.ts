@@ -17,6 +17,7 @@ import { commitUnder, type DiskUser } from "#playground/simulation/disk.ts";
 import { equalsDisk } from "../invariants/equals-disk.ts";
 import { InspectedDisk } from "../world/inspected-disk.ts";
 import { SimulatedDirectory } from "./directory.ts";
+import type { DiskSize, Usage } from "./disk-size.ts";
 
 /** It is not alive, so it cannot change the disk. */
 const READER: DiskUser = { alive: false, spend() {}, kill() {} };
@@ -27,6 +28,12 @@ export class DiskWithFiles extends InspectedDisk {
   refusesRows = false;
   /** How many files it has adopted. */
   adoptions = 0;
+  /** Undefined if it is unlimited. */
+  size: DiskSize | undefined;
+  /** Called if a faster path has filled a disk that has a size. */
+  filled: (problem: string) => void = () => {};
+  /** The groups whose snapshot replaces an ordinary catch-up. */
+  readonly optional = new Set<number>();
   #rows = new InspectedDisk();
   /** The names of the adopted files. */
   #adopted: readonly string[] = [];
@@ -51,7 +58,14 @@ export class DiskWithFiles extends InspectedDisk {
     if (this.#problem !== undefined) return super.open(user);
     // Loading drops the logical staging state, as it does the real one.
     super.open(user).load();
-    const write = (keep: () => void) => commitUnder(this.conditions, user, keep);
+    this.optional.clear();
+    const write = (keep: () => void) => {
+      commitUnder(this.conditions, user, keep);
+      // This skips the sums for most commits.
+      if (this.directory.names.length === 0 && this.optional.size === 0) return;
+      const problem = this.size?.findProblem(this.#usage);
+      if (problem !== undefined) this.filled(problem);
+    };
     const rows: RowStorage = {
       ...this.#rows.open(user),
       commit: (changes) => write(() => this.#keepBoth(changes)),
@@ -60,7 +74,17 @@ export class DiskWithFiles extends InspectedDisk {
         write(() => this.#rows.keep([{ group, entries: entries.map(unpacked) }]));
       },
     };
-    return new StorageWithFiles(rows, this.directory.open(this.conditions, user));
+    const directory = this.directory.open(this.conditions, user);
+    const spareBytes = () =>
+      Math.min(directory.spareBytes(), this.size?.spareBytes(this.#usage) ?? Infinity);
+    return new StorageWithFiles(rows, { ...directory, spareBytes });
+  }
+
+  get #usage(): Usage {
+    return {
+      usedBytes: this.#rows.rowBytes() + this.directory.bytes,
+      neededBytes: this.rowBytes((group) => !this.optional.has(group)),
+    };
   }
 
   losePower(): void {
@@ -89,6 +113,7 @@ export class DiskWithFiles extends InspectedDisk {
   }
 
   #keepBoth(changes: readonly GroupChange[]): void {
+    for (const { group, adopt } of changes) if (adopt) this.optional.delete(group);
     this.#rows.keep(changes);
     this.keep(changes.filter(({ group }) => group !== FILES_GROUP).map(inRows));
     const files = changes.find(({ group }) => group === FILES_GROUP)?.record?.files;

@@ -6,10 +6,13 @@ import { createStream } from "#playground/simulation/draw.ts";
 import type { Process } from "#playground/simulation/machine.ts";
 import { chance } from "../draw.ts";
 import type { NodeMachine } from "../world/node-machine.ts";
+import { DiskSize } from "./disk-size.ts";
 import { DiskWithFiles } from "./disk-with-files.ts";
 
 /** The fractions of the processes that run another build, and whose disk has no room for rows. */
 const SHARES = { otherBuild: 0.1, refusesRows: 0.3 };
+/** The fraction of the runs whose disks have a size. */
+const SIZED = 0.4;
 /** A node tries again ten seconds after its rows were refused. */
 const RELEASE_MS = 30_000;
 
@@ -28,7 +31,7 @@ interface BulkWorld {
     readonly limits: { readonly bulkEntries?: number | undefined };
   };
   readonly machines: readonly NodeMachine[];
-  broken(rule: "file" | "released", message: string): void;
+  broken(rule: "file" | "released" | "room", message: string): void;
   pollUntil(holds: () => boolean, timeoutMs: number): boolean;
 }
 
@@ -39,6 +42,8 @@ export class BulkTransfers {
   readonly #disks = new Set<DiskWithFiles>();
   /** The slots that were sent no image since their last offer. */
   readonly #offered = new Set<number>();
+  /** The followers and groups whose last offer was an alternative to a catch-up. */
+  readonly #offeredCatchUp = new Set<string>();
   /** By follower and group, the end of an image that was sent completely. */
   readonly #imageEnds = new Map<string, number>();
   #isHealed = false;
@@ -53,14 +58,20 @@ export class BulkTransfers {
   }
 
   /** Returns the build of the new process. */
-  starting({ disk }: NodeMachine, { name }: Process): Build | undefined {
+  starting({ disk, id }: NodeMachine, { name }: Process): Build | undefined {
     const { seed, limits } = this.#world.parameters;
     const random = createStream(seed, `bulk transfer of ${name}`);
     const isOn = limits.bulkEntries !== undefined;
     if (disk instanceof DiskWithFiles) {
       this.#disks.add(disk);
       this.#sums.startsFromFile += Number(disk.hasAdoptedFile);
-      disk.refusesRows = isOn && !this.#isHealed && chance(random, SHARES.refusesRows);
+      if (chance(createStream(seed, "disk sizes"), SIZED)) {
+        disk.size ??= new DiskSize(createStream(seed, `disk size of ${name}`));
+        disk.filled = (problem) => this.#world.broken("room", `${id}'s disk is full: ${problem}`);
+      }
+      // No room is enough for a file that stays while the data grows without a limit.
+      const mayRefuse = isOn && !this.#isHealed && disk.size === undefined;
+      disk.refusesRows = mayRefuse && chance(random, SHARES.refusesRows);
     }
     return isOn ? { id: chance(random, SHARES.otherBuild) ? "2" : "1", crc32 } : undefined;
   }
@@ -73,6 +84,7 @@ export class BulkTransfers {
   sent(message: PeerMessage, to: number): void {
     if (message.type === "offerSnapshot") {
       this.#offered.add(to);
+      this.#offeredCatchUp[message.from > 0 ? "add" : "delete"](`${to} ${message.group}`);
     } else if (message.type === "image") {
       const { index, count, group, upTo } = message;
       this.#offered.delete(to);
@@ -85,8 +97,12 @@ export class BulkTransfers {
     }
   }
 
-  logged(event: string, slot: number): void {
-    if (event === "follower.snapshot" && this.#offered.delete(slot)) this.#sums.acceptedOffers += 1;
+  logged(event: string, { slot, disk }: NodeMachine, group = 0): void {
+    const accepts = event === "follower.snapshot" && this.#offered.delete(slot);
+    if (accepts) this.#sums.acceptedOffers += 1;
+    if (!(disk instanceof DiskWithFiles)) return;
+    if (accepts && this.#offeredCatchUp.has(`${slot} ${group}`)) disk.optional.add(group);
+    if (event === "follower.stale") disk.optional.delete(group);
   }
 
   heal(): void {

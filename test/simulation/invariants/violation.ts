@@ -19,6 +19,7 @@ export const RULES = {
   image: "a replica that counts as stored has exactly the entries of its disk",
   file: "a snapshot file and the rows load as exactly the entries that were committed",
   released: "after the faults heal, every snapshot file and image is removed",
+  room: "no faster path fills a disk that is large enough for the slow one",
   rollback: "a node is treated as rolled back if another knows that it was, and never otherwise",
   saved: "an acknowledged write that a rollback has lost is reported and saved",
   linearizable: "writes, deletes and linearizable reads are linearizable",

@@ -8,8 +8,11 @@ import {
 } from "#core/contracts/interfaces/storage.ts";
 import type { GroupRecord } from "#core/contracts/protocol/group-record.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
+import { entrySizeOf } from "#core/entries/formats/packed-entry.ts";
 import { compareVersions } from "#core/entries/formats/version.ts";
 import { Disk } from "#playground/simulation/disk.ts";
+
+const ROW_OVERHEAD_BYTES = 64;
 
 export class InspectedDisk extends Disk {
   /** The files that the node has written for its operator, by name. */
@@ -69,6 +72,17 @@ export class InspectedDisk extends Disk {
 
   sizeOf(group: number): number {
     return this.groups.get(group)?.current.size ?? 0;
+  }
+
+  /** The space of the live rows, and of the staged ones of the groups that `counts` selects. */
+  rowBytes(counts: (group: number) => boolean = () => true): number {
+    let bytes = 0;
+    for (const [group, { current, incoming }] of this.groups) {
+      for (const rows of counts(group) ? [current, incoming] : [current]) {
+        for (const entry of rows.values()) bytes += ROW_OVERHEAD_BYTES + entrySizeOf(entry);
+      }
+    }
+    return bytes;
   }
 
   /** The newest entry of a key that it has stored, even if that was purged or dropped since. */

@@ -98,7 +98,7 @@ export class Member extends GroupMachine {
       if (event === "leader.gave_up" && ledMs < (world.parameters.failoverMs ?? 0)) {
         world.broken("settled", `${name} gave up ${Math.round(ledMs)} ms after its election`);
       }
-      world.bulk.logged(event, this.slot);
+      world.bulk.logged(event, this);
       world.logged(event, this);
     });
     return {

@@ -337,6 +337,8 @@ export class Group implements Participant {
 
   /** After an abandoned snapshot, a new link makes the leader go on from the state that is left. */
   #checkDiskRoom(): void {
+    // A candidate may be using the staging state for the entries that it inherits.
+    if (this.roles.candidate !== undefined) return;
     if (!this.follower.core.abandonsSnapshot(this.storageFailure !== undefined)) return;
     const link = this.follower.leadership?.link;
     this.#state.schedule();

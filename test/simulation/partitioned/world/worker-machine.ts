@@ -77,7 +77,7 @@ export class WorkerMachine extends ClusterMachine<WorkerProcess> {
       heartbeatCallTimeoutMs: world.parameters.calls.heartbeatCallTimeoutMs,
       logger: {
         ...createTraceLogger(world.trace, process.name),
-        debug: (event) => world.bulk.logged(event, this.slot),
+        debug: (event, fields) => world.bulk.logged(event, this, Number(fields?.partition)),
       },
       createEngine: (leader) => {
         if (leader.partition === 0) world.forgotten.elected(leader.epoch, this);

@@ -1,0 +1,41 @@
+/**
+ * The size of a simulated disk. It is enlarged whenever the slow path would outgrow it, so only a
+ * faster path can fill it. The slow path has no files, and stages only the snapshots that it must.
+ */
+import type { Random } from "#base/random.ts";
+import { logUniform } from "../draw.ts";
+
+/** Left to the commits that arrive while a file exists. Each of its appends takes 512 bytes. */
+const RESERVE_BYTES = 2_048;
+/** A new size is up to this multiple of the need, so that some disks hold a file and some don't. */
+const MARGIN_MAX = 12;
+
+export interface Usage {
+  readonly usedBytes: number;
+  /** What the slow path would use. */
+  readonly neededBytes: number;
+}
+
+export class DiskSize {
+  readonly #random: Random;
+  #bytes = 0;
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  spareBytes({ usedBytes, neededBytes }: Usage): number {
+    if (neededBytes + RESERVE_BYTES > this.#bytes) {
+      this.#bytes =
+        Math.ceil(neededBytes * logUniform(this.#random, 1, MARGIN_MAX)) + RESERVE_BYTES;
+    }
+    return this.#bytes - usedBytes - RESERVE_BYTES;
+  }
+
+  /** Says why the disk is full, if it is. */
+  findProblem(usage: Usage): string | undefined {
+    if (this.spareBytes(usage) >= -RESERVE_BYTES) return undefined;
+    const { usedBytes, neededBytes } = usage;
+    return `it uses ${usedBytes} of ${this.#bytes} bytes, where the slow path needs ${neededBytes}`;
+  }
+}
