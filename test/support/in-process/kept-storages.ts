@@ -13,6 +13,8 @@ import { FAST_ROOT, temporaryDirectories } from "../runner/temporary-directory.t
 
 export class KeptStorages {
   readonly root: string;
+  /** By node, the spare space that its disk reports in place of the real one. */
+  readonly spareBytes = new Map<string, number>();
   readonly #open = new Map<string, Storage>();
   readonly #failing = new Set<string>();
 
@@ -41,8 +43,11 @@ export class KeptStorages {
   };
 
   /** Like `create`, with snapshot files. */
-  readonly createWithFiles = (nodeId: string): Storage =>
-    new StorageWithFiles(this.create(nodeId), snapshotDirectory(join(this.root, nodeId)));
+  readonly createWithFiles = (nodeId: string): Storage => {
+    const directory = snapshotDirectory(join(this.root, nodeId));
+    const spareBytes = () => this.spareBytes.get(nodeId) ?? directory.spareBytes();
+    return new StorageWithFiles(this.create(nodeId), { ...directory, spareBytes });
+  };
 
   /** Makes this node's disk reject writes until `mend`. */
   fail(nodeId: string): void {

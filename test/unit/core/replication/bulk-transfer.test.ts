@@ -374,3 +374,77 @@ describe("the snapshot file", () => {
     await group.expectStored();
   });
 });
+
+describe("a disk without room for a file and its rows", () => {
+  /** Enough for one of the two. */
+  const TIGHT_BYTES = 2 * KEYS * VALUE.length;
+  const hasFile = (group: BulkGroup) => group.filesOf(group.late).length > 0;
+
+  async function expectNoFile(group: BulkGroup): Promise<void> {
+    const isReady = () => group.late.service.readiness().ready;
+    await group.untilHolds(() => hasFile(group) || isReady());
+    expect(hasFile(group)).toBe(false);
+    await group.converge();
+    await group.expectStored();
+  }
+
+  test.each([
+    ["returning", true],
+    ["empty", true],
+    ["stale", true],
+    ["stale", false],
+  ])("makes a %s follower take the slow path (spare memory: %p)", async (kind, catchUpFits) => {
+    const group = await lagging(kind === "stale" ? { tombstoneMaxAgeMs: 1_000 } : {});
+    if (kind === "empty") group.storages.lose("follower2");
+    await group.untilHolds(() => kind !== "stale" || !group.leader.service.status().tombstones);
+    group.storages.spareBytes.set("follower2", TIGHT_BYTES);
+    group.late.start({ catchUpFits });
+    await expectNoFile(group);
+    expect(group.transfers).toEqual(CATCH_UP);
+  });
+
+  test("is noticed if no offer has announced the size", async () => {
+    const group = await lagging({ bulkEntries: 10 * KEYS });
+    group.storages.lose("follower2");
+    group.storages.spareBytes.set("follower2", TIGHT_BYTES);
+    group.late.start();
+    await expectNoFile(group);
+  });
+
+  test("ends a transfer that has begun, and the follower catches up in place", async () => {
+    const group = await lagging();
+    await group.stallInImage();
+    group.storages.spareBytes.set("follower2", TIGHT_BYTES);
+    await group.untilHolds(() => !group.late.service.status().rebuilding);
+    group.resume(1);
+    await expectNoFile(group);
+    expect(group.transfers).toEqual(BY_IMAGE);
+  });
+
+  test("gets back the room of a file after a failed commit", async () => {
+    const group = await lagging({ tombstoneMaxAgeMs: 1_000 });
+    await group.untilHolds(() => group.leader.service.status().tombstones === 0);
+    group.instead = (message) => {
+      if (hasFile(group)) group.storages.fail("follower2");
+      return [message];
+    };
+    group.late.start({ catchUpFits: false });
+    await group.untilHolds(() => group.logged("storage.failed") > 0);
+    await group.untilHolds(() => !hasFile(group));
+    group.storages.mend("follower2");
+    await expectNoFile(group);
+  });
+
+  test("makes a leader remove the image of a follower that is stuck", async () => {
+    const group = await lagging(LIMITED);
+    const { memory } = group.leader.node;
+    memory.add(memory.roomBytes - 1_000);
+    await group.stallInImage();
+    group.storages.spareBytes.set(group.leader.settings.nodeId, 0);
+    // This is one tick of the node, which is too short for the link to time out.
+    await group.clock.advance(500);
+    expect(group.filesOf(group.leader)).toEqual([]);
+    group.resume(1);
+    await group.converge();
+  });
+});

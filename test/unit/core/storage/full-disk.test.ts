@@ -1,12 +1,15 @@
 /** On a full disk, a commit stores nothing, and the same commit succeeds once there is space. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type GroupChange, StorageError } from "#core/contracts/interfaces/storage.ts";
+import { succeeds } from "#base/attempt.ts";
+import { type GroupChange, levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { mountSmallDisk, type SmallDisk } from "../../../support/faults/small-disk.ts";
 import { has } from "../../../support/runner/needs.ts";
 import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
+import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { compact, keptIn, open, openModeled, refusalOf } from "./node-files.ts";
+import { SnapshotNode } from "./snapshot-node.ts";
 import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories();
@@ -16,8 +19,8 @@ const disk: SmallDisk | undefined = typeof mounted === "string" ? undefined : mo
 afterAll(() => disk?.unmount());
 
 /** Uses up all free space. Returns a function that frees it again. */
-function fillDisk(path: string): () => void {
-  const ballast = join(path, "ballast");
+function fillDisk(path: string, name = "ballast"): () => void {
+  const ballast = join(path, name);
   const { bavail, bsize } = statfsSync(path);
   writeFileSync(ballast, Buffer.alloc(bavail * bsize));
   return () => rmSync(ballast);
@@ -47,6 +50,55 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
     expect(keptBy(storage.load())).toEqual(model.kept());
     storage.close();
     expect(keptIn(directory)).toEqual(model.kept());
+    rmSync(directory, { recursive: true });
+  });
+
+  /** The directory of a node that was killed with an adopted file, and with commits in its log. */
+  function killedWithFile(name: string) {
+    const [original, directory] = [newDirectory(), join(root, name)];
+    using node = new SnapshotNode(original);
+    const [inFile, inLog] = [entriesOf("a", 20), entriesOf("b", 200)];
+    node.commit(levelChange(5));
+    node.commit({ ...changeOf([]), incoming: inFile, inFile: true, adopt: true });
+    for (const part of [inLog.slice(0, 1), inLog.slice(1)]) node.commit(changeOf(part));
+    cpSync(original, directory, { recursive: true });
+    const start = () => {
+      using started = new SnapshotNode(directory);
+      return started.load().flatMap(({ entries }) => entries);
+    };
+    const remove = () => rmSync(directory, { recursive: true });
+    return { directory, start, entries: inFile.length + inLog.length, [Symbol.dispose]: remove };
+  }
+
+  test.each(["snapshot-2", "snapshot-image-1", "image", "db.new"])(
+    "a node starts if its kvnode.%s has filled the disk",
+    (name) => {
+      using node = killedWithFile(name);
+      fillDisk(node.directory, `kvnode.${name}`);
+      expect(node.start()).toHaveLength(node.entries);
+    },
+  );
+
+  test.each(["snapshot-1", "log-0"])("a start removes nothing if kvnode.%s is missing", (name) => {
+    using node = killedWithFile(name);
+    rmSync(join(node.directory, `kvnode.${name}`));
+    fillDisk(node.directory, "kvnode.snapshot-2");
+    refusalOf(node.start);
+    expect(existsSync(join(node.directory, "kvnode.snapshot-2"))).toBe(true);
+  });
+
+  test("a staged file makes room for the commit that abandons it", async () => {
+    const directory = join(root, "abandoned");
+    {
+      using node = new SnapshotNode(directory);
+      const staging = { group: 0, incoming: entriesOf("a", 5_000), inFile: true };
+      node.commit(levelChange(5), staging);
+      const makeRoom = fillDisk(root);
+      expect(refusalOf(() => node.commit(staging))).toContain("is full");
+      const retry = () => node.commit(staging, { ...changeOf([]), clearIncoming: true });
+      await waitUntil(() => succeeds(retry));
+      makeRoom();
+    }
     rmSync(directory, { recursive: true });
   });
 

@@ -1,6 +1,15 @@
 /** Snapshot files beside a real database. power-cut.test.ts has the crashes and failed syncs. */
 import { describe, expect, test } from "bun:test";
-import { mkdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { levelChange } from "#core/contracts/interfaces/storage.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
@@ -8,6 +17,7 @@ import { unpacked } from "#core/entries/formats/packed-entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { snapshotsIn } from "#core/storage/data-directory.ts";
 import { RECOVERY_ADVICE } from "#core/storage/disk-error.ts";
+import { snapshotPathOf } from "#core/storage/snapshot-directory.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { byTier } from "../../../support/runner/tier.ts";
 import { databaseIn, query, refusalOf, remove } from "./node-files.ts";
@@ -91,6 +101,19 @@ test("the retry of a failed commit may abandon its snapshot for another", () => 
   });
   expect(snapshotsIn(directory).sort()).toEqual([fileIn(directory), fileIn(directory, 3)]);
   expect(entriesAfterStart(directory)).toEqual([...A, ...B]);
+});
+
+test("a start leaves alone every file whose name a node does not give", () => {
+  const suffixes = ["1.bak", "01", "0", "", "1 (copy)", "image-1.bak", "image-", "old"];
+  const kept = suffixes.map((suffix) => `kvnode.snapshot-${suffix}`);
+  const directory = newDirectory();
+  for (const name of kept) writeFileSync(join(directory, name), "the operator's");
+  symlinkSync("unmounted", join(directory, "kvnode.db.bak"));
+  expect(entriesAfterStart(directory)).toEqual([]);
+  for (const name of ["10", "image-2"]) writeFileSync(snapshotPathOf(directory, name), "");
+  expect(entriesAfterStart(directory)).toEqual([]);
+  const left = readdirSync(directory).filter((name) => name.includes("snapshot"));
+  expect(left.sort()).toEqual(kept.sort());
 });
 
 describe("the row writer", () => {

@@ -1,0 +1,25 @@
+import { expect, test } from "bun:test";
+import { roomOf } from "#core/replication/follower/room.ts";
+import { createMemoryStorage } from "#core/storage/memory.ts";
+import { snapshotDirectory } from "#core/storage/snapshot-directory.ts";
+import { StorageWithFiles } from "#core/storage/snapshot-files.ts";
+
+/** The medium for a snapshot of 100 bytes, beside adopted files of these sizes. */
+function mediumOn(spareBytes: number, replicas: number, adopted: number[] = []) {
+  const directory = { ...snapshotDirectory("unused"), spareBytes: () => spareBytes };
+  const storage = new StorageWithFiles({ ...createMemoryStorage(), writeRows() {} }, directory);
+  for (const [group, bytes] of adopted.entries()) {
+    storage.adopted.set(group, { group, bytes, name: `${group + 1}`, checksum: 0 });
+  }
+  const memory = { roomBytes: 0, limitBytes: 0 };
+  return roomOf({ memory, storage, durable: true, replicaCount: () => replicas }).medium(100);
+}
+
+test("the replicas of a worker share its disk", () => {
+  expect([mediumOn(400, 1), mediumOn(399, 1)]).toEqual(["file", "rows"]);
+  expect([mediumOn(3_200, 8), mediumOn(3_199, 8)]).toEqual(["file", "rows"]);
+});
+
+test("the rows of adopted files have their room first", () => {
+  expect([mediumOn(1_400, 2, [200]), mediumOn(1_399, 2, [200])]).toEqual(["file", "rows"]);
+});
