@@ -1,10 +1,13 @@
 /** Real followers are filled in bulk, with data of every type. */
 import { expect, test } from "bun:test";
+import { statfsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { snapshotsIn } from "#core/storage/data-directory.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { copyOf, KEYS, Workload } from "../redis/collections/after-loss.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
+import { canMount, mountSmallDisk, type SmallDisk } from "../support/faults/small-disk.ts";
 import { logged } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { SEED } from "../support/runner/seed.ts";
@@ -111,3 +114,27 @@ test("after a failover, the lagging follower that writes wait for gets an image"
   expect(logged(current, "follower.image")).toHaveLength(1);
   expect(logged(lagging, "follower.snapshot")).toHaveLength(1);
 });
+
+test.if(canMount())(
+  "a follower on a small disk catches up in place, and starts when full",
+  async () => {
+    const disk = mountSmallDisk(48 * 1_024) as SmallDisk;
+    using _ = { [Symbol.dispose]: disk.unmount };
+    const workload = new Workload(createSeededRandom(SEED));
+    let follower = nodes.start({ ROLE: "follower", DATA_DIR: disk.path });
+    const leader = await nodes.alone({ FOLLOWERS: follower.url });
+    await fill(leader, workload, "a".repeat(400));
+    await expectEqual(follower, leader);
+    await follower.stop("SIGKILL");
+    await fill(leader, workload, "b".repeat(400));
+    // Release 0.7 leaves this if its transfer runs out of room.
+    const { bavail, bsize } = statfsSync(disk.path);
+    writeFileSync(join(disk.path, "kvnode.snapshot-1"), Buffer.alloc(bavail * bsize));
+
+    follower = nodes.start(follower.env);
+    await expectEqual(follower, leader);
+    await follower.stop();
+    const events = ["follower.snapshot", "storage.failed"].flatMap((it) => logged(follower, it));
+    expect([events, filesOf(follower)]).toEqual([[], []]);
+  },
+);

@@ -393,15 +393,18 @@ describe("a disk without room for a file and its rows", () => {
     ["empty", true],
     ["stale", true],
     ["stale", false],
-  ])("makes a %s follower take the slow path (spare memory: %p)", async (kind, catchUpFits) => {
-    const group = await lagging(kind === "stale" ? { tombstoneMaxAgeMs: 1_000 } : {});
-    if (kind === "empty") group.storages.lose("follower2");
-    await group.untilHolds(() => kind !== "stale" || !group.leader.service.status().tombstones);
-    group.storages.spareBytes.set("follower2", TIGHT_BYTES);
-    group.late.start({ catchUpFits });
-    await expectNoFile(group);
-    expect(group.transfers).toEqual(CATCH_UP);
-  });
+  ])(
+    "makes a follower that is %s take the slow path (spare memory: %p)",
+    async (kind, catchUpFits) => {
+      const group = await lagging(kind === "stale" ? { tombstoneMaxAgeMs: 1_000 } : {});
+      if (kind === "empty") group.storages.lose("follower2");
+      await group.untilHolds(() => kind !== "stale" || !group.leader.service.status().tombstones);
+      group.storages.spareBytes.set("follower2", TIGHT_BYTES);
+      group.late.start({ catchUpFits });
+      await expectNoFile(group);
+      expect(group.transfers).toEqual(CATCH_UP);
+    },
+  );
 
   test("is noticed if no offer has announced the size", async () => {
     const group = await lagging({ bulkEntries: 10 * KEYS });
