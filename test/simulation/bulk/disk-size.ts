@@ -14,20 +14,31 @@ export interface Usage {
   readonly usedBytes: number;
   /** What the slow path would use. */
   readonly neededBytes: number;
+  readonly hasAdoptedFile: boolean;
 }
 
 export class DiskSize {
   readonly #random: Random;
   #bytes = 0;
+  /** The highest need since a file was adopted. */
+  #peakBytes = Number.POSITIVE_INFINITY;
 
   constructor(random: Random) {
     this.#random = random;
   }
 
-  spareBytes({ usedBytes, neededBytes }: Usage): number {
+  spareBytes({ usedBytes, neededBytes, hasAdoptedFile }: Usage): number {
+    // A node cannot give up an adopted file, nor foresee the data that arrives before its release.
+    if (!hasAdoptedFile) this.#peakBytes = Number.POSITIVE_INFINITY;
+    else if (this.#peakBytes === Number.POSITIVE_INFINITY) this.#peakBytes = neededBytes;
+    else if (neededBytes > this.#peakBytes) {
+      this.#bytes += neededBytes - this.#peakBytes;
+      this.#peakBytes = neededBytes;
+    }
     if (neededBytes + RESERVE_BYTES > this.#bytes) {
-      this.#bytes =
-        Math.ceil(neededBytes * logUniform(this.#random, 1, MARGIN_MAX)) + RESERVE_BYTES;
+      // The disk was too small for either path, so what it already holds is not to blame.
+      const bytes = neededBytes * logUniform(this.#random, 1, MARGIN_MAX);
+      this.#bytes = Math.ceil(Math.max(bytes, usedBytes)) + RESERVE_BYTES;
     }
     return this.#bytes - usedBytes - RESERVE_BYTES;
   }

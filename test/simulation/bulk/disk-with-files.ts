@@ -83,6 +83,7 @@ export class DiskWithFiles extends InspectedDisk {
   get #usage(): Usage {
     return {
       usedBytes: this.#rows.rowBytes() + this.directory.bytes,
+      hasAdoptedFile: this.hasAdoptedFile,
       neededBytes: this.rowBytes((group) => !this.optional.has(group)),
     };
   }
