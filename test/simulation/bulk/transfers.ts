@@ -11,7 +11,7 @@ import { DiskWithFiles } from "./disk-with-files.ts";
 
 /** The fractions of the processes that run another build, and whose disk has no room for rows. */
 const SHARES = { otherBuild: 0.1, refusesRows: 0.3 };
-/** The fraction of the runs whose disks have a size. */
+/** The fraction of the runs without a schedule whose disks have a size. */
 const SIZED = 0.4;
 /** A node tries again ten seconds after its rows were refused. */
 const RELEASE_MS = 30_000;
@@ -28,6 +28,7 @@ export interface BulkSums {
 interface BulkWorld {
   readonly parameters: {
     readonly seed: number;
+    readonly schedule: string;
     readonly limits: { readonly bulkEntries?: number | undefined };
   };
   readonly machines: readonly NodeMachine[];
@@ -59,13 +60,13 @@ export class BulkTransfers {
 
   /** Returns the build of the new process. */
   starting({ disk, id }: NodeMachine, { name }: Process): Build | undefined {
-    const { seed, limits } = this.#world.parameters;
+    const { seed, limits, schedule } = this.#world.parameters;
     const random = createStream(seed, `bulk transfer of ${name}`);
     const isOn = limits.bulkEntries !== undefined;
     if (disk instanceof DiskWithFiles) {
       this.#disks.add(disk);
       this.#sums.startsFromFile += Number(disk.hasAdoptedFile);
-      if (chance(createStream(seed, "disk sizes"), SIZED)) {
+      if (schedule === "none" && chance(createStream(seed, "disk sizes"), SIZED)) {
         disk.size ??= new DiskSize(createStream(seed, `disk size of ${name}`));
         disk.filled = (problem) => this.#world.broken("room", `${id}'s disk is full: ${problem}`);
       }
