@@ -73,6 +73,7 @@ export class Compaction {
     const result = mustRewrite ? yield* this.#rewriteIfRoom(liveBytes) : undefined;
     while (connected().sides.dirty && !logged.failed) {
       this.#sweep();
+      emptyWalIfShort(connected().tables, path);
       yield;
     }
     if (isQuiet && !logged.failed && walBytes(path) > keptBytes) {
@@ -162,6 +163,11 @@ export function freeDiskBytes(path: string): number {
 
 export function spareDiskBytes(path: string): number {
   return freeDiskBytes(path) - RESERVED_BYTES;
+}
+
+/** Background work that reuses the database's pages then needs no more room than one step does. */
+export function emptyWalIfShort({ transactions }: Tables, path: string): void {
+  if (spareDiskBytes(path) < 0) transactions.emptyWal();
 }
 
 export function nearlyFull(path: string): StorageError {

@@ -13,7 +13,13 @@ import {
 } from "../contracts/interfaces/storage.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import { passesCheck } from "./check-thread.ts";
-import { Compaction, type CompactionLimits, nearlyFull, spareDiskBytes } from "./compaction.ts";
+import {
+  Compaction,
+  type CompactionLimits,
+  emptyWalIfShort,
+  nearlyFull,
+  spareDiskBytes,
+} from "./compaction.ts";
 import { openDataDirectory, removeImage, replaceDatabase } from "./data-directory.ts";
 import { type DirectoryOptions, openDatabase } from "./database.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
@@ -187,6 +193,7 @@ class SqliteStorage implements DiskStorage {
       if (this.#logged.failed) this.#commitToTables(connected, []);
       if (spareDiskBytes(path) < 0 && connected.tables.freeBytes === 0) throw nearlyFull(path);
       this.#logged.besideLog(() => apply({ group, entries }, connected));
+      emptyWalIfShort(connected.tables, path);
     } catch (error) {
       throw toStorageError(error, path);
     }

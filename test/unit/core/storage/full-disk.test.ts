@@ -87,6 +87,28 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
     expect(existsSync(join(node.directory, "kvnode.snapshot-2"))).toBe(true);
   });
 
+  test("the rows of an adopted file take the place of the old ones", () => {
+    const directory = join(root, "adopted");
+    const rows = (count: number) =>
+      entriesOf("a", count).map((entry) => ({ ...entry, value: "1".repeat(900) }));
+    {
+      using node = new SnapshotNode(directory);
+      node.commit(levelChange(5), changeOf(rows(600)));
+      node.commit({ ...changeOf([]), incoming: rows(400), inFile: true, adopt: true });
+    }
+    writeFileSync(join(directory, "little"), Buffer.alloc(400 * 1_024));
+    fillDisk(directory);
+    rmSync(join(directory, "little"));
+    {
+      using node = new SnapshotNode(directory);
+      node.load();
+      compact(node.rows);
+      node.writeRows(1_000);
+      expect(node.files.adopted.size).toBe(0);
+    }
+    rmSync(directory, { recursive: true });
+  });
+
   test("a staged file makes room for the commit that abandons it", async () => {
     const directory = join(root, "abandoned");
     {
