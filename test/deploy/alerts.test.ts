@@ -428,12 +428,16 @@ describe("alerts of a single node", () => {
     writeFileSync(credentials.access.TOKENS_FILE, "not a tokens file\n");
     await expectAlerts([unusable, await holdAfter("tokens.unusable", 1)], ["TokensUnusable"]);
 
-    // The node logs this warning at startup, so Prometheus never sees the counter at 0.
     await kill(node);
     credentials.admit(["read"]);
     credentials.renew({ notBefore: new Date(Date.now() - 90 * DAY_MS) });
     spawn(url, credentials.env);
-    await expectAlerts([await holdAfter("certificate.expiring", 0.5)], ["CertificateExpiring"]);
+    const expiring = await holdAfter("certificate.expiring", 0.5);
+    await expectAlerts([expiring], ["CertificateExpiring"]);
+    await expectChecks([expiring, healthy], [fired([], "now")]);
+    // A node of 0.7 only logs this, here at startup, so Prometheus never sees the counter at 0.
+    const older = [...expiring.scrape].filter(([name]) => !name.startsWith("kvnode_certificate"));
+    await expectAlerts([{ ...expiring, scrape: new Map(older) }], ["CertificateExpiring"]);
   });
 });
 

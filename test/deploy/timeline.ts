@@ -60,7 +60,9 @@ export async function scrape(
     for (const [, name = "", labels, value] of text.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)) {
       if (!usedMetrics.has(name)) continue;
       const series = `${name}{${target}${labels ? `,${labels}` : ""}}`;
-      values.set(series, TIMINGS.test(name) ? 0 : Number(value));
+      // The timeline starts at the Unix epoch.
+      const offset = name.endsWith("_timestamp_seconds") ? Math.floor(Date.now() / 1000) : 0;
+      values.set(series, TIMINGS.test(name) ? 0 : Number(value) - offset);
     }
   }
   return values;

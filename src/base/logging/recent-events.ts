@@ -42,7 +42,7 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "connections.crowded": "{open} connections exceeded MAX_CONNECTIONS, so idle ones were closed.",
   "certificate.renewed": "The node loaded a certificate that is valid until {validUntil}.",
   "certificate.unusable": "The new TLS files can't be used.",
-  "certificate.expiring": "The node's certificate is valid only until {validUntil}.",
+  "certificate.expiring": "The certificate {subject} in {file} is valid only until {validUntil}.",
   "peer.untrusted": "The node can't establish trust with {address}.",
   "dns.failed": "The name {name} can't be resolved.",
   "dns.recovered": "DNS resolves {name} again.",

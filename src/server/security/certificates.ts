@@ -2,16 +2,14 @@
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
+import { attempt } from "#base/attempt.ts";
 import type { Cancel } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { TRUST_INTERMEDIATES } from "#base/net/tls-failure.ts";
 import { Owner } from "#base/scheduling/owner.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
+import { type CertificateFile, ExpiryWatch } from "./certificate-expiry.ts";
 import { type FileText, pollFiles } from "./poll-files.ts";
-
-const HOUR_MS = 3_600_000;
-/** Warn during the last tenth of a certificate's validity, but for at most two weeks. */
-const WARNING = { share: 0.1, msMax: 14 * 24 * HOUR_MS };
 
 /** File paths by setting name. TLS_CERT and TLS_KEY are always set together. */
 export type TlsPaths = Readonly<
@@ -40,6 +38,7 @@ export class CertificateError extends Error {}
 export class CertificateDateError extends CertificateError {}
 
 export class Certificates implements Disposable {
+  readonly expiry: ExpiryWatch;
   readonly #logger: Logger;
   readonly #clock = new Owner(systemClock);
   readonly #listeners: ((tls: ServerTls) => void)[] = [];
@@ -49,9 +48,9 @@ export class Certificates implements Disposable {
   /** Throws CertificateError if the files are unusable. */
   constructor(paths: TlsPaths, logger: Logger) {
     this.#logger = logger;
+    this.expiry = new ExpiryWatch(this.#clock, logger);
     if (Object.keys(paths).length === 0) return;
     pollFiles(this.#clock, Object.values(paths), (texts) => this.#load(paths, texts));
-    this.#clock.every(HOUR_MS, () => this.#warnIfExpiring());
   }
 
   get material(): TlsMaterial {
@@ -68,6 +67,16 @@ export class Certificates implements Disposable {
 
   onRenewal(renew: (tls: ServerTls) => void): void {
     this.#listeners.push(renew);
+  }
+
+  /** Watches the expiry of the files for etcd. Its client reads them, and reports unusable ones. */
+  watchEtcd({ caFile, certFile }: Readonly<Record<"caFile" | "certFile", string | undefined>>) {
+    const paths = [caFile, certFile].filter((path) => path !== undefined);
+    if (paths.length === 0) return;
+    pollFiles(this.#clock, paths, (texts) => {
+      const files = paths.flatMap((path, at) => fileOf(path, texts[at], path !== certFile));
+      this.expiry.set("etcd", files);
+    });
   }
 
   [Symbol.dispose](): void {
@@ -89,23 +98,25 @@ export class Certificates implements Disposable {
       this.#cancelRetry = this.#clock.after(RETRY_MS, () => this.#load(paths, texts, "debug"));
       return;
     }
-    const validUntil = this.#own()?.validToDate.toISOString();
+    const { own, authority, clientAuthority } = this.material;
+    const validUntil = own && new X509Certificate(own.cert).validToDate.toISOString();
     if (before !== undefined) this.#logger.info("certificate.renewed", { validUntil });
-    this.#warnIfExpiring();
+    this.expiry.set("tls", [
+      ...fileOf(paths.TLS_CERT, own?.cert, false),
+      ...fileOf(paths.TLS_CA, authority, true),
+      ...fileOf(paths.TLS_CLIENT_CA, clientAuthority, true),
+    ]);
   }
+}
 
-  #own(): X509Certificate | undefined {
-    const { own } = this.material;
-    return own && new X509Certificate(own.cert);
-  }
-
-  #warnIfExpiring(): void {
-    const own = this.#own();
-    if (own === undefined) return;
-    const [fromMs, toMs] = [own.validFromDate.getTime(), own.validToDate.getTime()];
-    if (toMs - Date.now() > Math.min(WARNING.msMax, WARNING.share * (toMs - fromMs))) return;
-    this.#logger.warn("certificate.expiring", { validUntil: own.validToDate.toISOString() });
-  }
+/** Empty if there is no such file, or it can't be used. */
+function fileOf(
+  path: string | undefined,
+  text: FileText | undefined,
+  isTrusted: boolean,
+): CertificateFile[] {
+  const certificates = typeof text === "string" && attempt(() => parseChain(text));
+  return path !== undefined && certificates ? [{ path, certificates, isTrusted }] : [];
 }
 
 const RETRY_MS = 10_000;

@@ -38,6 +38,7 @@ export function serveController(options: ServeInput<ControllerSettings>): Promis
     whileStarting: () => errorAnswer(refusal("controller_unavailable", STARTING)),
     async start({ port, connections, security, stalls, stopping, closeLast, fail }) {
       const settings = withListeningPort(configured, port);
+      if (configured.etcd !== undefined) security.certificates.watchEtcd(configured.etcd);
       const parts = { settings, logger, closeLast, onOldRelease: fail };
       const { service, peers, end } =
         configured.etcd === undefined
@@ -54,7 +55,7 @@ export function serveController(options: ServeInput<ControllerSettings>): Promis
         stalls,
         access: security.access,
         overTls: security.certificates.server !== undefined,
-        metrics: new ControllerMetrics(logger.counts),
+        metrics: new ControllerMetrics(logger.counts, security.certificates.expiry.list),
       });
       return { fetch, peers, end };
     },

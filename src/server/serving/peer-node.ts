@@ -110,7 +110,10 @@ export async function servePeerNode<S extends PeerSettings>(
       host.accept
         ? undefined
         : answerWhileLoading(request, { node, role, progress: host.progress }),
-    start: (process) => startNode(options, host, process),
+    start(process) {
+      metrics.certificates = process.security.certificates.expiry.list;
+      return startNode(options, host, process);
+    },
   });
 }
 

@@ -12,6 +12,7 @@ import {
   type ControllerService,
   HEARTBEAT_OUTCOMES,
 } from "#core/contracts/interfaces/controller-service.ts";
+import type { Expiry } from "../../security/certificate-expiry.ts";
 import { processMetrics } from "./process.ts";
 import { RequestCounts } from "./requests.ts";
 import { type MetricTable, renderTable } from "./table.ts";
@@ -19,8 +20,10 @@ import { type MetricTable, renderTable } from "./table.ts";
 export class ControllerMetrics {
   readonly requests = new RequestCounts();
   readonly #events: EventCounts;
+  readonly #certificates: () => readonly Expiry[];
 
-  constructor(events: EventCounts = new Map()) {
+  constructor(events: EventCounts = new Map(), certificates = (): readonly Expiry[] => []) {
+    this.#certificates = certificates;
     this.#events = events;
   }
 
@@ -29,7 +32,12 @@ export class ControllerMetrics {
     const leads = service.election()?.leads ?? true;
     return renderTable({
       ...ownMetrics(service, leads),
-      ...processMetrics({ requests: this.requests, stalls, events }),
+      ...processMetrics({
+        requests: this.requests,
+        stalls,
+        events,
+        certificates: this.#certificates(),
+      }),
       // A standby knows nothing about the cluster, and zeros would set off alerts.
       ...(leads && clusterMetrics(service.status())),
     });

@@ -4,6 +4,7 @@ import { KvError } from "#base/errors.ts";
 import type { EventCounts } from "#base/logging/log.ts";
 import type { Traffic } from "#core/contracts/api/overview.ts";
 import type { RedisCounts, WriteMeter } from "#core/contracts/interfaces/service.ts";
+import type { Expiry } from "../../security/certificate-expiry.ts";
 import { DurationHistogram } from "./duration-histogram.ts";
 import { type NodeState, nodeMetrics, redisMetrics } from "./node.ts";
 import { processMetrics } from "./process.ts";
@@ -46,6 +47,7 @@ export class Metrics implements WriteMeter {
   readonly outcomes = { acknowledged: 0, refused: 0, indeterminate: 0, failed: 0 };
   acknowledgements = 0;
   lookups = { hits: 0, misses: 0 };
+  certificates: (() => readonly Expiry[]) | undefined;
   readonly #latency = new DurationHistogram({
     name: "kvnode_write_duration_seconds",
     help: "Time from receiving a write until its outcome is known, excluding refused writes.",
@@ -107,7 +109,12 @@ export class Metrics implements WriteMeter {
       ...ownMetrics(this),
       ...nodeMetrics(state),
       ...(this.#countRedis && redisMetrics(this.#countRedis())),
-      ...processMetrics({ requests: this.requests, stalls: state.stalls, events }),
+      ...processMetrics({
+        requests: this.requests,
+        stalls: state.stalls,
+        events,
+        certificates: this.certificates?.(),
+      }),
     });
     return `${table}\n${await this.storage.render()}${this.#latency.render()}`;
   }

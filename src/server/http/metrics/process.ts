@@ -4,11 +4,13 @@ import type { EventCounts } from "#base/logging/log.ts";
 import { type EventSource, eventsOf } from "#base/logging/log-events.ts";
 import { heapBytes, residentBytes } from "#base/net/open-files.ts";
 import type { StallStatus } from "#core/contracts/api/status.ts";
+import type { Expiry } from "../../security/certificate-expiry.ts";
 import type { RequestCounts } from "./requests.ts";
 import type { MetricTable } from "./table.ts";
 
 export interface ProcessState {
   readonly requests: RequestCounts;
+  readonly certificates: readonly Expiry[] | undefined;
   readonly stalls?: StallStatus | undefined;
   /** The counts of log events, and the kind of process, which decides what it can log. */
   readonly events: { readonly source: EventSource; readonly counts: EventCounts } | undefined;
@@ -18,7 +20,12 @@ export interface ProcessState {
  * The client library's default metrics are not used: they run a timer for event loop lag, and
  * report heap spaces that Bun lacks.
  */
-export function processMetrics({ requests, stalls, events }: ProcessState): MetricTable {
+export function processMetrics({
+  requests,
+  stalls,
+  events,
+  certificates,
+}: ProcessState): MetricTable {
   const { user, system } = process.cpuUsage();
   return {
     process_cpu_seconds_total: [
@@ -55,6 +62,25 @@ export function processMetrics({ requests, stalls, events }: ProcessState): Metr
     kvnode_event_loop_longest_stall_seconds: [
       "The longest stall of the last minute, or 0.",
       stalls && stalls.longestMs / 1000,
+    ],
+    ...(certificates?.length ? certificateMetrics(certificates) : {}),
+  };
+}
+
+function certificateMetrics(certificates: readonly Expiry[]): MetricTable {
+  const labels = ["file", "subject", "fingerprint"] as const;
+  const series = (read: (one: Expiry) => number | boolean) =>
+    certificates.map((one) => [...labels.map((label) => one[label]), read(one)] as const);
+  return {
+    kvnode_certificate_expiry_timestamp_seconds: [
+      "When each certificate in the TLS files expires, in seconds since the Unix epoch.",
+      series(({ validUntil }) => validUntil.getTime() / 1000),
+      labels,
+    ],
+    kvnode_certificate_expiring: [
+      "1 if the certificate must be replaced soon, else 0.",
+      series(({ isExpiring }) => isExpiring),
+      labels,
     ],
   };
 }
