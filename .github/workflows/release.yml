@@ -10,10 +10,8 @@ jobs:
   tests:
     uses: ./.github/workflows/ci.yml
 
-  release:
+  build:
     needs: tests
-    permissions:
-      contents: write
     # macOS executables can be signed only on macOS; the others can be built anywhere.
     runs-on: macos-latest
     timeout-minutes: 30
@@ -25,7 +23,58 @@ jobs:
       - name: Check that the tag matches the version
         run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./package.json").version')"
       - run: scripts/release
-      - run: dist/release/kvnode-darwin-arm64 --version
+      - uses: actions/upload-artifact@v7
+        with:
+          name: release
+          path: dist/release
+          if-no-files-found: error
+
+  try:
+    needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { file: kvnode-linux-x64, runner: ubuntu-latest }
+          - { file: kvnode-linux-arm64, runner: ubuntu-24.04-arm }
+          - { file: kvnode-linux-x64-musl, runner: ubuntu-latest }
+          - { file: kvnode-linux-arm64-musl, runner: ubuntu-24.04-arm }
+          - { file: kvnode-darwin-x64, runner: macos-15-intel }
+          - { file: kvnode-darwin-arm64, runner: macos-latest }
+          - { file: kvnode-windows-x64.exe, runner: windows-latest }
+          - { file: kvnode-windows-arm64.exe, runner: windows-11-arm }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          sparse-checkout: scripts
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 20
+      - uses: actions/download-artifact@v7
+        with:
+          name: release
+          path: dist/release
+      - if: ${{ !endsWith(matrix.file, '-musl') }}
+        run: node scripts/try-executable.mjs dist/release/${{ matrix.file }}
+      - if: endsWith(matrix.file, '-musl')
+        run: >-
+          docker run --rm --volume "$PWD:/kvnode" --workdir /kvnode node:20-alpine
+          node scripts/try-executable.mjs dist/release/${{ matrix.file }}
+
+  publish:
+    needs: try
+    permissions:
+      contents: write
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/download-artifact@v7
+        with:
+          name: release
+          path: dist/release
       - run: gh release create "$GITHUB_REF_NAME" dist/release/* --generate-notes
         env:
           GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}

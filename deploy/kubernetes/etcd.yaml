@@ -52,6 +52,12 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector: { matchLabels: { app: kvnode-etcd } }
+      # Zones are only preferred, so that the pods also run in a cluster that has fewer.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: kvnode-etcd } }
       # The variables of Services could be mistaken for settings.
       enableServiceLinks: false
       automountServiceAccountToken: false

@@ -51,6 +51,11 @@ spec:
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
           labelSelector: { matchLabels: { app: kvnode } }
+        # Zones are only preferred, so that the pods also run in a cluster that has fewer.
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: kvnode } }
       # The variables of Services could be mistaken for settings.
       enableServiceLinks: false
       automountServiceAccountToken: false

@@ -51,6 +51,12 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector: { matchLabels: { app: kvnode-controller } }
+      # Zones are only preferred, so that the pods also run in a cluster that has fewer.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: kvnode-controller } }
       # The variables of Services could be mistaken for settings.
       enableServiceLinks: false
       automountServiceAccountToken: false
@@ -123,6 +129,12 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector: { matchLabels: { app: kvnode-worker } }
+      # Zones are only preferred, so that the pods also run in a cluster that has fewer.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: kvnode-worker } }
       # The variables of Services could be mistaken for settings.
       enableServiceLinks: false
       automountServiceAccountToken: false

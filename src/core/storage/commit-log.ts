@@ -10,7 +10,7 @@ import { StorageError } from "../contracts/interfaces/storage.ts";
 import { logPathsOf } from "./data-directory.ts";
 import { allocateAligned, BLOCK_BYTES, DirectFile } from "./direct-file.ts";
 import { DamagedRow, RECOVERY_ADVICE } from "./disk-error.ts";
-import { syncPath } from "./drive.ts";
+import { syncDirectory } from "./drive.ts";
 import {
   findLogRecord,
   finishRecord,
@@ -56,7 +56,7 @@ export class CommitLog {
       this.close();
       throw error;
     }
-    syncPath(dirname(databasePath));
+    syncDirectory(dirname(databasePath));
   }
 
   /** Where recovery starts if the tables have everything before the current span. */

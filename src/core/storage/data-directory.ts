@@ -20,7 +20,7 @@ import { attempt } from "#base/attempt.ts";
 import { StorageError } from "../contracts/interfaces/storage.ts";
 import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
 import { toOpeningError } from "./disk-error.ts";
-import { syncPath } from "./drive.ts";
+import { syncDirectory } from "./drive.ts";
 import { checkAccess, withAdvice } from "./refused-access.ts";
 import { migrate, NODE_SCHEMA, type Schema } from "./schema.ts";
 import { removeWal } from "./wal.ts";
@@ -96,7 +96,7 @@ function makeDirectory(directory: string): void {
   if (first === undefined) return;
   // A new directory survives a power failure only if its parent has been synced.
   for (let made = directory; made.length >= first.length; made = dirname(made)) {
-    syncPath(dirname(made));
+    syncDirectory(dirname(made));
   }
 }
 
@@ -134,7 +134,7 @@ function createDatabase(path: string, schema: Schema): void {
       database.close(true);
     }
     renameSync(unfinished, path);
-    syncPath(dirname(path));
+    syncDirectory(dirname(path));
   } catch (error) {
     throw toOpeningError(error, path, schema.recoveryAdvice);
   }
@@ -159,7 +159,7 @@ export function removeUnfinished(path: string): void {
 export function replaceDatabase(path: string): void {
   removeWal(path);
   // The old WAL must never reappear beside the new file.
-  syncPath(dirname(path));
+  syncDirectory(dirname(path));
   freeingInBackground(path, () => renameSync(unfinishedPathOf(path), path));
 }
 

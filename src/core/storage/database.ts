@@ -4,7 +4,7 @@ import { Database } from "bun:sqlite";
 import { dirname } from "node:path";
 import { StorageError } from "../contracts/interfaces/storage.ts";
 import { oneLine, toOpeningError } from "./disk-error.ts";
-import { FLUSHES_DRIVE, syncPath } from "./drive.ts";
+import { FLUSHES_DRIVE, syncDirectory } from "./drive.ts";
 import { migrate, NODE_SCHEMA, readPragma, SCHEMAS, type Schema, versionOf } from "./schema.ts";
 import { CHECKPOINT_PAGES } from "./transactions.ts";
 import { rewriteWal } from "./wal.ts";
@@ -55,7 +55,7 @@ export function openDatabase(path: string, options: DatabaseOptions = {}): Datab
     if (pagesMax !== undefined) database.run(`PRAGMA max_page_count = ${pagesMax}`);
     migrate(database, schema);
     // Make the new WAL file durable. SQLite also tries this, but ignores a failure.
-    syncPath(dirname(path));
+    syncDirectory(dirname(path));
     return database;
   } catch (error) {
     database?.close(true);

@@ -4,7 +4,7 @@ import { closeSync, mkdtempSync, openSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import type { CreateFile, DraftFile } from "../contracts/interfaces/storage.ts";
-import { own, syncFile, syncPath } from "./drive.ts";
+import { own, syncDirectory, syncFile } from "./drive.ts";
 import { withAdvice } from "./refused-access.ts";
 
 /** Creates files in the data directory, or else in a private temporary one. */
@@ -34,7 +34,7 @@ function openDraft(directory: string, name: string): DraftFile {
     finish: () =>
       attempt(directory, () => {
         renameSync(unfinished, path);
-        syncPath(directory);
+        syncDirectory(directory);
         return path;
       }),
     close() {

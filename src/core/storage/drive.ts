@@ -33,9 +33,20 @@ export function syncFile(handle: number): void {
   }
 }
 
-/** Syncs a file. For a directory, this makes the creation and renaming of its files durable. */
-export function syncPath(path: string, flags = "r"): void {
-  const handle = openFile(path, flags);
+/** Syncs a file that is not open here. Windows syncs only what is open for writing. */
+export function syncPath(path: string): void {
+  syncAndClose(openFile(path, "r+"));
+}
+
+/**
+ * Makes the creation and renaming of a directory's files durable. Windows can't sync a directory,
+ * so there kvnode relies on the journal of NTFS, as SQLite does.
+ */
+export function syncDirectory(path: string): void {
+  if (process.platform !== "win32") syncAndClose(openFile(path, "r"));
+}
+
+function syncAndClose(handle: number): void {
   try {
     syncFile(handle);
   } finally {

@@ -103,7 +103,7 @@ export class Rewrite implements Mirror {
     // Switching later would need a rollback journal under the database's own name.
     database.run("PRAGMA journal_mode = WAL");
     this.#end();
-    syncPath(unfinishedPathOf(this.#sourcePath), "r+");
+    syncPath(unfinishedPathOf(this.#sourcePath));
   }
 
   /** Removes the new file, unless it has been renamed. It never throws. */

@@ -7,7 +7,7 @@ import { type Directory, StorageError } from "../contracts/interfaces/storage.ts
 import { COMMIT_ROOM_BYTES, freeDiskBytes } from "./compaction.ts";
 import { DATABASE_FILE, removeQuietly, SNAPSHOT_PREFIX, snapshotsIn } from "./data-directory.ts";
 import { RECOVERY_ADVICE, toStorageError } from "./disk-error.ts";
-import { own, syncFile, syncPath } from "./drive.ts";
+import { own, syncDirectory, syncFile } from "./drive.ts";
 
 export function snapshotPathOf(directory: string, name: string): string {
   return join(directory, SNAPSHOT_PREFIX + name);
@@ -49,7 +49,7 @@ export function snapshotDirectory(directory: string): Directory {
           at += part.length;
         }
         if (synced) syncFile(handle);
-        if (synced && position === 0) syncPath(directory);
+        if (synced && position === 0) syncDirectory(directory);
       });
     },
     read(name, position, length) {
