@@ -25,6 +25,7 @@ if (file === undefined || !existsSync(file)) {
 const executable = resolve(file);
 // A downloaded artifact has lost its mode.
 chmodSync(executable, 0o755);
+const port = await freePort();
 const directory = mkdtempSync(join(tmpdir(), "kvnode-try-"));
 try {
   await withNode(async (url) => {
@@ -58,7 +59,6 @@ function textOf(key) {
  * @param {(url: string) => Promise<void>} use
  */
 async function withNode(use) {
-  const port = await freePort();
   const url = `http://127.0.0.1:${port}`;
   const own = { HOST: "127.0.0.1", PORT: String(port), NODE_ID: "trial", WRITE_QUORUM: "0" };
   const disk = { DATA_DIR: join(directory, "new", "data"), REPLICATION_TIMEOUT: "30s" };

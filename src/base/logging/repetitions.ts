@@ -31,6 +31,7 @@ const CHANGES: readonly (readonly LogEvent[])[] = [
   ["forward.failed", "forward.recovered"],
   ["memory.full", "memory.available"],
   ["controller.lost", "controller.back", "controller.standby", "controller.deposed"],
+  ["dns.failed", "dns.recovered"],
   ["etcd.failed", "etcd.recovered"],
   CLUSTER_EVENTS.map((type) => `cluster.${type}` as const),
 ];

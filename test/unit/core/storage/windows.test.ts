@@ -1,0 +1,50 @@
+/** Storage under the rules that Windows has for syncs. */
+import { expect, spyOn, test } from "bun:test";
+import * as fs from "node:fs";
+import { join } from "node:path";
+import { succeeds } from "#base/attempt.ts";
+import { filesIn } from "#core/storage/draft-file.ts";
+import { snapshotDirectory } from "#core/storage/snapshot-directory.ts";
+import { openSqliteStorage } from "#core/storage/sqlite.ts";
+import { replaceFile } from "#tools/cli/io/files.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
+import { compact, EAGER, keptIn } from "./node-files.ts";
+import { changeOf } from "./storage-model.ts";
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+
+function pretendWindows(): Disposable {
+  const { platform } = process;
+  const setPlatform = (value: string) => Object.defineProperty(process, "platform", { value });
+  const sync = spyOn(fs, "fsyncSync").mockImplementation((handle) => {
+    // Only a file that is open for writing can be truncated, even to its own size.
+    if (succeeds(() => fs.ftruncateSync(handle, fs.fstatSync(handle).size))) return;
+    throw Object.assign(new Error("EPERM: fsync"), { code: "EPERM", syscall: "fsync" });
+  });
+  setPlatform("win32");
+  return {
+    [Symbol.dispose]() {
+      setPlatform(platform);
+      sync.mockRestore();
+    },
+  };
+}
+
+test("no directory and no read-only file has to be synced", () => {
+  const directory = join(newDirectory(), "new", "data");
+  using _ = pretendWindows();
+  const storage = openSqliteStorage({ directory, nodeId: "node", ...EAGER });
+  storage.commit([changeOf([{ key: "a", value: "1", epoch: 1, sequence: 1 }])]);
+  expect(compact(storage, 0)?.type).toBe("rewritten");
+  storage.close();
+  expect(keptIn(directory)[0]?.entries).toHaveLength(1);
+
+  snapshotDirectory(directory).write("1", { position: 0, parts: [Buffer.from("x")], synced: true });
+  const draft = filesIn(directory)("lost");
+  draft.append("first");
+  const path = draft.finish();
+  draft.close();
+  replaceFile(path, "second", 0o600);
+  expect(fs.readFileSync(path, "utf8")).toBe("second");
+  expect(fs.fsyncSync).toHaveBeenCalled();
+});
