@@ -132,6 +132,7 @@ export const EXTENDED = [
   "test/process/runaway-scripts.test.ts",
   "test/process/shrinking.test.ts",
   "test/process/slow-links.test.ts",
+  "test/process/slow-recovery.test.ts",
   "test/process/stop/stop.test.ts",
   "test/process/torture/overload/torture.test.ts",
   "test/process/torture/torture.test.ts",

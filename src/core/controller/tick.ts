@@ -27,7 +27,12 @@ export function tick(state: ClusterState, nowMs: number): void {
     }
   }
   for (const number of state.unserved) {
-    if (isOverdue(state, state.partitions[number] as Partition)) {
+    const partition = state.partitions[number] as Partition;
+    const primary = state.byId.get(partition.assignment?.primary ?? "");
+    if (primary && partition.copies.get(primary.record.slot)?.advancing) {
+      // Another primary would have to begin that transfer again.
+      extendWait(state, partition, gapMs);
+    } else if (isOverdue(state, partition)) {
       state.dirty.add(number);
     }
   }
@@ -62,11 +67,14 @@ function extendTimeouts(state: ClusterState, missedMs: number): void {
     worker.lastHeartbeatMs = Math.min(state.nowMs, worker.lastHeartbeatMs + missedMs);
   }
   for (const number of state.unserved) {
-    const partition = state.partitions[number] as Partition;
-    partition.waitingSinceMs = Math.min(state.nowMs, partition.waitingSinceMs + missedMs);
-    if (partition.starvedSinceMs !== undefined) {
-      partition.starvedSinceMs = Math.min(state.nowMs, partition.starvedSinceMs + missedMs);
-    }
+    extendWait(state, state.partitions[number] as Partition, missedMs);
+  }
+}
+
+function extendWait({ nowMs }: ClusterState, partition: Partition, byMs: number): void {
+  partition.waitingSinceMs = Math.min(nowMs, partition.waitingSinceMs + byMs);
+  if (partition.starvedSinceMs !== undefined) {
+    partition.starvedSinceMs = Math.min(nowMs, partition.starvedSinceMs + byMs);
   }
 }
 

@@ -11,7 +11,7 @@ export interface DialEvents {
   greeted(peer: HelloMessage, helloBytes: number): void;
   message(message: LinkTraffic): void;
   /** See LinkEvents. */
-  transferring?(): void;
+  transferring?(readBytes?: number): void;
   /** `refusal` is set if the peer has turned the link down, and says why. */
   closed(reason: string, refusal: string | undefined): void;
 }
@@ -49,7 +49,7 @@ export function dialLink(
         link.close(`unexpected ${message.type}`);
       }
     },
-    transferring: () => events.transferring?.(),
+    transferring: (readBytes) => events.transferring?.(readBytes),
     refused: (reason) => refusals?.note(address, reason),
     closed: (reason) => events.closed(reason, refusal),
   });

@@ -23,9 +23,10 @@ export interface LinkEvents {
   message(message: PeerMessage): void;
   /**
    * Called when the peer has sent or read another part of a large message. No ping overtakes such a
-   * message, so on a slow link this is the only sign that the peer is alive.
+   * message, so on a slow link this is the only sign that the peer is alive. A dialer also learns
+   * the size of a part that the peer has read.
    */
-  transferring?(): void;
+  transferring?(readBytes?: number): void;
   closed(reason: string): void;
 }
 

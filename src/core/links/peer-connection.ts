@@ -45,6 +45,9 @@ const PINGS_UNTIL_USEFUL = 3;
  */
 const ROUND_TRIPS_KEPT = 8;
 
+/** A large message that holds up a ping for this long shows that the link is slow. */
+const LATE_PING_MS = 250;
+
 /** A node of 0.7 is not told about a smaller message. */
 const REPORTED_BYTES_MIN = 4 * 1024 * 1024;
 
@@ -86,6 +89,16 @@ export class PeerConnection {
   sentBytes = 0;
   /** How many of those bytes the peer has received. */
   confirmedBytes = 0;
+  /** Like `confirmedBytes`, but includes the parts of a message that is still crossing. */
+  arrivedBytes = 0;
+  /** When a large message last advanced, on `ownClock`. */
+  transferredAtMs = Number.NEGATIVE_INFINITY;
+  /** The same, but only while it held up a ping, which it never does on a fast link. */
+  delayedAtMs = Number.NEGATIVE_INFINITY;
+  /** Whatever either end has sent before this time on `ownClock` has arrived. */
+  drainedAtMs = Number.NEGATIVE_INFINITY;
+  /** The fastest round trip since it was opened, which no queue has lengthened. */
+  emptyRoundTripMs = Number.POSITIVE_INFINITY;
   /** Among the unconfirmed messages. */
   readonly largest = new LargestItem();
   readonly #options: ConnectionParts;
@@ -99,8 +112,9 @@ export class PeerConnection {
   /** The number of bytes sent up to and including the unanswered ping. */
   #pingedBytes: number | undefined;
   #pings = 0;
-  /** When the unanswered ping was sent; undefined if a probe preceded it. */
-  #pingedAtMs: number | undefined;
+  /** When the last ping was sent, on `ownClock`. */
+  #pingedAtMs = 0;
+  #hasProbed = false;
   /** The most recent round trips, in ms. */
   #roundTripsMs: readonly number[] = [];
   #failures = 0;
@@ -213,6 +227,8 @@ export class PeerConnection {
     this.#lastHeardMs = this.#nowMs();
     this.sentBytes = 0;
     this.confirmedBytes = 0;
+    this.arrivedBytes = 0;
+    this.emptyRoundTripMs = Number.POSITIVE_INFINITY;
     this.largest.clear();
     this.#pingedBytes = undefined;
     this.#pings = 0;
@@ -221,7 +237,7 @@ export class PeerConnection {
     this.#link = dialLink(this.address, this.#options, {
       greeted: (peer, helloBytes) => this.#onHello(peer, helloBytes),
       message: (message) => this.#onMessage(message),
-      transferring: () => this.#transferring(),
+      transferring: (readBytes) => this.#transferring(readBytes),
       closed: (reason) => this.#closed(reason),
     });
   }
@@ -251,13 +267,13 @@ export class PeerConnection {
 
   /** Requests a `pong`, which proves that all earlier messages have arrived, large or small. */
   #ping(): void {
-    const probes = this.#pings % PINGS_PER_PROBE === 0;
-    if (probes) {
+    this.#hasProbed = this.#pings % PINGS_PER_PROBE === 0;
+    if (this.#hasProbed) {
       this.send(this.#pings === 0 ? FIRST_PROBE : LATER_PROBE);
     }
     this.#pings += 1;
     if (this.#pings > PINGS_UNTIL_USEFUL) this.#uselessLinks = 0;
-    this.#pingedAtMs = probes ? undefined : this.#options.clock.nowMs();
+    this.#pingedAtMs = this.#nowMs();
     this.send({ type: "ping", disk: this.#options.disk?.status });
     this.#pingedBytes = this.sentBytes;
   }
@@ -278,8 +294,12 @@ export class PeerConnection {
     this.#options.heard?.(this.#lastHeardMs);
   }
 
-  #transferring(): void {
+  #transferring(readBytes = 0): void {
     this.#heard();
+    this.arrivedBytes = Math.min(this.sentBytes, this.arrivedBytes + readBytes);
+    this.transferredAtMs = this.#lastHeardMs;
+    const isLate = this.transferredAtMs - this.#pingedAtMs >= LATE_PING_MS;
+    if (isLate && this.#pingedBytes !== undefined) this.delayedAtMs = this.transferredAtMs;
     // A node of 0.7 does not see a message advance, and needs the reports of long work instead.
     if (this.#peerLevelMax < 6 && this.largest.bytes > REPORTED_BYTES_MIN) {
       this.#work.transferredAtMs = this.#options.clock.nowMs();
@@ -305,8 +325,10 @@ export class PeerConnection {
       return;
     }
     this.#received(receivedBytes);
-    if (this.#pingedAtMs !== undefined) {
-      const roundTripMs = this.#options.clock.nowMs() - this.#pingedAtMs;
+    this.drainedAtMs = this.#pingedAtMs;
+    const roundTripMs = this.#lastHeardMs - this.#pingedAtMs;
+    this.emptyRoundTripMs = Math.min(this.emptyRoundTripMs, roundTripMs);
+    if (!this.#hasProbed) {
       this.#roundTripsMs = [...this.#roundTripsMs, roundTripMs].slice(-ROUND_TRIPS_KEPT);
     }
     if (!this.connected) {
@@ -316,6 +338,7 @@ export class PeerConnection {
 
   #received(bytes: number): void {
     this.confirmedBytes = Math.min(this.sentBytes, Math.max(this.confirmedBytes, bytes));
+    this.arrivedBytes = Math.max(this.arrivedBytes, this.confirmedBytes);
     if (this.confirmedBytes >= this.largest.position) this.largest.clear();
   }
 

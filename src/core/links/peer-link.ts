@@ -8,7 +8,15 @@ import type { Cancel } from "#base/clock.ts";
 import type { DiskStatus } from "../contracts/protocol/disk.ts";
 import type { AnswerMessage, DialerMessage, HelloMessage } from "../contracts/protocol/messages.ts";
 import type { LinkPool, LinkSubscriber, PooledConnection } from "./link-pool.ts";
-import { BACKOFF_FIRST_MS, BACKOFF_MAX_MS, SILENCE_MAX_MS } from "./peer-connection.ts";
+import {
+  BACKOFF_FIRST_MS,
+  BACKOFF_MAX_MS,
+  type PeerConnection,
+  SILENCE_MAX_MS,
+} from "./peer-connection.ts";
+
+/** A transfer counts as advancing for this long after its last progress. */
+export const ADVANCING_MS = 1_000;
 
 /** A group's callbacks for its peers, which are identified by index. */
 export interface PeerLinksEvents {
@@ -48,6 +56,8 @@ export class PeerLink implements LinkSubscriber {
   readonly #options: PeerLinkOptions;
   #pooled: PooledConnection | undefined;
   #unanswered: Unanswered | undefined;
+  /** The value of `sentBytes` after this group's last `lead`, entries or page. */
+  #dataEnd = 0;
   /** Set while this group treats the link as down, although the connection may be up. */
   #suspended = false;
   #cancelResume: Cancel = () => {};
@@ -76,6 +86,31 @@ export class PeerLink implements LinkSubscriber {
   get outstandingBytes(): number {
     const connection = this.#pooled?.connection;
     return connection === undefined ? 0 : connection.sentBytes - connection.confirmedBytes;
+  }
+
+  /** See PeerConnection. The bytes are those of all groups. */
+  get counts(): Pick<PeerConnection, "sentBytes" | "arrivedBytes" | "emptyRoundTripMs"> {
+    return this.#pooled?.connection ?? { sentBytes: 0, arrivedBytes: 0, emptyRoundTripMs: 0 };
+  }
+
+  /** Whether a `lead`, entries or a page of this group are unconfirmed. */
+  get hasDataInFlight(): boolean {
+    return (this.#pooled?.connection.confirmedBytes ?? 0) < this.#dataEnd;
+  }
+
+  /** Whether they are, and a large message is advancing. */
+  get isDataCrossing(): boolean {
+    return this.hasDataInFlight && this.#isRecent(this.#pooled?.connection.transferredAtMs);
+  }
+
+  /** When a large message last advanced that a request or its answer may be waiting behind. */
+  get delayedAtMs(): number {
+    return this.#pooled?.connection.delayedAtMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  /** Whether that is still going on. */
+  get isDelayed(): boolean {
+    return this.#isRecent(this.delayedAtMs);
   }
 
   /** The part of `outstandingBytes` that does not count toward the limit; see LargestItem. */
@@ -122,6 +157,7 @@ export class PeerLink implements LinkSubscriber {
   }
 
   down(): void {
+    this.#dataEnd = 0;
     this.#unanswered = undefined;
     if (!this.#suspended) {
       this.#options.events.peerDown(this.#options.index);
@@ -144,6 +180,10 @@ export class PeerLink implements LinkSubscriber {
     }
     const { connection } = this.#pooled;
     connection.send(message);
+    const { type } = message;
+    if (type === "entries" || type === "page" || type === "lead") {
+      this.#dataEnd = connection.sentBytes;
+    }
     if (expectsAnswer(message)) {
       this.#unanswered ??= { sentBytes: connection.sentBytes, receivedMs: undefined };
     }
@@ -189,11 +229,17 @@ export class PeerLink implements LinkSubscriber {
     if (connection.confirmedBytes >= unanswered.sentBytes) {
       unanswered.receivedMs ??= work.ownClock.nowMs();
       const aliveAtMs = work.aliveAtMs(this.peer?.instance, unanswered.receivedMs);
-      if (work.silentMs(aliveAtMs) > SILENCE_MAX_MS) {
+      // The answer may be large, or behind a large message. A later pong would be behind it too.
+      const isMissing = connection.drainedAtMs > aliveAtMs + SILENCE_MAX_MS / 2;
+      if (isMissing && work.silentMs(aliveAtMs) > SILENCE_MAX_MS) {
         this.#options.pool.check(this.address);
         this.#suspend(BACKOFF_FIRST_MS);
       }
     }
+  }
+
+  #isRecent(atMs = Number.NEGATIVE_INFINITY): boolean {
+    return this.#options.pool.parts.clock.longWork.ownClock.nowMs() - atMs < ADVANCING_MS;
   }
 
   /** Takes the link down, and brings it up again after roughly this time. */

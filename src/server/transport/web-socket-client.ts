@@ -12,7 +12,7 @@ import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
 import { LOADING } from "#core/contracts/protocol/protocol.ts";
 import { SendWindow } from "./send-window.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
-import { FINAL, framed, keepFrames, MASKED, OPCODE } from "./web-socket-frames.ts";
+import { FINAL, FRAGMENT_BYTES, framed, keepFrames, MASKED, OPCODE } from "./web-socket-frames.ts";
 
 const ACCEPT_SUFFIX = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 const HEAD_BYTES_MAX = 16 * 1024;
@@ -28,7 +28,7 @@ export interface WebSocketEvents {
   /** Precedes `closed` if the server will never accept the upgrade. */
   readonly refused?: ((reason: string) => void) | undefined;
   /** See LinkEvents. */
-  transferring?(): void;
+  transferring?(readBytes?: number): void;
   message(bytes: Buffer): void;
   /**
    * May be called more than once. The reason is undefined if the connection closed before any
@@ -50,8 +50,8 @@ export class WebSocketClient implements Socket {
   /** The frames of a message that a proxy has fragmented. */
   #fragments: Buffer[] = [];
   #fragmentsBytes = 0;
-  /** Whether the bytes that are being parsed have confirmed a fragment. */
-  #hasConfirmed = false;
+  /** How much the bytes that are being parsed have confirmed. */
+  #confirmedBytes = 0;
   #receiptAtMs = Number.NEGATIVE_INFINITY;
 
   /** Sends the upgrade request to the node at `address`. */
@@ -133,10 +133,10 @@ export class WebSocketClient implements Socket {
     }
     this.#piecesBytes = this.readyState > WebSocket.OPEN ? 0 : bytes.length - at;
     if (this.#piecesBytes > 0) this.#pieces.push(bytes.subarray(at));
-    if (this.#hasConfirmed && this.readyState === WebSocket.OPEN) {
-      this.#hasConfirmed = false;
+    if (this.#confirmedBytes > 0 && this.readyState === WebSocket.OPEN) {
       this.#window.flush();
-      this.#events.transferring?.();
+      this.#events.transferring?.(this.#confirmedBytes);
+      this.#confirmedBytes = 0;
     }
   }
 
@@ -200,7 +200,7 @@ export class WebSocketClient implements Socket {
       this.#end(payload.toString("utf8", 2, 125) || "the connection was closed");
     } else if (first === (FINAL | OPCODE.pong)) {
       this.#window.confirmed();
-      this.#hasConfirmed = true;
+      this.#confirmedBytes += FRAGMENT_BYTES;
     } else {
       this.#end("unreadable frame: expected binary data");
     }

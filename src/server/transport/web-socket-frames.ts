@@ -15,7 +15,7 @@ export const MASKED = 0x80;
 const MASK_BYTES = 4;
 
 /** At 1 Mbit/s, this takes 130 ms. TLS hides any progress within as many bytes. */
-const FRAGMENT_BYTES = 16 * 1024;
+export const FRAGMENT_BYTES = 16 * 1024;
 const PING_BYTES = headBytesOf(0);
 /** The size of a fragment with its ping. Other frames may be sent at each multiple of it. */
 export const STEP_BYTES = headBytesOf(FRAGMENT_BYTES) + FRAGMENT_BYTES + PING_BYTES;

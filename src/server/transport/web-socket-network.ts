@@ -141,8 +141,8 @@ class SocketLink implements Link {
     }
   }
 
-  transferring(): void {
-    if (!this.#closed) this.events?.transferring?.();
+  transferring(readBytes?: number): void {
+    if (!this.#closed) this.events?.transferring?.(readBytes);
   }
 
   /** Handles a close by the peer or the network. */
@@ -202,7 +202,7 @@ export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: Lin
         const socket = new WebSocketClient(connection, address, {
           opened: () => events.opened(link),
           refused: events.refused,
-          transferring: () => link.transferring(),
+          transferring: (readBytes) => link.transferring(readBytes),
           message: (bytes) => link.received(bytes),
           closed(reason) {
             if (reason === undefined) void whyClosed(address, connection).then(fail);

@@ -21,6 +21,8 @@ interface Way {
   readonly held: (() => unknown)[];
   /** The connecting ends of its links. */
   readonly links: Set<Link>;
+  /** Both ends. */
+  readonly ends: Set<Link>;
 }
 
 /** One end of a link; its own close is not held back by a stall. */
@@ -35,6 +37,7 @@ class StallableEnd implements Link, LinkEvents {
   constructor(way: Way, events: LinkEvents) {
     this.#way = way;
     this.#events = events;
+    way.ends.add(this);
   }
 
   send(message: PeerMessage): number {
@@ -60,6 +63,11 @@ class StallableEnd implements Link, LinkEvents {
     });
   }
 
+  transferring(readBytes?: number): void {
+    const isHeld = this.#way.stalled || this.#way.stuck.has(this);
+    if (!this.#over && !isHeld) this.#events.transferring?.(readBytes);
+  }
+
   closed(reason: string): void {
     this.#pass(() => this.#end(reason));
   }
@@ -71,6 +79,7 @@ class StallableEnd implements Link, LinkEvents {
   #end(reason: string): void {
     this.#over = true;
     this.#way.links.delete(this);
+    this.#way.ends.delete(this);
     this.#events.closed(reason);
   }
 
@@ -119,6 +128,13 @@ export class StallableNetwork implements MemoryNetwork {
     });
   }
 
+  /** Ends a stall by closing its links, so that what it has held never arrives. */
+  dropHeld(address: string): void {
+    const way = this.#way(address);
+    for (const end of [...way.ends]) end.close("cut by the test");
+    this.resume(address);
+  }
+
   /** Closes every link to this address. */
   cut(address: string): void {
     for (const link of this.#way(address).links) {
@@ -131,6 +147,7 @@ export class StallableNetwork implements MemoryNetwork {
     return this.#inner.listen(address, (inner) => {
       const events: LinkEvents = {
         message: (message) => owner.message(message),
+        transferring: (readBytes) => owner.transferring?.(readBytes),
         closed: (reason) => owner.closed(reason),
       };
       const end = new StallableEnd(way, events);
@@ -146,6 +163,7 @@ export class StallableNetwork implements MemoryNetwork {
     way.links.add(end);
     end.inner = this.#inner.connect(address, {
       message: (message) => end.message(message),
+      transferring: (readBytes) => end.transferring(readBytes),
       closed: (reason) => end.closed(reason),
       opened: () => end.opened(() => events.opened(end)),
     });
@@ -156,7 +174,14 @@ export class StallableNetwork implements MemoryNetwork {
     let way = this.#ways.get(address);
     if (way === undefined) {
       const bytesMax = Number.POSITIVE_INFINITY;
-      way = { stalled: false, bytesMax, stuck: new Set(), held: [], links: new Set() };
+      way = {
+        stalled: false,
+        bytesMax,
+        stuck: new Set(),
+        held: [],
+        links: new Set(),
+        ends: new Set(),
+      };
       this.#ways.set(address, way);
     }
     return way;

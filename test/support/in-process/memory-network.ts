@@ -8,6 +8,7 @@ import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { REFUSED } from "#core/contracts/protocol/protocol.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "#core/links/network.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
+import type { VirtualLane, VirtualLine } from "../faults/virtual-line.ts";
 
 export interface MemoryNetwork extends Network {
   /** Accepts links for this URL until the returned function is called. */
@@ -19,6 +20,8 @@ class MemoryLink implements Link {
   readonly #encoder = new FrameEncoder();
   events: LinkEvents | undefined;
   other: MemoryLink | undefined;
+  /** Without one, the bandwidth is unlimited. */
+  lane: VirtualLane | undefined;
   receivedBytes = 0;
   #closed = false;
 
@@ -36,7 +39,7 @@ class MemoryLink implements Link {
       return 0;
     }
     const frame = this.#encoder.encode(message);
-    this.#clock.endOfTurn(() => other.#received(frame));
+    this.#carry(frame.length, () => other.#received(frame));
     return frame.length;
   }
 
@@ -46,7 +49,21 @@ class MemoryLink implements Link {
     }
     const { other } = this;
     this.gone(reason);
-    this.#clock.endOfTurn(() => other?.gone(reason));
+    this.#carry(0, () => other?.gone(reason));
+  }
+
+  #carry(bytes: number, arrived: () => void): void {
+    if (this.lane === undefined) {
+      this.#clock.endOfTurn(arrived);
+      return;
+    }
+    this.lane.carry(this, {
+      bytes,
+      arrived,
+      isOver: () => this.#closed,
+      read: () => this.other?.closed || this.other?.events?.transferring?.(),
+      confirmed: (readBytes) => this.#closed || this.events?.transferring?.(readBytes),
+    });
   }
 
   gone(reason: string): void {
@@ -64,8 +81,11 @@ class MemoryLink implements Link {
   }
 }
 
-/** Creates a network in which nodes are addressed by the URL that they listen on. */
-export function createMemoryNetwork(clock: Clock): MemoryNetwork {
+/** Nodes are addressed by the URL that they listen on. A new link gets the line of its address. */
+export function createMemoryNetwork(
+  clock: Clock,
+  lines?: ReadonlyMap<string, VirtualLine>,
+): MemoryNetwork {
   const listeners = new Map<string, AcceptLink>();
   return {
     listen(address, accept) {
@@ -85,6 +105,8 @@ export function createMemoryNetwork(clock: Clock): MemoryNetwork {
           return;
         }
         const far = new MemoryLink(clock);
+        near.lane = lines?.get(address)?.inward;
+        far.lane = lines?.get(address)?.outward;
         near.other = far;
         far.other = near;
         far.events = accept(far);

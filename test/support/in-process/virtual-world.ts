@@ -7,11 +7,17 @@ import type { Random } from "#base/random.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { StallableNetwork } from "../faults/stallable-network.ts";
+import type { VirtualLine } from "../faults/virtual-line.ts";
 import { createMemoryNetwork } from "./memory-network.ts";
 
 export class VirtualWorld {
   readonly clock = new VirtualClock();
-  readonly network = new StallableNetwork(createMemoryNetwork(this.clock), this.clock);
+  /** By address, the line that new links to it must cross. */
+  readonly virtualLines = new Map<string, VirtualLine>();
+  readonly network = new StallableNetwork(
+    createMemoryNetwork(this.clock, this.virtualLines),
+    this.clock,
+  );
   readonly #random: Random;
   readonly #timeoutMs: number;
 

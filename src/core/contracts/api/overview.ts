@@ -44,7 +44,7 @@ export type Traffic = TypeOf<typeof TRAFFIC>;
 
 export const CATCH_UP = object(
   {
-    progress: real(0.4, "The share of the missing entries that has been sent, below 1."),
+    progress: real(0.4, "The share of the missing data that has arrived, below 1."),
     stored: rare(real(0.2), "After a large snapshot has been sent, the share that is stored."),
     leftMs: orNull(
       whole(12_000, "An estimate of the time left for sending, and then for storing."),

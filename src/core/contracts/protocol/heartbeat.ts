@@ -73,6 +73,7 @@ const REPLICA_REPORT = object({
   blank: flag(false, "The replica is empty."),
   synced: about(COUNT, "The generation that its state comes from, or 0 if it is empty."),
   leads: optional(LEAD_REPORT, "Present while the replica is the primary."),
+  advancing: rare(flag(true), "Its election or its followers wait for data that is arriving."),
 });
 export type ReplicaReport = TypeOf<typeof REPLICA_REPORT>;
 

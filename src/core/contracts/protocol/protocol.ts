@@ -6,7 +6,7 @@ import { KvError, refusal } from "#base/errors.ts";
  * the entries, frames and files of a level only when all of its nodes support them.
  *
  *   5  release 0.7. A node raises a lower stored level to this one when it starts.
- *   6  release 0.8: controller file 8, waits for followers
+ *   6  release 0.8: controller file 8, waits for followers, `advancing` in heartbeats
  */
 export const FEATURE_LEVEL_MIN = 5;
 export const FEATURE_LEVEL_MAX = 6;

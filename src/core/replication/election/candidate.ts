@@ -23,7 +23,7 @@ import type {
 } from "../../contracts/protocol/messages.ts";
 import { withKeptData } from "../../contracts/protocol/replica-state.ts";
 import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/formats/epoch.ts";
-import type { Member } from "../../links/peer-link.ts";
+import { ADVANCING_MS, type Member, type PeerLink } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import { assertRule } from "../assert-rule.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
@@ -45,13 +45,16 @@ import { type Victory, victoryOf } from "./state-merge.ts";
 import { type ElectionTimeouts, electionTimeouts } from "./timeouts.ts";
 import type { ElectionDecision, VoteCount } from "./vote-count.ts";
 
-/** How long a manual campaign runs before it fails. */
+/** How long a manual campaign runs before it fails, apart from the time in which it advances. */
 const MANUAL_MS_MAX = 10_000;
 /** Upper limit of the random delay before a retry, which keeps rivals from colliding repeatedly. */
 const RETRY_DELAY_MS_MAX = 300;
 /** The first and the last interval of a hurried pre-vote. It doubles each time. */
 const HURRY_FIRST_MS = 25;
 const HURRY_LAST_MS = 200;
+
+/** No request of a VoteCount has this number, so the vote that answers it is ignored. */
+const REMINDER = 0;
 
 /** How a campaign ends: with a victory, or with a result of the pre-vote. */
 export type CampaignOutcome = ({ readonly step: "lead" } & Victory) | PreVoteEnd;
@@ -70,7 +73,9 @@ export class Candidate {
   readonly leaderClock: LeaderClock;
   readonly #options: CandidateOptions;
   readonly #state: CandidateHost;
-  readonly #startedMs: number;
+  #manualEndsMs: number;
+  #tickedAtMs: number;
+  #fetchedAtMs = Number.NEGATIVE_INFINITY;
   readonly #timeouts: ElectionTimeouts;
   #phase: "pre-vote" | "voting" | "fetching" | "done" = "pre-vote";
   #phaseStartedMs: number;
@@ -95,8 +100,8 @@ export class Candidate {
     this.#state = state;
     this.links = links;
     this.leaderClock = options.leaderClock;
-    this.#startedMs = this.#nowMs;
-    this.#phaseStartedMs = this.#startedMs;
+    this.#phaseStartedMs = this.#tickedAtMs = this.#nowMs;
+    this.#manualEndsMs = this.#nowMs + MANUAL_MS_MAX;
     this.#timeouts = electionTimeouts(state.options.failoverMs);
     this.#preVote = new PreVote(options);
     this.#waitsFor = this.manual
@@ -107,6 +112,12 @@ export class Candidate {
   /** Whether the candidate has voted for itself and is collecting votes or entries. */
   get voting(): boolean {
     return this.#phase === "voting" || this.#phase === "fetching";
+  }
+
+  /** Whether pages are arriving, or a large message ahead of an awaited answer is. */
+  get isAdvancing(): boolean {
+    const isFetching = this.#nowMs - this.#fetchedAtMs < ADVANCING_MS;
+    return this.voting && (isFetching || this.#awaited.some((peer) => peer.isDelayed));
   }
 
   /** The error that clients get while this node is not leader yet. */
@@ -190,9 +201,17 @@ export class Candidate {
 
   /** Called periodically to handle timeouts and resend requests. */
   tick(): void {
-    const phaseMs = this.#nowMs - this.#activeAtMs();
+    const nowMs = this.#nowMs;
+    if (this.isAdvancing) {
+      this.#manualEndsMs += nowMs - this.#tickedAtMs;
+      this.#remindVoters();
+    }
+    this.#tickedAtMs = nowMs;
+    const phaseMs = nowMs - this.#activeAtMs(true);
     const { stepMs, sourceMs } = this.#timeouts;
-    if (this.manual && this.#nowMs - this.#startedMs > MANUAL_MS_MAX) {
+    // Another source with the same entries would take as long, and might be given up in turn.
+    const sourceWaitMs = this.#isSourceAhead() ? nowMs - this.#activeAtMs(false) : phaseMs;
+    if (this.manual && nowMs > this.#manualEndsMs) {
       this.#options.onOutcome({ step: "fail", reason: this.#waitsFor });
     } else if (this.#widens()) {
       return;
@@ -201,7 +220,7 @@ export class Candidate {
         this.#preVote.query(index);
       });
       this.#evaluatePreVote();
-    } else if (this.#phase === "fetching" && phaseMs >= sourceMs && this.#skipSource()) {
+    } else if (this.#phase === "fetching" && sourceWaitMs >= sourceMs && this.#skipSource()) {
       return;
     } else if (phaseMs > stepMs) {
       this.#logReason();
@@ -211,19 +230,38 @@ export class Candidate {
     }
   }
 
-  /** The start of the phase, or the last progress of a voter that it waits for. */
-  #activeAtMs(): number {
-    const work = this.#state.options.clock.longWork;
-    const startedMs = this.#phaseStartedMs;
-    const awaited = this.links.peers.filter(({ slot }) =>
+  get #awaited(): PeerLink[] {
+    return this.links.peers.filter(({ slot }) =>
       this.#phase === "fetching"
         ? slot === this.#victory?.stateMerge.next?.slot
         : this.#voteCount?.answerOf(slot) === undefined,
     );
-    return awaited.reduce(
-      (atMs, { peer }) => Math.max(atMs, work.aliveAtMs(peer?.instance, startedMs)),
-      startedMs,
+  }
+
+  /** The start of the phase, or the last progress of a voter that it waits for. */
+  #activeAtMs(countsTransfers: boolean): number {
+    const work = this.#state.options.clock.longWork;
+    const startedMs = this.#phaseStartedMs;
+    return this.#awaited.reduce((atMs, { peer, delayedAtMs }) => {
+      const heardAtMs = countsTransfers ? Math.max(startedMs, delayedAtMs) : startedMs;
+      return Math.max(atMs, work.aliveAtMs(peer?.instance, heardAtMs));
+    }, startedMs);
+  }
+
+  /** Whether no other voter has all entries of the current source. */
+  #isSourceAhead(): boolean {
+    const source = this.#victory?.stateMerge.next?.slot ?? -1;
+    const watermarkOf = (slot: number) => this.#voteCount?.answerOf(slot)?.watermark ?? 0;
+    return this.links.peers.every(
+      ({ slot }) => slot === source || watermarkOf(slot) < watermarkOf(source),
     );
+  }
+
+  /** Restarts the voters' election timers. They could otherwise elect a rival, who starts over. */
+  #remindVoters(): void {
+    for (const { slot } of this.links.peers) {
+      if (this.#voteCount?.answerOf(slot) !== undefined) this.#requestVote(slot, REMINDER);
+    }
   }
 
   /** Takes note of a reply's membership. Returns true if that has ended this campaign. */
@@ -343,7 +381,7 @@ export class Candidate {
       : epochWithin({ generation: assigned.generation, seen, random });
   }
 
-  #requestVote(slot: number): void {
+  #requestVote(slot: number, number?: number): void {
     const { identity, incarnation } = this.#state.record;
     const peer = this.links.at(slot);
     if (this.#voteCount === undefined || identity === undefined || !peer?.connected) {
@@ -357,7 +395,7 @@ export class Candidate {
       identity,
       slot,
       copy: copyOf(this.campaign, slot),
-      number: this.#voteCount.requestVote(slot),
+      number: number ?? this.#voteCount.requestVote(slot),
       candidate: this.campaign.slot,
       incarnation,
       empty: this.#state.empty,
@@ -473,7 +511,7 @@ export class Candidate {
     if (page.above !== next.above) {
       return;
     }
-    this.#phaseStartedMs = this.#nowMs;
+    this.#phaseStartedMs = this.#fetchedAtMs = this.#nowMs;
     const kept = victory.stateMerge.take(slot, page);
     if (kept !== undefined) {
       this.#state.stage(kept);

@@ -135,7 +135,8 @@ export class LeaderRole {
     this.#manual &&= !works;
     const work = options.clock.longWork;
     const nowMs = work.ownClock.nowMs();
-    this.#shortSinceMs = works || this.#manual ? undefined : (this.#shortSinceMs ?? nowMs);
+    const isExcused = this.#manual || (leader.awaitsTransfer && storageFailure === undefined);
+    this.#shortSinceMs = works || isExcused ? undefined : (this.#shortSinceMs ?? nowMs);
     if (work.silentMs(this.#shortSinceMs ?? nowMs) >= options.failoverMs) {
       options.logger.warn("leader.gave_up", { epoch: generationOf(leader.epoch) });
       this.stepDown();

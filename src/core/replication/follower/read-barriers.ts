@@ -89,6 +89,11 @@ export class ReadBarriers {
     }
   }
 
+  /** The answers may be behind a large message. Its sender is alive, and can serve the reads. */
+  delayed(link: Link): void {
+    if (this.#sent[0]?.leadership.link === link) this.#release(this.#state.options.clock.nowMs());
+  }
+
   /** Called after each turn, in which entries may have arrived or the leader may have changed. */
   turnEnded(): void {
     if (this.#reached !== undefined) {

@@ -4,11 +4,14 @@ import type { LeadReport, ReplicaReport } from "../../contracts/protocol/heartbe
 import { generationOf } from "../../entries/formats/epoch.ts";
 import type { GroupState } from "./group-state.ts";
 
-export function reportOf(state: GroupState): ReplicaReport {
+export function reportOf(state: GroupState, isAdvancing: boolean): ReplicaReport {
   const { options, record, holding, empty } = state;
   const synced = generationOf(holding.epoch);
   const { copy } = record;
-  return { partition: options.group, copy, blank: empty, synced, leads: leadReportOf(state) };
+  const leads = leadReportOf(state);
+  // A controller of 0.7 does not know this field.
+  const advancing = isAdvancing && options.builds.featureLevel >= 6 && { advancing: true };
+  return { partition: options.group, copy, blank: empty, synced, leads, ...advancing };
 }
 
 function leadReportOf({ leader, assigned, losses }: GroupState): LeadReport | undefined {

@@ -248,7 +248,10 @@ export class Group implements Participant {
   }
 
   report(): ReplicaReport {
-    return reportOf(this.#state);
+    return reportOf(
+      this.#state,
+      (this.leader?.awaitsTransfer ?? this.roles.candidate?.isAdvancing) === true,
+    );
   }
 
   /** Starts a manual election; see KvService.promote. */

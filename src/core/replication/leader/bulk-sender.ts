@@ -6,6 +6,7 @@ import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import { buildOf } from "../../links/builds.ts";
 import { checksumOf } from "../follower/incoming-image.ts";
 import type { OutgoingImage } from "../resources/images.ts";
+import type { LinkRoom } from "./progress.ts";
 import type { SendingParts } from "./sender.ts";
 
 /** Fewer entries take a fraction of a second in any case. */
@@ -18,7 +19,7 @@ const ENTRY_COST_BYTES = 1_024;
 const ENTRY_MS = 0.01;
 /** An image saves CPU time, so it may take this multiple of the time that pages would. */
 const SLOWDOWN_MAX = 1.25;
-const PIECES_IN_FLIGHT = 4;
+const PIECES_IN_FLIGHT = { full: 1, free: 4, underused: Number.POSITIVE_INFINITY };
 
 interface Transfer {
   /** After `refused`, an image is tried again only if writes wait. */
@@ -94,12 +95,12 @@ export class BulkSender {
   }
 
   /** Sends the next piece if one is due, and returns its size. */
-  sendPiece(follower: number, hasRoom: boolean): number {
+  sendPiece(follower: number, room: LinkRoom): number {
     const { group, leader, links, build } = this.#parts;
     const transfer = this.#transfers.get(follower);
     if (transfer?.sending === undefined || build === undefined) return 0;
     const { image, upTo, sent: index, received } = transfer.sending;
-    if (index === image.count || index - received >= (hasRoom ? PIECES_IN_FLIGHT : 1)) return 0;
+    if (index === image.count || index - received >= PIECES_IN_FLIGHT[room]) return 0;
     const bytes = image.nextPiece();
     if (bytes === undefined) {
       dropImage(transfer);

@@ -103,6 +103,14 @@ export class GroupLeader {
     );
   }
 
+  /** Whether a voter that has not joined yet may only be held up by a large message. */
+  get awaitsTransfer(): boolean {
+    const { peers } = this.#options.links;
+    return this.#leader.followers.some(
+      ({ connected, learner }, index) => !connected && !learner && peers[index]?.isDelayed,
+    );
+  }
+
   get followerSlots(): readonly { readonly index: number; readonly slot: number }[] {
     const { links } = this.#options;
     return this.#leader.followers.flatMap(({ removed }, index) =>

@@ -24,6 +24,8 @@ interface Writes {
   busy(): boolean;
   /** Whether they need only this node's disk. They are then awaited without a time limit. */
   isAlone(): boolean;
+  /** Whether they are advancing on a slow link. A successor would have to fetch them again. */
+  areCrossing(): boolean;
 }
 
 export class Handover {
@@ -45,12 +47,16 @@ export class Handover {
 
   /** Calls back when all accepted writes are committed, or when the time is up. */
   begin(drained: () => void, disk?: DiskStatus): void {
-    const allowanceMs = slowDiskAllowanceMs(disk);
-    this.#resumesAtMs = this.#clock.longWork.ownClock.nowMs() + RESUME_AFTER_MS + allowanceMs;
     this.#waiting.push(drained);
+    this.#wait(slowDiskAllowanceMs(disk));
+  }
+
+  #wait(allowanceMs: number): void {
+    this.#resumesAtMs = this.#clock.longWork.ownClock.nowMs() + RESUME_AFTER_MS + allowanceMs;
     if (this.#writes.busy()) {
       const giveUp = () => {
-        if (!this.#writes.isAlone()) this.#notify();
+        if (this.#waiting.length > 0 && this.#writes.areCrossing()) this.#wait(allowanceMs);
+        else if (!this.#writes.isAlone()) this.#notify();
       };
       this.#clock.longWork.sharedClock.after(HANDOVER_MS + allowanceMs, giveUp, this.#clock);
     } else {

@@ -80,7 +80,12 @@ export class Joining {
     if (leadership.copies.size > 0) {
       // A worker may have opened its replica only after the leader announced itself.
       links.peers.forEach((peer, index) => {
-        if (peer.connected && leader.followers[index]?.connected === false) {
+        // Each copy that queued behind a large message would start the catch-up again.
+        if (
+          peer.connected &&
+          !peer.isDataCrossing &&
+          leader.followers[index]?.connected === false
+        ) {
           this.#present(index);
         }
       });

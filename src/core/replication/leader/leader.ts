@@ -43,7 +43,7 @@ import {
   PendingWrites,
   type ReleasedWrite,
 } from "./pending-writes.ts";
-import { type HeldState, Progress } from "./progress.ts";
+import { type HeldState, type LinkRoom, Progress } from "./progress.ts";
 
 export interface InitialState {
   readonly epoch: number;
@@ -378,9 +378,9 @@ export class Leader<Waiter> {
    * Returns the next page to send to this follower, if any. Each page is returned once.
    * It may grow to `budgetMax` if it must gain on new entries.
    */
-  nextPage(follower: number, budgetMax = 0, hasRoom = false): CatchUpPage | undefined {
+  nextPage(follower: number, budgetMax = 0, room?: LinkRoom): CatchUpPage | undefined {
     const progress = this.#progress(follower);
-    const range = progress.nextRange(this.#sequence, hasRoom);
+    const range = progress.nextRange(this.#sequence, room);
     if (range === undefined) {
       return undefined;
     }

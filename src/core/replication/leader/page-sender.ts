@@ -1,6 +1,6 @@
 /**
- * Sends catch-up pages, with at most two in flight to each follower. Pages to learners share the
- * node's rate limit.
+ * Sends catch-up pages. One or two are in flight to each follower, or as many as a long round trip
+ * needs (catch-up-meter.ts). Pages to learners share the node's rate limit.
  */
 
 import type { CatchUp } from "../../contracts/api/status.ts";
@@ -8,6 +8,7 @@ import type { CatchUpPage, Storing } from "../../contracts/protocol/replica-stat
 import { withExtents } from "../../entries/extents.ts";
 import { QUORUM_KEY } from "../../entries/group/quorum-entry.ts";
 import { BulkSender } from "./bulk-sender.ts";
+import { CatchUpMeter } from "./catch-up-meter.ts";
 import { MESSAGE_UNITS_MAX } from "./message-batches.ts";
 import type { HeldState } from "./progress.ts";
 import type { SendingParts } from "./sender.ts";
@@ -20,13 +21,16 @@ export interface PagingParts extends SendingParts {
 /** Progress stays below 1 until the follower is synced. */
 const ALL_SENT: CatchUp = { progress: 0.99, leftMs: null };
 
+/** More pages in one turn would keep the leader from its clients. */
+const PAGES_AT_ONCE = 4;
+
 export class PageSender {
   readonly bulk: BulkSender;
   readonly #parts: SendingParts;
   /** The learners whose next page is delayed by the rate limit. */
   readonly #waiting = new Set<number>();
-  /** By follower, when its current catch-up began, and the entries in its pages so far. */
-  readonly #sent = new Map<number, { readonly sinceMs: number; entries: number }>();
+  /** By follower, for its current catch-up. */
+  readonly #meters = new Map<number, CatchUpMeter>();
   /** By follower, its latest report on storing a snapshot, and when it made the first. */
   readonly #storing = new Map<number, { first: Storing; sinceMs: number; latest: Storing }>();
   #stopped = false;
@@ -44,7 +48,7 @@ export class PageSender {
   /** Starts catch-up for a follower that has connected and reported its state. */
   begin(follower: number, held: HeldState): void {
     this.#parts.leader.joined(follower, held);
-    this.#sent.delete(follower);
+    this.#meters.delete(follower);
     this.#storing.delete(follower);
     this.bulk.offer(follower);
     this.#send(follower);
@@ -52,13 +56,15 @@ export class PageSender {
 
   /** Sends the next page if one is due, after an acknowledgement from a follower that is behind. */
   advance(follower: number): void {
-    const { leader, sender, linkQueueBytes } = this.#parts;
+    const { leader, links, sender, linkQueueBytes } = this.#parts;
     this.bulk.review(follower);
     const behind = leader.followers[follower]?.behind && !this.bulk.sendingTo(follower);
-    if (behind && sender.queueBytes(follower) <= linkQueueBytes / 4) {
+    // The pages would repeat whatever is still on its way.
+    const hasArrived = links.peers[follower]?.hasDataInFlight === false;
+    if (behind && hasArrived && sender.queueBytes(follower) <= linkQueueBytes / 4) {
       leader.resume(follower);
     }
-    if (leader.followers[follower]?.streaming) this.#sent.delete(follower);
+    if (leader.followers[follower]?.streaming) this.#meters.delete(follower);
     this.#send(follower);
   }
 
@@ -69,7 +75,6 @@ export class PageSender {
     else this.#storing.set(follower, { first: latest, sinceMs: this.#parts.clock.nowMs(), latest });
   }
 
-  /** Counts entries, because most sequence numbers may belong to overwritten ones. */
   catchUpOf(follower: number): CatchUp | undefined {
     const { leader, leadership, clock } = this.#parts;
     const sending = this.bulk.sendingTo(follower);
@@ -81,10 +86,12 @@ export class PageSender {
     const unsent = progress?.unsent(leader.sequence);
     const rest = progress?.synced === false ? this.#afterLastPage(follower) : undefined;
     if (!unsent) return progress?.streaming ? rest : undefined;
-    const left = leadership.replica.countAbove(unsent.from, unsent.until);
-    if (left === 0) return rest ?? ALL_SENT;
-    const { sinceMs = 0, entries = 0 } = this.#sent.get(follower) ?? {};
-    return estimate(entries, left, clock.nowMs() - sinceMs);
+    // Most sequence numbers may belong to overwritten entries.
+    const entries = leadership.replica.countAbove(unsent.from, unsent.until);
+    const meter = this.#meters.get(follower);
+    if (meter === undefined) return entries === 0 ? (rest ?? ALL_SENT) : estimate(0, entries, 0);
+    const left = meter.leftBytes(entries, leadership.replica);
+    return left === 0 ? (rest ?? ALL_SENT) : estimate(meter.doneBytes, left, meter.elapsedMs);
   }
 
   /** A follower may still have to store or load a snapshot. */
@@ -100,12 +107,15 @@ export class PageSender {
 
   #send(follower: number): void {
     const { leader, pace } = this.#parts;
-    if (leader.followers[follower]?.learner !== true) {
-      if (this.#sendNow(follower) > 0) this.#sendNow(follower);
-    } else if (pace.waitMs === 0) {
-      pace.sent(this.#sendNow(follower));
-    } else {
-      this.#sendLater(follower);
+    const isPaced = leader.followers[follower]?.learner === true;
+    for (let pages = 0; pages < PAGES_AT_ONCE; pages++) {
+      if (isPaced && pace.waitMs > 0) {
+        this.#sendLater(follower);
+        return;
+      }
+      const bytes = this.#sendNow(follower);
+      if (bytes === 0) return;
+      if (isPaced) pace.sent(bytes);
     }
   }
 
@@ -125,27 +135,32 @@ export class PageSender {
 
   /** Returns the approximate number of bytes sent. */
   #sendNow(follower: number): number {
-    const { group, leader, links, host, sender, linkQueueBytes } = this.#parts;
+    const { group, leader, links, host, sender, clock, linkQueueBytes } = this.#parts;
+    const peer = links.peers[follower];
+    if (peer === undefined) return 0;
     const budget = Math.min(linkQueueBytes / 4, MESSAGE_UNITS_MAX);
-    const hasRoom = sender.queueBytes(follower) <= budget;
-    const page = leader.nextPage(follower, budget, hasRoom);
+    const queueBytes = sender.queueBytes(follower);
+    const isUnderused = queueBytes < (this.#meters.get(follower)?.windowBytes ?? 0);
+    const room = queueBytes > budget ? "full" : isUnderused ? "underused" : "free";
+    const page = leader.nextPage(follower, budget, room);
     if (page === undefined) {
-      return this.bulk.sendPiece(follower, hasRoom);
+      return this.bulk.sendPiece(follower, room);
     }
-    const start = { sinceMs: this.#parts.clock.nowMs(), entries: 0 };
-    this.#sent.getOrInsert(follower, start).entries += page.entries.length;
+    const meter = this.#meters.getOrInsertComputed(follower, () => new CatchUpMeter(peer, clock));
     if (!page.last) this.#sendQuorum(follower, page.upTo);
     const incarnationRecords = page.last ? host.record.incarnationRecords : [];
     const entries = page.last
       ? page.entries
       : withExtents(page.entries, page.upTo, this.#parts.leadership.replica);
-    links.peers[follower]?.send({
+    const { sentBytes } = peer.counts;
+    peer.send({
       type: "page",
       group,
       epoch: leader.epoch,
       page: { ...page, entries },
       incarnationRecords,
     });
+    meter.sent(page.entries.length, peer.counts.sentBytes - sentBytes);
     return sizeOf(page);
   }
 

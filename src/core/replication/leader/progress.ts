@@ -39,6 +39,9 @@ export interface PageRange {
   readonly reset: boolean;
 }
 
+/** A link is `underused` if its round trip is too long for the data in flight to keep it busy. */
+export type LinkRoom = "full" | "free" | "underused";
+
 /** The follower receives the entries it missed in pages, in addition to new entries. */
 interface CatchingUp {
   readonly name: "catching up";
@@ -249,15 +252,17 @@ export class Progress {
 
   /**
    * Returns the range of the next page, or undefined if none is due. Writes may be waiting for a
-   * voter that is not synced, so if its link `hasRoom`, a page is built while it stores another.
+   * voter that is not synced, so if its link has room, a page is built while it stores another.
    */
-  nextRange(newest: number, hasRoom = false): PageRange | undefined {
+  nextRange(newest: number, room: LinkRoom = "full"): PageRange | undefined {
     const state = this.#state;
     if (state.name !== "catching up") {
       return undefined;
     }
-    const hurries = hasRoom && this.#replica === "building" && !this.learner && !state.alone;
-    if (state.awaited.length > (hurries && state.next < state.until ? 1 : 0)) {
+    const hurries =
+      room !== "full" && this.#replica === "building" && !this.learner && !state.alone;
+    const mayOverlap = room === "underused" || (hurries && state.awaited.length === 1);
+    if (state.awaited.length > 0 && !(mayOverlap && state.next < state.until)) {
       return undefined;
     }
     const reset = this.#replica === "empty" && state.next === 0;

@@ -66,6 +66,7 @@ export class LeaderProposer implements Proposer {
     this.handover = new Handover(clock, {
       busy: () => leader.pendingCount > 0,
       isAlone: () => this.#isAlone,
+      areCrossing: () => parts.links.peers.some((peer) => peer.isDataCrossing),
     });
     this.memory = new GroupMemory(parts);
     this.engine = parts.createEngine(this);

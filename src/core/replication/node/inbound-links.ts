@@ -91,6 +91,9 @@ export class InboundLinks {
       } else if (hello && (inbound.hasTransferred || this.#work.isWorking(hello.instance))) {
         for (const group of groups.values()) group.roles.peerWorks(link);
       }
+      if (inbound.hasTransferred) {
+        for (const group of groups.values()) group.barriers.delayed(link);
+      }
       inbound.hasTransferred = false;
     }
   }
