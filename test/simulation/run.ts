@@ -22,6 +22,7 @@ import { FullMemory } from "./full-memory.ts";
 import { FunctionClients } from "./function-clients.ts";
 import { GroupClients } from "./group-clients.ts";
 import { HotKeyClients } from "./hot-keys/clients.ts";
+import { playLargeValue } from "./large-value.ts";
 import { groupStageOf } from "./losses/group-stage.ts";
 import { playLoss } from "./losses/random-loss.ts";
 import { watchCommittedQuorums } from "./members/committed-quorums.ts";
@@ -145,6 +146,14 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   playLastingFaults(world, {
     connected,
     canDoWithout: (member) => canDoWithout(world, member),
+    recover,
+  });
+  playLargeValue(world, {
+    clients,
+    key: world.clientKeys[0] as string,
+    groupOf: ({ process }) => process?.node.group,
+    canDoWithout: (member) => canDoWithout(world, member),
+    elect: ({ process }) => process && recovery.promote(process),
     recover,
   });
   playOutages(world, { recovery, faults });

@@ -7,6 +7,7 @@ import type { NodeMachine } from "../world/node-machine.ts";
 import { busyFault } from "./busy.ts";
 import { halves, off, oneWay, pairs } from "./cut-patterns.ts";
 import { FaultInjector, type InjectorOptions } from "./injector.ts";
+import { startLinkFaults } from "./link-faults.ts";
 import { TargetedFaults, type Targeting } from "./targeted.ts";
 
 /** How often dead processes are restarted once the faults have healed. */
@@ -49,6 +50,7 @@ export abstract class Faults<M extends NodeMachine = NodeMachine> {
       if (this.injector.working) this.targeted.sent(message, from, to);
     });
     startBulkFaults(this.injector);
+    startLinkFaults(this.injector);
     upgrades.start(this.injector);
   }
 

@@ -54,6 +54,7 @@ export const RULES = {
   calm: "a node that reconnects does not depose a leader that has its quorum",
   settled: "elections stop once the faults do, and a leader gives up only after FAILOVER_TIMEOUT",
   busy: "a busy node notices a failure in time, and is not replaced while it reports progress",
+  large: "a large value on slow links causes no election, and is sent once to each follower",
   prefers: "an election prefers an up-to-date node to one that lags far behind",
   slow: "leadership leaves a slow disk for a much faster one, and otherwise stays",
   generation: "no generation is assigned twice or announced before it is stored",

@@ -15,6 +15,7 @@ import { playLastingFaults } from "../connected/lasting-faults.ts";
 import { pick } from "../draw.ts";
 import { drawFirstStart, interruptFirstStart } from "../faults/first-start.ts";
 import { FunctionClients } from "../function-clients.ts";
+import { playLargeValue } from "../large-value.ts";
 import { playLoss } from "../losses/random-loss.ts";
 import { judge, resultOf, type SimulatedRun } from "../result.ts";
 import { restoreDisks } from "../rollback/restores.ts";
@@ -128,6 +129,21 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
     connected: world.connected,
     canDoWithout: ({ id }) => canDoWithout(world, id),
     recover: () => recovery.untilInPlace(),
+  });
+  const key = world.clientKeys[0] as string;
+  const partition = partitionOf(key, parameters.partitions);
+  playLargeValue(world, {
+    clients,
+    key,
+    groupOf: ({ process }) => process?.worker.node.groups.get(partition),
+    canDoWithout: ({ id }) => canDoWithout(world, id),
+    elect(_follower, primary) {
+      if (parameters.durable) primary.kill("process");
+    },
+    recover() {
+      recovery.untilWritable();
+      recovery.untilInPlace();
+    },
   });
   world.forwarded.conclude();
   functions.conclude();

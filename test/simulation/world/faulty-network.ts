@@ -4,6 +4,7 @@
  * - Each direction between two nodes has its own delay.
  * - As with TCP, a message that meets a cut waits until the cut heals or the link is closed.
  * - A route can block large messages, which also blocks the messages queued after them.
+ * - A route can have a bandwidth (bandwidth.ts), and can fail new dials while its links work.
  * - When a link breaks, one end may notice much later than the other.
  *
  * A link preserves message order like a real one, except in runs with *noise*. There, messages are
@@ -22,6 +23,7 @@ import {
 } from "#playground/simulation/network.ts";
 import type { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { chance, logUniform } from "../draw.ts";
+import { Bandwidth } from "./bandwidth.ts";
 import { Names } from "./names.ts";
 
 export interface NetworkParameters {
@@ -60,6 +62,10 @@ interface Queue extends Wire {
   /** Set while it delivers nothing, although other links on its route do. */
   stalled?: boolean;
   hasSentCalls?: boolean;
+  /** Set while its first packet takes its time on a slow route, and once that time is over. */
+  crossing?: "begun" | "ended" | undefined;
+  /** Set if a message was cut short, so that no later one can arrive. */
+  isTruncated?: boolean;
 }
 
 /** Routes that deliver only messages up to `bytesMax`. */
@@ -68,9 +74,17 @@ interface Narrowing {
   readonly bytesMax: number;
 }
 
+/** Routes on which a dial fails with this reason, or without one is never answered. */
+interface DialFault {
+  readonly routes: readonly Route[];
+  readonly reason: string | undefined;
+}
+
 export class FaultyNetwork extends SimulatedNetwork {
   readonly names = new Names();
+  readonly bandwidth: Bandwidth;
   readonly #options: FaultyNetworkOptions;
+  readonly #dialFaults = new Set<DialFault>();
   readonly #queues = new WeakMap<Wire, Queue>();
   readonly #blockedWires = new Set<Queue>();
   readonly #narrowings = new Set<Narrowing>();
@@ -84,6 +98,7 @@ export class FaultyNetwork extends SimulatedNetwork {
   constructor(options: FaultyNetworkOptions) {
     super(options.nodes, options.clock);
     this.#options = options;
+    this.bandwidth = new Bandwidth(options.clock);
     this.#slowness = Array.from({ length: options.nodes ** 2 }, () =>
       logUniform(options.random, 0.5, 2),
     );
@@ -133,6 +148,12 @@ export class FaultyNetwork extends SimulatedNetwork {
     };
   }
 
+  /** Open links keep working. The returned function heals the fault. */
+  failDials(fault: DialFault): () => void {
+    this.#dialFaults.add(fault);
+    return () => this.#dialFaults.delete(fault);
+  }
+
   /** Multiplies the delays to and from this slot by `factor`. The returned function undoes it. */
   slowDown(slot: number, factor: number): () => void {
     const { nodes } = this.#options;
@@ -179,7 +200,11 @@ export class FaultyNetwork extends SimulatedNetwork {
 
   protected override dialed(near: LinkEnd, listener: Listener, opened: () => void): void {
     this.#wrongDials.delete(near);
-    super.dialed(near, listener, opened);
+    const isOwn = ({ from, to }: Route) => from === near.host.slot && to === listener.host.slot;
+    const fault = this.#dialFaults.values().find(({ routes }) => routes.some(isOwn));
+    const reason = fault?.reason;
+    if (fault === undefined) super.dialed(near, listener, opened);
+    else if (reason !== undefined) near.host.gate.run(() => near.gone(reason));
   }
 
   #queueOf(wire: Wire): Queue {
@@ -202,13 +227,31 @@ export class FaultyNetwork extends SimulatedNetwork {
   }
 
   #arrive(wire: Queue): void {
-    if (this.#isBlocked(wire)) {
+    if (wire.crossing === "begun" || this.#isBlocked(wire) || this.#beginsCrossing(wire)) {
       wire.blocked += 1;
       this.#blockedWires.add(wire);
       return;
     }
+    wire.crossing = undefined;
     const packet = this.#takePacket(wire);
-    if (packet !== undefined) this.deliver(wire, packet);
+    if (packet === undefined || (wire.isTruncated && packet.kind === "frame")) return;
+    this.deliver(wire, packet);
+  }
+
+  #beginsCrossing(wire: Queue): boolean {
+    const [next] = wire.packets;
+    if (next?.kind !== "frame" || wire.crossing === "ended" || wire.isTruncated) return false;
+    const begins = this.bandwidth.cross(wire, next, {
+      isBlocked: () =>
+        this.#isBlocked(wire) || this.cuts.isCut(wire.to.host.slot, wire.from.host.slot),
+      ended: (isWhole) => {
+        wire.crossing = "ended";
+        wire.isTruncated = !isWhole;
+        this.#unblock(wire);
+      },
+    });
+    if (begins) wire.crossing = "begun";
+    return begins;
   }
 
   /** Whether the wire is stalled or cut, or the next message is too large for it. */
@@ -239,13 +282,14 @@ export class FaultyNetwork extends SimulatedNetwork {
 
   protected override flush(): void {
     super.flush();
-    for (const wire of this.#blockedWires) {
-      if (!this.#isBlocked(wire)) {
-        this.#blockedWires.delete(wire);
-        for (; wire.blocked > 0; wire.blocked--) {
-          this.#arriveLater(wire, this.clock.nowMs());
-        }
-      }
+    for (const wire of this.#blockedWires) this.#unblock(wire);
+  }
+
+  #unblock(wire: Queue): void {
+    if (wire.crossing === "begun" || this.#isBlocked(wire)) return;
+    this.#blockedWires.delete(wire);
+    for (; wire.blocked > 0; wire.blocked--) {
+      this.#arriveLater(wire, this.clock.nowMs());
     }
   }
 

@@ -1,0 +1,79 @@
+/**
+ * Random faults heal, which also ends a loop that sends a large value again and again. So after the
+ * recovery, the links stay slow until a value that outlasts every timeout has reached all nodes.
+ */
+import type { Group } from "#core/replication/group/group.ts";
+import { routesBetween } from "#playground/simulation/cuts.ts";
+import { createStream } from "#playground/simulation/draw.ts";
+import type { Clients } from "./clients.ts";
+import { chance, logUniform, pick } from "./draw.ts";
+import { BYTES_PER_MS } from "./world/bandwidth.ts";
+import type { NodeMachine } from "./world/node-machine.ts";
+import type { SimulatedWorld } from "./world/simulated-world.ts";
+
+/** The fraction of the runs that have this phase. */
+const SHARE = 0.15;
+/** With longer delays, links time out and elections happen without any large value. */
+const DELAY_MS_MAX = 150;
+
+export interface LargeValueParts<M extends NodeMachine> {
+  readonly clients: Clients;
+  readonly key: string;
+  /** The machine's replica of that key. */
+  groupOf(machine: M): Group | undefined;
+  /** Whether the other nodes can accept writes without this one, and without an operator. */
+  canDoWithout(machine: M): boolean;
+  /** Causes an election, in which this follower has a chance. */
+  elect(follower: M, leader: M): void;
+  /** Waits until writes succeed and all replicas are equal. */
+  recover(): void;
+}
+
+export function playLargeValue<M extends NodeMachine>(
+  world: SimulatedWorld<M>,
+  parts: LargeValueParts<M>,
+): void {
+  const { network, machines, allMachines, parameters, trace } = world;
+  const { clients, key, groupOf } = parts;
+  const random = createStream(parameters.seed, "large value");
+  const { delayMs, spread } = parameters.network;
+  if (!chance(random, SHARE) || 2 * delayMs * (0.5 + spread) > DELAY_MS_MAX) return;
+  const leader = machines.find((machine) => groupOf(machine)?.leader);
+  if (leader === undefined || world.violation) return;
+  const spare = machines.filter(
+    (one) => groupOf(one)?.follower.leadership && parts.canDoWithout(one),
+  );
+  const way = spare.length === 0 ? "write" : pick(random, ["write", "catch-up", "election"]);
+  const absent = way === "write" ? undefined : pick(random, spare);
+  trace.log(`a large value crosses slow links, by a ${way}`);
+  const slots = allMachines.map(({ slot }) => slot);
+  const heal = network.cuts.cut(absent ? routesBetween([absent.slot], slots) : []);
+  const write = clients.ask({ slot: leader.slot, kind: "write", key });
+  const isAnswered = () => write.outcome !== undefined;
+  if (absent) {
+    world.runUntil(isAnswered, world.clientTimeoutMs);
+    network.breakLinks((...ends) => ends.includes(absent.slot), 0);
+    world.runUntil(() => false, 0);
+  }
+  const mark = (write.value as string).slice(1, -1);
+  const weight = BYTES_PER_MS * logUniform(random, 4_000, 12_000);
+  let copies = 0;
+  network.bandwidth.weigh = ({ bytes }) => {
+    if (!Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(mark)) return 0;
+    copies += 1;
+    return weight;
+  };
+  heal();
+  const epoch = groupOf(leader)?.leader?.epoch;
+  if (absent && way === "election") parts.elect(absent, leader);
+  world.runUntil(isAnswered, world.clientTimeoutMs);
+  parts.recover();
+  network.bandwidth.weigh = undefined;
+  if (way === "election") return;
+  const followers = machines.filter((machine) => machine !== leader && groupOf(machine)).length;
+  if (groupOf(leader)?.leader?.epoch !== epoch) {
+    world.broken("large", `${leader.id} lost its leadership during a ${way} on slow links`);
+  } else if (way === "write" && copies > followers) {
+    world.broken("large", `a large value was sent ${copies} times to ${followers} followers`);
+  }
+}
