@@ -3,6 +3,10 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { Redis } from "ioredis";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { LIBRARY_PREFIX } from "#core/entries/keys/internal-keys.ts";
+import { Replica } from "#core/entries/replica.ts";
+import { lineOf } from "#core/replication/rollback/missing-writes.ts";
 import { BackupCheck } from "#tools/cli/transfer/backup-format.ts";
 import { startHttpWorkers } from "../support/in-process/http-workers.ts";
 import { type GroupNode, runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
@@ -66,6 +70,20 @@ describe("with a cluster", () => {
       PARTITIONS: "2",
       HEARTBEAT_INTERVAL: "300ms",
     }));
+  });
+
+  test("a file of lost writes loads and deletes libraries, also a second time", async () => {
+    const client = await emptied(workers[0]);
+    await client.function("LOAD", sourceOf("old", "shop"));
+    const lineFor = (name: string, value?: string) =>
+      [...lineOf({ key: LIBRARY_PREFIX + name, value } as Entry, new Replica(), 0)].join("");
+    const lines = [lineFor("shop", sourceOf("shop")), lineFor("raw", BINARY.toString("latin1"))];
+    const file = `${lines.join("")}${lineFor("old")}{"key":"key","value":1}\n`;
+    const { stderr } = await run(workers[1], ["import", "-", "--dry-run"], file);
+    expect(stderr).toContain("Would load 2 function libraries (raw, shop).");
+    expect(await client.fcall("shop", 0)).toBe("old");
+    for (const text of [file, lineFor("old")]) await run(workers[1], ["import", "-"], text);
+    await expectFilled(client);
   });
 
   test("a backup takes the libraries from a group to a cluster, and back", async () => {

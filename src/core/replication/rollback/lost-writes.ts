@@ -3,11 +3,13 @@
  * committed writes that the new one lacks, it saves them to a file first and warns the operator.
  */
 
+import { count } from "#base/words.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import { type DraftFile, StorageError } from "../../contracts/interfaces/storage.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { generationOf } from "../../entries/formats/epoch.ts";
 import { hasMetadata } from "../../entries/formats/value.ts";
+import { isLibraryKey } from "../../entries/keys/internal-keys.ts";
 import type { Holding } from "../holding.ts";
 import type { GroupOptions } from "../options.ts";
 import { type Fork, forkOf, type Lineage } from "./history.ts";
@@ -145,7 +147,7 @@ export class LostWrites {
     const { old, fork } = rescue;
     const saved = new Set<string>();
     const file = this.#createFile();
-    let count = 0;
+    let [total, libraries] = [0, 0];
     try {
       for (const page of pagesOf(old, fork.shared, Number.POSITIVE_INFINITY)) {
         const missing = page.flatMap((entry) => {
@@ -155,11 +157,12 @@ export class LostWrites {
           return [lost];
         });
         yield* this.#append(file, missing, old);
-        count += missing.length;
+        total += missing.length;
+        libraries += missing.filter(({ key }) => isLibraryKey(key)).length;
       }
       const path = file.finish();
       const advice = `They are saved in ${path}; review them, then run: kvnode import ${path}`;
-      this.#warn(rescue, count === 1 ? "a write to 1 key" : `writes to ${count} keys`, advice);
+      this.#warn(rescue, describe(total - libraries, libraries), advice);
     } finally {
       file.close();
     }
@@ -194,6 +197,12 @@ export class LostWrites {
         `${generationOf(old.epoch)} and that may have been acknowledged. ${advice}`,
     );
   }
+}
+
+function describe(keys: number, libraries: number): string {
+  const parts = libraries > 0 ? [count(libraries, "function library", "function libraries")] : [];
+  if (keys > 0 || libraries === 0) parts.unshift(count(keys, "key"));
+  return `${keys + libraries === 1 ? "a write" : "writes"} to ${parts.join(" and ")}`;
 }
 
 /** Yields the entries with above < sequence ≤ upTo, except those that a later leader has sent. */

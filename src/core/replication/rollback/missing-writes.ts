@@ -19,7 +19,7 @@ import { type Entry, versionOf } from "../../entries/formats/entry.ts";
 import { isCollection, toJson } from "../../entries/formats/value.ts";
 import { compareVersions } from "../../entries/formats/version.ts";
 import { clientKey, databaseOf } from "../../entries/keys/databases.ts";
-import { isInternal } from "../../entries/keys/internal-keys.ts";
+import { isInternal, isLibraryKey, LIBRARY_PREFIX } from "../../entries/keys/internal-keys.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 import type { Fork } from "./history.ts";
@@ -46,7 +46,7 @@ export function toSave(
  * `fork.last` the history cannot tell, because the sources of the election may have had gaps.
  */
 function isMissing(entry: Entry, fork: Fork, lookup: Lookup | undefined): boolean {
-  if (isInternal(entry.key) && !isMemberKey(entry.key)) return false;
+  if (isInternal(entry.key) && !isMemberKey(entry.key) && !isLibraryKey(entry.key)) return false;
   if (lookup === undefined) return true;
   const theirs = lookup(entry.key);
   if (theirs === undefined) return entry.value !== undefined;
@@ -63,6 +63,7 @@ function isMissing(entry: Entry, fork: Fork, lookup: Lookup | undefined): boolea
  * `replica` has the members of a collection, and the chunks of a string.
  */
 export function* lineOf(entry: Entry, replica: Replica, clockMs: number): Generator<string> {
+  if (isLibraryKey(entry.key)) return yield libraryLineOf(entry);
   const database = databaseOf(entry.key);
   const db = database === 0 ? "" : `,"db":${database}`;
   const key = JSON.stringify(keyFields(clientKey(entry.key))).slice(1, -1) + db;
@@ -85,6 +86,14 @@ export function* lineOf(entry: Entry, replica: Replica, clockMs: number): Genera
     // In JSON text, a line break can only be white space.
     yield `{${key},"${raw ? "base64" : "value"}":${value.replace(/[\r\n]+/g, " ")}${ttl}}\n`;
   }
+}
+
+/** The source is text if possible, for the review. Loading it restores the library's other keys. */
+function libraryLineOf({ key, value: source }: Entry): string {
+  const name = `"functionLibrary":"${key.slice(LIBRARY_PREFIX.length)}"`;
+  if (source === undefined) return `{${name},"deleted":true}\n`;
+  const { value, raw } = toJson({ value: source, type: "string" });
+  return `{${name},"${raw ? "base64" : "source"}":${value}}\n`;
 }
 
 /** Each step looks its place up again, because the replica may change between steps. */

@@ -16,6 +16,7 @@ import {
 } from "../transfer/operations.ts";
 import { checkEntries } from "./check-entries.ts";
 import { decodeText, refuseWrongFile } from "./decode-text.ts";
+import { importLibraries } from "./file-libraries.ts";
 import {
   type FileEntry,
   type InputFile,
@@ -33,7 +34,7 @@ import { type WriterOptions, writerFor } from "./writer.ts";
 export type FileImportOptions = WriterOptions & InputOptions;
 
 export async function importFile(path: string, options: FileImportOptions): Promise<void> {
-  const { entries, notes, skipped } = await readEntries(path, options);
+  const { entries, notes, skipped, libraries } = await readEntries(path, options);
   for (const note of notes) printNote(note);
   const used = [...new Set(entries.map(({ db }) => db ?? selectedDatabase()))];
   if (used.some((db) => db !== 0)) {
@@ -42,6 +43,7 @@ export async function importFile(path: string, options: FileImportOptions): Prom
   }
   const outcome = { entries: entries.length, skipped, json: options.json };
   const writer = await writerFor(options, { isSnapshot: true });
+  if (libraries.size > 0) await importLibraries(libraries, options);
   if (writer === undefined) return printPreview(entries, outcome);
   const progress = new Progress(entries.length);
   // Only the node knows its size limit. The largest value goes first, so that it is rejected
@@ -122,7 +124,12 @@ export async function readEntries(path: string, options: InputOptions) {
     refuseWrongFile(content.bytes);
     const text = blankLines(decodeText(content.bytes, options.encoding), options.skipLines);
     const format = options.format ?? formatOfName(content.name) ?? formatOfText(text, options);
-    const file: InputFile = { options, notes: new Set(), skipped: new SkippedKeys() };
+    const file: InputFile = {
+      options,
+      notes: new Set(),
+      skipped: new SkippedKeys(),
+      libraries: new Map(),
+    };
     const entries = READERS[format](file, text);
     checkEntries(entries);
     return { ...file, entries };

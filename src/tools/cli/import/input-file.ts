@@ -20,11 +20,15 @@ export interface InputOptions {
   readonly skipUnsupported?: boolean;
 }
 
+/** The source of each function library by its name, or undefined if it is to be deleted. */
+export type FileLibraries = Map<string, Buffer | undefined>;
+
 export interface InputFile {
   readonly options: InputOptions;
   /** Sentences about the parts of the file that are not imported, or not as one might expect. */
   readonly notes: Set<string>;
   readonly skipped: SkippedKeys;
+  readonly libraries: FileLibraries;
 }
 
 /** Whether the user has named columns. Only then may the file have columns that are not used. */

@@ -77,7 +77,7 @@ export function isJsonLines(text: string, keyColumn?: string): boolean {
   if (!isObject(first)) return false;
   if (end !== -1) return /^\s*\{/.test(trimmed.slice(end));
   if (keyColumn !== undefined) return keyColumn in first;
-  return isRecord(first);
+  return isRecord(first) || "functionLibrary" in first;
 }
 
 function addDocument(

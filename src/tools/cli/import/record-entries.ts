@@ -19,6 +19,7 @@ import {
 } from "#core/entries/collections/stream-history.ts";
 import type { Contents } from "../transfer/operations.ts";
 import { ttlProblem, withTtlUnit } from "./check-entries.ts";
+import { addLibrary } from "./file-libraries.ts";
 import { foreignEntry, foreignStoreOf } from "./foreign-records.ts";
 import {
   type FileEntry,
@@ -51,6 +52,10 @@ export class RecordEntries {
 
   add(record: JsonRecord): void {
     const file = this.#file;
+    if (record.fields.has("functionLibrary") && !selectsColumns(file.options)) {
+      addLibrary(file.libraries, record);
+      return;
+    }
     const store = foreignStoreOf(record);
     if (store === undefined) {
       this.#entries.push(selectsColumns(file.options) ? this.#selected(record) : this.#own(record));

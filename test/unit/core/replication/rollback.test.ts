@@ -3,6 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
+import { LIBRARY_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import type { Link } from "#core/links/network.ts";
 import { readBatch } from "#server/http/request/batch-body.ts";
 import { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";
@@ -250,6 +251,28 @@ describe("writes that the group has lost", () => {
     const [name] = disk(a).files.keys();
     expect(warningsOf(a)).toEqual([expect.stringContaining(`kvnode import ${name}`)]);
     expect([valueAt(a, "json"), valueAt(a, "old")]).toEqual([undefined, "1"]);
+  });
+
+  test("of function libraries are saved, even if no key is lost", async () => {
+    const { a, disk, untilEqual } = await lose(async ({ group, a }) => {
+      const proposer = a.node.groups.get(0)?.leader?.proposer;
+      for (const [name, value] of [
+        ["text", "return 'a'\n"],
+        ["raw", "\xff"],
+      ]) {
+        const write = { key: LIBRARY_PREFIX + name, value, type: "bytes" } as const;
+        const { promise, resolve, reject } = Promise.withResolvers();
+        proposer?.propose([write], { committed: resolve, indeterminate: reject });
+        await group.outcome(promise);
+      }
+    });
+    a.start();
+    await untilEqual();
+    expect(linesOf(disk(a)).map((line) => JSON.parse(line))).toEqual([
+      { functionLibrary: "text", source: "return 'a'\n" },
+      { functionLibrary: "raw", base64: "/w==" },
+    ]);
+    expect(warningsOf(a)).toEqual([expect.stringContaining("writes to 2 function libraries")]);
   });
 
   test("of members are saved as whole collections", async () => {

@@ -1,0 +1,60 @@
+/** The function libraries in a file of lost writes. */
+import { CommandError } from "#base/exit-code.ts";
+import { printNote } from "../io/output.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
+import { clientOf } from "../options/client-options.ts";
+import {
+  deleteLibrary,
+  loadLibraries,
+  type Sources,
+  showLibraries,
+} from "../transfer/libraries.ts";
+import { decodeBase64 } from "./check-entries.ts";
+import { type FileLibraries, quote, WrongFile } from "./input-file.ts";
+import { fieldOf, type JsonRecord } from "./json-record.ts";
+import type { WriterOptions } from "./writer.ts";
+
+const PLACEHOLDER = "redis.register_function('kvnode_import_placeholder', function() end)";
+
+export function addLibrary(libraries: FileLibraries, record: JsonRecord): void {
+  const [name, text] = [fieldOf(record, "functionLibrary"), fieldOf(record, "source")];
+  const source =
+    typeof text === "string" ? Buffer.from(text) : decodeBase64(fieldOf(record, "base64"));
+  const hasContents = source !== undefined || fieldOf(record, "deleted") === true;
+  if (typeof name !== "string" || !/^\w+$/.test(name) || !hasContents || record.fields.size !== 2) {
+    const fields = '"source", "base64" or "deleted": true';
+    throw new WrongFile(`expected a name in "functionLibrary", and one of ${fields}.`, record.line);
+  }
+  if (libraries.has(name)) {
+    throw new WrongFile(`the library ${quote(name)} appears twice; keep only one.`, record.line);
+  }
+  libraries.set(name, source);
+}
+
+/** Deletes first, because a function may have moved to another library. */
+export async function importLibraries(libraries: FileLibraries, options: WriterOptions) {
+  const deleted = [...libraries.keys()].filter((name) => libraries.get(name) === undefined);
+  const sources = new Map([...libraries].flatMap(([name, one]) => (one ? [[name, one]] : [])));
+  if (!options.dryRun) {
+    const client = clientOf(options);
+    for (const name of deleted) {
+      // Deleting an absent library would fail, and not reach a partition that still has it.
+      await load(client, new Map([[name, Buffer.from(`#!lua name=${name}\n${PLACEHOLDER}`)]]));
+      check(name, await deleteLibrary(client, name));
+    }
+    await load(client, sources);
+  }
+  const [deletes, loads] = options.dryRun ? ["Would delete", "Would load"] : ["Deleted", "Loaded"];
+  if (deleted.length > 0) printNote(`${deletes} ${showLibraries(deleted)}.`);
+  if (sources.size > 0) printNote(`${loads} ${showLibraries([...sources.keys()])}.`);
+}
+
+async function load(client: NodeClient, sources: Sources): Promise<void> {
+  for (const [name, failure] of await loadLibraries(client, sources)) check(name, failure);
+}
+
+function check(name: string, failure: CommandError | undefined): void {
+  if (failure === undefined) return;
+  const problem = `No key was imported, because the function library ${name} was not restored.`;
+  throw new CommandError(`${problem} ${failure.message}`, failure.exitCode);
+}
