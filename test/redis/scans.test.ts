@@ -2,8 +2,9 @@
 import { expect, test } from "bun:test";
 import { Cursors } from "#server/redis/session/cursors.ts";
 import { byTier } from "../support/runner/tier.ts";
+import { load } from "./function-corpus.ts";
 import { dial, redisNodes } from "./nodes.ts";
-import { bulk, OK, times } from "./wire.ts";
+import { bulk, OK, times, type Wire } from "./wire.ts";
 
 const { nodes } = redisNodes();
 nodes.endWith("each test");
@@ -41,6 +42,30 @@ test("a scan continues at another node", async () => {
   const cursor = cursorOf(await here.ask("SCAN 0 COUNT 2"));
   expect(await there.ask(`SCAN ${cursor}`)).toBe(`*2\r\n${bulk("0")}*1\r\n${bulk("c")}`);
   expect(await there.ask("SCAN 1")).toStartWith("-ERR invalid cursor");
+});
+
+test("a cursor passes into and out of a script, at any node and in any database", async () => {
+  const { leader, follower } = await nodes.pair();
+  using here = dial(leader);
+  using there = dial(follower);
+  for (const wire of [here, there]) await wire.ask("SELECT 3");
+  const keys = [..."abcdefg"];
+  await here.ask(["MSET", ...keys.flatMap((key) => [key, "1"])]);
+  const code = "return redis.call('SCAN', tostring(tonumber(ARGV[1])), 'COUNT', 1)";
+  const flags = "flags = {'no-writes'}, function_name = 'scan'";
+  const callback = `callback = function(_, ARGV) ${code} end`;
+  await here.ask(load(`#!lua name=scans\nredis.register_function{${flags}, ${callback}}`));
+  const byCommand = (wire: Wire) => (at: string) => wire.ask(`SCAN ${at} COUNT 1`);
+  const byScript = (wire: Wire) => (at: string) => wire.ask(["EVAL", code, "0", at]);
+  const ways = [byScript(here), byCommand(there), byScript(there), byCommand(here)];
+  ways.push(byScript(here), byCommand(there), (at) => here.ask(`FCALL scan 0 ${at}`));
+  let cursor = "0";
+  for (const [at, way] of ways.entries()) {
+    const reply = await way(cursor);
+    expect(reply).toEndWith(`*1\r\n${bulk(keys[at] as string)}`);
+    cursor = reply.split("\r\n")[2] as string;
+  }
+  expect(await byScript(there)("1")).toStartWith("-ERR invalid cursor");
 });
 
 test("a long scan does not evict the cursor of a slow one", () => {

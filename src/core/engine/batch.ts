@@ -26,6 +26,7 @@ import type { Receipts } from "./once/receipts.ts";
 import type { Polls } from "./polls.ts";
 import { type KeyFilter, type Request, rejectOrThrow, UNWRITTEN } from "./request.ts";
 import type { StoredClock } from "./stored-clock.ts";
+import type { Trace } from "./trace.ts";
 import { type Interpreter, type OpenBatch, View } from "./view.ts";
 
 /** A batch takes no further request after this much work, so that its frame stays small. */
@@ -46,7 +47,6 @@ interface Participant {
   readonly wrote: boolean;
   /** The error that its evaluation ended with, if any. */
   readonly error: KvError | undefined;
-  readonly onDiscard: View["onDiscard"];
 }
 
 export interface BatchParts {
@@ -60,6 +60,10 @@ export interface BatchParts {
   readonly receipts: Receipts;
   readonly events: KeyEvents;
   readonly polls: Polls;
+  /** By the key of a Trace, the sequence number of the last batch that has one. */
+  readonly traced: Map<string, number>;
+  /** Keeps a request in its queues until the promise resolves. */
+  pause(request: Request, until: Promise<void>): void;
 }
 
 export class Batch implements Waiter, KeyFilter, OpenBatch {
@@ -71,6 +75,11 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
   #writes: ByKey<Write> | undefined;
   /** Undefined until a request has used a collection. */
   #pending: PendingMembers | undefined;
+  /** Those of the requests that have joined, by key. */
+  #traces: Map<string, Trace> | undefined;
+  /** The request that is being evaluated, and its keys once they are needed. */
+  #running: Request | undefined;
+  #ownKeys: ReadonlySet<string> | undefined;
   #needsClock = false;
   /** Whether all of its writers are plain, so that the group may have no metadata entry. */
   #isPlain = true;
@@ -117,7 +126,19 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
   passes(key: string): boolean {
     madeProgress();
     if (this.#writes?.get(key) !== undefined) return true;
-    return this.#leader.isCommitted(this.#leader.replica.sequenceOf(key));
+    const { traced } = this.#parts;
+    const sequence = traced.size > 0 ? traced.get(key) : undefined;
+    return this.#leader.isCommitted(sequence ?? this.#leader.replica.sequenceOf(key));
+  }
+
+  /** Whether the key is uncommitted, or other requests have been waiting for it. */
+  mustAwait(key: string): boolean {
+    if (INJECTED_BUG === "undeclared-unchecked") return false;
+    if (!this.passes(key) || this.#parts.waiters.ready.has(key)) return true;
+    if (this.#writes?.get(key) || this.#traces?.has(key) || !this.#parts.queues.has(key))
+      return false;
+    this.#ownKeys ??= new Set(this.#running?.keys());
+    return !this.#ownKeys.has(key);
   }
 
   isFree(key: string): boolean {
@@ -130,16 +151,9 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
    */
   add(request: Request): boolean {
     const view = this.#newView(request.isSilent ? undefined : this.#parts.events.begin());
-    try {
-      return this.#evaluate(request, view);
-    } finally {
-      // `#join` has taken this from a view that it has kept.
-      view.onDiscard?.();
-    }
-  }
-
-  #evaluate(request: Request, view: View): boolean {
     const { expensive } = request;
+    this.#running = request;
+    this.#ownKeys = undefined;
     const startedAtMs = expensive ? this.#leader.monotonicMs() : 0;
     let error: KvError | undefined;
     try {
@@ -154,11 +168,19 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       const laterMs = error === undefined ? view.writes.items.length * COMMIT_MS_PER_WRITE : 0;
       this.#parts.interpreter.ran?.(expensive, this.#leader.monotonicMs() - startedAtMs + laterMs);
     }
+    if (view.fetching !== undefined) {
+      this.#parts.pause(request, view.fetching);
+      return false;
+    }
     if (request.staysOut && !request.leavesWrites && error === undefined) return true;
     if (view.discovered !== undefined && error === undefined) {
-      const awaited = this.#awaited(view.discovered, request);
-      request.readsAlso?.(awaited);
-      if (awaited.length > 0) return false;
+      const awaited = [...view.discovered].filter((key) => this.mustAwait(key));
+      if (awaited.length > 0) {
+        // Others may write the rest while it waits. Holding those too is rarely needed, and would
+        // make requests wait that only share a key with it, so it begins with the second wait.
+        request.readsAlso?.(view.holdsAll ? view.discovered : awaited);
+        return false;
+      }
     }
     try {
       if (error === undefined) this.#join(request, view, undefined);
@@ -201,14 +223,13 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       this.#take(request, view);
       if (request.expensive) this.#parts.cleanup.written(request.expensive, view.writes.items);
     } else if (this.#writes === undefined || INJECTED_BUG === "answered-in-batch") {
-      view.onDiscard = undefined;
+      if (view.traces) for (const trace of view.traces) trace.sequence = 0;
       void this.#answerUnwritten(request, error);
       return;
     }
     request.timing?.startQuorum(this.#leader);
-    const { onDiscard } = view;
-    if (!request.staysOut) this.#participants.push({ request, wrote, error, onDiscard });
-    view.onDiscard = undefined;
+    if (!request.staysOut) this.#participants.push({ request, wrote, error });
+    if (view.traces) this.#keep(view.traces);
     const { touchedBytes, writtenBytes, membersRead, membersExamined } = view.work;
     const bytes =
       Math.max(touchedBytes, writtenBytes) +
@@ -217,6 +238,14 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       KEY_BYTES * (view.writes.items.length || 1);
     const isLast = request.versioned && INJECTED_BUG !== "version-shared";
     this.#bytes += isLast ? Number.POSITIVE_INFINITY : bytes;
+  }
+
+  #keep(traces: readonly Trace[]): void {
+    this.#traces ??= new Map();
+    for (const trace of traces) {
+      trace.sequence = 0;
+      this.#traces.set(trace.key, trace);
+    }
   }
 
   /** Replicates the writes, if there are any. Nothing may be added afterwards. */
@@ -231,6 +260,10 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (INJECTED_BUG === "record-apart") proposeBeforeRecord(items, this.#leader);
     if (INJECTED_BUG === "chunk-apart") proposeFirstChunk(items, this.#leader);
     this.#sequence = this.#leader.propose(items, this);
+    this.#traces?.forEach((trace, key) => {
+      trace.sequence = this.#sequence;
+      this.#parts.traced.set(key, this.#sequence);
+    });
     if (INJECTED_BUG === "pop-unconfirmed" && items.some(removesMember)) this.committed(0, 0);
     // The replica never saw the key of a collection that was created and deleted in this batch.
     if (pending) for (const id of pending.created) this.#parts.cleanup.suspect(id);
@@ -250,8 +283,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
   }
 
   indeterminate(error: KvError): void {
-    for (const { request, wrote, onDiscard } of this.#participants) {
-      onDiscard?.();
+    for (const { request, wrote } of this.#participants) {
       request.reject(wrote ? error : asRefusal(error));
     }
   }
@@ -260,18 +292,6 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
   #hasEffect(write: Write): boolean {
     madeProgress();
     return !removesMember(write) || this.#leader.replica.sequenceOf(write.key) > 0;
-  }
-
-  /** The keys that are uncommitted, or that other requests have been waiting for. */
-  #awaited(discovered: ReadonlySet<string>, request: Request): string[] {
-    if (INJECTED_BUG === "undeclared-unchecked") return [];
-    let own: ReadonlySet<string> | undefined;
-    return [...discovered].filter((key) => {
-      if (!this.passes(key) || this.#parts.waiters.ready.has(key)) return true;
-      if (this.#writes?.get(key) !== undefined || !this.#parts.queues.has(key)) return false;
-      own ??= new Set(request.keys());
-      return !own.has(key);
-    });
   }
 
   #take(request: Request, view: View): void {

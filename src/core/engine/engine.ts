@@ -50,6 +50,7 @@ class LeaderEngine implements Engine {
   readonly #serving: Serving;
   /** The tickets that are first in all their queues, and wait for a commit or a pause to end. */
   #blocked: Ticket[] = [];
+  readonly #paused = new Set<Request>();
   /** Deadlines up to this time have passed. */
   #expiredMs = Number.NEGATIVE_INFINITY;
 
@@ -72,6 +73,8 @@ class LeaderEngine implements Engine {
       receipts,
       events,
       polls: new Polls(leader),
+      traced: new Map(),
+      pause: (request, until) => void this.#pause(request, until),
     };
     this.#expiry = new Expiry(this.#parts, this.#submitOrReject);
     this.#serving = new Serving(this.#parts, this.#advance);
@@ -145,6 +148,7 @@ class LeaderEngine implements Engine {
 
   end(error: () => KvError): void {
     this.#expiry.stop();
+    this.#parts.interpreter.ended?.();
     this.#parts.events.end();
     this.#parts.cleanup.stop();
     this.#blocked = [];
@@ -178,8 +182,16 @@ class LeaderEngine implements Engine {
 
   readonly #isQueued = (key: string): boolean => this.#queues.has(key);
 
+  async #pause(request: Request, until: Promise<void>): Promise<void> {
+    this.#paused.add(request);
+    await until;
+    this.#paused.delete(request);
+    this.#advance();
+  }
+
   #isReady(request: Request, batch: Batch): boolean {
     const { expensive } = request;
+    if (this.#paused.size > 0 && this.#paused.has(request)) return false;
     // This comes first, because checking very many keys would use up every slice that it is given.
     if (expensive && this.#parts.interpreter.admits?.(expensive, this.#advance) === false) {
       return false;

@@ -2,6 +2,9 @@
  * The requests that are waiting, in one queue per key. A request may run when it is first in the
  * queues of all its keys. So requests for a key run in order of arrival, a busy key cannot starve
  * one of them, and the cost of a step does not depend on how many are waiting.
+ *
+ * Repeated requests wait side by side, until the first of them runs. With writes between them, each
+ * would need a commit of its own, and so would the writers behind them.
  */
 import { madeProgress } from "#base/progress.ts";
 import type { Request } from "./request.ts";
@@ -11,12 +14,16 @@ export interface Ticket {
   readonly keys: string[];
   readonly deadlineMs: number;
   readonly queuedAtMs: number;
+  /** Queues are sorted by this, so no two tickets wait for each other. */
+  readonly place: number;
   /** In how many queues it is not first. */
   behind: number;
 }
 
 export class KeyQueues {
   readonly #queues = new Map<string, Ticket[]>();
+  #places = 0;
+  #firstRepeated: Ticket | undefined;
 
   get empty(): boolean {
     return this.#queues.size === 0;
@@ -28,25 +35,23 @@ export class KeyQueues {
   }
 
   add(request: Request, deadlineMs: number, queuedAtMs: number): Ticket {
-    const ticket: Ticket = { request, keys: [], deadlineMs, queuedAtMs, behind: 0 };
+    const place = (request.isRepeated && this.#firstRepeated?.place) || ++this.#places;
+    const ticket: Ticket = { request, keys: [], deadlineMs, queuedAtMs, place, behind: 0 };
+    if (request.isRepeated) this.#firstRepeated ??= ticket;
     for (const key of request.keys()) {
       madeProgress();
       const queue = this.#queues.get(key);
-      if (queue?.at(-1) === ticket) continue;
+      if (queue === undefined) this.#queues.set(key, [ticket]);
+      else if (!insert(ticket, queue)) continue;
       ticket.keys.push(key);
-      if (queue === undefined) {
-        this.#queues.set(key, [ticket]);
-      } else {
-        queue.push(ticket);
-        ticket.behind += 1;
-      }
     }
     return ticket;
   }
 
   /** Removes a ticket that is first everywhere, and adds those that now are to `first`. */
-  remove({ keys }: Ticket, first: Ticket[]): void {
-    for (const key of keys) {
+  remove(ticket: Ticket, first: Ticket[]): void {
+    if (ticket === this.#firstRepeated) this.#firstRepeated = undefined;
+    for (const key of ticket.keys) {
       madeProgress();
       const queue = this.#queues.get(key) as Ticket[];
       queue.shift();
@@ -61,4 +66,14 @@ export class KeyQueues {
     this.#queues.clear();
     return all;
   }
+}
+
+/** Returns false if it is there already. It never passes a ticket that is first everywhere. */
+function insert(ticket: Ticket, queue: Ticket[]): boolean {
+  const before = queue.findLastIndex(({ place, behind }) => place <= ticket.place || behind === 0);
+  if (queue[before] === ticket) return false;
+  (before < 0 ? (queue[0] as Ticket) : ticket).behind += 1;
+  if (before === queue.length - 1) queue.push(ticket);
+  else queue.splice(before + 1, 0, ticket);
+  return true;
 }

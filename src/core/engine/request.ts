@@ -26,7 +26,9 @@ export interface Request {
   /** Its operations, if they may use many entries, so that it must wait for time to run them. */
   readonly expensive?: readonly Operation[] | undefined;
   /** Adds keys that it used without declaring them to those that it reads. */
-  readsAlso?(keys: readonly string[]): void;
+  readsAlso?(keys: Iterable<string>): void;
+  /** Whether it has such keys, because a run was discarded. */
+  readonly isRepeated?: boolean;
   /** Whether every key that it reads passes the test. */
   readsOnly(test: KeyFilter): boolean;
   /** Whether it may be evaluated against the uncommitted writes of its own batch. */

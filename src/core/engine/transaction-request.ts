@@ -49,7 +49,7 @@ export class TransactionRequest implements Request {
   readonly #from: number;
   /** Empty unless it was forwarded. */
   readonly #slotKey: string;
-  /** The undeclared keys that an earlier run had to wait for. */
+  /** The undeclared keys that it has queued for since an earlier run. */
   #discovered = NO_KEYS;
   #results = NO_RESULTS;
   /** Whether it wrote a key that clients can see. */
@@ -92,8 +92,12 @@ export class TransactionRequest implements Request {
     return count > 1 || operations.at(-1)?.do === "call" ? operations : undefined;
   }
 
-  readsAlso(keys: readonly string[]): void {
+  readsAlso(keys: Iterable<string>): void {
     this.#discovered = [...new Set([...this.#discovered, ...keys])];
+  }
+
+  get isRepeated(): boolean {
+    return this.#discovered !== NO_KEYS;
   }
 
   readsOnly(test: KeyFilter): boolean {
@@ -156,6 +160,7 @@ export class TransactionRequest implements Request {
     if (conditions.length > 0) checkConditions(conditions, view, leader.replica);
     if (bytesMax !== undefined) view.work.limitTouched(bytesMax);
     view.client = this.#transaction.client;
+    view.holdsAll = this.isRepeated;
     view.inspectsAsUse = !this.#transaction.unversioned;
     const results = runRequest(operations, view);
     const collection = valuesOnly && results.find(({ type }) => isCollection(type));

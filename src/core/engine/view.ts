@@ -35,6 +35,7 @@ import type { Draft } from "./draft.ts";
 import type { EventSink, RequestEvents } from "./key-events.ts";
 import { KeyListing } from "./key-listing.ts";
 import type { Polls } from "./polls.ts";
+import type { Trace } from "./trace.ts";
 import { Work } from "./work.ts";
 
 /** Shorter JSON texts, such as counters, count one byte per character, which saves a scan. */
@@ -52,6 +53,8 @@ export interface OpenBatch {
   /** Whether the key is committed, or written by this batch. */
   passes?(key: string): boolean;
   readonly polls?: Polls;
+  /** Whether the running request must wait before it uses this undeclared key. */
+  mustAwait?(key: string): boolean;
   /** Whether the key is committed, and no request is waiting for it. */
   isFree?(key: string): boolean;
 }
@@ -78,6 +81,8 @@ export interface Interpreter {
   isFlooded?(operations: readonly Operation[], sinceMs: number): boolean;
   /** Reports how long such a request has taken. */
   ran?(operations: readonly Operation[], spentMs: number): void;
+  /** Called when a leadership ends. A forced election may then lose even its committed writes. */
+  ended?(): void;
 }
 
 export interface Interpreted {
@@ -93,6 +98,8 @@ export interface Interpreted {
 
 /** Beyond this many undeclared keys, only those that the request may have to wait for are kept. */
 const DISCOVERED_KEPT = 1_000;
+/** With `holdsAll`, the free memory is the limit, and a key with its queue counts this much. */
+const QUEUED_KEY_BYTES = 512;
 
 const ORIGINS = new WeakMap<ReadSource, number>();
 const ORIGIN_SLACK_MS = 10;
@@ -108,8 +115,11 @@ export class View {
   client: number | undefined;
   /** Set for HTTP, where `inspect` serves a conditional read, and so keeps a key from eviction. */
   inspectsAsUse = false;
-  /** Called if this run is repeated, refused or left in doubt, and so must leave no trace. */
-  onDiscard: (() => void) | undefined;
+  traces: Trace[] | undefined;
+  /** Set if the request would queue for all of its undeclared keys, so `discovered` needs them. */
+  holdsAll = false;
+  /** Set if the run lacks something from another node. It is discarded, and repeated after this. */
+  fetching: Promise<void> | undefined;
   readonly #source: ReadSource;
   readonly #batch: OpenBatch;
   readonly #earlier: ByKey<Write> | undefined;
@@ -120,6 +130,7 @@ export class View {
   #listing: KeyListing | undefined;
   #clockMs: number | undefined;
   #discovered: Set<string> | undefined;
+  #discoveredKept: number | undefined;
   #hidden: ReadonlySet<string> | undefined;
 
   constructor(
@@ -139,6 +150,11 @@ export class View {
   /** The last write to each key. */
   get writes(): ByKey<Write> {
     return this.#writes;
+  }
+
+  /** The leadership that runs the request. */
+  get leader(): Pick<ReadSource, "isCommitted"> {
+    return this.#source;
   }
 
   /** Undefined in a group. */
@@ -206,6 +222,13 @@ export class View {
     this.#dependOn(key);
   }
 
+  /** Whether the state of a Trace may be used now. If not, this run is discarded and repeated. */
+  mayUse(key: string): boolean {
+    const mustAwait = this.#batch.mustAwait?.(key) === true;
+    if (mustAwait) this.#dependOn(key);
+    return !mustAwait;
+  }
+
   /** Called for each key that a script's read command uses. */
   track(key: string): void {
     if (this.client !== undefined) this.#source.observer?.read(key, this.client);
@@ -233,7 +256,8 @@ export class View {
 
   /** The type of a key from `listing`, without its value. Undefined if it does not exist. */
   listed(key: string): Pick<Item, "type"> | undefined {
-    this.listing.reveal(key);
+    if (this.holdsAll) this.#dependOn(key);
+    else this.listing.reveal(key);
     return this.live(this.#outline(key, true));
   }
 
@@ -428,7 +452,10 @@ export class View {
 
   #dependOn(key: string): void {
     this.#discovered ??= new Set();
-    if (this.#discovered.size < DISCOVERED_KEPT || !this.#batch.isFree?.(key)) {
+    this.#discoveredKept ??= this.holdsAll
+      ? Math.max(DISCOVERED_KEPT, (this.#source.workBytesMax ?? Infinity) / QUEUED_KEY_BYTES)
+      : DISCOVERED_KEPT;
+    if (this.#discovered.size < this.#discoveredKept || !this.#batch.isFree?.(key)) {
       this.#discovered.add(key);
     }
   }

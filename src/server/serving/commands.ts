@@ -20,6 +20,7 @@ import { Scripts } from "../redis/scripts/scripts.ts";
 import { endpointOf } from "../redis/sentinel/endpoint.ts";
 import type { Client } from "../redis/session/client.ts";
 import { Counts } from "../redis/session/counts.ts";
+import { Cursors } from "../redis/session/cursors.ts";
 import { HolderCounts } from "../redis/session/holder-counts.ts";
 import type { RedisParts } from "../redis/session/parts.ts";
 import { Tracking } from "../redis/tracking/tracking.ts";
@@ -67,6 +68,7 @@ export function createCommands(options: CommandParts) {
     maxValueBytes: settings.maxValueBytes,
     requestTimeoutMs: requestTimeoutOf(settings),
     scripts: new Scripts(parts),
+    cursors: new Cursors(peers),
     libraries: new Libraries(options.service),
     channels,
     notifier,

@@ -91,6 +91,24 @@ test("commands that are pipelined behind a blocked one wait", async () => {
   expect(replies).toEqual([encode("piped a"), OK, ":1\r\n"]);
 });
 
+test("a client counts as blocked only once the leader holds it", async () => {
+  using reader = dial(follower);
+  using wire = dial(follower);
+  await wire.ask("XADD pinned 1-0 kind old");
+  await untilBlocked(follower, 0);
+  leader.kill("SIGSTOP");
+  try {
+    await reader.send(encode("XREAD BLOCK 0 STREAMS pinned $"));
+    await wire.ask("PING");
+    expect(await blockedAt(follower)).toBe(0);
+  } finally {
+    leader.kill("SIGCONT");
+  }
+  await untilBlocked(follower, 1);
+  await wire.oneByOne(["SET pinned text", "DEL pinned", "XADD pinned 2-0 kind new"]);
+  expect(await reader.reply()).toContain("new");
+});
+
 test("in MULTI and in a script, a blocking command does not wait", async () => {
   using wire = dial(follower);
   expect((await wire.pipelined(["MULTI", "BLPOP none 0", "EXEC"]))[2]).toBe(`*1\r\n${NIL}`);

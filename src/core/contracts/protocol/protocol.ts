@@ -6,7 +6,8 @@ import { KvError, refusal } from "#base/errors.ts";
  * the entries, frames and files of a level only when all of its nodes support them.
  *
  *   5  release 0.7. A node raises a lower stored level to this one when it starts.
- *   6  release 0.8: controller file 8, waits for followers, `advancing` in heartbeats
+ *   6  release 0.8: controller file 8, waits for followers, `advancing` in heartbeats,
+ *      the reply `blocked` on call links
  */
 export const FEATURE_LEVEL_MIN = 5;
 export const FEATURE_LEVEL_MAX = 6;

@@ -19,6 +19,8 @@ export interface Wait {
   /** Set if it awaits followers instead of keys. Its call is then never run. */
   readonly holders?: HoldersQuestion | undefined;
   readonly origin?: Origin | undefined;
+  /** Called when a leader has found nothing and holds it, so once for each such attempt. */
+  readonly onBlocked?: (() => void) | undefined;
   /** Set by the router. Without it, nothing is recorded, and a lost answer can't be repeated. */
   readonly attempt?: Attempt | undefined;
 }

@@ -212,6 +212,7 @@ export class WaitRequest implements Request, Waiting {
     this.#state = "parked";
     this.#wasParked = true;
     this.#lists.park(this);
+    this.wait.onBlocked?.();
     if (Number.isFinite(this.#deadlineMs)) this.#startTimer();
   }
 

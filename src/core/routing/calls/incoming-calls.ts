@@ -183,7 +183,7 @@ export class IncomingCalls implements LinkEvents {
       this.#nextReply = 0;
     }
     if (reply.kind === "served" || reply.kind === "failed") this.#waits.answered();
-    else if (reply.kind !== "stopping") this.#unanswered -= 1;
+    else if (reply.kind === "answer" || reply.kind === "error") this.#unanswered -= 1;
     writeReply(to, reply);
     return true;
   }

@@ -12,6 +12,8 @@ import { PINGS_MISSED_MAX, WAITS_MAX, type WaitRecord, type WaitReply } from "./
 export interface IncomingWaitsOptions {
   readonly link: Link;
   readonly clock: Clock;
+  /** Whether the caller is told when a wait is blocked. */
+  readonly reportsBlocked: boolean;
   /** Whether the caller is silent because of a long command. */
   isCallerWorking(): boolean;
   /** It may throw synchronously. */
@@ -49,12 +51,13 @@ export class IncomingWaits {
     if (this.#waits.has(id) || ++this.#unanswered > 2 * WAITS_MAX) {
       throw new FrameError("waits are repeated or too many");
     }
-    const { block, errorOf, clock } = this.#options;
+    const { block, errorOf, clock, reply, reportsBlocked } = this.#options;
+    const onBlocked = reportsBlocked ? () => reply({ kind: "blocked", id }) : undefined;
     const failed = (thrown: unknown) =>
       this.#finish({ kind: "failed", id, error: errorOf(thrown) });
     try {
       if (this.#stopped) throw stopping();
-      const waiting = block(record.wait);
+      const waiting = block({ ...record.wait, onBlocked });
       this.#waits.set(id, waiting);
       waiting.answer.then((answer) => this.#finish({ kind: "served", id, answer }), failed);
       const { silenceMs } = record;

@@ -18,6 +18,7 @@ import { BatchStream } from "./batch-stream.ts";
 import { OutgoingWaits } from "./outgoing-waits.ts";
 import {
   type Invocation,
+  knowsBlocked,
   readReply,
   UNANSWERED_MAX,
   writeCall,
@@ -166,6 +167,7 @@ export class OutgoingCalls {
     this.#heard();
     this.#options.greeted(peer);
     this.#peer = peer;
+    this.#blocked.hearsBlocked = knowsBlocked(peer);
     this.#resume();
   }
 
@@ -207,7 +209,7 @@ export class OutgoingCalls {
 
   #read(from: ByteReader): void {
     const reply = readReply(from, this.#peer?.node as string);
-    if (reply.kind === "served" || reply.kind === "failed") {
+    if (reply.kind === "blocked" || reply.kind === "served" || reply.kind === "failed") {
       this.#blocked.replied(reply);
       if (reply.kind === "failed") this.#redialAfter(reply.error);
       return;

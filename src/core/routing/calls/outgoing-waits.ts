@@ -29,6 +29,8 @@ interface Entry {
 const UNSENT = { kind: "unsent" } as const;
 
 export class OutgoingWaits {
+  /** A node of 0.7 does not report that a wait is blocked, so sending one there counts as that. */
+  hearsBlocked = true;
   readonly #options: OutgoingWaitsOptions;
   /** The waits without a result, by number. */
   readonly #waits = new Map<number, Entry>();
@@ -82,6 +84,7 @@ export class OutgoingWaits {
       const { clock, timeoutMs: silenceMs } = this.#options;
       const timeoutMs = Math.max(0, entry.wait.timeoutMs - (clock.nowMs() - entry.madeAtMs));
       writeWait(to, this.#lastSent, { ...entry.wait, timeoutMs }, silenceMs);
+      if (!this.hearsBlocked) entry.wait.onBlocked?.();
       return true;
     }
     return false;
@@ -89,7 +92,8 @@ export class OutgoingWaits {
 
   replied(reply: WaitReply): void {
     const { id } = reply;
-    if (reply.kind === "served") this.#end(id, { kind: "answer", answer: reply.answer });
+    if (reply.kind === "blocked") this.#waits.get(id)?.wait.onBlocked?.();
+    else if (reply.kind === "served") this.#end(id, { kind: "answer", answer: reply.answer });
     else this.#end(id, { kind: "error", error: reply.error });
   }
 

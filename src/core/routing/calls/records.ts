@@ -15,10 +15,12 @@ import {
 } from "#base/codec.ts";
 import { errorIn, type KvError } from "#base/errors.ts";
 import { tryParse } from "#base/json-text.ts";
+import type { HelloMessage } from "../../contracts/protocol/messages.ts";
 import { type Receipt, RecordedRefusal } from "../../contracts/requests/retry-slot.ts";
 import type { TransactionAnswer } from "../../contracts/requests/transaction.ts";
 import type { Wait, WaitAnswer } from "../../contracts/requests/wait.ts";
 import { ANSWER, WAIT } from "../../engine/wire.ts";
+import { levelMaxOf } from "../../links/builds.ts";
 import { EXECUTE, METHODS, type Method } from "./methods.ts";
 
 /** The most calls on one link that have been sent but not answered. */
@@ -34,6 +36,8 @@ const SILENCE_MS = { min: 100, max: 3_600_000 };
 const WAIT_ANSWER = optional(ANSWER);
 const RECEIPT = fields<Receipt>({ partition: COUNT, slot: NAME, serial: COUNT });
 
+/** The leader holds this wait. Its answer follows later. */
+const BLOCKED = 248;
 /** The client of this call has left. */
 const WITHDRAWN = 249;
 /** A replayed answer to `execute`. */
@@ -63,6 +67,7 @@ export type WaitRecord = { readonly id: number } & (
 );
 
 export type WaitReply = { readonly id: number } & (
+  | { readonly kind: "blocked" }
   | { readonly kind: "served"; readonly answer: WaitAnswer }
   | { readonly kind: "failed"; readonly error: KvError }
 );
@@ -75,6 +80,11 @@ type CallReply = { readonly id: number } & (
   /** The callee will never start a call with a higher number than `id`. */
   | { readonly kind: "stopping" }
 );
+
+/** Whether the peer knows the reply `blocked`. A node of 0.7 would close the link. */
+export function knowsBlocked(peer: HelloMessage): boolean {
+  return levelMaxOf(peer) >= 6;
+}
 
 export function writeCall(to: ByteWriter, id: number, { method, request }: Invocation): void {
   to.count(id);
@@ -137,7 +147,7 @@ export function writeReply(to: ByteWriter, reply: ReplyRecord): void {
     const recorded = reply.error instanceof RecordedRefusal || undefined;
     to.text(JSON.stringify({ error: code, message, outcome, ...details, recorded }));
   } else {
-    to.byte(STOPPING);
+    to.byte(reply.kind === "blocked" ? BLOCKED : STOPPING);
   }
 }
 
@@ -146,6 +156,7 @@ export function readReply(from: ByteReader, node: string): ReplyRecord {
   const id = from.count();
   const tag = from.byte();
   if (tag === STOPPING) return { kind: "stopping", id };
+  if (tag === BLOCKED) return { kind: "blocked", id };
   if (tag === ERROR) return { kind: "error", id, error: readError(from.text()) };
   if (tag === WAIT_ENDS) return { kind: "failed", id, error: readError(from.text()) };
   if (tag === WAITS) {

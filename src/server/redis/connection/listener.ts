@@ -11,7 +11,6 @@ import type { Excerpt, RedisClient } from "../../contracts/activity.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import type { Server } from "../session/client.ts";
 import { serveClientList } from "../session/client-list.ts";
-import { Cursors } from "../session/cursors.ts";
 import type { RedisParts } from "../session/parts.ts";
 import { Connection, type Turn } from "./connection.ts";
 
@@ -52,7 +51,7 @@ export class RedisListener {
   constructor(options: RedisListenerOptions) {
     const { certificates, redisPort, redisSocket } = options;
     this.#options = options;
-    this.#server = { ...options, cursors: new Cursors(options.peers), monitors: new Set() };
+    this.#server = { ...options, monitors: new Set() };
     serveClientList(this.#server);
     if (redisSocket !== undefined) this.#unix = this.#listenAt(redisSocket);
     if (redisPort === undefined) return;

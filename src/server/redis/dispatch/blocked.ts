@@ -23,10 +23,13 @@ async function blocked(wait: Wait, pins: boolean, client: Client): Promise<Reply
   const { counts } = client.server;
   const revoked = client.token?.revoked;
   const unblock = () => client.unblock?.();
-  counts.blocked += 1;
+  function onBlocked(): void {
+    if (!client.isBlocked) counts.blocked += 1;
+    client.isBlocked = true;
+  }
   revoked?.addEventListener("abort", unblock);
   try {
-    const reply = await (pins ? pinThenWait(wait, client) : replyTo(wait, client));
+    const reply = await (pins ? pinThenWait : replyTo)({ ...wait, onBlocked }, client);
     if (reply !== undefined) return fromBytes(reply);
     // Without a leader, a consumer would take its timeouts for an empty queue.
     if (wait.call.writes) client.writeRefused();
@@ -41,7 +44,8 @@ async function blocked(wait: Wait, pins: boolean, client: Client): Promise<Reply
   } finally {
     client.unblock = undefined;
     client.unblockedBy = undefined;
-    counts.blocked -= 1;
+    if (client.isBlocked) counts.blocked -= 1;
+    client.isBlocked = false;
     revoked?.removeEventListener("abort", unblock);
   }
 }
@@ -64,7 +68,8 @@ async function replyTo(wait: Wait, client: Client): Promise<string | undefined> 
 /** This node must know the pinned arguments, because it repeats them at the next leader. */
 async function pinThenWait(wait: Wait, client: Client): Promise<string | undefined> {
   const startedAtMs = performance.now();
-  const pinned = await replyTo({ ...wait, call: { ...wait.call, pins: true } }, client);
+  const call = { ...wait.call, pins: true };
+  const pinned = await replyTo({ ...wait, call, onBlocked: undefined }, client);
   if (pinned === undefined || !pinned.startsWith("[")) return pinned;
   if (client.ended || client.unblockedBy) return undefined;
   const timeoutMs = Math.max(0, wait.timeoutMs - (performance.now() - startedAtMs));

@@ -23,7 +23,7 @@ interface Parts {
 export function runStep([step = "", ...args]: Args, view: View, scripts: Scripts): string {
   if (!Object.hasOwn(STEPS, step)) fail("The leader does not know this request; upgrade it.");
   // As in Redis, a library that is loaded again starts with new variables.
-  if (step === "decide" || step === "follow") scripts.lua.resetLibraries();
+  if (step === "decide" || step === "follow") scripts.variables.resetAll();
   const stored = new StoredLibraries(view);
   return JSON.stringify(STEPS[step as Step](args, { stored, view, scripts }) ?? null);
 }

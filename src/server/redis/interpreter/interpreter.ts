@@ -17,7 +17,7 @@ import { errorReply, failsOneCommand } from "../resp/errors.ts";
 import { isNil, type Reply, toBytes } from "../resp/reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
 import type { Scripts } from "../scripts/scripts.ts";
-import { type InterpreterParts, ScriptSession } from "./script-session.ts";
+import { type InterpreterParts, type ScriptRun, ScriptSession } from "./script-session.ts";
 
 export function createInterpreter(parts: InterpreterParts): Interpreter {
   return {
@@ -34,6 +34,7 @@ export function createInterpreter(parts: InterpreterParts): Interpreter {
     ran(operations, spentMs) {
       if (spentMs > SLICE_MS) parts.server.clock.scheduler.ran(kindOf(operations), spentMs);
     },
+    ended: () => parts.server.scripts.variables.resetAll(),
     run: (call, view) => (call.script ? runScript : evaluate)(call, view, parts),
   };
 }
@@ -71,11 +72,11 @@ function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interp
   }
   const script = find(named, parts.server.scripts);
   if (hasFlag(script.source, "allow-oom")) view.work.startRemoval();
-  return runLua({ call, view, script, called: undefined }, parts);
+  return runLua({ call, writes: call.writes, view, script, called: undefined }, parts);
 }
 
-function runFunction(given: RedisCall, view: View, parts: InterpreterParts): Interpreted {
-  const marked = (given.script as CalledScript).sha;
+function runFunction(call: RedisCall, view: View, parts: InterpreterParts): Interpreted {
+  const marked = (call.script as CalledScript).sha;
   const found = findFunction(view, marked.slice(1));
   if (found === undefined) return { reply: "-ERR Function not found\r\n", messages: undefined };
   const { sha, flags, library, registeredName: name } = found;
@@ -85,15 +86,17 @@ function runFunction(given: RedisCall, view: View, parts: InterpreterParts): Int
     return { reply, messages: undefined };
   }
   if (flags.includes("allow-oom")) view.work.startRemoval();
-  view.onDiscard = parts.server.scripts.lua.resetLibraries;
-  const call = onlyReads && given.writes ? { ...given, writes: false } : given;
-  const called = { name, owner: prefixOf(call.grant), source: () => sourceOf(view, library) };
-  return runLua({ call, view, script: { sha, source: "" }, called }, parts);
+  const writes = call.writes && !onlyReads;
+  const instance = parts.server.scripts.variables.take(sha, prefixOf(call.grant), view);
+  if (instance === undefined) return { reply: "", messages: undefined };
+  const called = { name, ...instance, source: () => sourceOf(view, library) };
+  return runLua({ call, writes, view, script: { sha, source: "" }, called }, parts);
 }
 
-type LuaRun = Pick<Run, "script" | "called"> & { readonly call: RedisCall; readonly view: View };
+type LuaRun = Pick<Run, "script" | "called"> & Omit<ScriptRun, "deadlineMs">;
 
-function runLua({ call, view, script, called }: LuaRun, parts: InterpreterParts): Interpreted {
+function runLua(run: LuaRun, parts: InterpreterParts): Interpreted {
+  const { call, writes, view, script, called } = run;
   const { scripts } = parts.server;
   const startedAtMs = runningMs();
   // The scripts of one MULTI share the budget, because nothing can run between them.
@@ -101,7 +104,7 @@ function runLua({ call, view, script, called }: LuaRun, parts: InterpreterParts)
   // A script may look up each argument and find nothing, which earns no time by itself.
   tally.members += call.args.length;
   const deadlineMs = startedAtMs + scripts.parts.scriptTimeoutMs - tally.spentMs;
-  const host = new ScriptSession({ call, view, script, deadlineMs }, parts);
+  const host = new ScriptSession({ call, writes, view, script, deadlineMs }, parts);
   const keysEnd = 1 + Number(call.args[0]);
   const [keys, args] = [call.args.slice(1, keysEnd), call.args.slice(keysEnd)];
   try {

@@ -18,15 +18,23 @@ import { errorReply, failsOneCommand } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { fail, type Protocol, type Reply, toBytes } from "../resp/reply.ts";
 import type { InScript, NamedCommand, Session } from "../session/client.ts";
+import { invalidCursor } from "../session/cursors.ts";
 import { takeAllowanceMs } from "./allowance.ts";
 
 /** What delivering a message will cost. It counts toward the time budget. */
 const MS_PER_MESSAGE = 0.01;
 
+/** What other nodes have said about the cursors of each call. An invalid one has no key. */
+const CURSOR_ANSWERS = new WeakMap<RedisCall, Map<number, string | undefined>>();
+/** Other requests queue behind the script, so an invalid cursor must not wait for a frozen node. */
+const CURSOR_ANSWER_MS = 1_000;
+
 export type InterpreterParts = Pick<Session, "server">;
 
-interface ScriptRun {
+export interface ScriptRun {
   readonly call: RedisCall;
+  /** Whether both the call and its function may write. */
+  readonly writes: boolean;
   readonly view: View;
   readonly script: Script;
   readonly deadlineMs: number;
@@ -112,6 +120,19 @@ export class ScriptSession implements InScript, ScriptHost {
     return this.server.channels.countSubscribers(channel, kind);
   }
 
+  /** A script can't wait for another node, so it runs again when that has answered. */
+  keyOfCursor(cursor: number): string | null {
+    const [{ cursors }, prefix] = [this.server, this.token?.prefix];
+    if (cursors.knows(cursor, prefix)) return cursors.keyOf(cursor, prefix);
+    const answers = CURSOR_ANSWERS.getOrInsert(this.#run.call, new Map());
+    if (!answers.has(cursor)) {
+      this.view.fetching ??= cursors
+        .askOthers(cursor, prefix, CURSOR_ANSWER_MS)
+        .then((key) => void answers.set(cursor, key));
+    }
+    return answers.get(cursor) ?? invalidCursor();
+  }
+
   extend(lateMs: number): number {
     const ms = takeAllowanceMs(this.view, this.server.scripts.parts.scriptTimeoutMs, lateMs);
     this.allowanceMs += ms;
@@ -142,7 +163,7 @@ export class ScriptSession implements InScript, ScriptHost {
       fail("This Redis command is not allowed from script");
     }
     if (this.token && command.needs !== "nothing") checkRole(this.token, command.needs);
-    if (command.needs === "write" && !this.#run.call.writes) {
+    if (command.needs === "write" && !this.#run.writes) {
       fail("Write commands are not allowed from read-only scripts.");
     }
     // This refuses the whole script, so that it can be sent again after the upgrade.

@@ -103,19 +103,35 @@ export const STACK_LIMIT = 2 * PAGE_BYTES;
 export const STACK_TOP = 16 * PAGE_BYTES;
 export const INITIAL_PAGES = 24;
 
-export const TYPE = { none: -1, nil: 0, boolean: 1, number: 3, string: 4, table: 5 } as const;
+export const TYPE = {
+  none: -1,
+  nil: 0,
+  boolean: 1,
+  number: 3,
+  string: 4,
+  table: 5,
+  function: 6,
+} as const;
 
 /** The pseudo-index of the table of globals. */
 export const GLOBALS = -10_002;
 
-/** Field offsets in `TValue`, `TString`, `Table`, `Node`, `Udata`, `CClosure` and `lua_Debug`. */
+/** Field offsets in `GCObject`, `TValue`, `TString`, `Table` and the other structures of Lua. */
+export const OBJECT = { type: 4 } as const;
 export const VALUE = { type: 8, size: 16 } as const;
 /** `isCopied` is a byte of padding, which only `Machine.stringAt` sets. */
-export const STRING = { isCopied: 7, length: 12, bytes: 16 } as const;
-export const TABLE = { log2Nodes: 12, array: 20, nodes: 24, arraySize: 36 } as const;
+export const STRING = { isCopied: 7, hash: 8, length: 12, bytes: 16 } as const;
+export const TABLE = { log2Nodes: 12, metatable: 16, array: 20, nodes: 24, arraySize: 36 } as const;
 export const NODE = { key: 16, size: 32 } as const;
 export const USERDATA = { bytes: 24 } as const;
-export const CLOSURE = { globals: 12, upvalues: 24 } as const;
+export const CLOSURE = {
+  isC: 6,
+  upvalueCount: 7,
+  globals: 12,
+  luaUpvalues: 20,
+  upvalues: 24,
+} as const;
+export const UPVALUE = { slot: 8 } as const;
 export const DEBUG = { what: 12, source: 16, line: 20 } as const;
 
 /** The `nodes` of a table that has only an array part. */

@@ -6,12 +6,13 @@ import { LIBRARY_LOADER } from "./library-loader.ts";
 import { type HostFunction, Machine } from "./machine.ts";
 import { LuaRandom } from "./random.ts";
 import { type HostFailure, RedisLibrary } from "./redis-library.ts";
-import type { LuaFunction, Run, Script, ScriptHost } from "./run.ts";
+import type { FunctionCall, LuaFunction, Run, Script, ScriptHost } from "./run.ts";
 import { shebangOf } from "./shebang.ts";
 import { clock, repeat, toNumber } from "./standard-library.ts";
 import { structLibrary } from "./struct-library.ts";
 import { LuaTables } from "./tables.ts";
 import { ReplyEncoder, scriptErrorReply } from "./to-resp.ts";
+import { WatchedVariables } from "./watched-variables.ts";
 
 /** The bounds of the cache of compiled scripts. The oldest script is evicted first. */
 export const MAX_COMPILED_SCRIPTS = 2000;
@@ -23,6 +24,15 @@ const LOADER_INDEX = 3;
 const LIBRARY_GLOBALS_INDEX = 4;
 const COMPILED_INDEX = 5;
 
+interface Compiled {
+  /** Its key in the Lua table of compiled functions. */
+  readonly key: number;
+  /** The size of its source. */
+  readonly bytes: number;
+  /** For a library, the variables of each owner. */
+  readonly variables: Map<string, WatchedVariables> | undefined;
+}
+
 /** Compiles and runs scripts. If a method throws, the interpreter must not be used again. */
 export class LuaInterpreter {
   readonly #machine = new Machine();
@@ -31,10 +41,12 @@ export class LuaInterpreter {
   readonly #random = new LuaRandom(this.#machine);
   readonly #redis = new RedisLibrary(this.#machine);
   readonly #memoryBytes: number;
-  /** By SHA: the script's key in the Lua table of compiled functions, and its source's size. */
-  readonly #compiled = new Map<string, { readonly key: number; readonly bytes: number }>();
+  /** By SHA. */
+  readonly #compiled = new Map<string, Compiled>();
   #compiledBytes = 0;
   #nextKey = 0;
+  /** Those of the instance that the running call has created, if any. */
+  #created: WatchedVariables | undefined;
   /** Changing it resets the variables of all libraries. */
   resets = 0;
   /** The addresses of C strings. */
@@ -60,7 +72,11 @@ export class LuaInterpreter {
       api.lua_enablereadonlytable(thread, 1, 1);
       return 1;
     });
-    api.lua_pcall(main, 1, 0);
+    machine.pushFunction(main, (thread) => {
+      this.#created = new WatchedVariables(machine, machine.slot(thread, 1));
+      return 1;
+    });
+    api.lua_pcall(main, 2, 0);
     api.lua_createtable(main, 0, 0);
 
     this.#load("return cjson.encode");
@@ -127,6 +143,7 @@ export class LuaInterpreter {
     api.lua_rawgeti(main, COMPILED_INDEX, key);
     if (called) {
       api.lua_pushnumber(main, this.resets);
+      api.lua_pushnumber(main, called.resets ? 1 : 0);
       machine.pushString(main, called.owner);
       machine.pushString(main, called.name.toLowerCase());
       machine.pushStrings(main, keys);
@@ -142,7 +159,15 @@ export class LuaInterpreter {
     api.lua_settop(main, COMPILED_INDEX);
     redis.host = undefined;
     this.#restoreJsonSettings();
+    if (called) this.#reportChange(script.sha, called);
     return redis.failure ?? reply;
+  }
+
+  #reportChange(sha: string, called: FunctionCall): void {
+    const variables = this.#compiled.get(`library ${sha}`)?.variables;
+    if (this.#created) variables?.set(called.owner, this.#created);
+    this.#created = undefined;
+    if (variables?.get(called.owner)?.hasChanged) called.changed?.();
   }
 
   readonly #extend = (lateMs: number) => this.#redis.host?.extend?.(lateMs) ?? 0;
@@ -181,7 +206,11 @@ export class LuaInterpreter {
     // Eviction is in order, so the key that comes round again is free.
     const key = (this.#nextKey++ % MAX_COMPILED_SCRIPTS) + 1;
     api.lua_rawseti(main, COMPILED_INDEX, key);
-    this.#compiled.set(sha, { key, bytes: source.length });
+    this.#compiled.set(sha, {
+      key,
+      bytes: source.length,
+      variables: isLibrary ? new Map() : undefined,
+    });
     this.#compiledBytes += source.length;
     return key;
   }

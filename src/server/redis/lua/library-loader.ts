@@ -6,12 +6,13 @@ export const INVALID_NAME =
   "character long";
 
 /**
- * It is given a function that makes a table read-only. It returns the entry point, and the table
- * that libraries have in place of the globals. Without a name, the entry point describes the
- * library's functions as JSON instead of calling one.
+ * It is given a function that makes a table read-only, and one that watches a new instance. Both
+ * return their argument. It returns the entry point, and the table that libraries have in place of
+ * the globals. Without a name, the entry point describes the library's functions as JSON instead
+ * of calling one.
  */
 export const LIBRARY_LOADER = `
-local protect = ...
+local protect, watch = ...
 local flagNames = {${FLAGS.map((flag) => `"${flag}"`)}}
 local registered
 
@@ -86,11 +87,12 @@ local function instantiate(chunk)
 end
 
 local instances, lastReset
-return function(chunk, reset, owner, name, keys, args)
+return function(chunk, reset, resetsOwner, owner, name, keys, args)
   if not name then return cjson.encode(instantiate(chunk).functions) end
   if reset ~= lastReset then instances, lastReset = setmetatable({}, {__mode = "k"}), reset end
   local byOwner = instances[chunk] or {}
-  local callbacks = byOwner[owner] or instantiate(chunk).callbacks
+  if resetsOwner == 1 then byOwner[owner] = nil end
+  local callbacks = byOwner[owner] or watch(instantiate(chunk).callbacks)
   instances[chunk], byOwner[owner], registered, scope.__index = byOwner, callbacks, nil, _G
   return callbacks[name](keys, args)
 end, protect(setmetatable({}, scope))`;

@@ -50,9 +50,9 @@ export class Lua {
   }
 
   /** Makes every library start again with new variables. */
-  readonly resetLibraries = (): void => {
+  resetLibraries(): void {
     if (this.#interpreter !== undefined) this.#interpreter.resets += 1;
-  };
+  }
 
   /** Drops all compiled scripts, and frees the memory. */
   reset(): void {

@@ -149,6 +149,15 @@ export class Machine {
     return this.#words[address >> 2] as number;
   }
 
+  /** Whether each of these addresses has the `int` at the same index of `values`. */
+  holds(addresses: readonly number[], values: readonly number[]): boolean {
+    const words = this.#words;
+    for (let at = 0; at < addresses.length; at++) {
+      if (words[(addresses[at] as number) >> 2] !== values[at]) return false;
+    }
+    return true;
+  }
+
   setInt(address: number, value: number): void {
     this.#words[address >> 2] = value;
   }

@@ -33,6 +33,10 @@ export interface FunctionCall {
   readonly name: string;
   /** Each owner has its own instance of the library's variables. */
   readonly owner: string;
+  /** Whether that instance is replaced by a new one first. */
+  readonly resets?: boolean;
+  /** Called after the run, if it or an earlier run of that instance has changed a variable. */
+  changed?(): void;
   /** Returns the library's source, which is needed only to compile it. */
   source(): string;
 }

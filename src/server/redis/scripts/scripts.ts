@@ -8,6 +8,7 @@ import { memorySharesOf, type ShareSettings } from "#base/memory/shares.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import { TOUCHED_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
+import { Variables } from "../functions/variables.ts";
 import { Lua } from "../lua/lua.ts";
 import { BudgetExceeded, type LuaFunction, type Script } from "../lua/run.ts";
 import { runningMs } from "../lua/running-time.ts";
@@ -28,6 +29,7 @@ export interface ScriptsParts extends ShareSettings {
 export class Scripts {
   readonly parts: ScriptsParts;
   readonly lua: Lua;
+  readonly variables: Variables;
   readonly cache: ScriptCache;
   /** How much one command of a script may read. */
   readonly readBytesMax: number;
@@ -37,6 +39,7 @@ export class Scripts {
   constructor(parts: ScriptsParts) {
     this.parts = parts;
     this.lua = new Lua({ memoryBytes: memorySharesOf(parts).scripts });
+    this.variables = new Variables(this.lua);
     this.cache = new ScriptCache(parts.peers, () => this.lua.reset());
     this.readBytesMax = Math.min(TOUCHED_BYTES_MAX, memorySharesOf(parts).replies);
   }

@@ -78,7 +78,7 @@ function actHere(
 export function lineOf(client: Client, more?: { node: string }): string {
   const { id, address, labels, queue, token, protocol, reads, command, subscriber } = client;
   const secondsSince = (ms: number) => Math.floor((performance.now() - ms) / 1_000);
-  const waits = (subscriber?.count ? "P" : "") + (client.unblock ? "b" : "");
+  const waits = (subscriber?.count ? "P" : "") + (client.isBlocked ? "b" : "");
   const monitors = client.server.monitors.has(client) ? "O" : "";
   const { mode, isRedirectBroken } = client.tracker ?? {};
   const tracks = (mode ? "t" : "") + (isRedirectBroken ? "R" : "") + (mode?.bcast ? "B" : "");

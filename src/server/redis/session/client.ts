@@ -20,7 +20,6 @@ import type { Args, Parser } from "../resp/parser.ts";
 import { type Protocol, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Tracker } from "../tracking/tracker.ts";
 import type { CommandFacts, CommandGroup, ParentFacts, Positions } from "./command-facts.ts";
-import type { Cursors } from "./cursors.ts";
 import { FreshReads, type Input } from "./fresh-reads.ts";
 import { InputRoom } from "./input-memory.ts";
 import { type Found, Keyspace } from "./keyspace.ts";
@@ -31,7 +30,6 @@ import type { ExistenceChange, Rewind } from "./rewind.ts";
 
 /** The state shared by all connections of a node. */
 export interface Server extends RedisParts {
-  readonly cursors: Cursors;
   /** By ID. */
   readonly clients: Map<number, Client>;
   readonly monitors: Set<Client>;
@@ -53,6 +51,8 @@ export interface InScript extends Session {
   readonly view: View;
   /** Publishes the message after the commit, and returns the number of local subscribers. */
   publish(channel: string, message: string, kind: ChannelKind): number;
+  /** The key after which a SCAN continues, or null at its start. */
+  keyOfCursor(cursor: number): string | null;
   /** Stops the script if its time is up. */
   checkTime(): void;
 }
@@ -241,7 +241,9 @@ export class Client implements Session {
   ended = false;
   /** No reply can reach it any more, so only its writes are run. */
   closed = false;
-  /** Set while it is blocked on keys or in WAIT. Cancels the wait. */
+  /** Whether it waits in WAIT, or a leader has blocked it. That lasts through a failover. */
+  isBlocked = false;
+  /** Set while it runs a command that may block on keys, or waits in WAIT. Cancels the wait. */
   unblock: (() => void) | undefined;
   /** How CLIENT UNBLOCK has asked that wait to end. */
   unblockedBy: "timeout" | "error" | undefined;

@@ -36,7 +36,8 @@ export class Cursors {
 
   /** Creates a cursor. It is random, so that no other node or run has the same. */
   after(key: string, prefix = ""): number {
-    const cursor = randomInt(1, 2 ** 48);
+    // Lua and cjson print only 14 digits of a number.
+    const cursor = randomInt(1, 10 ** 14);
     const keys = this.#keys.getOrInsert(prefix, new Map()).set(cursor, key);
     const used = this.#used.get(prefix);
     const drop = (old = 0) => keys.delete(old) && used?.delete(old);
@@ -53,22 +54,31 @@ export class Cursors {
   /** Returns null for cursor 0, the start of a scan. */
   keyOf(cursor: number, prefix = ""): string | null {
     const key = cursor === 0 ? null : this.#use(cursor, prefix);
-    if (key !== undefined) return key;
-    fail("invalid cursor: it has expired, or its node is gone; start again at 0");
+    return key === undefined ? invalidCursor() : key;
+  }
+
+  /** Whether no other node needs to be asked. */
+  knows(cursor: number, prefix = ""): boolean {
+    return cursor === 0 || this.#keys.get(prefix)?.has(cursor) === true;
   }
 
   /** Like `keyOf`, also for the cursor of another node. */
   async find(cursor: number, prefix = ""): Promise<string | null> {
-    const peers = this.#peers;
-    if (cursor === 0 || this.#keys.get(prefix)?.has(cursor) || !peers) {
-      return this.keyOf(cursor, prefix);
-    }
+    if (this.knows(cursor, prefix)) return this.keyOf(cursor, prefix);
+    return (await this.askOthers(cursor, prefix)) ?? invalidCursor();
+  }
+
+  async askOthers(cursor: number, prefix = "", timeoutMs?: number): Promise<string | undefined> {
+    const question = [String(cursor), toByteString(prefix)];
     // The first answer is the only one, so a frozen node delays nothing.
     const [key] = await new Promise<readonly string[]>((onAnswer) => {
-      const asked = peers.ask("cursor", [String(cursor), toByteString(prefix)], { onAnswer });
-      void asked.then(() => onAnswer([]));
+      const asked = this.#peers?.ask("cursor", question, {
+        onAnswer,
+        ...(timeoutMs && { timeoutMs }),
+      });
+      void Promise.resolve(asked).then(() => onAnswer([]));
     });
-    return key === undefined ? this.keyOf(cursor, prefix) : JSON.parse(fromByteString(key) ?? "");
+    return key === undefined ? undefined : JSON.parse(fromByteString(key) ?? "");
   }
 
   #use(cursor: number, prefix: string): string | undefined {
@@ -76,4 +86,8 @@ export class Cursors {
     if (key !== undefined) this.#used.getOrInsert(prefix, new Set()).add(cursor);
     return key;
   }
+}
+
+export function invalidCursor(): never {
+  fail("invalid cursor: it has expired, or its node is gone; start again at 0");
 }

@@ -15,6 +15,7 @@ import type { Scripts } from "../scripts/scripts.ts";
 import type { Discovery } from "../sentinel/discovery.ts";
 import type { Tracking } from "../tracking/tracking.ts";
 import type { Counts } from "./counts.ts";
+import type { Cursors } from "./cursors.ts";
 import type { HolderCounts } from "./holder-counts.ts";
 
 /** A leader runs commands with these, even if it has no Redis port. */
@@ -23,6 +24,7 @@ export interface LeaderCommandParts {
   readonly service: KvService;
   readonly peers: Peers;
   readonly scripts: Scripts;
+  readonly cursors: Cursors;
   readonly libraries: Libraries;
   readonly channels: Channels;
   readonly notifier: Notifier;

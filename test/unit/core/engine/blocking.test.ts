@@ -93,6 +93,18 @@ test("a waiter is served in the batch of the push, and answered when that commit
   expect([await reply, leader.batches.length]).toEqual([encode("jobs a"), 1]);
 });
 
+test("a wait is reported as blocked only once it has found nothing", () => {
+  const leader = new Leader();
+  const blocked: string[] = [];
+  void leader.ask("RPUSH jobs a");
+  for (const name of ["served", "left"]) {
+    leader.block("BLPOP jobs 0", { onBlocked: () => blocked.push(name) });
+  }
+  expect(blocked).toEqual([]);
+  leader.commit();
+  expect(blocked).toEqual(["left"]);
+});
+
 test("a move waits for its uncommitted destination, and nothing overtakes it", async () => {
   const leader = new Leader();
   const mover = leader.block("BLMOVE jobs active LEFT RIGHT 0");

@@ -154,9 +154,11 @@ function block(client: Client, { onDisk, blocks, timeoutMs, isEnough }: Goal): P
   // A client that has only stopped sending still reads the reply.
   if (!blocks || client.ended || isEnough(NOBODY)) endWithin(FIRST_COUNT_MS);
   else client.unblock = () => endWithin(FIRST_COUNT_MS);
+  client.isBlocked = client.unblock !== undefined;
   counts.blocked += 1;
   return promise.finally(() => {
     counts.blocked -= 1;
+    client.isBlocked = false;
     client.unblock = undefined;
     for (const stop of stops) stop();
   });

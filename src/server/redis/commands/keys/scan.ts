@@ -16,7 +16,6 @@ import {
   type Reply,
 } from "../../resp/reply.ts";
 import type { Client, InScript } from "../../session/client.ts";
-import { Cursors } from "../../session/cursors.ts";
 import type { Rewind } from "../../session/rewind.ts";
 import { toInteger } from "../toolkit/arguments.ts";
 import { atNode, inGroup, typeNameOf } from "../toolkit/shapes.ts";
@@ -162,16 +161,14 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
   }
 }
 
-const scriptCursors = new Cursors();
-
 function scanInScript(args: Args, script: InScript): Reply {
   const [cursor, prefix] = [toCursor(args[1]), script.token?.prefix];
   const { pattern, limit, type } = scanOptionsOf(args.slice(2), "keys");
-  const { keys, next } = walkInScript(script, pattern, scriptCursors.keyOf(cursor, prefix), limit);
+  const { keys, next } = walkInScript(script, pattern, script.keyOfCursor(cursor), limit);
   const typeOf = (key: string) =>
     typeNameOf({ value: "", type: script.view.listed(storedKey(script.database, key))?.type });
   const found = type === undefined ? keys : keys.filter((key) => typeOf(key) === type);
-  const onward = next === null ? 0 : scriptCursors.after(next, prefix);
+  const onward = next === null ? 0 : script.server.cursors.after(next, prefix);
   return array([bulk(String(onward)), array(found.map(keyBulk))]);
 }
 

@@ -1,7 +1,7 @@
 /** How a script lists keys: synchronously, and in its own view. */
 
 import { compileKeyGlob, prefixOfGlob } from "#base/glob.ts";
-import { clientKey } from "#core/entries/keys/databases.ts";
+import { clientKey, storedKey } from "#core/entries/keys/databases.ts";
 import { storedPrefix } from "#core/entries/keys/internal-keys.ts";
 import { beyondPrefix } from "../../../security/scope.ts";
 import { fail } from "../../resp/reply.ts";
@@ -29,12 +29,13 @@ export function walkInScript(
   const matches = compileKeyGlob(pattern);
   const keys: string[] = [];
   let left = limit;
-  for (const key of view.listing.from(listedPrefix(script, prefixOfGlob(pattern)), after ?? "")) {
-    if (key === after) continue;
+  const last = after === null ? "" : storedKey(script.database, after);
+  for (const key of view.listing.from(listedPrefix(script, prefixOfGlob(pattern)), last)) {
+    if (key === last) continue;
     script.checkTime();
     view.work.foundKey(key);
     if (matches(clientKey(key)) && view.listed(key)) keys.push(clientKey(key));
-    if (--left === 0) return { keys, next: key };
+    if (--left === 0) return { keys, next: clientKey(key) };
   }
   return { keys, next: null };
 }

@@ -60,8 +60,8 @@ export class CallWorld extends VirtualWorld {
   }
 
   /** Starts a node that listens at TO, replacing any earlier one. */
-  startCallee(name = "callee"): Callee {
-    const node = this.#createNode(name);
+  startCallee(name = "callee", featureLevelMax?: number): Callee {
+    const node = this.#createNode(name, featureLevelMax);
     const { service, clock } = this;
     const logger = this.#logger();
     const callee = new Callee({ node, service, clock, logger, maxValueBytes: MAX_VALUE_BYTES });
@@ -75,11 +75,12 @@ export class CallWorld extends VirtualWorld {
     return (await this.outcome(this.caller.execute(TO, put(key)))).kind;
   }
 
-  #createNode(nodeId: string): Node {
+  #createNode(nodeId: string, featureLevelMax?: number): Node {
     return new Node({
       settings: {
         ...PLAIN_SETTINGS,
         nodeId,
+        featureLevelMax,
         address: `http://${nodeId}`,
         cluster: "test",
         role: "follower",

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import type { ForwardPort } from "#core/contracts/interfaces/forward-port.ts";
 import type { RedisCall } from "#core/contracts/requests/operations.ts";
 import { WAIT_CANCELED, type Wait, type WaitAnswer } from "#core/contracts/requests/wait.ts";
+import { instanceOf } from "#core/links/builds.ts";
 import { RoutedWaits } from "#core/routing/blocking/routed-waits.ts";
 import { UNANSWERED_MAX } from "#core/routing/calls/records.ts";
 import { Router } from "#core/routing/router.ts";
@@ -121,4 +122,28 @@ test("a node needs only as many records as it has waits at one time", async () =
     await world.outcome(answer);
   }
   expect(slots.size).toBe(1);
+});
+
+test("a forwarded wait is blocked when its leader says so, or when 0.7 gets it", async () => {
+  let reports = 0;
+  const wait = { ...WAIT, onBlocked: () => void reports++ };
+  const world = new WaitWorld();
+  world.routed.start(0, wait);
+  const held = await world.arrived();
+  expect(reports).toBe(0);
+  held.onBlocked?.();
+  await world.untilHolds(() => reports === 1);
+
+  const mixed = new WaitWorld();
+  mixed.startCallee("old", 5);
+  mixed.routed.start(0, wait);
+  await mixed.arrived();
+  expect(reports).toBe(2);
+});
+
+test("a caller of 0.7 is not told that its wait is blocked", async () => {
+  const world = new WaitWorld();
+  Object.assign(world.node.hello, { instance: instanceOf("old", 5) });
+  world.routed.start(0, WAIT);
+  expect((await world.arrived()).onBlocked).toBeUndefined();
 });

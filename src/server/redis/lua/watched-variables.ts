@@ -1,0 +1,65 @@
+/**
+ * Finds out whether a library's functions have changed any of its variables. Lua never moves an
+ * object, so it is enough to compare the words that the functions could reach at the start.
+ */
+import { CLOSURE, NODE, OBJECT, STRING, TABLE, TYPE, UPVALUE, VALUE } from "./abi.ts";
+import type { Machine } from "./machine.ts";
+
+/** Comparing more would slow down every call, so a larger library always counts as changed. */
+const WORDS_MAX = 8_192;
+
+export class WatchedVariables {
+  readonly #machine: Machine;
+  readonly #addresses: number[] = [];
+  readonly #words: readonly number[];
+  #hasChanged = false;
+
+  /** `root` is the slot of a table with the functions. */
+  constructor(machine: Machine, root: number) {
+    this.#machine = machine;
+    const objects = new Set([machine.int(root)]);
+    for (const object of objects) {
+      for (const slot of this.#slotsOf(object)) {
+        this.#hasChanged ||= this.#addresses.length > WORDS_MAX;
+        if (this.#hasChanged) break;
+        const type = machine.typeAt(slot);
+        this.#addresses.push(slot + VALUE.type, slot);
+        if (type === TYPE.number) this.#addresses.push(slot + 4);
+        if (type >= TYPE.string) objects.add(machine.int(slot));
+      }
+    }
+    this.#words = this.#addresses.map((address) => machine.int(address));
+  }
+
+  /** Once it is true, it stays so, because the functions may then reach other objects. */
+  get hasChanged(): boolean {
+    this.#hasChanged ||= !this.#machine.holds(this.#addresses, this.#words);
+    return this.#hasChanged;
+  }
+
+  /** Yields the slots of an object's values, and watches its own fields. */
+  *#slotsOf(object: number): Generator<number> {
+    const machine = this.#machine;
+    const type = machine.byte(object + OBJECT.type);
+    if (type === TYPE.string) {
+      // Another string could get the same address.
+      this.#addresses.push(object + STRING.hash);
+    } else if (type === TYPE.table) {
+      const fields = [TABLE.metatable, TABLE.array, TABLE.arraySize, TABLE.nodes];
+      const [, array = 0, size = 0, nodes = 0] = fields.map((field) => machine.int(object + field));
+      this.#addresses.push(...fields.map((field) => object + field));
+      for (let at = 0; at < size; at++) yield array + at * VALUE.size;
+      for (let at = 0; at < 1 << machine.byte(object + TABLE.log2Nodes); at++) {
+        yield nodes + at * NODE.size;
+        if (machine.typeAt(nodes + at * NODE.size) !== TYPE.nil)
+          yield nodes + at * NODE.size + NODE.key;
+      }
+    } else if (type === TYPE.function) {
+      for (let at = 0; at < machine.byte(object + CLOSURE.upvalueCount); at++) {
+        yield machine.byte(object + CLOSURE.isC)
+          ? object + CLOSURE.upvalues + at * VALUE.size
+          : machine.int(machine.int(object + CLOSURE.luaUpvalues + 4 * at) + UPVALUE.slot);
+      }
+    } else this.#hasChanged = true;
+  }
+}
