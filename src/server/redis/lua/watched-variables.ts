@@ -7,6 +7,8 @@ import type { Machine } from "./machine.ts";
 
 /** Comparing more would slow down every call, so a larger library always counts as changed. */
 const WORDS_MAX = 8_192;
+/** The code of a library has no way to set a metatable while it loads, so none is followed. */
+const TABLE_FIELDS = [TABLE.metatable, TABLE.array, TABLE.arraySize, TABLE.nodes];
 
 export class WatchedVariables {
   readonly #machine: Machine;
@@ -45,14 +47,15 @@ export class WatchedVariables {
       // Another string could get the same address.
       this.#addresses.push(object + STRING.hash);
     } else if (type === TYPE.table) {
-      const fields = [TABLE.metatable, TABLE.array, TABLE.arraySize, TABLE.nodes];
-      const [, array = 0, size = 0, nodes = 0] = fields.map((field) => machine.int(object + field));
-      this.#addresses.push(...fields.map((field) => object + field));
+      for (const field of TABLE_FIELDS) this.#addresses.push(object + field);
+      const array = machine.int(object + TABLE.array);
+      const size = machine.int(object + TABLE.arraySize);
+      const nodes = machine.int(object + TABLE.nodes);
       for (let at = 0; at < size; at++) yield array + at * VALUE.size;
       for (let at = 0; at < 1 << machine.byte(object + TABLE.log2Nodes); at++) {
-        yield nodes + at * NODE.size;
-        if (machine.typeAt(nodes + at * NODE.size) !== TYPE.nil)
-          yield nodes + at * NODE.size + NODE.key;
+        const node = nodes + at * NODE.size;
+        yield node;
+        if (machine.typeAt(node) !== TYPE.nil) yield node + NODE.key;
       }
     } else if (type === TYPE.function) {
       for (let at = 0; at < machine.byte(object + CLOSURE.upvalueCount); at++) {

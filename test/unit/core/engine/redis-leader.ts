@@ -1,4 +1,4 @@
-/** Leaders that run real Redis commands, scripts and functions, and commit when the test says so. */
+/** Leaders that run real Redis commands, scripts and functions, and commit on request. */
 import { silentLogger } from "#base/logging/log.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Interpreter } from "#core/engine/view.ts";
