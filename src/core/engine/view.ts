@@ -35,7 +35,6 @@ import type { Draft } from "./draft.ts";
 import type { EventSink, RequestEvents } from "./key-events.ts";
 import { KeyListing } from "./key-listing.ts";
 import type { Polls } from "./polls.ts";
-import type { Trace } from "./trace.ts";
 import { Work } from "./work.ts";
 
 /** Shorter JSON texts, such as counters, count one byte per character, which saves a scan. */
@@ -57,6 +56,20 @@ export interface OpenBatch {
   mustAwait?(key: string): boolean;
   /** Whether the key is committed, and no request is waiting for it. */
   isFree?(key: string): boolean;
+}
+
+/**
+ * The mark of a run that has changed state outside the store, such as a Lua variable. Requests wait
+ * for that state like for a key, so the engine's rule covers it too.
+ */
+export interface Trace {
+  /** An internal key that stands for the state. Nothing is stored under it. */
+  readonly key: string;
+  /**
+   * That of its batch, or 0 if it has no writes or is still open. Undefined while the request runs,
+   * and for good if that run is discarded.
+   */
+  sequence: number | undefined;
 }
 
 /** For a view that only reads. */

@@ -8,12 +8,12 @@ import { memorySharesOf, type ShareSettings } from "#base/memory/shares.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import { TOUCHED_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
-import { Variables } from "../functions/variables.ts";
 import { Lua } from "../lua/lua.ts";
 import { BudgetExceeded, type LuaFunction, type Script } from "../lua/run.ts";
 import { runningMs } from "../lua/running-time.ts";
 import { ReplyError } from "../resp/reply.ts";
 import { ScriptCache } from "./cache.ts";
+import { Variables } from "./variables.ts";
 
 /** A script may log this many lines, of this many bytes each. */
 const LOGGED = { lines: 16, bytes: 1_024 };
