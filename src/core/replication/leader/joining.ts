@@ -80,10 +80,10 @@ export class Joining {
     if (leadership.copies.size > 0) {
       // A worker may have opened its replica only after the leader announced itself.
       links.peers.forEach((peer, index) => {
-        // Each copy that queued behind a large message would start the catch-up again.
+        // The answer to each further copy would start the catch-up again.
         if (
           peer.connected &&
-          !peer.isDataCrossing &&
+          !peer.hasDataInFlight &&
           leader.followers[index]?.connected === false
         ) {
           this.#present(index);

@@ -80,3 +80,20 @@ test("a partition joins its follower once, behind the large value of another", a
   expect(line.inward.bytes).toBeLessThan(1.1 * BYTES);
   expect(leads).toBeWithin(1, 3);
 });
+
+test("a primary does not repeat a `lead` whose answer takes longer than a tick", async () => {
+  const cluster = new MemoryPartitioned({ workers: 2, partitions: 1, replicas: 2 });
+  const types: string[] = [];
+  rewriteMessages(cluster.network, (message) => {
+    types.push(message.type);
+    return [message];
+  });
+  await cluster.start();
+  await cluster.clock.advance(3_000);
+  types.length = 0;
+  const { address } = cluster.otherThan(cluster.primaryOf("key"));
+  cluster.virtualLines.set(address, new VirtualLine(cluster.clock, MBIT, 700));
+  cluster.network.cut(address);
+  await cluster.untilHolds(() => types.includes("acknowledge"));
+  expect(types.filter((type) => type === "lead")).toEqual(["lead"]);
+});
