@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { ByteReader, ByteWriter, type Codec, FrameError } from "#base/codec.ts";
 import { toOldOperation } from "#core/contracts/legacy/old-operations.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
-import { type Transaction, type TransactionAnswer } from "#core/contracts/requests/transaction.ts";
+import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { OPERATION_NAMES } from "#core/engine/operations/table.ts";
 import { ANSWER, TRANSACTION } from "#core/engine/wire.ts";
 import { cases } from "../../../support/runner/tier.ts";
