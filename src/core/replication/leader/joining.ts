@@ -17,6 +17,9 @@ import type { PagingParts } from "./page-sender.ts";
 import { PositionReports } from "./position-reports.ts";
 import { NOTHING } from "./progress.ts";
 
+/** Up to this round trip, a `lead` is repeated without waiting a tick for proof of its arrival. */
+const NEAR_MS_MAX = 10;
+
 export class Joining {
   readonly admission: GroupAdmission;
   readonly #parts: PagingParts;
@@ -81,9 +84,11 @@ export class Joining {
       // A worker may have opened its replica only after the leader announced itself.
       links.peers.forEach((peer, index) => {
         // The answer to each further copy would start the catch-up again.
+        const isFar = peer.counts.emptyRoundTripMs > NEAR_MS_MAX;
+        const mayAnswer = peer.isDataCrossing || (isFar && peer.hasDataInFlight);
         if (
           peer.connected &&
-          !peer.hasDataInFlight &&
+          !mayAnswer &&
           leader.followers[index]?.connected === false
         ) {
           this.#present(index);
