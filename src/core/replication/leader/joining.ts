@@ -86,11 +86,7 @@ export class Joining {
         // The answer to each further copy would start the catch-up again.
         const isFar = peer.counts.emptyRoundTripMs > NEAR_MS_MAX;
         const mayAnswer = peer.isDataCrossing || (isFar && peer.hasDataInFlight);
-        if (
-          peer.connected &&
-          !mayAnswer &&
-          leader.followers[index]?.connected === false
-        ) {
+        if (peer.connected && !mayAnswer && leader.followers[index]?.connected === false) {
           this.#present(index);
         }
       });
