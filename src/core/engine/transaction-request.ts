@@ -230,12 +230,13 @@ export class TransactionRequest implements Request {
     assignVersion(results, earlier === undefined ? outcome.version : earlier.version);
     if (earlier !== undefined) {
       const { version, required } = earlier;
-      const acks = this.#acksUpTo(this.#leader.sequence, required);
-      this.#answer.resolve({ version, results, acks, required, replayed: true });
+      this.#answer.resolve({ version, results, acks: required, required, replayed: true });
     } else if (this.#wrote) {
-      const { version, required } = outcome;
-      const acks = this.#acksUpTo(version?.sequence ?? 0, outcome.acks);
-      this.#answer.resolve({ version, results, acks, required });
+      const { version, acks, required } = outcome;
+      const answer = { version, results, acks, required };
+      // Followers acknowledge out of order, but WAIT needs those that have the earlier writes too.
+      const followsGap = !this.versioned && this.#leader.holdersOf(version?.sequence ?? 0) < acks;
+      this.#answer.resolve(followsGap ? { ...answer, followsGap } : answer);
     } else {
       this.#answer.resolve(this.#unwritten(outcome));
     }
@@ -245,11 +246,6 @@ export class TransactionRequest implements Request {
     this.timing?.stop(this.#leader.monotonicMs());
     if (this.#recovery === undefined) this.#answer.reject(error);
     else this.#answer.resolve(this.#recovery.recover(error));
-  }
-
-  /** Followers acknowledge out of order, but WAIT needs those that have the earlier writes too. */
-  #acksUpTo(sequence: number, acks: number): number {
-    return this.versioned ? acks : Math.min(acks, this.#leader.holdersOf(sequence));
   }
 
   #unwritten({ acks, required }: RequestOutcome): TransactionAnswer {

@@ -100,11 +100,11 @@ export class SharedWrites {
     try {
       const sending = new RoutedRequest(this.#router, partition, call, all).start();
       isFirst = false;
-      const { version, results, acks, required, span, node } = await sending;
-      const rest = [...results];
+      const answer = await sending;
+      const rest = [...answer.results];
       for (const { transaction, request } of members) {
         const own = rest.splice(0, transaction.operations.length);
-        request.release().resolve({ version, results: own, acks, required, span, node });
+        request.release().resolve({ ...answer, results: own });
       }
     } catch (error) {
       this.#quickSinceMs.delete(kind);

@@ -166,7 +166,6 @@ export interface TransactionAnswer {
   readonly version: Version | null;
   /** One result per operation, in order. */
   readonly results: readonly OperationResult[];
-  /** For an unversioned transaction, only the followers that have all earlier writes count. */
   readonly acks: number;
   readonly required: number;
   /** Set if it wrote nothing. */
@@ -175,6 +174,8 @@ export interface TransactionAnswer {
   readonly node?: string | undefined;
   /** Set if an earlier attempt made the writes, perhaps at another leader. */
   readonly replayed?: true;
+  /** Set if it is unversioned, and a follower among the `acks` may lack an earlier write. */
+  readonly followsGap?: true;
 }
 
 /** A request whose response was lost. */

@@ -12,8 +12,8 @@ import { PINGS_MISSED_MAX, WAITS_MAX, type WaitRecord, type WaitReply } from "./
 export interface IncomingWaitsOptions {
   readonly link: Link;
   readonly clock: Clock;
-  /** Whether the caller is told when a wait is blocked. */
-  readonly reportsBlocked: boolean;
+  /** See `knowsNewTags`. Only then is the caller told when a wait is blocked. */
+  readonly hasNewTags: boolean;
   /** Whether the caller is silent because of a long command. */
   isCallerWorking(): boolean;
   /** It may throw synchronously. */
@@ -51,8 +51,8 @@ export class IncomingWaits {
     if (this.#waits.has(id) || ++this.#unanswered > 2 * WAITS_MAX) {
       throw new FrameError("waits are repeated or too many");
     }
-    const { block, errorOf, clock, reply, reportsBlocked } = this.#options;
-    const onBlocked = reportsBlocked ? () => reply({ kind: "blocked", id }) : undefined;
+    const { block, errorOf, clock, reply, hasNewTags } = this.#options;
+    const onBlocked = hasNewTags ? () => reply({ kind: "blocked", id }) : undefined;
     const failed = (thrown: unknown) =>
       this.#finish({ kind: "failed", id, error: errorOf(thrown) });
     try {

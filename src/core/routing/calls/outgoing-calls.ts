@@ -18,7 +18,7 @@ import { BatchStream } from "./batch-stream.ts";
 import { OutgoingWaits } from "./outgoing-waits.ts";
 import {
   type Invocation,
-  knowsBlocked,
+  knowsNewTags,
   readReply,
   UNANSWERED_MAX,
   writeCall,
@@ -167,7 +167,7 @@ export class OutgoingCalls {
     this.#heard();
     this.#options.greeted(peer);
     this.#peer = peer;
-    this.#blocked.hearsBlocked = knowsBlocked(peer);
+    this.#blocked.hearsBlocked = knowsNewTags(peer);
     this.#resume();
   }
 

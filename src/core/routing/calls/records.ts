@@ -36,6 +36,8 @@ const SILENCE_MS = { min: 100, max: 3_600_000 };
 const WAIT_ANSWER = optional(ANSWER);
 const RECEIPT = fields<Receipt>({ partition: COUNT, slot: NAME, serial: COUNT });
 
+/** An answer to `execute` with `followsGap`. */
+const AFTER_GAP = 247;
 /** The leader holds this wait. Its answer follows later. */
 const BLOCKED = 248;
 /** The client of this call has left. */
@@ -81,8 +83,8 @@ type CallReply = { readonly id: number } & (
   | { readonly kind: "stopping" }
 );
 
-/** Whether the peer knows the reply `blocked`. A node of 0.7 would close the link. */
-export function knowsBlocked(peer: HelloMessage): boolean {
+/** Whether the peer knows BLOCKED and AFTER_GAP. A node of 0.7 would close the link. */
+export function knowsNewTags(peer: HelloMessage): boolean {
   return levelMaxOf(peer) >= 6;
 }
 
@@ -132,11 +134,13 @@ export function readCall(from: ByteReader): CallRecord | WaitRecord {
   return { id, method, request: method.request.read(from) };
 }
 
-export function writeReply(to: ByteWriter, reply: ReplyRecord): void {
+/** `hasNewTags` is what `knowsNewTags` says about the caller. */
+export function writeReply(to: ByteWriter, reply: ReplyRecord, hasNewTags = true): void {
   to.count(reply.id);
   if (reply.kind === "answer") {
-    const isReplayed = reply.method === EXECUTE && (reply.answer as TransactionAnswer).replayed;
-    to.byte(isReplayed ? REPLAYED : reply.method.tag);
+    const executed = reply.method === EXECUTE ? (reply.answer as TransactionAnswer) : undefined;
+    if (executed?.replayed) to.byte(REPLAYED);
+    else to.byte(executed?.followsGap && hasNewTags ? AFTER_GAP : reply.method.tag);
     reply.method.answer.write(to, reply.answer);
   } else if (reply.kind === "served") {
     to.byte(WAITS);
@@ -163,8 +167,9 @@ export function readReply(from: ByteReader, node: string): ReplyRecord {
     const answer = WAIT_ANSWER.read(from);
     return { kind: "served", id, answer: answer && { ...answer, node } };
   }
-  if (tag === REPLAYED) {
-    const answer = { ...ANSWER.read(from), node, replayed: true };
+  if (tag === REPLAYED || tag === AFTER_GAP) {
+    const mark = tag === REPLAYED ? { replayed: true } : { followsGap: true };
+    const answer = { ...ANSWER.read(from), node, ...mark };
     return { kind: "answer", id, method: EXECUTE, answer };
   }
   const method = methodOf(tag);

@@ -311,9 +311,9 @@ export class Keyspace {
 
   #changed(answer: TransactionAnswer, beganAtMs: number, writes = 1): TransactionAnswer {
     const ms = performance.now() - beganAtMs;
-    const acks = Math.max(answer.acks, answer.required);
+    const { acks, followsGap, replayed } = answer;
     for (let left = writes; left > 0; left--) this.#parts.meter.writeAcknowledged(ms, acks);
-    return this.served(answer, answer.acks);
+    return this.served(answer, followsGap || replayed ? 0 : acks);
   }
 
   /** Makes later reads, and WAIT, cover a request. Unlike a write, a blocked one is not timed. */

@@ -16,6 +16,15 @@ function busyLeader(): ManualLeader {
   return leader;
 }
 
+test("a write that is acknowledged before an earlier one says so, for WAIT", async () => {
+  const leader = busyLeader();
+  const [early, late] = [leader.redis(increment("a")), leader.redis(increment("b"))];
+  leader.commit(2);
+  expect(await early).toMatchObject({ acks: 1, required: 1, followsGap: true });
+  leader.commit();
+  expect(await late).not.toHaveProperty("followsGap");
+});
+
 test("increments that wait for one key share one replication round", async () => {
   const leader = busyLeader();
   const answers = Promise.all(Array.from({ length: 4 }, () => leader.redis(increment())));

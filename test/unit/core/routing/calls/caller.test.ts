@@ -59,6 +59,14 @@ describe("a call", () => {
     });
   });
 
+  test("learns that its followers may lack an earlier write", async () => {
+    const world = new CallWorld();
+    world.startCallee();
+    world.serve = async () => ({ ...DONE, followsGap: true });
+    const sent = await world.outcome(world.caller.execute(TO, put("k")));
+    expect(sent).toMatchObject({ answer: { acks: 1, followsGap: true } });
+  });
+
   test("may have an answer that is larger than a frame", async () => {
     const { world } = await connected();
     const value = "x".repeat(1_000_000);
