@@ -21,6 +21,7 @@ import type {
   StateMessage,
   VoteMessage,
 } from "../../contracts/protocol/messages.ts";
+import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 import { withKeptData } from "../../contracts/protocol/replica-state.ts";
 import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/formats/epoch.ts";
 import { ADVANCING_MS, type Member, type PeerLink } from "../../links/peer-link.ts";
@@ -88,6 +89,8 @@ export class Candidate {
   #voteCount: VoteCount | undefined;
   /** Set while entries are being fetched. */
   #victory: Victory | undefined;
+  /** The votes that the victory rests on, by slot. A member may have voted again since. */
+  #decisiveVotes: ReadonlyMap<number, VoteState | undefined> | undefined;
   /** Why this node is not leader yet. A manual campaign that times out fails with this error. */
   #waitsFor: KvError;
   #lastReason = "";
@@ -468,6 +471,7 @@ export class Candidate {
         return [member.slot, vote && withKeptData(vote)];
       }),
     );
+    this.#decisiveVotes = votes;
     this.#victory = victoryOf(decision, { epoch, slot, holding, votes });
     if (this.manual) {
       this.#waitsFor = tookTooLong();
@@ -503,7 +507,7 @@ export class Candidate {
     if (this.#phase !== "fetching" || victory === undefined || next?.slot !== slot) {
       return;
     }
-    if (page.incarnation !== this.#voteCount?.answerOf(slot)?.incarnation) {
+    if (page.incarnation !== this.#decisiveVotes?.get(slot)?.incarnation) {
       // The source has lost the state that it voted with, so its entries cannot be used.
       this.#restart();
       return;

@@ -89,6 +89,26 @@ describe("an election", () => {
     expect(line.outward.bytes / LARGE_BYTES).toBeWithin(1, 1.2);
   });
 
+  test("does not use a later source that loses its data meanwhile, and votes again", async () => {
+    const group = new SlowGroup({ followers: 4 });
+    // Each write reaches one follower: `large` the first, and `small` the second.
+    const copies = { large: 0, small: -1 };
+    rewriteMessages(group.network, (message) => {
+      const key = message.type === "entries" ? message.entries[0]?.key : undefined;
+      return (key === "large" || key === "small") && copies[key]++ !== 0 ? [] : [message];
+    });
+    await group.start();
+    await group.outcome(group.write("large", textOf(LARGE_BYTES)));
+    await group.outcome(group.write("small", "1"));
+    group.leader.stop();
+    const line = group.slowDown(group.follower(0));
+    const promoted = group.follower(2).service.promote({ force: false });
+    await group.untilHolds(() => line.outward.bytes > LARGE_BYTES / 4);
+    group.follower(1).restart();
+    // Only the old leader has `small` now, so no election without it is safe.
+    await expect(group.outcome(promoted, LONG_MS)).rejects.toMatchObject({ code: "unsafe" });
+  });
+
   test("gives up on a source that freezes in the middle", async () => {
     const group = new SlowGroup();
     await group.loseLeaderWith(1, LARGE_BYTES);
