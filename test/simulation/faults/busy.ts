@@ -141,7 +141,10 @@ function silenceCheck(world: SimulatedWorld, process: Process, commandMs: number
       const link = follower.leadership?.link as LinkEnd | undefined;
       if (link?.wire === undefined) continue;
       const { instance } = nodeOf(link.wire.to.host).hello;
-      const sign = link.receivedBytes + Math.max(0, process.clock.longWork.reportedAtMs(instance));
+      const sign =
+        link.receivedBytes +
+        world.network.bandwidth.fragmentsSeenBy(link) +
+        Math.max(0, process.clock.longWork.reportedAtMs(instance));
       const last = heard.get(link);
       if (last?.sign !== sign) heard.set(link, { sign, atMs: nowMs });
       else if (nowMs - last.atMs > limitMs) {

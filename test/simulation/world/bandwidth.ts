@@ -3,7 +3,7 @@
  * message instead has a *weight*: the size that it stands for. As in the real transport, both ends
  * learn of each fragment, and nothing advances while the process at either end does not run.
  */
-import type { Packet, Wire } from "#playground/simulation/faulty-link.ts";
+import type { LinkEnd, Packet, Wire } from "#playground/simulation/faulty-link.ts";
 import type { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { FRAGMENT_BYTES } from "#server/transport/web-socket-frames.ts";
 
@@ -25,9 +25,15 @@ export class Bandwidth {
   readonly #clock: VirtualClock;
   /** By route, when it is free for the next fragment of any of its links. */
   readonly #freeAtMs = new Map<string, number>();
+  readonly #fragments = new WeakMap<LinkEnd, number>();
 
   constructor(clock: VirtualClock) {
     this.#clock = clock;
+  }
+
+  /** How many fragments this end has received, or its peer has confirmed. */
+  fragmentsSeenBy(end: LinkEnd): number {
+    return this.#fragments.get(end) ?? 0;
   }
 
   /** Returns false, and calls nothing, if the frame crosses at once. */
@@ -45,6 +51,7 @@ export class Bandwidth {
       if (from.closed || to.closed) return crossing.ended(false);
       if (from.host.gate.running && to.host.gate.running && !crossing.isBlocked()) {
         left -= 1;
+        for (const end of [from, to]) this.#fragments.set(end, this.fragmentsSeenBy(end) + 1);
         to.host.gate.run(() => to.events?.transferring?.());
         const readBytes = frame.bytes.length / fragments;
         from.host.gate.run(() => from.closed || from.events?.transferring?.(readBytes));
