@@ -24,6 +24,10 @@ export function findMisplaced(world: ClusterWorld): string | undefined {
     if (assignment === undefined) {
       return `partition ${partition} is not assigned`;
     }
+    // A healed disk is retried only after a pause, and its primary may be replaced until then.
+    if (state.unserved.has(partition)) {
+      return `the controller does not know that partition ${partition} accepts writes`;
+    }
     const slots = new Int32Array(state.identity.replicas).fill(-1);
     const scores = new Float64Array(state.identity.replicas).fill(-1);
     candidates.best(partition, slots.length, { slots, scores, at: 0 });
