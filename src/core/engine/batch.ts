@@ -26,7 +26,8 @@ import type { Receipts } from "./once/receipts.ts";
 import type { Polls } from "./polls.ts";
 import { type KeyFilter, type Request, rejectOrThrow, UNWRITTEN } from "./request.ts";
 import type { StoredClock } from "./stored-clock.ts";
-import { type Interpreter, type OpenBatch, type Trace, View } from "./view.ts";
+import { ANY_KEY, type Trace } from "./undeclared-keys.ts";
+import { type Interpreter, type OpenBatch, View } from "./view.ts";
 
 /** A batch takes no further request after this much work, so that its frame stays small. */
 const BYTES_MAX = 1024 * 1024;
@@ -134,10 +135,11 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
   mustAwait(key: string): boolean {
     if (INJECTED_BUG === "undeclared-unchecked") return false;
     if (!this.passes(key) || this.#parts.waiters.ready.has(key)) return true;
-    if (this.#writes?.get(key) || this.#traces?.has(key) || !this.#parts.queues.has(key))
-      return false;
+    const isInBatch = this.#writes?.get(key) !== undefined || this.#traces?.has(key);
+    if (isInBatch || !this.#parts.queues.has(key)) return false;
     this.#ownKeys ??= new Set(this.#running?.keys());
-    return !this.#ownKeys.has(key);
+    // A listing goes before the requests that its standstill has held back.
+    return !this.#ownKeys.has(key) && !this.#ownKeys.has(ANY_KEY);
   }
 
   isFree(key: string): boolean {

@@ -32,6 +32,7 @@ import { SettleRequest } from "./once/settle-request.ts";
 import { Polls } from "./polls.ts";
 import { type Request, rejectOrThrow } from "./request.ts";
 import { Serving } from "./serving.ts";
+import { Standstill } from "./standstill.ts";
 import { StoredClock } from "./stored-clock.ts";
 import { TransactionRequest } from "./transaction-request.ts";
 import { type Interpreter, isHidden, NO_INTERPRETER } from "./view.ts";
@@ -48,6 +49,7 @@ class LeaderEngine implements Engine {
   readonly #queues = new KeyQueues();
   readonly #parts: BatchParts;
   readonly #serving: Serving;
+  readonly #standstill: Standstill;
   /** The tickets that are first in all their queues, and wait for a commit or a pause to end. */
   #blocked: Ticket[] = [];
   readonly #paused = new Set<Request>();
@@ -78,6 +80,7 @@ class LeaderEngine implements Engine {
     };
     this.#expiry = new Expiry(this.#parts, this.#submitOrReject);
     this.#serving = new Serving(this.#parts, this.#advance);
+    this.#standstill = new Standstill(leader);
   }
 
   get busy(): boolean {
@@ -191,6 +194,7 @@ class LeaderEngine implements Engine {
 
   #isReady(request: Request, batch: Batch): boolean {
     const { expensive } = request;
+    if (this.#standstill.isOn) return false;
     if (this.#paused.size > 0 && this.#paused.has(request)) return false;
     // This comes first, because checking very many keys would use up every slice that it is given.
     if (expensive && this.#parts.interpreter.admits?.(expensive, this.#advance) === false) {
@@ -219,11 +223,13 @@ class LeaderEngine implements Engine {
     const blocked = this.#blocked;
     this.#blocked = [];
     for (const ticket of blocked) this.#run(ticket);
+    this.#standstill.begin(this.#blocked);
   };
 
   /** Runs a ticket if it is ready, and then those that were waiting behind it. */
   #run(head: Ticket): void {
     let batch = new Batch(this.#parts);
+    const mayList = this.#standstill.hasServed(head);
     // The list grows during the loop.
     const first = [head];
     for (const ticket of first) {
@@ -234,7 +240,10 @@ class LeaderEngine implements Engine {
       }
       const isLate = deadlineMs <= this.#expiredMs || this.#isUnwanted(ticket);
       // A queue of expensive requests would otherwise keep running long after their clients left.
-      const isReady = !(isLate && request.expensive) && this.#isReady(request, batch);
+      const isReady =
+        !(isLate && request.expensive) &&
+        this.#isReady(request, batch) &&
+        (mayList || !this.#standstill.isNeededBy(ticket));
       if (!isReady && !isLate) {
         this.#blocked.push(ticket);
         continue;
@@ -242,6 +251,7 @@ class LeaderEngine implements Engine {
       request.timing?.stop(this.#leader.monotonicMs());
       const isDone = isReady && addOrReject(batch, request);
       this.#queues.remove(ticket, first);
+      this.#standstill.end(ticket);
       this.#serving.serve(batch);
       if (isDone) continue;
       const isPaused = isLate && request.expensive && request.readsOnly(batch);

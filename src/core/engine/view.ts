@@ -5,7 +5,6 @@
  */
 
 import { type KvError, refusal } from "#base/errors.ts";
-import { invariant } from "#base/invariant.ts";
 import { madeProgress } from "#base/progress.ts";
 import { type TextBytes, utf8Length } from "#base/utf8.ts";
 import type { ReadSource } from "../contracts/interfaces/proposer.ts";
@@ -35,6 +34,8 @@ import type { Draft } from "./draft.ts";
 import type { EventSink, RequestEvents } from "./key-events.ts";
 import { KeyListing } from "./key-listing.ts";
 import type { Polls } from "./polls.ts";
+import { type FreeKeys, type Trace, UndeclaredKeys } from "./undeclared-keys.ts";
+import { clockOriginOf, readWallClock } from "./wall-clock.ts";
 import { Work } from "./work.ts";
 
 /** Shorter JSON texts, such as counters, count one byte per character, which saves a scan. */
@@ -46,7 +47,7 @@ export interface Item extends Outline {
 }
 
 /** What the earlier requests of a batch have written. */
-export interface OpenBatch {
+export interface OpenBatch extends FreeKeys {
   readonly writes: ByKey<Write> | undefined;
   readonly pending: PendingMembers;
   /** Whether the key is committed, or written by this batch. */
@@ -54,22 +55,6 @@ export interface OpenBatch {
   readonly polls?: Polls;
   /** Whether the running request must wait before it uses this undeclared key. */
   mustAwait?(key: string): boolean;
-  /** Whether the key is committed, and no request is waiting for it. */
-  isFree?(key: string): boolean;
-}
-
-/**
- * The mark of a run that has changed state outside the store, such as a Lua variable. Requests wait
- * for that state like for a key, so the engine's rule covers it too.
- */
-export interface Trace {
-  /** An internal key that stands for the state. Nothing is stored under it. */
-  readonly key: string;
-  /**
-   * That of its batch, or 0 if it has no writes or is still open. Undefined while the request runs,
-   * and for good if that run is discarded.
-   */
-  sequence: number | undefined;
 }
 
 /** For a view that only reads. */
@@ -109,14 +94,6 @@ export interface Interpreted {
   readonly group?: string | undefined;
 }
 
-/** Beyond this many undeclared keys, only those that the request may have to wait for are kept. */
-const DISCOVERED_KEPT = 1_000;
-/** With `holdsAll`, the free memory is the limit, and a key with its queue counts this much. */
-const QUEUED_KEY_BYTES = 512;
-
-const ORIGINS = new WeakMap<ReadSource, number>();
-const ORIGIN_SLACK_MS = 10;
-
 export class View {
   readonly interpreter: Interpreter;
   readonly work: Work;
@@ -142,8 +119,7 @@ export class View {
   #drafts: Map<string, Draft> | undefined;
   #listing: KeyListing | undefined;
   #clockMs: number | undefined;
-  #discovered: Set<string> | undefined;
-  #discoveredKept: number | undefined;
+  #undeclared: UndeclaredKeys | undefined;
   #hidden: ReadonlySet<string> | undefined;
 
   constructor(
@@ -183,23 +159,12 @@ export class View {
 
   /** The leader's wall clock in whole ms, which stream IDs and deliveries record. */
   get timeOfDayMs(): number {
-    return Math.floor(this.#readWallClock());
+    return Math.floor(readWallClock(this.#source));
   }
 
-  /**
-   * The Unix time at which the group clock read 0. Both clocks are rounded, so it ignores small
-   * changes. Otherwise a time that a client has set would come back different.
-   */
+  /** The Unix time at which the group clock read 0. */
   get clockOriginMs(): number {
-    const source = this.#source;
-    const measure = () => Math.round(this.#readWallClock() - source.clockMs());
-    const known = ORIGINS.get(source) ?? Number.NaN;
-    if (Math.abs(measure() - known) <= ORIGIN_SLACK_MS) return known;
-    // The process may have been paused between its readings of the two clocks.
-    const now = measure();
-    if (Math.abs(now - known) <= ORIGIN_SLACK_MS) return known;
-    ORIGINS.set(source, now);
-    return now;
+    return clockOriginOf(this.#source);
   }
 
   /** See Proposer. Only a leader knows of any. */
@@ -216,7 +181,7 @@ export class View {
 
   /** Reads a key that many requests share. They wait for its commit, but not for each other. */
   getInternal(key: string): Item | undefined {
-    if (this.#batch.passes?.(key) === false) this.#dependOn(key);
+    if (this.#batch.passes?.(key) === false) this.#undeclaredKeys().add(key);
     return this.live(this.#written(key) ?? this.#source.replica.get(key));
   }
 
@@ -226,19 +191,19 @@ export class View {
 
   /** The keys that it used without declaring them. They may be uncommitted. */
   get discovered(): ReadonlySet<string> | undefined {
-    return this.#discovered;
+    return this.#undeclared?.keys;
   }
 
   /** Admits an undeclared key to the running command. The caller checks its scope and partition. */
   discover(key: string): void {
     this.checked.add(key);
-    this.#dependOn(key);
+    this.#undeclaredKeys().add(key);
   }
 
   /** Whether the state of a Trace may be used now. If not, this run is discarded and repeated. */
   mayUse(key: string): boolean {
     const mustAwait = this.#batch.mustAwait?.(key) === true;
-    if (mustAwait) this.#dependOn(key);
+    if (mustAwait) this.#undeclaredKeys().add(key);
     return !mustAwait;
   }
 
@@ -261,7 +226,7 @@ export class View {
     const writes = this.#writes.items.concat(this.#earlier?.items ?? []);
     const lister = {
       written: (key: string) => this.#written(key),
-      discover: (key: string) => this.#dependOn(key),
+      discover: (key: string) => this.#undeclaredKeys().addListed(key),
     };
     this.#listing = new KeyListing(lister, this.#source, writes);
     return this.#listing;
@@ -269,8 +234,7 @@ export class View {
 
   /** The type of a key from `listing`, without its value. Undefined if it does not exist. */
   listed(key: string): Pick<Item, "type"> | undefined {
-    if (this.holdsAll) this.#dependOn(key);
-    else this.listing.reveal(key);
+    this.listing.reveal(key);
     return this.live(this.#outline(key, true));
   }
 
@@ -448,12 +412,6 @@ export class View {
     return this.#written(key);
   }
 
-  #readWallClock(): number {
-    const timeOfDayMs = this.#source.timeOfDayMs?.();
-    invariant(timeOfDayMs !== undefined, "a command that reads the wall clock runs at the leader");
-    return timeOfDayMs;
-  }
-
   #written(key: string): Write | undefined {
     return this.#writes.get(key) ?? this.#earlier?.get(key);
   }
@@ -463,14 +421,9 @@ export class View {
     return this.#written(key) ?? this.#asRead(this.#source.replica.outline(key), isUse);
   }
 
-  #dependOn(key: string): void {
-    this.#discovered ??= new Set();
-    this.#discoveredKept ??= this.holdsAll
-      ? Math.max(DISCOVERED_KEPT, (this.#source.workBytesMax ?? Infinity) / QUEUED_KEY_BYTES)
-      : DISCOVERED_KEPT;
-    if (this.#discovered.size < this.#discoveredKept || !this.#batch.isFree?.(key)) {
-      this.#discovered.add(key);
-    }
+  #undeclaredKeys(): UndeclaredKeys {
+    this.#undeclared ??= new UndeclaredKeys(this.#source, this.#batch, this.holdsAll);
+    return this.#undeclared;
   }
 
   #delete(key: string): void {

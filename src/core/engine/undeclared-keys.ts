@@ -1,0 +1,55 @@
+/** What one run of a request has used without declaring it, and so may have to wait for. */
+import type { ReadSource } from "../contracts/interfaces/proposer.ts";
+import { INTERNAL_PREFIX } from "../entries/keys/internal-keys.ts";
+
+/** Stands for the keys of a listing; see standstill.ts. Nothing is stored under it. */
+export const ANY_KEY = `${INTERNAL_PREFIX}any`;
+
+/** Beyond this many keys, only those that the request may have to wait for are kept. */
+const KEPT = 1_000;
+/** With `holdsAll`, the free memory is the limit, and a key with its queue counts this much. */
+const QUEUED_KEY_BYTES = 512;
+
+/**
+ * The mark of a run that has changed state outside the store, such as a Lua variable. Requests wait
+ * for that state like for a key, so the engine's rule covers it too.
+ */
+export interface Trace {
+  /** An internal key that stands for the state. Nothing is stored under it. */
+  readonly key: string;
+  /**
+   * That of its batch, or 0 if it has no writes or is still open. Undefined while the request runs,
+   * and for good if that run is discarded.
+   */
+  sequence: number | undefined;
+}
+
+export interface FreeKeys {
+  /** Whether the key is committed, and no request is waiting for it. */
+  isFree?(key: string): boolean;
+}
+
+export class UndeclaredKeys {
+  readonly keys = new Set<string>();
+  readonly #batch: FreeKeys;
+  readonly #holdsAll: boolean;
+  readonly #kept: number;
+
+  /** See View for `holdsAll`. */
+  constructor(source: ReadSource, batch: FreeKeys, holdsAll: boolean) {
+    this.#batch = batch;
+    this.#holdsAll = holdsAll;
+    const roomBytes = holdsAll ? (source.workBytesMax ?? Infinity) : 0;
+    this.#kept = Math.max(KEPT, roomBytes / QUEUED_KEY_BYTES);
+  }
+
+  add(key: string): void {
+    if (this.keys.size < this.#kept || !this.#batch.isFree?.(key)) this.keys.add(key);
+  }
+
+  /** Adds an uncommitted key that a listing depends on. */
+  addListed(key: string): void {
+    this.add(key);
+    if (this.#holdsAll) this.keys.add(ANY_KEY);
+  }
+}

@@ -1,0 +1,27 @@
+/** The leader's wall clock, which alone gives a meaning to the Unix times in commands. */
+import { invariant } from "#base/invariant.ts";
+import type { ReadSource } from "../contracts/interfaces/proposer.ts";
+
+const ORIGINS = new WeakMap<ReadSource, number>();
+const ORIGIN_SLACK_MS = 10;
+
+export function readWallClock(source: ReadSource): number {
+  const timeOfDayMs = source.timeOfDayMs?.();
+  invariant(timeOfDayMs !== undefined, "a command that reads the wall clock runs at the leader");
+  return timeOfDayMs;
+}
+
+/**
+ * The Unix time at which the group clock read 0. Both clocks are rounded, so it ignores small
+ * changes. Otherwise a time that a client has set would come back different.
+ */
+export function clockOriginOf(source: ReadSource): number {
+  const measure = () => Math.round(readWallClock(source) - source.clockMs());
+  const known = ORIGINS.get(source) ?? Number.NaN;
+  if (Math.abs(measure() - known) <= ORIGIN_SLACK_MS) return known;
+  // The process may have been paused between its readings of the two clocks.
+  const now = measure();
+  if (Math.abs(now - known) <= ORIGIN_SLACK_MS) return known;
+  ORIGINS.set(source, now);
+  return now;
+}
