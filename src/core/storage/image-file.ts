@@ -27,6 +27,7 @@ export interface ImageContext {
 export function writeImage(image: Image, context: ImageContext, isLate: () => boolean): number {
   const { databasePath, build, maxMemoryBytes } = context;
   const bytes = image.replicas.values().reduce((sum, replica) => sum + replica.imageBytes, 0);
+  // It must leave as much space free as it takes.
   if (freeDiskBytes(databasePath) < 2 * bytes + COMMIT_ROOM_BYTES) {
     throw new NoImage("The disk has too little free space.");
   }

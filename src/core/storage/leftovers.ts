@@ -16,8 +16,8 @@ import { Tables } from "./tables.ts";
 
 /** The directory must be locked. Any fault is left to the rest of the start, which reports it. */
 export function removeLeftovers(databasePath: string): void {
-  if (!existsSync(databasePath) || snapshotDirectory(dirname(databasePath)).spareBytes() > 0)
-    return;
+  if (!existsSync(databasePath)) return;
+  if (snapshotDirectory(dirname(databasePath)).spareBytes() > 0) return;
   const unnamed = attempt(() => unnamedSnapshots(databasePath)) ?? [];
   for (const path of [imagePathOf(databasePath), unfinishedPathOf(databasePath), ...unnamed]) {
     // Not in the background, because the next write needs the room.

@@ -5,6 +5,7 @@
  * journal's does, so that it writes the same bytes to the same places.
  */
 import { crc32 } from "node:zlib";
+import { size } from "#base/words.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import {
   type Directory,
@@ -14,6 +15,7 @@ import {
   type RowStorage,
   type SnapshotFiles,
   type Storage,
+  StorageError,
   type StoredGroup,
 } from "../contracts/interfaces/storage.ts";
 import { emptyRecord, type SnapshotFile } from "../contracts/protocol/group-record.ts";
@@ -70,7 +72,17 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
   }
 
   writeRows(group: number, entries: readonly Entry[]): void {
-    this.#rows.writeRows(group, entries);
+    try {
+      this.#rows.writeRows(group, entries);
+    } catch (error) {
+      const lackingBytes = -this.directory.spareBytes();
+      if (!(error instanceof StorageError) || lackingBytes <= 0) throw error;
+      // The file is large and looks temporary, so it is what an operator would delete first.
+      const advice =
+        "Keep the snapshot files, which hold data. The node merges and removes them by itself, " +
+        `for which it needs up to ${size(lackingBytes)} more.`;
+      throw new StorageError(`${error.message} ${advice}`, { cause: error });
+    }
   }
 
   release({ group, name }: SnapshotFile): void {

@@ -88,6 +88,7 @@ function runFunction(call: RedisCall, view: View, parts: InterpreterParts): Inte
   if (flags.includes("allow-oom")) view.work.startRemoval();
   const writes = call.writes && !onlyReads;
   const instance = parts.server.scripts.variables.take(sha, prefixOf(call.grant), view);
+  // The engine discards this run, and repeats it once the variables are committed.
   if (instance === undefined) return { reply: "", messages: undefined };
   const called = { name, ...instance, source: () => sourceOf(view, library) };
   return runLua({ call, writes, view, script: { sha, source: "" }, called }, parts);

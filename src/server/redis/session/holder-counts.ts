@@ -141,8 +141,8 @@ export class HolderCounts {
       const holders = await this.#ask(room, { partition, upTo, seen });
       if (holders === "interrupted") continue;
       for (const watcher of watchers) {
-        if (room.watchers.has(watcher))
-          watcher.counted(holders ? countIn(holders, watcher) : NOBODY);
+        if (!room.watchers.has(watcher)) continue;
+        watcher.counted(holders ? countIn(holders, watcher) : NOBODY);
       }
       // The router retries all other refusals itself.
       if (holders === undefined && seen === "") await delay(this.#parts.clock, PAUSE_MS_MAX);

@@ -36,7 +36,7 @@ export class Written {
 export class OwnWrites {
   readonly byPartition = new Map<number, Written>();
   readonly #clock: Clock;
-  /** Set if a write may not exist. It ends with the first write after a client was `told`. */
+  /** Set if a write may not exist. The first write after WAIT has reported that clears it. */
   #doubt: "untold" | "told" | undefined;
 
   constructor(clock: Clock) {

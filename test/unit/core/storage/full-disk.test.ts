@@ -54,8 +54,8 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
   });
 
   /** The directory of a node that was killed with an adopted file, and with commits in its log. */
-  function killedWithFile(name: string) {
-    const [original, directory] = [newDirectory(), join(root, name)];
+  function killedWithFile(name: string, parent = root) {
+    const [original, directory] = [newDirectory(), join(parent, name)];
     using node = new SnapshotNode(original);
     const [inFile, inLog] = [entriesOf("a", 20), entriesOf("b", 200)];
     node.commit(levelChange(5));
@@ -107,6 +107,26 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
       expect(node.files.adopted.size).toBe(0);
     }
     rmSync(directory, { recursive: true });
+  });
+
+  test("an adopted file outlasts another program's files, and says what it needs", () => {
+    // The other disk is smaller than the reserve for commits.
+    const large = mountSmallDisk(40 * 1_024) as SmallDisk;
+    using _ = { [Symbol.dispose]: () => large.unmount() };
+    using killed = killedWithFile("crowded", large.path);
+    {
+      using node = new SnapshotNode(killed.directory);
+      node.load();
+      const makeRoom = fillDisk(large.path);
+      const refusal = refusalOf(() => node.files.writeRows(0, entriesOf("a", 20)));
+      expect(refusal).toMatch(/full.* Keep the snapshot files.* up to \d+.* MiB more\.$/);
+      node.writeRows(1_000);
+      expect(node.files.adopted.size).toBe(1);
+      makeRoom();
+      node.writeRows(20_000);
+      expect(node.files.adopted.size).toBe(0);
+    }
+    expect(killed.start()).toHaveLength(killed.entries);
   });
 
   test("a staged file makes room for the commit that abandons it", async () => {
