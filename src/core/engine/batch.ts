@@ -26,8 +26,8 @@ import type { Receipts } from "./once/receipts.ts";
 import type { Polls } from "./polls.ts";
 import { type KeyFilter, type Request, rejectOrThrow, UNWRITTEN } from "./request.ts";
 import type { StoredClock } from "./stored-clock.ts";
-import { ANY_KEY, type Trace } from "./undeclared-keys.ts";
-import { type Interpreter, type OpenBatch, View } from "./view.ts";
+import { ANY_KEY } from "./undeclared-keys.ts";
+import { type Interpreter, type OpenBatch, type Trace, View } from "./view.ts";
 
 /** A batch takes no further request after this much work, so that its frame stays small. */
 const BYTES_MAX = 1024 * 1024;

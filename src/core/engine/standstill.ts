@@ -22,7 +22,7 @@ export class Standstill {
     return this.#sequence !== undefined;
   }
 
-  /** Whether a ticket that is otherwise ready must wait for a standstill, which it then asks for. */
+  /** Whether an otherwise ready ticket needs a standstill. If so, it has asked for one. */
   isNeededBy(ticket: Ticket): boolean {
     const { commitWatermark, sequence } = this.#leader;
     if (!ticket.request.isRepeated || commitWatermark >= sequence) return false;
@@ -38,7 +38,8 @@ export class Standstill {
   begin(blocked: Ticket[]): void {
     if (this.#ticket === undefined || this.isOn) return;
     this.#sequence = this.#leader.sequence;
-    blocked.unshift(...blocked.splice(blocked.indexOf(this.#ticket), 1));
+    blocked.splice(blocked.indexOf(this.#ticket), 1);
+    blocked.unshift(this.#ticket);
   }
 
   /** Ends this ticket's standstill, and returns true, if the writes before it are committed. */

@@ -34,7 +34,7 @@ import type { Draft } from "./draft.ts";
 import type { EventSink, RequestEvents } from "./key-events.ts";
 import { KeyListing } from "./key-listing.ts";
 import type { Polls } from "./polls.ts";
-import { type FreeKeys, type Trace, UndeclaredKeys } from "./undeclared-keys.ts";
+import { type FreeKeys, UndeclaredKeys } from "./undeclared-keys.ts";
 import { clockOriginOf, readWallClock } from "./wall-clock.ts";
 import { Work } from "./work.ts";
 
@@ -55,6 +55,20 @@ export interface OpenBatch extends FreeKeys {
   readonly polls?: Polls;
   /** Whether the running request must wait before it uses this undeclared key. */
   mustAwait?(key: string): boolean;
+}
+
+/**
+ * The mark of a run that has changed state outside the store, such as a Lua variable. Requests wait
+ * for that state like for a key, so the engine's rule covers it too.
+ */
+export interface Trace {
+  /** An internal key that stands for the state. Nothing is stored under it. */
+  readonly key: string;
+  /**
+   * That of its batch, or 0 if it has no writes or is still open. Undefined while the request runs,
+   * and for good if that run is discarded.
+   */
+  sequence: number | undefined;
 }
 
 /** For a view that only reads. */

@@ -1,6 +1,5 @@
 /** Keeps uncommitted writes out of a library's Lua variables; see ../functions/DESIGN.md. */
-import type { Trace } from "#core/engine/undeclared-keys.ts";
-import type { View } from "#core/engine/view.ts";
+import type { Trace, View } from "#core/engine/view.ts";
 import { FUNCTIONS_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import type { Lua } from "../lua/lua.ts";
 import type { FunctionCall } from "../lua/run.ts";

@@ -75,7 +75,7 @@ test("a listing that times out holds back nobody", async () => {
   const leader = new RedisLeader();
   void leader.ask("SET first 1");
   const reply = leader.ask(COUNT);
-  createKeys(leader, 2);
+  void createKeys(leader, 2);
   leader.nowMs += 1;
   const { sequence } = leader;
   void leader.ask("SET held 1");
