@@ -1,6 +1,6 @@
 /**
  * Finds the peers that this node can't dial. Links that others have opened prove nothing about
- * that, and neither do old ones, so it opens a call link now and then and closes it at once.
+ * that, so it checks its own call links, and dials the peers whose links do not respond.
  */
 import type { Logger } from "#base/logging/log.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
@@ -11,7 +11,7 @@ import { dialLink } from "./handshake.ts";
 import type { Link, Network } from "./network.ts";
 import { SILENCE_MAX_MS } from "./peer-connection.ts";
 
-/** However many peers there are, a healthy node dials one leader this often, and one other peer. */
+/** However many peers there are, a healthy node checks one leader this often, and one other. */
 const EVERY_MS = { leader: 3_000, other: 10_000 };
 const RETRY_MS = 1_000;
 /** Attempts overlap, so that a slow one can finish and a dropped one delays no recovery. */
@@ -43,11 +43,11 @@ export interface Watched {
 
 interface Peer {
   leads: boolean;
-  /** When it was last dialed, or answered a call. */
+  /** When it was last checked, or answered a call. */
   checkedAtMs: number;
   /** The longest recent handshake. Each later one lets it fade by a quarter. */
   handshakeMs: number;
-  /** Set from a dial until a success. */
+  /** Set from a check until a success. */
   failure?: { forMs: number; reason?: string; isLasting?: boolean } | undefined;
 }
 
@@ -56,6 +56,8 @@ const NEVER = -Number.MAX_VALUE;
 export class Reachability {
   /** Nothing is dialed until this is set. */
   watched: Watched | undefined;
+  /** Opens or pings a call link, which reports to `reached`. Set by `linkedForward`. */
+  checkCallLink = (_address: string): void => {};
   readonly #parts: ReachabilityParts;
   readonly #peers = new Map<string, Peer>();
   readonly #dialing = new Set<Link>();
@@ -105,6 +107,11 @@ export class Reachability {
     peer.checkedAtMs = clock.nowMs();
   }
 
+  noteHandshake(address: string, durationMs: number): void {
+    const peer = this.#peers.get(address);
+    if (peer !== undefined) peer.handshakeMs = Math.max(durationMs, 0.75 * peer.handshakeMs);
+  }
+
   /** Checks this peer at once, because another link to it has failed. */
   suspect(address: string): void {
     const peer = this.#peers.get(address);
@@ -132,7 +139,9 @@ export class Reachability {
         if (ageMs >= RETRY_MS) this.#dial(address, peer);
       } else if (ageMs >= EVERY_MS[kind] && nowMs >= this.#dueAtMs[kind]) {
         this.#dueAtMs[kind] = nowMs + EVERY_MS[kind];
-        this.#dial(address, peer);
+        peer.checkedAtMs = nowMs;
+        peer.failure = { forMs: 0 };
+        this.checkCallLink(address);
       } else if (ageMs >= EVERY_MS.leader && lacksLink(address)) {
         this.#dial(address, peer);
       }
@@ -186,7 +195,7 @@ export class Reachability {
     const link: Link = dialLink(address, parts, {
       greeted: (answer) => {
         finish();
-        peer.handshakeMs = Math.max(clock.nowMs() - dialedAtMs, 0.75 * peer.handshakeMs);
+        this.noteHandshake(address, clock.nowMs() - dialedAtMs);
         this.reached(address, answer);
       },
       message() {},

@@ -46,6 +46,8 @@ export class Names implements Resolver {
   readonly #parts: NamesParts;
   readonly #hosts = new Map<string, Host>();
   #peers = new Set<Host>();
+  /** The URLs that `#peers` was made from. */
+  #urls: readonly string[] = [];
 
   constructor(parts: NamesParts) {
     this.#parts = parts;
@@ -80,8 +82,11 @@ export class Names implements Resolver {
    * other followers in an election, when it may be too late to ask.
    */
   watch(urls: readonly string[]): void {
-    const names = urls.filter((url) => URL.canParse(url)).map(hostnameOf);
-    this.#peers = new Set(names.flatMap((name) => (isIP(name) === 0 ? this.#host(name) : [])));
+    if (urls.length !== this.#urls.length || urls.some((url, at) => url !== this.#urls[at])) {
+      const names = urls.filter((url) => URL.canParse(url)).map(hostnameOf);
+      this.#peers = new Set(names.flatMap((name) => (isIP(name) === 0 ? this.#host(name) : [])));
+      this.#urls = urls;
+    }
     // Each name is asked less often in a large cluster, to limit the load on the name server.
     const workingMs = Math.max(ASK_AGAIN_MS.working, this.#peers.size * ASK_AGAIN_MS.failing);
     for (const host of this.#peers) {

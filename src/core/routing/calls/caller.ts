@@ -25,13 +25,19 @@ export function linkedForward(options: CallerOptions): KeyForward {
   /** The link that takes new calls, by address. */
   const links = new Map<string, OutgoingCalls>();
   let isClosed = false;
+  node.reachability.checkCallLink = (address) => {
+    if (!isClosed) links.getOrInsertComputed(address, dial).check();
+  };
 
   function dial(address: string): OutgoingCalls {
     return new OutgoingCalls({
       ...options,
       address,
       hello: helloFor("calls", node.hello),
-      greeted: (peer) => node.builds.met(address, peer),
+      greeted(peer, handshakeMs) {
+        node.builds.met(address, peer);
+        node.reachability.noteHandshake(address, handshakeMs);
+      },
       responded: (peer) => node.reachability.reached(address, peer),
       retired: () => links.delete(address),
       failed: () => node.reachability.suspect(address),

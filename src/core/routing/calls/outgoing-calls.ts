@@ -32,6 +32,8 @@ export const IDLE_MS = 30_000;
 export const TRUSTED_MS = 4_000;
 /** The minimum age of a link that is replaced because the peer is not the leader. */
 export const REDIAL_MS = 1_000;
+/** An unused link that leaves a check unanswered for this long is closed before a call needs it. */
+const CHECK_MS_MAX = 1_000;
 /** However long the timeout is, an idle link is closed and a new call withdrawn on time. */
 const SWEEP_MS_MAX = 1_000;
 /** While calls have no reply, their senders are asked this often whether they still want one. */
@@ -55,8 +57,8 @@ export interface OutgoingCallsOptions {
   readonly network: Network;
   readonly clock: ProcessClock;
   readonly timeoutMs: number;
-  greeted(peer: HelloMessage): void;
-  /** Called about once a second while the peer sends anything. */
+  greeted(peer: HelloMessage, handshakeMs: number): void;
+  /** Called for each `hello` and `pong`, and about once a second while replies arrive. */
   responded(peer: HelloMessage): void;
   /** Called if the link has closed before the peer's `hello`. */
   failed(): void;
@@ -88,6 +90,8 @@ export class OutgoingCalls {
   #heardAtMs = Number.NEGATIVE_INFINITY;
   /** A sent call has until then, whatever its deadline. On the same clock. */
   #excusedUntilMs = Number.NEGATIVE_INFINITY;
+  /** When the ping of `check` was sent, until it is answered. */
+  #checkedAtMs: number | undefined;
   #retired = false;
   #cancelSweep: Cancel;
 
@@ -129,6 +133,13 @@ export class OutgoingCalls {
     this.#stream.flushSoon();
   }
 
+  /** Makes the peer respond. A new link needs no ping for that, because a `hello` is due. */
+  check(): void {
+    if (this.#peer === undefined) return;
+    this.#checkedAtMs ??= this.#options.clock.nowMs();
+    this.#link.send({ type: "ping" });
+  }
+
   /** Takes no more calls, cancels its waits, and closes the link when all are finished. */
   retire(): void {
     if (!this.#retired) {
@@ -137,6 +148,10 @@ export class OutgoingCalls {
       this.#blocked.cancelAll();
     }
     this.#closeIfFinished();
+  }
+
+  get #isEmpty(): boolean {
+    return this.#calls.size + this.#blocked.size === 0;
   }
 
   #heard(): void {
@@ -152,7 +167,8 @@ export class OutgoingCalls {
   }
 
   #message(message: LinkTraffic): void {
-    this.#heard();
+    // Checks keep no link open, because an old one does not show that a new one would work.
+    if (message.type !== "pong" || !this.#isEmpty) this.#heard();
     if (message.type === "calls") {
       this.#stream.receive(message);
       this.#closeIfFinished();
@@ -165,7 +181,7 @@ export class OutgoingCalls {
 
   #onHello(peer: HelloMessage): void {
     this.#heard();
-    this.#options.greeted(peer);
+    this.#options.greeted(peer, this.#heardAtMs - this.#dialedAtMs);
     this.#peer = peer;
     this.#blocked.hearsBlocked = knowsNewTags(peer);
     this.#resume();
@@ -173,6 +189,8 @@ export class OutgoingCalls {
 
   #resume(): void {
     this.#waits = false;
+    this.#checkedAtMs = undefined;
+    this.#options.responded(this.#peer as HelloMessage);
     this.#stream.flushSoon();
   }
 
@@ -262,8 +280,9 @@ export class OutgoingCalls {
       calls.delete(id);
       call.resolve(id <= this.#lastSent ? LOST : UNSENT);
     }
-    const isEmpty = calls.size + this.#blocked.size === 0;
-    const isUnused = isEmpty && (this.#retired || nowMs - this.#heardAtMs >= IDLE_MS);
+    const hasFailedCheck = nowMs - (this.#checkedAtMs ?? nowMs) >= CHECK_MS_MAX;
+    const isIdle = nowMs - this.#heardAtMs >= IDLE_MS;
+    const isUnused = this.#isEmpty && (this.#retired || isIdle || hasFailedCheck);
     if (isSilent || isUnused) {
       this.#close(isSilent ? `silent for more than ${timeoutMs} ms` : "no longer needed");
       return;
@@ -287,8 +306,7 @@ export class OutgoingCalls {
   }
 
   #closeIfFinished(): void {
-    const isEmpty = this.#calls.size + this.#blocked.size === 0;
-    if (this.#retired && isEmpty) this.#close("no longer needed");
+    if (this.#retired && this.#isEmpty) this.#close("no longer needed");
   }
 
   /** A call that was reported as lost must not arrive when a cut heals, and undo newer writes. */

@@ -4,6 +4,7 @@ import { purposeOf } from "#core/links/builds.ts";
 import type { Link } from "#core/links/network.ts";
 import { Callee } from "#core/routing/calls/callee.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";
+import { IDLE_MS } from "#core/routing/calls/outgoing-calls.ts";
 import { groupDirectory } from "#core/routing/peers/directory.ts";
 import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 import { startPartitioned } from "../../../support/in-process/memory-partitioned.ts";
@@ -13,17 +14,24 @@ import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
 const LEADER = "http://leader";
 const DROPPED = "dropped";
 
-/** By address, where new connections lead instead. Old ones survive. */
+/** By address, where new connections lead instead. Old ones survive, until `muteOld`. */
 function firewall({ network }: VirtualWorld) {
   const rules = new Map<string, string>();
   const dialed: string[] = [];
+  let mutedUpTo = 0;
   const connect = network.connect.bind(network);
   network.stall(DROPPED);
   network.connect = (address, events) => {
-    dialed.push(address);
-    return connect(rules.get(address) ?? address, events);
+    const number = dialed.push(address);
+    return connect(rules.get(address) ?? address, {
+      ...events,
+      message: (message) => number > mutedUpTo && events.message(message),
+    });
   };
-  return { rules, dialed };
+  const muteOld = () => {
+    mutedUpTo = dialed.length;
+  };
+  return { rules, dialed, muteOld };
 }
 
 async function start({ forwards = true, failoverMs = 2_000 } = {}) {
@@ -34,10 +42,11 @@ async function start({ forwards = true, failoverMs = 2_000 } = {}) {
     new Callee({ node, service, clock: node.clock, logger, maxValueBytes: 1_000 });
   }
   const { node, service } = group.follower(0);
+  const forward = linkedForward({ ...group, node, timeoutMs: 2_000 });
   node.reachability.watched = { ...groupDirectory(node), forwards: () => forwards };
   const isReady = () => service.readiness().ready;
   const staysReady = async (ms: number) => !(await group.clock.runUntil(() => !isReady(), ms));
-  return { group, node, service, events, isReady, staysReady, ...firewall(group) };
+  return { group, node, service, forward, events, isReady, staysReady, ...firewall(group) };
 }
 
 describe("a follower that hears its leader", () => {
@@ -45,10 +54,11 @@ describe("a follower that hears its leader", () => {
     ["refused", "http://nobody"],
     ["dropped silently", DROPPED],
     ["answered by another node", "http://follower2"],
-  ])("is not ready while new connections to it are %s, and recovers", async (_, target) => {
-    const { group, service, events, rules, isReady, staysReady } = await start();
+  ])("is not ready while connections to it are %s, and recovers", async (_, target) => {
+    const { group, service, events, rules, isReady, staysReady, muteOld } = await start();
     expect(await staysReady(10_000)).toBe(true);
     rules.set(LEADER, target);
+    muteOld();
     expect(await staysReady(1_900)).toBe(true);
     await group.untilHolds(() => !isReady(), 4_500);
     expect(service.readiness()).toMatchObject({ reason: expect.stringContaining(LEADER) });
@@ -60,9 +70,25 @@ describe("a follower that hears its leader", () => {
     expect(logged).toEqual(["forward.failed", "forward.recovered"]);
   });
 
+  test("finds a firewall that spares its unused link", async () => {
+    const { group, rules, isReady, staysReady } = await start();
+    expect(await staysReady(5_000)).toBe(true);
+    rules.set(LEADER, DROPPED);
+    await group.untilHolds(() => !isReady(), IDLE_MS + 5_000);
+  });
+
+  test("replaces an unused link that has died, before a request needs it", async () => {
+    const { group, forward, staysReady, muteOld } = await start();
+    expect(await staysReady(5_000)).toBe(true);
+    muteOld();
+    expect(await staysReady(6_000)).toBe(true);
+    const sent = forward.read(LEADER, "key", "local");
+    await group.clock.advance(3_000);
+    expect((await sent).kind).toBe("answer");
+  });
+
   test("stays ready while it forwards over a link that has survived", async () => {
-    const { group, node, rules, staysReady } = await start();
-    const forward = linkedForward({ ...group, node, timeoutMs: 2_000 });
+    const { group, forward, rules, staysReady } = await start();
     const read = () => void forward.read(LEADER, "key", "local");
     read();
     group.clock.every(500, read);
@@ -142,7 +168,7 @@ describe("a follower that hears its leader", () => {
   test("makes few dials while all is well", async () => {
     const { group, dialed } = await start();
     await group.clock.advance(60_000);
-    expect(dialed.length).toBeLessThanOrEqual(60 / 3 + 60 / 10);
+    expect(dialed.length).toBeLessThanOrEqual(4);
   });
 });
 
@@ -152,12 +178,13 @@ test("a worker names each one that it can't dial, and is not ready if that is al
   const { node, service, directory } = first!;
   node.reachability.watched = { addresses: () => directory.addresses(), forwards: () => true };
   const [second, third] = others.map((one) => one.node.settings.address);
-  const { rules } = firewall(cluster);
+  const { rules, muteOld } = firewall(cluster);
   rules.set(second!, DROPPED);
   await cluster.clock.advance(10_000);
   expect(service.partitioned.status().unreachable).toEqual({ [second!]: "no response" });
   expect(service.readiness().ready).toBe(true);
   rules.set(third!, DROPPED);
+  muteOld();
   await cluster.untilHolds(() => !service.readiness().ready, 10_000);
   rules.clear();
   await cluster.untilHolds(() => service.readiness().ready, 1_500);
