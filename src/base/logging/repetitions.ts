@@ -4,6 +4,7 @@
  * epoch or reason therefore gets a line of its own at once.
  */
 import type { Cancel, Clock } from "../clock.ts";
+import { isoTime } from "../words.ts";
 import { CLUSTER_EVENTS, type LogEvent } from "./log-events.ts";
 import type { LogLine } from "./recent-events.ts";
 
@@ -86,7 +87,7 @@ export class Repetitions {
     this.#cancelFlush = undefined;
     for (const [key, seen] of [...this.#seen].filter(([, { repeats }]) => repeats > 0)) {
       const { line, repeats } = seen;
-      const lastAt = new Date(seen.lastAtMs).toISOString();
+      const lastAt = isoTime(seen.lastAtMs);
       seen.repeats = 0;
       this.#renew(key, seen);
       this.#write({ ...line, fields: { ...line.fields, repeats, lastAt } }, key);

@@ -37,10 +37,6 @@ export class Acceptor {
   leaderAddress: string | null = null;
   readonly #state: AcceptorHost;
   readonly #roles: Roles;
-  /**
-   * Links that already caused a log message, so that a peer that repeats itself cannot flood the
-   * log.
-   */
   /** The messages that the leader has sent in this turn. */
   #inbox: { readonly link: Link; readonly message: FlowMessage }[] = [];
 

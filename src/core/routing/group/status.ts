@@ -106,8 +106,9 @@ export function readinessOf(node: Node): Readiness {
 function whyNoLeader(node: Node): Explanation {
   if (node.notMember !== undefined) return node.notMember;
   const [refused] = Object.entries(node.refusals.recent);
-  if (refused)
+  if (refused !== undefined) {
     return { reason: `This node has no leader, and can't link to ${refused.join(": ")}.` };
+  }
   const { waitsFor } = node.group;
   if (waitsFor === undefined) return whyLeaderless(node.asFollower());
   const { missing, leader } = waitsFor.details;

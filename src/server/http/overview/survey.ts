@@ -80,8 +80,9 @@ export class Survey {
       const response = await this.#proxy(request, nodeAt(address, "The node"), "status?data=false");
       // Among themselves, nodes write addresses with http:// even if they use TLS.
       const body = JSON.parse((await response.text()).replaceAll("https://", "http://"));
-      if (response.ok && typeof body.role === "string")
+      if (response.ok && typeof body.role === "string") {
         return { status: askedSince(startMs, body) };
+      }
       const unavailable = body.error === "controller_unavailable" ? body.message : undefined;
       return { isLoading: body.loading !== undefined, unavailable };
     } catch {
