@@ -79,7 +79,12 @@ export class PeerLink implements LinkSubscriber {
 
   /** Whether the link is up. `peerUp` has been called, or will be in this turn. */
   get connected(): boolean {
-    return this.#pooled?.connection.connected === true && !this.#suspended;
+    return this.isReachable && !this.#suspended;
+  }
+
+  /** Whether the connection is up, even if this group is restarting its link. */
+  get isReachable(): boolean {
+    return this.#pooled?.connection.connected === true;
   }
 
   /** How many of the bytes that all groups sent to the peer are unconfirmed. */

@@ -24,6 +24,7 @@ import type {
 import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 import { withKeptData } from "../../contracts/protocol/replica-state.ts";
 import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/formats/epoch.ts";
+import type { Link } from "../../links/network.ts";
 import { ADVANCING_MS, type Member, type PeerLink } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import { assertRule } from "../assert-rule.ts";
@@ -119,6 +120,7 @@ export class Candidate {
 
   /** Whether pages are arriving, or a large message ahead of an awaited answer is. */
   get isAdvancing(): boolean {
+    if (this.#phase === "pre-vote") return this.#preVote.awaitsTransfer;
     const isFetching = this.#nowMs - this.#fetchedAtMs < ADVANCING_MS;
     return this.voting && (isFetching || this.#awaited.some((peer) => peer.isDelayed));
   }
@@ -155,6 +157,11 @@ export class Candidate {
         if (delayMs < HURRY_LAST_MS) this.hurry(2 * delayMs);
       }
     });
+  }
+
+  /** See PreVote. */
+  delayed(link: Link): void {
+    this.#preVote.delayed(link);
   }
 
   /** Ends the campaign; later messages are ignored. */

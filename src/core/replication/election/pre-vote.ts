@@ -11,12 +11,15 @@ import type { GroupIdentity } from "../../contracts/protocol/group-record.ts";
 import type { StateMessage } from "../../contracts/protocol/messages.ts";
 import { hasData } from "../../contracts/protocol/replica-state.ts";
 import { isVoter } from "../../entries/group/membership.ts";
+import type { Link } from "../../links/network.ts";
+import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
+import { ADVANCING_MS, type PeerLink } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import { givesWay } from "../founding.ts";
 import { HANDOVER_MS, slowDiskAllowanceMs } from "../leader/handover.ts";
 import { notEnoughReplicas } from "../leader/refusals.ts";
 import { inPlace } from "../members.ts";
-import { type AssignedElection, type Campaign, copyOf } from "./campaign.ts";
+import { type Campaign, copyOf } from "./campaign.ts";
 import { Deferral } from "./deferral.ts";
 import type { GroupView } from "./hosts.ts";
 import {
@@ -70,6 +73,8 @@ export class PreVote {
   readonly #startedMs: number;
   readonly #answers = new Map<number, StateMessage>();
   readonly #deferral: Readonly<Deferral> = new Deferral();
+  /** When a large message from the previous leader last advanced. */
+  #leaderSentAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: PreVoteOptions) {
     this.#options = options;
@@ -90,6 +95,24 @@ export class PreVote {
       [...this.#answers.values()].map(({ promised }) => promised),
       0,
     );
+  }
+
+  /** Whether writes of the previous leader are still arriving. A fetch would begin them again. */
+  get awaitsTransfer(): boolean {
+    const { options, follower, holding } = this.#options.state;
+    const peer = this.#lastLeader;
+    if (peer === undefined || follower.leadership === undefined) return false;
+    const answer = this.#answers.get(peer.slot);
+    const isBehind = answer === undefined || answer.voteState.watermark > holding.watermark;
+    return isBehind && options.clock.nowMs() - this.#leaderSentAtMs < ADVANCING_MS;
+  }
+
+  /** Called when a large message has advanced on this link. */
+  delayed(link: Link): void {
+    const { options, follower } = this.#options.state;
+    // A leader that gets no `preVote` might send new writes forever. The dial takes some time.
+    const isAsked = this.#lastLeader?.isReachable || this.#elapsedMs < SILENCE_MAX_MS;
+    if (isAsked && follower.leadership?.link === link) this.#leaderSentAtMs = options.clock.nowMs();
   }
 
   /** Sends `preVote` to this peer, which replies with `state`. */
@@ -153,7 +176,7 @@ export class PreVote {
     // A rolled-back node knows its group, and must never create a new one.
     const isEmpty = state.empty && !state.rolledBack;
     if (assigned !== undefined && !isEmpty) {
-      return this.#waitsForLastLeader(assigned) ? undefined : { step: "vote" };
+      return this.#waitsForLastLeader ? undefined : { step: "vote" };
     }
     if (campaign.automatic === true && !isEmpty) {
       return this.#decideAutomatic();
@@ -219,13 +242,19 @@ export class PreVote {
     return slots.filter((slot) => slot !== own && !this.#answers.has(slot));
   }
 
+  /** The link to the previous leader, if this node is an assigned primary. */
+  get #lastLeader(): PeerLink | undefined {
+    const { campaign, links } = this.#options;
+    return links.peers.find(({ address }) => address === campaign.assigned?.lastLeader);
+  }
+
   /** Whether the previous leader may still be committing its pending writes. */
-  #waitsForLastLeader({ lastLeader }: AssignedElection): boolean {
-    const { members } = this.#options.campaign;
-    const slot = members.find(({ address }) => address === lastLeader)?.slot;
-    const disk = this.#options.state.options.dialerDisk(lastLeader ?? "");
+  get #waitsForLastLeader(): boolean {
+    const peer = this.#lastLeader;
+    if (peer === undefined) return false;
+    const disk = this.#options.state.options.dialerDisk(peer.address);
     const waitMs = LAST_LEADER_MS + slowDiskAllowanceMs(disk);
-    return slot !== undefined && !this.#answers.has(slot) && this.#elapsedMs < waitMs;
+    return this.awaitsTransfer || (!this.#answers.has(peer.slot) && this.#elapsedMs < waitMs);
   }
 
   /** Decides for an empty node, based on what the other members have stored. */

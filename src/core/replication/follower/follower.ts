@@ -540,6 +540,8 @@ export class Follower {
         target.jumped = target.pagedTo <= target.watermark.value;
         if (target.jumped && target === this.#own.target) {
           this.#own.caughtUp();
+        } else if (target.jumped && target instanceof Overlay) {
+          target.paged();
         }
       }
     }

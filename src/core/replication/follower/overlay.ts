@@ -7,12 +7,13 @@
  * later leader has those writes. Above the commit watermark it may hold writes that no leader
  * knows. The follower therefore receives all of the leader's entries above that watermark and asks
  * about each of its own keys above it. The leader replies with its version of the key, even an
- * older one, or reports that it has none.
+ * older one, or reports that it has none. A key that the pages have brought needs no reply.
  */
 
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Compared, Comparison } from "../../contracts/protocol/replica-state.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
+import { entrySizeOf } from "../../entries/formats/packed-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Holding } from "../holding.ts";
 import type { Room } from "./room.ts";
@@ -20,6 +21,8 @@ import { type Jump, type ReceivingState, Watermark } from "./watermark.ts";
 
 /** The number of keys per comparison, which limits the size of the request and the reply. */
 const KEYS_AT_ONCE = 500;
+/** The pages bring most divergent entries again. Above this size, no reply should repeat them. */
+const REPEATED_BYTES_MAX = 64 * 1024;
 
 interface OverlayLimits extends Pick<Room, "divergentBytes"> {
   /** See Follower.ledBy. */
@@ -44,8 +47,11 @@ export class Overlay implements ReceivingState {
   /** Whether the leader may lack committed writes, which only this overlay's entries can show. */
   readonly mayShowLoss: boolean;
   /** The follower's own keys that may be uncommitted, and so may differ from the leader's. */
-  readonly #divergent: readonly string[];
   readonly #isDivergent: ReadonlySet<string>;
+  /** Those of them that it asks about. */
+  #divergent: readonly string[];
+  /** Whether it asks only after the pages, and only about the keys that they have not brought. */
+  #awaitsPages: boolean;
   /** Whether the leader has everything that the follower considers committed. */
   readonly #continues: boolean;
   readonly #absent = new Set<string>();
@@ -71,6 +77,8 @@ export class Overlay implements ReceivingState {
     this.hopeless = base.replica.firstAbove(end) !== undefined;
     this.#divergent = this.hopeless ? [] : above.map(({ key }) => key);
     this.#isDivergent = new Set(this.#divergent);
+    const bytes = above.reduce((sum, entry) => sum + entrySizeOf(entry), 0);
+    this.#awaitsPages = bytes > REPEATED_BYTES_MAX;
   }
 
   /**
@@ -87,13 +95,20 @@ export class Overlay implements ReceivingState {
     return this.jumped && isAnswered && this.watermark.value >= this.#needs;
   }
 
+  /** Called when all pages have arrived. */
+  paged(): void {
+    if (!this.#awaitsPages) return;
+    this.#awaitsPages = false;
+    this.#divergent = this.#divergent.filter((key) => this.replica.sequenceOf(key) === 0);
+  }
+
   reconnected(): void {
     this.#asked = this.#answered;
   }
 
   takeComparison(): Comparison | undefined {
     const from = this.#answered;
-    if (this.#asked > from || from === this.#divergent.length) {
+    if (this.#awaitsPages || this.#asked > from || from === this.#divergent.length) {
       return undefined;
     }
     const keys = this.#divergent.slice(from, from + KEYS_AT_ONCE);

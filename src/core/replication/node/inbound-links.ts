@@ -92,7 +92,10 @@ export class InboundLinks {
         for (const group of groups.values()) group.roles.peerWorks(link);
       }
       if (inbound.hasTransferred) {
-        for (const group of groups.values()) group.barriers.delayed(link);
+        for (const { barriers, roles } of groups.values()) {
+          barriers.delayed(link);
+          roles.candidate?.delayed(link);
+        }
       }
       inbound.hasTransferred = false;
     }

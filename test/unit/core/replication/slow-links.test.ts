@@ -109,6 +109,25 @@ describe("an election", () => {
     await expect(group.outcome(promoted, LONG_MS)).rejects.toMatchObject({ code: "unsafe" });
   });
 
+  test("sends an uncommitted value once more to a follower that holds it", async () => {
+    const group = new SlowGroup({ failoverMs: 1_000 });
+    // The followers never learn that the value is committed.
+    let isMuted = false;
+    rewriteMessages(group.network, (it) => (isMuted && it.type === "acknowledge" ? [] : [it]));
+    await group.start();
+    isMuted = true;
+    group.write("large", textOf(LARGE_BYTES)).catch(() => {});
+    await group.clock.advance(10);
+    group.leader.stop();
+    isMuted = false;
+    const lines = group.followers.map((follower) => group.slowDown(follower));
+    const opens = () => group.followers.some(({ node }) => node.group.leader?.open);
+    await group.untilHolds(opens, LONG_MS);
+    await group.clock.advance(30_000);
+    const bytes = lines.reduce((sum, line) => sum + line.inward.bytes + line.outward.bytes, 0);
+    expect(bytes / LARGE_BYTES).toBeWithin(1, 1.1);
+  });
+
   test("gives up on a source that freezes in the middle", async () => {
     const group = new SlowGroup();
     await group.loseLeaderWith(1, LARGE_BYTES);

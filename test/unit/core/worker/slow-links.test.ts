@@ -15,8 +15,8 @@ const BYTES = 4_000_000;
 const LARGE = JSON.stringify("v".repeat(BYTES));
 const LONG_MS = 300_000;
 
-function slowDown(cluster: MemoryPartitioned, { address }: WorkerPlace): VirtualLine {
-  const line = new VirtualLine(cluster.clock, MBIT);
+function slowDown(cluster: MemoryPartitioned, { address }: WorkerPlace, mbits = 1): VirtualLine {
+  const line = new VirtualLine(cluster.clock, mbits * MBIT);
   cluster.virtualLines.set(address, line);
   cluster.network.cut(address);
   return line;
@@ -50,6 +50,54 @@ test("the controller keeps a primary that is fetching a large value", async () =
     fetches += Math.round(line.outward.bytes / BYTES);
   }
   expect(fetches).toBe(1);
+});
+
+/** The primary begins to leave while a value crosses to both followers, at these speeds. */
+async function leaveDuringWrite(mbits: readonly number[]) {
+  const cluster = await startPartitioned({ workers: 3, partitions: 1 });
+  await cluster.clock.advance(3_000);
+  const primary = cluster.primaryOf("large");
+  const others = cluster.workers.filter((place) => place !== primary);
+  const lines = others.map((place, at) => slowDown(cluster, place, mbits[at]));
+  const back = slowDown(cluster, primary);
+  await cluster.clock.advance(5_000);
+  const generation = generationOf(cluster, 0);
+  putAt(primary.service, "large", LARGE).catch(() => {});
+  await cluster.clock.advance(10_000);
+  void primary.worker.leave(LONG_MS);
+  await cluster.untilHolds(() => generationOf(cluster, 0) > generation);
+  const successor = cluster.place(cluster.controllerSays("large") ?? "");
+  const line = lines[others.indexOf(successor)] as VirtualLine;
+  return { cluster, primary, successor, line, back, generation };
+}
+
+// In one case the value is committed, and the primary replies, before the successor has all of it.
+test.each([
+  [1, 1.3],
+  [1.3, 1],
+])("a successor waits for a value that is crossing at %d and %d Mbit/s", async (one, other) => {
+  const { cluster, successor, line, back, generation } = await leaveDuringWrite([one, other]);
+  const opens = () => successor.worker.node.groups.get(0)?.leader?.open === true;
+  await cluster.untilHolds(opens, LONG_MS);
+  expect((await successor.service.readLocal("large"))?.value?.length).toBe(LARGE.length);
+  expect(generationOf(cluster, 0)).toBe(generation + 1);
+  const bytes = line.inward.bytes + back.inward.bytes + back.outward.bytes;
+  expect(bytes / BYTES).toBeWithin(1, 1.1);
+});
+
+test("a successor stops waiting when the value stops advancing", async () => {
+  const { cluster, primary, successor } = await leaveDuringWrite([1, 1]);
+  const group = successor.worker.node.groups.get(0);
+  await cluster.clock.advance(8_000);
+  expect([group?.role, group?.voting]).toEqual(["candidate", false]);
+  primary.stop();
+  await cluster.untilHolds(() => group?.leader?.open === true, 2_000);
+});
+
+test("a successor does not wait for a primary that it can't dial", async () => {
+  const { cluster, primary, successor } = await leaveDuringWrite([1, 1]);
+  primary.refuseLinks();
+  await cluster.untilHolds(() => successor.worker.node.groups.get(0)?.leader?.open === true, 6_000);
 });
 
 test("a partition joins its follower once, behind the large value of another", async () => {
