@@ -64,6 +64,23 @@ describe.each(SETTINGS)("$bytes bytes at $mbits Mbit/s in a $kind, TLS $isSecure
     TEST_MS,
   );
 
+  test(
+    "a subscriber keeps its keyspace notifications behind a message from the leader",
+    async () => {
+      const [leader, , receiver] = await start(setting);
+      await untilReplies(leader, "CONFIG SET notify-keyspace-events Kx", OK);
+      using subscriber = connectTo(receiver);
+      await subscriber.ask("SUBSCRIBE __keyspace@0__:key");
+      // By then the leader has reported that it sends events, so its silence counts.
+      await ask(leader, "SET key 1 PX 1000");
+      expect(await subscriber.reply()).toEndWith(bulk("expired"));
+      using wire = connectTo(leader);
+      await wire.oneByOne([["PUBLISH", "news", value], "SET key 2 PX 1"]);
+      expect(await subscriber.reply()).toEndWith(bulk("expired"));
+    },
+    TEST_MS,
+  );
+
   // At 100 Mbit/s, the value has arrived before a node could be frozen reliably.
   test.if(setting.mbits < 100).each(["leader", "follower"])(
     "a %s that freezes in the middle is noticed before the rest could have arrived",

@@ -69,7 +69,8 @@ export interface Peers {
     payload: readonly string[],
     options?: AskOptions,
   ): Promise<(readonly string[])[]>;
-  serve(topic: Topic, handler: TopicHandler): void;
+  /** `delayed` is called while a large message arrives, which the sender's later ones wait for. */
+  serve(topic: Topic, handler: TopicHandler, delayed?: (from: string) => void): void;
   /**
    * Undefined unless messages are piling up for a node that responds. A sender of many should then
    * wait for the promise, because messages are dropped at some point.

@@ -20,6 +20,8 @@ export interface IncomingLinkOptions extends Pick<LinkParts, "directory" | "cloc
   /** Called when the sender has been accepted, before its first message. */
   admitted(): void;
   handle(message: Message): PeerAnswer["payload"];
+  /** Called when a large message has advanced. */
+  delayed(): void;
   /** Called when a piece of a large batch has arrived. */
   held(): void;
   closed(): void;
@@ -81,6 +83,7 @@ export class IncomingLink implements LinkEvents {
 
   transferring(): void {
     this.#active = true;
+    this.#options.delayed();
   }
 
   close(reason: string): void {

@@ -37,6 +37,7 @@ export class Mesh implements Peers {
   readonly #options: MeshOptions;
   readonly #parts: DestinationParts;
   readonly #handlers = new Map<Topic, TopicHandler>();
+  readonly #onDelay: ((from: string) => void)[] = [];
   readonly #destinations = new Map<string, Destination>();
   readonly #incoming = new Set<IncomingLink>();
   /** Whether `#destinations` has been compared with the directory in this turn. */
@@ -154,8 +155,9 @@ export class Mesh implements Peers {
     return answers;
   }
 
-  serve(topic: Topic, handler: TopicHandler): void {
+  serve(topic: Topic, handler: TopicHandler, delayed?: (from: string) => void): void {
     this.#handlers.set(topic, handler);
+    if (delayed !== undefined) this.#onDelay.push(delayed);
   }
 
   room(): Promise<void> | undefined {
@@ -217,6 +219,9 @@ export class Mesh implements Peers {
         this.#destinations.get(address)?.dialedBy(instance);
       },
       handle: (message) => this.#handle(message, instance),
+      delayed: () => {
+        for (const notify of this.#onDelay) notify(instance);
+      },
       held: () => {
         const isFull = holdTooMuch(this.#incoming, this.#parts.bytesMax);
         if (isFull) incoming.close("too many large messages are arriving at once");

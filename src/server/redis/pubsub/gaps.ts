@@ -52,6 +52,11 @@ export class Gaps {
     this.#heard(from).count += 1;
   }
 
+  /** Its reports wait behind a large message. They will show whether anything was lost. */
+  delayed(from: string): void {
+    if (this.#senders.has(from)) this.#heard(from);
+  }
+
   reported(from: string, { count, quietMs, positions }: EventReport): void {
     const sender = this.#heard(from);
     const uptimeMs = this.#parts.uptimeMs();

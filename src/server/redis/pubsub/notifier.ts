@@ -53,7 +53,11 @@ export class Notifier implements EventSink {
     this.#parts = parts;
     this.#gaps = new Gaps({ ...parts, uptimeMs: () => clock.nowMs() - startedAtMs });
     this.defaultFlags = parts.notifyKeyspaceEvents ?? "";
-    peers.serve("keyspace", (payload, from) => void this.#deliver(payload, from));
+    peers.serve(
+      "keyspace",
+      (payload, from) => void this.#deliver(payload, from),
+      (from) => this.#gaps.delayed(from),
+    );
   }
 
   get localFlags(): string {
