@@ -40,6 +40,8 @@ export function playLargeValue<M extends NodeMachine>(
   if (!chance(random, SHARE) || 2 * delayMs * (0.5 + spread) > DELAY_MS_MAX) return;
   const leader = machines.find((machine) => groupOf(machine)?.leader);
   if (leader === undefined || world.violation) return;
+  // A promotion that an operator asked for during the faults may still be decided.
+  const hasCandidate = machines.some((machine) => groupOf(machine)?.role === "candidate");
   const spare = machines.filter(
     (one) => groupOf(one)?.follower.leadership && parts.canDoWithout(one),
   );
@@ -69,7 +71,7 @@ export function playLargeValue<M extends NodeMachine>(
   world.runUntil(isAnswered, world.clientTimeoutMs);
   parts.recover();
   network.bandwidth.weigh = undefined;
-  if (way === "election") return;
+  if (way === "election" || hasCandidate) return;
   const followers = machines.filter((machine) => machine !== leader && groupOf(machine)).length;
   if (groupOf(leader)?.leader?.epoch !== epoch) {
     world.broken("large", `${leader.id} lost its leadership during a ${way} on slow links`);

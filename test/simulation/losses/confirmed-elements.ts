@@ -118,7 +118,11 @@ function findMissing(shown: Stored | undefined, course: readonly (Stored | undef
   const inner = isOrdered
     ? kept.slice(inChunk(kept), kept.length - inChunk(kept.toReversed()))
     : kept;
-  const required = [...inner, ...primaryOf(confirmed.records).filter(stays)];
+  const shrunk = isOrdered ? leftByShrunkChunks(course) : new Set<string>();
+  const required = [
+    ...inner.filter(({ name }) => !shrunk.has(name)),
+    ...primaryOf(confirmed.records).filter(stays),
+  ];
   const names = shown === undefined ? [] : namesOf(shown);
   const missing = required.map((it) => nameOf(type, it)).filter((name) => !names.includes(name));
   if (missing.length > 0) {
@@ -128,6 +132,23 @@ function findMissing(shown: Stored | undefined, course: readonly (Stored | undef
   const ranks = kept.map((it) => names.indexOf(nameOf(type, it))).filter((rank) => rank >= 0);
   const isShuffled = isOrdered && ranks.some((rank, at) => rank < (ranks[at - 1] ?? 0));
   return isShuffled ? "has its confirmed elements in another order" : undefined;
+}
+
+/**
+ * The positions that a chunk has covered, and that a later chunk with the same name no longer does.
+ * That one overwrites it, so they are lost unless their new chunk has arrived too. The repair's
+ * DESIGN.md names this limit.
+ */
+function leftByShrunkChunks(course: readonly Stored[]): Set<string> {
+  const covered = new Map<string, readonly string[]>();
+  const left = new Set<string>();
+  for (const entry of course.flatMap(({ entries }) => entries)) {
+    const names = membersIn(entry).map(({ name }) => name);
+    const last = names.at(-1) as string;
+    for (const name of covered.get(entry.name) ?? []) if (name > last) left.add(name);
+    covered.set(entry.name, names);
+  }
+  return left;
 }
 
 function findZeroed(shown: Stored, course: readonly Stored[]): string | undefined {
