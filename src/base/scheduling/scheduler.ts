@@ -7,6 +7,7 @@
  * node *holds* them back for a failover.
  */
 import type { Clock, StopSignal } from "../clock.ts";
+import { Pacer } from "./pacer.ts";
 import { SLICE_MS, TimeSlice } from "./time-slice.ts";
 
 type SchedulerClock = Pick<Clock, "nowMs" | "endOfTurn" | "after">;
@@ -80,6 +81,8 @@ export function claimOf({ sinceMs, usedMs }: SchedulerWait, nowMs: number): numb
 }
 
 export class Scheduler {
+  /** Runs the background work in the time that the jobs leave. */
+  readonly pacer: Pacer;
   /** Called after each turn that has used up its slice, with the time that it took. */
   onBusyTurn: ((spentMs: number) => void) | undefined;
   /** Whether no slow job may start, given the time that the last one took. */
@@ -100,6 +103,7 @@ export class Scheduler {
 
   constructor(clock: SchedulerClock) {
     this.#clock = clock;
+    this.pacer = new Pacer(clock);
   }
 
   /** Whether the jobs that may be slow have to wait. */
@@ -111,7 +115,7 @@ export class Scheduler {
     return this.#clock.nowMs();
   }
 
-  /** Starts the first slice of work that can yield, and that ends with the request of `signal`. */
+  /** Starts the first slice of a job that can yield, and that ends with the request of `signal`. */
   slice(signal: StopSignal, lengthMs?: number): TimeSlice {
     return new TimeSlice(this, signal, lengthMs);
   }
@@ -165,6 +169,7 @@ export class Scheduler {
 
   /** Whether this turn's slice has time left. */
   hasTime(nowMs = this.#clock.nowMs()): boolean {
+    this.pacer.served(nowMs);
     if (this.#hold?.isTotal) return false;
     if (this.#endsAtMs !== undefined) {
       return nowMs < this.#endsAtMs && this.#unchargedJobs < UNCHARGED_JOBS_MAX;
@@ -226,6 +231,7 @@ export class Scheduler {
   readonly #runOldest = (): void => {
     const oldest = this.#yielded.shift();
     if (this.#yielded.length > 0) this.#clock.endOfTurn(this.#runOldest);
+    this.pacer.served(this.#clock.nowMs());
     oldest?.();
   };
 

@@ -8,7 +8,8 @@ import type { StopSignal } from "../clock.ts";
 
 export interface SliceSource {
   nowMs(): number;
-  inOwnTurn(run: () => void): void;
+  /** Calls `run` in a later turn. A source may set the end of the slice that begins then. */
+  inOwnTurn(run: (endsAtMs?: number) => void): void;
 }
 
 /**
@@ -39,11 +40,11 @@ export class TimeSlice {
     return this.#source.nowMs() >= this.#endsAtMs;
   }
 
-  /** Resolves when the next slice starts (see `Scheduler.inOwnTurn`), or rejects once stopped. */
+  /** Resolves when the next slice starts, or rejects once stopped. */
   next(): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#source.inOwnTurn(() => {
-        this.#endsAtMs = this.#source.nowMs() + this.#lengthMs;
+      this.#source.inOwnTurn((endsAtMs) => {
+        this.#endsAtMs = endsAtMs ?? this.#source.nowMs() + this.#lengthMs;
         try {
           this.#signal.throwIfAborted();
           resolve();

@@ -127,14 +127,16 @@ class LeaderEngine implements Engine {
 
   committed(): void {
     this.#parts.events.committed();
+    this.#expiry.committed();
+    this.#parts.cleanup.committed();
     if (this.#blocked.length + this.#parts.waiters.ready.size > 0) this.#advance();
     this.#parts.guard.retry();
   }
 
   tick(): void {
     this.#parts.receipts.release();
-    this.#expiry.sweep();
-    this.#parts.cleanup.step();
+    this.#expiry.tick();
+    this.#parts.cleanup.tick();
     // The request for which a key is held may have timed out.
     if (this.#parts.waiters.ready.size > 0) this.#advance();
     this.#parts.guard.retry();

@@ -8,77 +8,124 @@ import type { Cancel } from "#base/clock.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import { idOfMember, isMemberKey } from "../entries/collections/member-entry.ts";
 import type { Write } from "../entries/formats/entry.ts";
-import { Quota, STEP_ENTRIES } from "../entries/quota.ts";
+import { STEP_ENTRIES } from "../entries/quota.ts";
 import type { BatchParts } from "./batch.ts";
 import { RecordExpiry } from "./once/record-expiry.ts";
+import { PacedWrites } from "./paced-writes.ts";
 import type { Request } from "./request.ts";
 import { Hash } from "./types/hashes.ts";
 
-/** How many keys one sweep deletes unless clients write more, which takes about 20 ms. */
-const REMOVED_AT_ONCE = 2_000;
-/** A hash takes longer, so to gain on the clients, such sweeps get more frequent and not larger. */
-const HASHES_AT_ONCE = 660;
-/** Delay before the next sweep if more keys have expired. */
-const NEXT_AFTER_MS = 20;
+/** While keys fall due, sweeps start this often. They go on for a while after the last key. */
+const SWEEPS = { everyMs: 75, lastMs: 1_000 };
+/** Keys that fall due within this time must not wait for the next tick. */
+const LOOKS_AHEAD_MS = 500;
+/** If this many of the soonest keys can't be deleted yet, the others wait for the next sweep. */
+const SKIPPED_MAX = 2_000;
+/** A hash costs more than a key. But it can change only once in each commit, so it loses more. */
+const FIELD_PORTIONS = { ofMany: 1 / 2, ofOne: 8 };
 
 export class Expiry {
   readonly #parts: BatchParts;
   readonly #records: RecordExpiry;
   readonly #submit: (request: Request) => void;
+  readonly #writes: PacedWrites;
   /** The hashes whose removal of fields has not run yet. */
   readonly #waiting = new Set<string>();
-  readonly #quota = new Quota();
+  #sweepsUntilMs = Number.NEGATIVE_INFINITY;
   #cancelNext: Cancel | undefined;
 
   constructor(parts: BatchParts, submit: (request: Request) => void) {
     this.#parts = parts;
     this.#records = new RecordExpiry(parts);
     this.#submit = submit;
+    this.#writes = new PacedWrites(parts.leader, {
+      portion: (limit) =>
+        this.#deleteRecords(limit) + this.#deleteKeys(limit) + this.#deleteFields(limit),
+    });
   }
 
   /** Called periodically. */
-  sweep(): void {
+  tick(): void {
     const { leader, clock } = this.#parts;
     const { replica } = leader;
-    if (!replica.hasExpiringKeys || leader.refusal !== undefined) {
-      return;
-    }
+    if (!replica.hasExpiringKeys || leader.refusal !== undefined) return;
     const clockMs = leader.clockMs();
-    const limit = Math.max(REMOVED_AT_ONCE, this.#quota.take(replica));
-    // Records share a batch. Each takes a request, and far fewer than this run between two sweeps.
-    const records = this.#tombstonesFor(this.#records.due(Math.min(limit, STEP_ENTRIES)));
-    const keys = this.#tombstonesFor(replica.expiredKeys(clockMs, limit));
     // An old clock only makes records live longer, so they let an idle group stay idle.
     const hasTtls = replica.expiringKeys > 0 || replica.hasExpiringFields;
-    if (records.length > 0) this.#records.delete(records);
-    else if (hasTtls && clock.isDue(clockMs)) leader.propose([clock.store()], undefined);
-    for (const tombstone of keys) {
-      leader.propose([tombstone], undefined);
-    }
-    leader.memory.expired(keys.length);
-    this.#parts.events.removed("x expired", keys);
-    this.#parts.waiters.written(keys);
-    const fields = replica.expiredFields(clockMs, limit);
-    // The fields of a deleted hash have no owner, and are left to the cleanup.
-    const hashOf = (key: string) =>
-      isMemberKey(key) ? replica.collections.ownerOf(idOfMember(key)) : key;
-    const hashes = [...Map.groupBy(fields, hashOf)];
-    for (const [key, entries] of hashes.slice(0, HASHES_AT_ONCE)) {
-      if (key !== undefined && !this.#waiting.has(key)) this.#removeFields(key, entries);
-    }
-    const isCut = hashes.length > HASHES_AT_ONCE;
-    if (isCut || records.length + keys.length + fields.length >= REMOVED_AT_ONCE) {
-      this.#quota.carryOver();
-      const mustHurry = isCut && limit > REMOVED_AT_ONCE;
-      this.#cancelNext ??= leader.after(mustHurry ? 1 : NEXT_AFTER_MS, () => {
-        this.#cancelNext = undefined;
-        this.sweep();
-      });
-    }
+    if (hasTtls && clock.isDue(clockMs)) leader.propose([clock.store()], undefined);
+    const soonMs = clockMs + LOOKS_AHEAD_MS;
+    const soon = [...replica.expiredKeys(soonMs, 1), ...replica.expiredFields(soonMs, 1)];
+    if (soon.length > 0) this.#keepSweeping();
+    if (soon.length + this.#records.due(1).length > 0) this.#writes.wake();
+  }
+
+  committed(): void {
+    this.#writes.committed();
   }
 
   stop(): void {
+    this.#writes.hasEnded = true;
     this.#cancelNext?.();
+  }
+
+  #keepSweeping(): void {
+    const { leader } = this.#parts;
+    this.#sweepsUntilMs = leader.monotonicMs() + SWEEPS.lastMs;
+    this.#cancelNext ??= leader.after(SWEEPS.everyMs, this.#sweep);
+  }
+
+  readonly #sweep = (): void => {
+    const { leader } = this.#parts;
+    const goesOn = leader.monotonicMs() < this.#sweepsUntilMs;
+    this.#cancelNext = goesOn ? leader.after(SWEEPS.everyMs, this.#sweep) : undefined;
+    this.#writes.wake();
+  };
+
+  #deleteRecords(limit: number): number {
+    const keys = soonest((count) => this.#records.due(count), this.#isFree, limit);
+    if (keys.length > 0) this.#records.delete(keys.map(tombstoneOf));
+    return keys.length;
+  }
+
+  #deleteKeys(limit: number): number {
+    const { leader, events, waiters } = this.#parts;
+    const due = (count: number) => leader.replica.expiredKeys(leader.clockMs(), count);
+    const tombstones = soonest(due, this.#isFree, limit).map(tombstoneOf);
+    if (tombstones.length === 0) return 0;
+    for (const tombstone of tombstones) leader.propose([tombstone], undefined);
+    leader.memory.expired(tombstones.length);
+    events.removed("x expired", tombstones);
+    waiters.written(tombstones);
+    this.#keepSweeping();
+    return tombstones.length;
+  }
+
+  #deleteFields(limit: number): number {
+    if (!this.#parts.leader.replica.hasExpiringFields) return 0;
+    let hashes = this.#expiredFields(Math.ceil(FIELD_PORTIONS.ofMany * limit));
+    if (hashes.size === 0) return 0;
+    if (hashes.size === 1) {
+      const more = this.#expiredFields(Math.min(FIELD_PORTIONS.ofOne * limit, STEP_ENTRIES));
+      hashes = new Map(more.entries().take(1));
+    }
+    for (const [key, entries] of hashes) this.#removeFields(key, entries);
+    this.#keepSweeping();
+    return hashes.values().reduce((sum, { length }) => sum + length, 0);
+  }
+
+  /** Returns the keys of their entries, by hash. */
+  #expiredFields(limit: number): Map<string, string[]> {
+    const { leader } = this.#parts;
+    const { replica } = leader;
+    const hashOf = (key: string) =>
+      isMemberKey(key) ? replica.collections.ownerOf(idOfMember(key)) : key;
+    const isFree = (key: string) => {
+      const hash = hashOf(key);
+      // The fields of a deleted hash have no owner, and are left to the cleanup.
+      return hash !== undefined && !this.#waiting.has(hash);
+    };
+    const due = (count: number) => replica.expiredFields(leader.clockMs(), count);
+    return Map.groupBy(soonest(due, isFree, limit), (key) => hashOf(key) as string);
   }
 
   /** It waits for the key. If it skipped a busy hash, that could grow without end. */
@@ -93,6 +140,8 @@ export class Expiry {
       isPlain: () => false,
       evaluate: (view) => {
         this.#waiting.delete(key);
+        // The hash may have more.
+        this.#writes.wake();
         view.checked.reset(key);
         if (view.live(view.outline(key))?.type !== "hash") return;
         view.work.unheld(() => new Hash(view, key).deleteExpired(entries), Infinity);
@@ -104,10 +153,27 @@ export class Expiry {
     });
   }
 
-  #tombstonesFor(keys: readonly string[]): Write[] {
+  readonly #isFree = (key: string): boolean => {
     const { leader, queues } = this.#parts;
-    return keys
-      .filter((key) => leader.isCommitted(leader.replica.sequenceOf(key)) && !queues.has(key))
-      .map((key) => ({ key, value: undefined }));
+    return leader.isCommitted(leader.replica.sequenceOf(key)) && !queues.has(key);
+  };
+}
+
+/** Up to `limit` of the keys that are due and free. It looks further only if the first are not. */
+function soonest(
+  due: (count: number) => readonly string[],
+  isFree: (key: string) => boolean,
+  limit: number,
+): string[] {
+  const countMax = limit + SKIPPED_MAX;
+  for (let count = limit; ; count = Math.min(8 * count, countMax)) {
+    const keys = due(count);
+    const free = keys.filter(isFree);
+    const isLast = keys.length < count || count === countMax;
+    if (isLast || free.length >= limit / 2) return free.slice(0, limit);
   }
+}
+
+function tombstoneOf(key: string): Write {
+  return { key, value: undefined };
 }

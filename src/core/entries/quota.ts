@@ -12,6 +12,13 @@ export const STEP_ENTRIES = 32_768;
 export const DEBT_GAIN = 1.5;
 /** A step pays at least this share of the debt, which spreads a burst over many turns. */
 const DEBT_SHARE = 1 / 8;
+/** Work looks at the clock after this many entries, which take a few tenths of a millisecond. */
+const PORTION = 64;
+
+/** How many entries to handle before the next look at the clock. A portion fits in a frame. */
+export function portionOf(owed: number): number {
+  return Math.min(Math.max(PORTION, owed), STEP_ENTRIES);
+}
 
 export class Quota {
   #stored = Number.POSITIVE_INFINITY;
@@ -29,6 +36,13 @@ export class Quota {
     this.#debt = Math.max(0, debt - entries);
     this.#isBehind = false;
     return entries;
+  }
+
+  /** Like `take`, for work that pauses when it is done: it owes nothing for writes meanwhile. */
+  owed(stored: number): number {
+    const isBehind = this.#isBehind;
+    const entries = this.take({ stored });
+    return isBehind ? entries : 0;
   }
 
   /** Reports that work is left after this step, so that what a step can't do remains owed. */

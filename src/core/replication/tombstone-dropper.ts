@@ -1,5 +1,7 @@
-/** Drops the tombstones that a heartbeat allows, a few thousand in each turn. */
-import { Quota } from "../entries/quota.ts";
+/** Drops the tombstones that a heartbeat allows, in the steps of the pacer. */
+import { pushAll } from "#base/arrays.ts";
+import type { Step } from "#base/scheduling/pacer.ts";
+import { portionOf, Quota } from "../entries/quota.ts";
 import { DROPPED_AT_ONCE, type Replica } from "../entries/replica.ts";
 import { assertRule } from "./assert-rule.ts";
 
@@ -8,8 +10,6 @@ export interface Allowance {
   readonly stableWatermark: number;
   readonly raisesHorizon?: boolean;
 }
-
-const NONE: readonly string[] = [];
 
 export class TombstoneDropper {
   readonly #quota = new Quota();
@@ -26,19 +26,19 @@ export class TombstoneDropper {
   }
 
   /** Drops the next tombstones and returns their keys. No entry up to `watermark` can follow. */
-  drop(replica: Replica, watermark: number): readonly string[] {
-    if (this.#allowance === undefined) {
-      return NONE;
-    }
+  drop(replica: Replica, watermark: number, step: Step): readonly string[] {
+    if (this.#allowance === undefined) return [];
     const { stableWatermark, raisesHorizon } = this.#allowance;
     assertRule(stableWatermark <= watermark, "no tombstone above the watermark is dropped");
-    const limit = Math.max(DROPPED_AT_ONCE, this.#quota.take(replica));
-    const keys = replica.dropTombstones(stableWatermark, raisesHorizon, limit);
-    if (keys.length < limit) {
-      this.#allowance = undefined;
-    } else {
-      this.#quota.carryOver();
-    }
+    const owed = this.#quota.owed(replica.stored);
+    const keys: string[] = [];
+    do {
+      const limit = portionOf(owed - keys.length);
+      const portion = replica.dropTombstones(stableWatermark, raisesHorizon, limit);
+      pushAll(keys, portion);
+      if (portion.length < limit) this.#allowance = undefined;
+    } while (this.busy && (keys.length < owed || (keys.length < DROPPED_AT_ONCE && !step.over)));
+    if (this.busy) this.#quota.carryOver();
     return keys;
   }
 }

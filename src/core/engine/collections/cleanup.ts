@@ -7,20 +7,16 @@
  * Nothing records the work that is left: a new leader checks every ID once.
  */
 
-import type { Cancel } from "#base/clock.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Proposer } from "../../contracts/interfaces/proposer.ts";
 import type { Operation } from "../../contracts/requests/operations.ts";
 import { kindOf } from "../../contracts/requests/transaction.ts";
 import { prefixOf } from "../../entries/collections/member-entry.ts";
 import type { Write } from "../../entries/formats/entry.ts";
-import { DEBT_GAIN, Quota, STEP_ENTRIES } from "../../entries/quota.ts";
+import { DEBT_GAIN, STEP_ENTRIES } from "../../entries/quota.ts";
 import { AFTER_ALL } from "../../entries/store/collection-index.ts";
+import { PacedWrites } from "../paced-writes.ts";
 
-/** How many IDs one step checks, and how many members it deletes. Each takes about 10 ms. */
-const CHECKED_AT_ONCE = 2_000;
-const DELETED_AT_ONCE = 2_000;
-const NEXT_AFTER_MS = 2;
 /** A step starts early once the replica has grown by this much, which may all be orphans. */
 const EARLY_ABOVE_BYTES = 512 * 1024;
 /** Beyond this many suspects, all IDs are checked again instead. */
@@ -30,35 +26,43 @@ const LARGE_WRITES = 4_000;
 /** Large writers wait above the first debt. Above the second, waiting has not been enough. */
 const DEBT = { holding: STEP_ENTRIES, max: 8 * STEP_ENTRIES };
 
+/** An ID that had members but no key when the leader's newest write was `awaited`. */
+interface Orphan {
+  readonly id: string;
+  readonly awaited: number;
+}
+
 export class Cleanup {
   readonly #leader: Proposer;
-  readonly #quotas = { checked: new Quota(), deleted: new Quota() };
+  readonly #writes: PacedWrites;
   /** IDs that may have lost their key. */
   #suspects: string[] = [];
   /** Where the check of all IDs continues, and whether another must follow it. */
   #sweepFrom: string | undefined = "";
   #sweepsAgain = false;
-  /** IDs that had members but no key when the leader's newest write was `#awaited`. */
-  #orphans: string[] = [];
-  #awaited = 0;
-  /** The sequence number of the last deletion that went beyond its quota. */
-  #lastExtra = 0;
+  /** Oldest first. */
+  readonly #orphans: Orphan[] = [];
   /** The deletions that are owed for large requests, and the kinds of those requests. */
   #debt = 0;
   readonly #debtors = new Set<string>();
+  /** Whether one of them has had to wait since the debt was last low enough. */
+  #isHolding = false;
   /** All values that have counted toward the debt, and so do not count toward the quota. */
   #exempt = 0;
   /** The replica's size at the last step. */
   #bytes = 0;
-  #cancelNext: Cancel | undefined;
 
   constructor(leader: Proposer) {
     this.#leader = leader;
+    this.#writes = new PacedWrites(leader, {
+      portion: (limit, isOwed) => this.#portion(limit, isOwed),
+      stored: () => leader.replica.stored - this.#exempt,
+    });
     leader.replica.collections.onReleased = this.suspect;
   }
 
   readonly suspect = (id: string): void => {
-    if (this.#leader.replica.bytes > this.#bytes + EARLY_ABOVE_BYTES) this.#stepSoon();
+    if (this.#leader.replica.bytes > this.#bytes + EARLY_ABOVE_BYTES) this.#writes.wake();
     if (this.#suspects.push(id) <= SUSPECTS_MAX) return;
     this.#suspects = [];
     this.#sweepsAgain = true;
@@ -77,94 +81,93 @@ export class Cleanup {
   /** Whether the request must wait for deletions. Their commits make the engine ask again. */
   holdsBack(operations: readonly Operation[]): boolean {
     const isBehind = this.#debt > DEBT.holding && this.#orphans.length > 0;
-    return isBehind && this.#debtors.has(kindOf(operations));
+    const mustWait = isBehind && this.#debtors.has(kindOf(operations));
+    this.#isHolding ||= mustWait;
+    return mustWait;
   }
 
-  /** Called periodically. It continues by itself while there is work. */
-  step(): void {
-    const leader = this.#leader;
-    if (this.#orphans.length === 0) this.#findOrphans();
-    const isSettled = leader.commitWatermark >= this.#awaited || INJECTED_BUG === "cleaned-early";
-    // A step that waits takes its quota too, or a slow commit would be followed by a long turn.
-    const owed = this.#quotas.deleted.take({ stored: leader.replica.stored - this.#exempt });
-    if (this.#orphans.length > 0) {
-      if (leader.refusal !== undefined) return;
-      if (isSettled) this.#deleteOwed(owed);
-    }
-    this.#bytes = leader.replica.bytes;
-    const isDone = this.#sweepFrom === undefined && !this.#sweepsAgain;
-    if (isDone && this.#orphans.length + this.#suspects.length === 0) {
-      this.#repay(this.#debt);
-      return;
-    }
-    this.#quotas.deleted.carryOver();
-    this.#stepSoon();
+  /** Called periodically. The work continues by itself while there is any. */
+  tick(): void {
+    this.#bytes = this.#leader.replica.bytes;
+    if (this.#isDone) this.#repay(this.#debt);
+    else this.#writes.wake();
   }
 
-  #stepSoon(): void {
-    this.#cancelNext ??= this.#leader.after(NEXT_AFTER_MS, () => {
-      this.#cancelNext = undefined;
-      this.step();
-    });
+  committed(): void {
+    if (this.#isSettled(this.#orphans[0])) this.#writes.wake();
+    else this.#writes.committed();
   }
 
   stop(): void {
-    this.#cancelNext?.();
+    this.#writes.hasEnded = true;
     const { collections } = this.#leader.replica;
     if (collections.onReleased === this.suspect) collections.onReleased = undefined;
   }
 
-  #findOrphans(): void {
-    const { replica } = this.#leader;
+  get #isDone(): boolean {
+    const hasChecked = this.#sweepFrom === undefined && !this.#sweepsAgain;
+    return hasChecked && this.#orphans.length + this.#suspects.length === 0;
+  }
+
+  #isSettled(orphan: Orphan | undefined): orphan is Orphan {
+    if (orphan === undefined) return false;
+    return this.#leader.commitWatermark >= orphan.awaited || INJECTED_BUG === "cleaned-early";
+  }
+
+  #portion(limit: number, isOwed: boolean): number {
+    const checked = this.#orphans.length < SUSPECTS_MAX ? this.#findOrphans(limit) : 0;
+    // A client that is held back waits for these deletions, so they are no longer background work.
+    const deleted = this.#deleteMembers(this.#isHolding && !isOwed ? LARGE_WRITES : limit);
+    if (this.#isDone) this.#repay(this.#debt);
+    else if (!isOwed) this.#repay(deleted);
+    this.#bytes = this.#leader.replica.bytes;
+    return Math.max(checked, deleted);
+  }
+
+  /** Returns how many IDs it has checked. */
+  #findOrphans(limit: number): number {
+    const { replica, sequence: awaited } = this.#leader;
     const { collections } = replica;
-    const limit = Math.max(CHECKED_AT_ONCE, this.#quotas.checked.take(replica));
     const ids = this.#suspects.splice(-limit);
     if (this.#sweepFrom === undefined && this.#sweepsAgain) {
       [this.#sweepFrom, this.#sweepsAgain] = ["", false];
     }
     // New IDs sort last, so this check ends only if it runs faster than clients create them.
-    let left = Math.max(CHECKED_AT_ONCE, limit - ids.length);
-    for (; this.#sweepFrom !== undefined && left > 0; left--) {
+    for (let left = limit; this.#sweepFrom !== undefined && left > 0; left--) {
       const id = collections.firstId(this.#sweepFrom);
       this.#sweepFrom = id && id + AFTER_ALL;
       if (id !== undefined) ids.push(id);
     }
-    this.#orphans = [...new Set(ids)].filter(
-      (id) => collections.firstId(id) === id && !collections.isOwned(id),
-    );
-    this.#awaited = this.#leader.sequence;
-  }
-
-  /** Clients do not wait for earlier deletions to commit, so only work beyond the quota does. */
-  #deleteOwed(owed: number): void {
-    const leader = this.#leader;
-    const usual = this.#debt > 0 ? LARGE_WRITES : Math.max(0, DELETED_AT_ONCE - owed);
-    const extra = leader.commitWatermark >= this.#lastExtra ? usual : 0;
-    // Each batch must fit in a frame.
-    for (let left = owed + extra; left > 0 && leader.refusal === undefined; left -= STEP_ENTRIES) {
-      this.#deleteMembers(Math.min(left, STEP_ENTRIES));
+    for (const id of new Set(ids)) {
+      const isOrphan = collections.firstId(id) === id && !collections.isOwned(id);
+      if (isOrphan) this.#orphans.push({ id, awaited });
     }
-    if (extra > 0) this.#lastExtra = leader.sequence;
-    this.#repay(extra);
+    return ids.length;
   }
 
   #repay(deletions: number): void {
     this.#debt = Math.max(0, this.#debt - deletions);
+    if (this.#debt <= DEBT.holding) this.#isHolding = false;
     if (this.#debt === 0) this.#debtors.clear();
   }
 
-  #deleteMembers(limit: number): void {
+  /** Returns how many members it has deleted. An ID without members counts as one. */
+  #deleteMembers(limit: number): number {
     const { collections } = this.#leader.replica;
-    const tombstones: Write[] = [];
-    while (this.#orphans.length > 0 && tombstones.length < limit) {
-      const prefix = prefixOf(this.#orphans.at(-1) as string);
-      const end = collections.rank(prefix + AFTER_ALL);
-      let rank = collections.rank(prefix);
-      for (; rank < end && tombstones.length < limit; rank++) {
-        tombstones.push({ key: collections.keyAt(rank), value: undefined });
-      }
-      if (rank === end) this.#orphans.pop();
+    // An ID may have been found twice, and a batch must not have a key twice.
+    const keys = new Set<string>();
+    let handled = 0;
+    for (let next = this.#orphans[0]; handled < limit && this.#isSettled(next); ) {
+      const prefix = prefixOf(next.id);
+      const [start, end] = [collections.rank(prefix), collections.rank(prefix + AFTER_ALL)];
+      const upTo = Math.min(end, start + limit - handled);
+      for (let rank = start; rank < upTo; rank++) keys.add(collections.keyAt(rank));
+      handled += Math.max(1, upTo - start);
+      if (upTo === end) this.#orphans.shift();
+      next = this.#orphans[0];
     }
+    const tombstones = Array.from(keys, (key): Write => ({ key, value: undefined }));
     if (tombstones.length > 0) this.#leader.propose(tombstones, undefined);
+    return handled;
   }
 }

@@ -18,6 +18,7 @@
  * `takeChange`, and then sends the result of `takeAcknowledgement`.
  */
 
+import type { Step } from "#base/scheduling/pacer.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { ReplicaChange } from "../../contracts/interfaces/storage.ts";
 import type { HeartbeatMessage } from "../../contracts/protocol/messages.ts";
@@ -142,9 +143,13 @@ export class Follower {
     return this.#snapshot?.storing;
   }
 
-  /** Whether the next turn has more tombstones to drop or entries to stage. */
+  /** Whether the next turn has more entries to stage. */
   get busy(): boolean {
-    return this.#dropper.busy || (this.#hasLeader && this.#snapshot?.busy === true);
+    return this.#hasLeader && this.#snapshot?.busy === true;
+  }
+
+  get mayDropTombstones(): boolean {
+    return this.#dropper.busy;
   }
 
   get holding(): Holding {
@@ -327,8 +332,7 @@ export class Follower {
       // Stay at or below the own watermark: above it, an older entry for the key may still arrive.
       // A view's watermark may be lower still; see read-view.ts.
       const stableWatermark = Math.min(heartbeat.stableWatermark, this.#own.shownUpTo);
-      this.#dropper.allow({ ...heartbeat, stableWatermark });
-      this.#dropTombstones();
+      if (this.replica.tombstones > 0) this.#dropper.allow({ ...heartbeat, stableWatermark });
     } else {
       this.#advance(target);
     }
@@ -392,7 +396,6 @@ export class Follower {
       this.#changeOver(this.#incoming);
       this.#ackDue = true;
     }
-    this.#dropTombstones();
     return this.#changes.take();
   }
 
@@ -416,8 +419,10 @@ export class Follower {
     return { synced, watermark, pagedTo, above, round: this.#round, storedCommit };
   }
 
-  #dropTombstones(): void {
-    this.#changes.forget(this.#dropper.drop(this.replica, this.#own.target.watermark.value));
+  /** The next `takeChange` removes them from the disk. */
+  dropTombstones(step: Step): void {
+    const watermark = this.#own.target.watermark.value;
+    this.#changes.forget(this.#dropper.drop(this.replica, watermark, step));
   }
 
   #beginSnapshot(epoch: number, since: number): Snapshot {

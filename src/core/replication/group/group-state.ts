@@ -6,6 +6,8 @@
 
 import { printableKey } from "#base/binary-keys.ts";
 import { randomId } from "#base/random.ts";
+import type { Owner } from "#base/scheduling/owner.ts";
+import type { Chore } from "#base/scheduling/pacer.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { GroupChange, ReplicaChange } from "../../contracts/interfaces/storage.ts";
 import type { Assignment, ClusterIdentity } from "../../contracts/protocol/assignment.ts";
@@ -66,17 +68,24 @@ export class GroupState {
   #journaled = 0;
   /** The replica that started out equal to the disk's live state. Weak, as it may be unloaded. */
   #onDisk: WeakSet<Replica>;
+  readonly #purge: Chore;
   readonly sightings = new Sightings();
   readonly roster: Roster = new Roster(this);
   readonly losses = new PossibleLosses();
   readonly lostWrites: LostWrites = new LostWrites(this);
 
   /** `participant` is the group, which the journal calls at the end of each turn. */
-  constructor(options: GroupOptions, participant: Participant) {
+  constructor(options: GroupOptions & { readonly clock: Owner }, participant: Participant) {
     this.options = options;
     this.#participant = participant;
     this.tombstoneLimits = new TombstoneLimits(options);
     this.#room = roomOf(options);
+    this.#purge = options.clock.scheduler.pacer.chore(options.clock, "gaining", (step) => {
+      (this.leader ?? this.#follower.core).dropTombstones(step);
+      // The end of that turn asks for the next step.
+      this.schedule();
+      return false;
+    });
     const { stored, random, copy } = options;
     const empty = emptyRecord(randomId(random), copy);
     let known = stored === undefined ? empty : { ...empty, ...stored.record };
@@ -385,6 +394,7 @@ export class GroupState {
     if (core.busy) {
       this.schedule();
     }
+    if ((this.leader ?? core).mayDropTombstones) this.#purge.wake();
     this.#keeper.describe(this.holding);
     this.#journaled = this.#afterwards.length;
     const { promised } = this.#keeper;

@@ -6,6 +6,7 @@
  */
 
 import type { KvError } from "#base/errors.ts";
+import type { Step } from "#base/scheduling/pacer.ts";
 import type { CatchUp, FollowerStatus } from "../../contracts/api/status.ts";
 import type { WriteTrace } from "../../contracts/api/write-trace.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
@@ -319,6 +320,7 @@ export class GroupLeader {
         this.#onAcknowledge(index, message);
         break;
       case "requestBarrier":
+        this.#options.clock.scheduler.pacer.served(this.#options.clock.nowMs());
         this.#barriers.requested(index, message);
         break;
       case "memory":
@@ -403,6 +405,15 @@ export class GroupLeader {
     const change = this.#sender.endTurn();
     this.#barriers.entriesSent();
     return change;
+  }
+
+  get mayDropTombstones(): boolean {
+    return this.#sender.purge.dropper.busy;
+  }
+
+  /** The next `takeChange` removes them from the disk. */
+  dropTombstones(step: Step): void {
+    this.#sender.purge.drop(this.#sender.givenOut, step);
   }
 
   /** Called when the changes returned by `takeChange` are on disk. */

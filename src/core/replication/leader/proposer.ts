@@ -155,6 +155,10 @@ export class LeaderProposer implements Proposer {
     return this.#parts.clock.after(delayMs, run);
   }
 
+  get pacer(): Proposer["pacer"] {
+    return this.#parts.clock.scheduler.pacer;
+  }
+
   get refusal(): KvError | undefined {
     const { host, leader, links, pendingBytes } = this.#parts;
     const failure = host.storageFailure;

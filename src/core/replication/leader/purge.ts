@@ -6,7 +6,8 @@
  * a snapshot (../follower/DESIGN.md).
  */
 
-import { minOf } from "#base/arrays.ts";
+import { minOf, pushAll } from "#base/arrays.ts";
+import type { Step } from "#base/scheduling/pacer.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import { TombstoneDropper } from "../tombstone-dropper.ts";
 import type { LeaderParts } from "./leadership.ts";
@@ -21,11 +22,24 @@ export class Purge {
   readonly #parts: LeaderParts;
   /** Tombstones up to this sequence number are dropped even if a member lacks them. */
   #forced = 0;
+  /** The keys of the tombstones that are gone from memory, but not from the disk. */
+  #dropped: string[] = [];
   /** By index, what each follower needed when it was last seen catching up. */
   readonly #catchingUp = new Map<number, { readonly needsAbove: number; readonly atMs: number }>();
 
   constructor(parts: LeaderParts) {
     this.#parts = parts;
+  }
+
+  /** Entries up to `givenOut` have been handed to storage. */
+  drop(givenOut: number, step: Step): void {
+    pushAll(this.#dropped, this.dropper.drop(this.#parts.leadership.replica, givenOut, step));
+  }
+
+  takeDropped(): readonly string[] {
+    const dropped = this.#dropped;
+    if (dropped.length > 0) this.#dropped = [];
+    return dropped;
   }
 
   get raisesHorizon(): boolean {

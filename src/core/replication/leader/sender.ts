@@ -184,7 +184,7 @@ export class Sender {
     const heartbeat = this.#heartbeat(this.lastRound + 1);
     this.#ack = heartbeat;
     this.#sendToAll(heartbeat);
-    this.purge.dropper.allow(heartbeat);
+    if (this.#parts.leadership.replica.tombstones > 0) this.purge.dropper.allow(heartbeat);
   }
 
   #heartbeat(round: number): HeartbeatMessage {
@@ -208,13 +208,10 @@ export class Sender {
 
   /** Sends this turn's entries and returns the changes to store, if any. */
   endTurn(): Pick<GroupChange, "entries" | "forgotten"> | undefined {
-    const { leader, leadership } = this.#parts;
+    const { leader } = this.#parts;
     const entries = this.#entries;
-    const forgotten = this.purge.dropper.drop(leadership.replica, this.givenOut);
+    const forgotten = this.purge.takeDropped();
     this.#entries = [];
-    if (this.purge.dropper.busy) {
-      this.#parts.host.schedule();
-    }
     const last = entries[entries.length - 1];
     const upTo = last?.sequence ?? this.givenOut;
     assertRule(upTo === leader.sequence, "each write is sent and stored in its turn");

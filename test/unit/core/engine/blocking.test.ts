@@ -215,11 +215,11 @@ test("a record outlasts any outage, and a forgotten one is indeterminate", async
   const leader = new Leader(old.replica);
   const outageMs = 2 * REMEMBERED_MS;
   leader.clockMs = () => leader.nowMs + outageMs;
-  leader.engine.tick();
+  leader.tick();
   expect(await leader.block("BLPOP jobs 0", attempt(1, outageMs)).reply).toBe(encode("jobs a"));
   const { internalKeys } = leader.replica;
   leader.nowMs += REMEMBERED_MS_MIN;
-  leader.engine.tick();
+  leader.tick();
   leader.commit();
   // The cutoff has taken the record's place.
   expect(leader.replica.internalKeys).toBe(internalKeys);

@@ -102,7 +102,7 @@ test("deleting a collection is one write, and its members go after that commits"
   await fill(leader, "kept", 10);
   void leader.redis({ do: "put", key: "s", value: "1" });
   expect(leader.batches.at(-1)?.length).toBe(1);
-  for (let step = 0; step < 5; step++) leader.engine.tick();
+  for (let step = 0; step < 5; step++) leader.tick();
   expect(leader.replica.collections.members).toBe(5_010);
   leader.cleanUp();
   expect(leader.replica.collections.members).toBe(10);
@@ -198,5 +198,6 @@ test("the recent history keeps a write's members, which a backup needs", async (
   expect(keys?.length).toBeGreaterThan(1_000);
   await leader.finish(leader.redis({ do: "delete", key: "s" }));
   leader.cleanUp();
-  expect(recent.write(3)?.length).toBe(1_000);
+  const later = Array.from({ length: leader.sequence - 2 }, (_, index) => recent.write(3 + index));
+  expect(later.flat()).toHaveLength(1_000);
 });

@@ -49,7 +49,7 @@ test("an idempotency record replaces the slot's, and a retry never outlives it",
   expect(leader.replica.get(slotKeyOf({ slot: "node:0" }))).toBeUndefined();
   expect(await retry(leader)).toMatchObject({ version, replayed: true });
   leader.nowMs += REMEMBERED_MS;
-  leader.engine.tick();
+  leader.tick();
   leader.commit();
   expect(() => retry(leader, REMEMBERED_MS)).toThrow("it is unknown whether");
 });

@@ -14,22 +14,28 @@ import { TombstoneDropper } from "#core/replication/tombstone-dropper.ts";
 import { ManualLeader } from "./manual-leader.ts";
 import { unpackedSet, ViewLeader } from "./view-leader.ts";
 
-/** Without its quota, a step handles about 2,000 entries. */
-const WRITES_PER_STEP = 2_500;
+/** Without its quota, a step that is over at once handles 64 entries. */
+const WRITES_PER_STEP = 500;
+/** Work that has caught up owes nothing, so it catches up in every second step. */
 const STEPS = [0, 1, 2, 3];
+
+function hurried<L extends ManualLeader>(leader: L): L {
+  leader.hasShortSteps = true;
+  return leader;
+}
 
 function keysOf(step: number, count = WRITES_PER_STEP): string[] {
   return Array.from({ length: count }, (_, index) => `k${step}.${index}`);
 }
 
 test("expiry gains on a steady writer", () => {
-  const leader = new ManualLeader();
+  const leader = hurried(new ManualLeader());
   for (const step of STEPS) {
     const expiresAtMs = ++leader.nowMs;
     for (const key of keysOf(step)) leader.propose([{ key, value: "1", expiresAtMs }], undefined);
     leader.commit();
     leader.nowMs++;
-    leader.engine.tick();
+    leader.tick();
   }
   expect(leader.replica.keys).toBe(0);
 });
@@ -38,14 +44,14 @@ test.each([
   ["request", recordKeyOf],
   ["slot", (slot: string) => slotKeyOf({ slot })],
 ])("expiry of %s records gains on a steady writer", (_, keyOf) => {
-  const leader = new ManualLeader();
+  const leader = hurried(new ManualLeader());
   for (const step of STEPS) {
     const expiresAtMs = leader.nowMs + REMEMBERED_MS;
     const records = keysOf(step).map((id) => ({ key: keyOf(id), value: "1 ", expiresAtMs }));
     leader.propose(records, undefined);
     leader.commit();
     leader.nowMs = expiresAtMs + 1;
-    leader.engine.tick();
+    leader.tick();
   }
   expect(leader.replica.expiredInternalKeys(leader.nowMs, 1)).toEqual([]);
 });
@@ -84,15 +90,15 @@ test.each([
   ["large collections", 1, WRITES_PER_STEP],
   ["many collections", WRITES_PER_STEP, 1],
 ])("cleanup gains on a steady writer that deletes %s", async (_, collections, members) => {
-  const leader = new ViewLeader();
+  const leader = hurried(new ViewLeader());
   // This ends the new leader's check of all collections, which would help.
-  leader.engine.tick();
+  leader.tick();
   for (const step of STEPS) {
     const keys = keysOf(step, collections);
     await addSets(leader, keys, members);
     for (const key of keys) leader.propose([{ key, value: undefined }], undefined);
     leader.commit();
-    leader.engine.tick();
+    leader.tick();
   }
   expect(leader.replica.collections.members).toBe(0);
 });
@@ -102,28 +108,28 @@ test("cleanup spreads what it owes over steps that do not wait for a commit", as
   await addSets(leader, ["replaced"], 36_000);
   leader.cleanUp();
   await leader.finish(leader.redis({ do: "delete", key: "replaced" }));
-  leader.engine.tick();
+  leader.tick();
   // Real writes of this size would only make the test slow.
   Object.defineProperty(leader.replica, "stored", { value: leader.replica.stored + 45_000 });
-  leader.engine.tick();
+  leader.tick();
   expect(leader.batches.at(-1)?.length).toBe(STEP_ENTRIES);
-  leader.engine.tick();
+  leader.tick();
   expect(leader.replica.collections.members).toBe(0);
 });
 
 test("a large writer waits for short steps of cleanup, and other commands do not", async () => {
   const leader = new ViewLeader();
-  leader.engine.tick();
+  leader.tick();
   await addSets(leader, ["replaced"], 28_000);
   await leader.finish(leader.redis({ do: "delete", key: "replaced" }));
   const earlier = leader.batches.length;
-  leader.engine.tick();
+  leader.tick();
   const repeated = leader.repeat("replaced", 0);
   await addSets(leader, ["other"]);
   expect(leader.engine.busy).toBe(true);
-  leader.engine.tick();
+  leader.tick();
   leader.commit();
-  leader.engine.tick();
+  leader.tick();
   expect(Math.max(...leader.batches.slice(earlier).map(({ length }) => length))).toBeLessThan(
     5_000,
   );
@@ -132,11 +138,11 @@ test("a large writer waits for short steps of cleanup, and other commands do not
 });
 
 test("the check of all collections gains on a steady writer that creates them", async () => {
-  const leader = new ViewLeader();
+  const leader = hurried(new ViewLeader());
   await addSets(leader, ["early"]);
   for (const step of STEPS) {
     await addSets(leader, keysOf(step));
-    leader.engine.tick();
+    leader.tick();
     if (step > 0) continue;
     // The first check has passed this key. After a mass delete, only a second one finds it.
     await leader.finish(leader.redis({ do: "delete", key: "early" }));
@@ -153,7 +159,7 @@ test("the purge of tombstones gains on a steady writer", () => {
       for (const value of ["1", undefined]) leader.propose([{ key, value }], undefined);
     }
     dropper.allow({ stableWatermark: leader.sequence });
-    dropper.drop(leader.replica, leader.replica.newest);
+    dropper.drop(leader.replica, leader.replica.newest, { over: true });
   }
   expect(leader.replica.tombstones).toBe(0);
 });

@@ -46,7 +46,7 @@ export class Store {
   /** Returns the batches that these commands and the cleanup after them have written. */
   async play(lines: readonly string[]): Promise<(readonly Entry[])[]> {
     for (const line of lines) await this.ask(line);
-    await this.leader.finish(Promise.resolve(this.leader.engine.tick()));
+    await this.leader.finish(Promise.resolve(this.leader.tick()));
     return this.leader.batches.splice(0);
   }
 }

@@ -51,13 +51,13 @@ test.each(Object.entries({ HASHES, LISTS, LONG_LISTS, SETS, SORTED_SETS, STREAMS
       const leader = leaderOf(kept);
       for (const one of fc.sample(any, { seed: SEED + election, numRuns: 60 })) {
         expect(await ask(leader, one)).toEndWith("\r\n");
-        leader.engine.tick();
+        leader.tick();
       }
       kept = [...kept, ...leader.batches.filter(() => random.next() < 0.6).flat()];
     }
     const leader = leaderOf(kept);
     await leader.finish(leader.redis(...KEYS.map((key) => ({ do: "delete" as const, key }))));
-    for (let step = 0; step < 3; step++) await leader.finish(Promise.resolve(leader.engine.tick()));
+    for (let step = 0; step < 3; step++) await leader.finish(Promise.resolve(leader.tick()));
     expect(leader.replica.collections.members).toBe(0);
   },
 );

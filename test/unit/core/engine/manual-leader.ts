@@ -43,6 +43,9 @@ export class ManualLeader implements Proposer {
     largerEvictor: () => undefined,
   };
   nowMs = 1;
+  /** Whether each step of background work is over at once. Otherwise it never is. */
+  hasShortSteps = false;
+  readonly #woken = new Set<() => void>();
   readonly #leader: Leader<Waiter>;
 
   /** Everything in the replica counts as committed by an earlier leader. */
@@ -137,6 +140,23 @@ export class ManualLeader implements Proposer {
 
   deadlineMs(): number {
     return this.nowMs + DEADLINE_MS;
+  }
+
+  readonly pacer: Proposer["pacer"] = {
+    chore: (owner, _kind, work) => {
+      const run = () => {
+        if (!owner.hasEnded && work({ over: this.hasShortSteps })) this.#woken.add(run);
+      };
+      return { wake: () => void this.#woken.add(run) };
+    },
+  };
+
+  /** The engine's periodic call, followed by one step of each chore that has work. */
+  tick(): void {
+    this.engine.tick();
+    const woken = [...this.#woken];
+    this.#woken.clear();
+    for (const run of woken) run();
   }
 
   after(): () => void {

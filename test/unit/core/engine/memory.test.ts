@@ -85,10 +85,10 @@ describe("a full group", () => {
     await leader.finish(leader.http(put("a"), once("id")));
     const { internalKeys } = leader.replica;
     leader.nowMs += 61_000;
-    leader.engine.tick();
+    leader.tick();
     expect(leader.replica.internalKeys).toBe(internalKeys);
     leader.memory.tight = true;
-    leader.engine.tick();
+    leader.tick();
     expect(leader.replica.internalKeys).toBe(internalKeys - 1);
   });
 });
@@ -110,7 +110,7 @@ describe("eviction", () => {
   test("evicts nothing without writes, and twice as much far above the limit", async () => {
     const leader = fullWith(stored, "expiring");
     leader.memory.overfull = true;
-    leader.engine.tick();
+    leader.tick();
     expect(keysOf(leader)).toHaveLength(4);
     await leader.finish(leader.redis(put("a")));
     expect(keysOf(leader)).toEqual(["a", "p", "x"]);

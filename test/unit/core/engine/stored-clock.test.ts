@@ -48,7 +48,7 @@ test("request records are deleted in one batch with their cutoff", async () => {
   const once = { idempotencyKey: "id", fingerprint: "f" };
   await leader.finish(leader.http({ do: "put", key: "a", value: "1" }, { once }));
   leader.nowMs = 700_000;
-  leader.engine.tick();
+  leader.tick();
   const [metadata, record] = leader.batches.at(-1) ?? [];
   expect(metadataOf(metadata)).toEqual({ clockMs: 700_000, downtimeMs: 0, forgottenMs: 1 });
   expect(record).toMatchObject({ key: expect.stringMatching(/once\/id$/), value: undefined });

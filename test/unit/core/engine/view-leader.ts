@@ -47,7 +47,7 @@ export class ViewLeader extends ManualLeader {
   cleanUp(): void {
     for (let step = 0; step < 10; step++) {
       this.commit();
-      this.engine.tick();
+      this.tick();
     }
   }
 }

@@ -22,7 +22,7 @@ const MISTAKES: Record<string, () => unknown> = {
   "no tombstone above the watermark is dropped": () => {
     const dropper = new TombstoneDropper();
     dropper.allow({ stableWatermark: 6 });
-    dropper.drop(new Replica(), 5);
+    dropper.drop(new Replica(), 5, { over: false });
   },
   "a candidate fetches from every source before it leads": () => {
     const sources = [{ slot: 1, watermark: 5 }];

@@ -132,6 +132,7 @@ export class GroupWorld {
       follower.takePage(EPOCH, next.page);
     } else if (next?.type === "heartbeat") {
       follower.takeHeartbeat(next.heartbeat);
+      follower.dropTombstones({ over: false });
     }
     this.#checkFollower(index);
   }

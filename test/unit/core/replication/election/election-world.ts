@@ -435,6 +435,7 @@ export class ElectionWorld {
         break;
       case "heartbeat":
         follower.takeHeartbeat(next.heartbeat);
+        follower.dropTombstones({ over: false });
         break;
     }
   }

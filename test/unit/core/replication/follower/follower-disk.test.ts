@@ -62,6 +62,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
   step(6, page, (follower, { epoch: of, ...rest }) => follower.takePage(of, rest)),
   step(6, fc.tuple(epoch, entries), (follower, [of, taken]) => follower.takeEntries(of, taken)),
   step(3, heartbeat, (follower, each) => follower.takeHeartbeat({ ...each, round: 0 })),
+  step(3, fc.constant(false), (follower, over) => follower.dropTombstones({ over })),
   step(2, epoch, (follower, of) => follower.ledBy(of)),
   step(3, fc.tuple(epoch, entries), answerComparison),
   step(1, entry, (follower, each) =>
@@ -104,6 +105,7 @@ describe("a follower's disk", () => {
       stableWatermark: 1,
       round: 1,
     });
+    follower.dropTombstones({ over: false });
     expect(follower.takeChange()).toBeUndefined();
   });
 });

@@ -217,10 +217,12 @@ describe("a synced follower", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [tombstone("a", 2)]);
     follower.takeHeartbeat(heartbeat({ stableWatermark: 2 }));
+    follower.dropTombstones({ over: false });
     expect(follower.replica.tombstones).toBe(1);
     follower.takeEntries(1, [entry("a", 1)]);
     expect(follower.replica.get("a")?.value).toBeUndefined();
     follower.takeHeartbeat(heartbeat({ stableWatermark: 2 }));
+    follower.dropTombstones({ over: false });
     expect(follower.replica.tombstones).toBe(0);
   });
 
@@ -228,6 +230,7 @@ describe("a synced follower", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [entry("a", 1), tombstone("a", 2)]);
     follower.takeHeartbeat(heartbeat({ stableWatermark: 2 }));
+    follower.dropTombstones({ over: false });
     follower.takeEntries(1, [entry("a", 1)]);
     expect(follower.replica.keys).toBe(0);
   });

@@ -44,6 +44,7 @@ test("a deleted key is listed although the leader allows dropping its tombstone"
     stableWatermark: 3,
     round: 0,
   });
+  follower.dropTombstones({ over: false });
   expect(named(follower.view.shown.walk(ALL))).toBe("a1 b2 c5");
 });
 
