@@ -2,8 +2,8 @@
  * Divides the process's file descriptors between clients and the node itself. The system always
  * assigns the lowest free number, so a high one shows that few are left.
  */
-import { closeSync, openSync, readFileSync } from "node:fs";
-import { readdir, stat } from "node:fs/promises";
+import { closeSync, openSync, readFileSync, statSync } from "node:fs";
+import { readdir } from "node:fs/promises";
 import { devNull } from "node:os";
 import { attempt } from "../attempt.ts";
 
@@ -43,7 +43,8 @@ export function openFile(path: string, flags: string | number, mode?: number): n
 /** Undefined if the OS does not report it. */
 export async function countOpenFiles(): Promise<number | undefined> {
   // Since Linux 6.2, the directory's size is its number of entries, which avoids listing it.
-  const { size } = await stat("/proc/self/fd").catch(() => ({ size: 0 }));
+  // The asynchronous call would wake another thread.
+  const size = attempt(() => statSync("/proc/self/fd").size) ?? 0;
   if (size > 0) return size;
   try {
     return (await readdir("/dev/fd")).length;

@@ -84,6 +84,10 @@ export class Owner implements ProcessClock {
     this.#leaveParent();
   }
 
+  [Symbol.dispose](): void {
+    this.end();
+  }
+
   #once(kind: "after" | "at", ms: number, run: () => void): Cancel {
     if (this.#hasEnded) return NOTHING;
     const owned = this.#add(

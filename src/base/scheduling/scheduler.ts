@@ -8,6 +8,7 @@
  */
 import type { Clock, StopSignal } from "../clock.ts";
 import { Pacer } from "./pacer.ts";
+import { PeriodicChecks } from "./periodic-checks.ts";
 import { SLICE_MS, TimeSlice } from "./time-slice.ts";
 
 type SchedulerClock = Pick<Clock, "nowMs" | "endOfTurn" | "after">;
@@ -83,6 +84,7 @@ export function claimOf({ sinceMs, usedMs }: SchedulerWait, nowMs: number): numb
 export class Scheduler {
   /** Runs the background work in the time that the jobs leave. */
   readonly pacer: Pacer;
+  readonly checks: PeriodicChecks;
   /** Called after each turn that has used up its slice, with the time that it took. */
   onBusyTurn: ((spentMs: number) => void) | undefined;
   /** Whether no slow job may start, given the time that the last one took. */
@@ -104,6 +106,7 @@ export class Scheduler {
   constructor(clock: SchedulerClock) {
     this.#clock = clock;
     this.pacer = new Pacer(clock);
+    this.checks = new PeriodicChecks(clock);
   }
 
   /** Whether the jobs that may be slow have to wait. */
@@ -113,6 +116,12 @@ export class Scheduler {
 
   nowMs(): number {
     return this.#clock.nowMs();
+  }
+
+  /** Records work for a client. Jobs need no call, but their replication does. */
+  served(nowMs = this.#clock.nowMs()): void {
+    this.pacer.served(nowMs);
+    this.checks.wake();
   }
 
   /** Starts the first slice of a job that can yield, and that ends with the request of `signal`. */
@@ -169,7 +178,7 @@ export class Scheduler {
 
   /** Whether this turn's slice has time left. */
   hasTime(nowMs = this.#clock.nowMs()): boolean {
-    this.pacer.served(nowMs);
+    this.served(nowMs);
     if (this.#hold?.isTotal) return false;
     if (this.#endsAtMs !== undefined) {
       return nowMs < this.#endsAtMs && this.#unchargedJobs < UNCHARGED_JOBS_MAX;
@@ -231,7 +240,7 @@ export class Scheduler {
   readonly #runOldest = (): void => {
     const oldest = this.#yielded.shift();
     if (this.#yielded.length > 0) this.#clock.endOfTurn(this.#runOldest);
-    this.pacer.served(this.#clock.nowMs());
+    this.served();
     oldest?.();
   };
 

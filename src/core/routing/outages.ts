@@ -3,7 +3,8 @@
  * decides whether a write from that time still has a client. See "Abandoned writes" in DESIGN.md.
  */
 
-import { afterInput, type Clock } from "#base/clock.ts";
+import { afterInput } from "#base/clock.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Origin } from "../contracts/requests/origin.ts";
 import type { Node } from "../replication/node/node.ts";
@@ -44,7 +45,7 @@ const NONE: Outage = { endMs: NEVER, inputUntilMs: NEVER, epochs: [] };
 export class Outages {
   readonly #node: Node;
   readonly #topology: Topology;
-  readonly #clock: Clock;
+  readonly #clock: ProcessClock;
   #freeze = NONE;
   /** The last time that this node was cut off or leaderless. */
   #isolation = NONE;
@@ -57,7 +58,11 @@ export class Outages {
   /** Set while this node is not connected. It has no `epochs` if it never was. */
   #lost: { readonly atMs: number; readonly epochs?: Outage["epochs"] } | undefined;
 
-  constructor(parts: { readonly node: Node; readonly topology: Topology; readonly clock: Clock }) {
+  constructor(parts: {
+    readonly node: Node;
+    readonly topology: Topology;
+    readonly clock: ProcessClock;
+  }) {
     this.#node = parts.node;
     this.#topology = parts.topology;
     this.#clock = parts.clock;
@@ -67,7 +72,7 @@ export class Outages {
   watch(): void {
     this.#tickedAtMs = this.#clock.nowMs();
     this.#lost = { atMs: this.#tickedAtMs };
-    this.#clock.every(TICK_EVERY_MS, () => this.#tick());
+    this.#clock.scheduler.checks.every(this.#node.clock, TICK_EVERY_MS, () => this.#tick());
   }
 
   /** Called when a leader may have changed. */

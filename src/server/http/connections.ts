@@ -97,7 +97,7 @@ export class Connections {
     void countOpenFiles().then((files) => {
       this.#filesAtStart = files ?? 0;
     });
-    this.#clock.every(POLL_INTERVAL_MS, () => void this.#poll());
+    this.#clock.scheduler.checks.every(this.#clock, POLL_INTERVAL_MS, () => void this.#poll());
   }
 
   stop(): void {

@@ -94,7 +94,7 @@ function createTracking({ node, service, peers }: CommandParts, budgets: Budgets
 /** Tells the clients of a Redis port when the leader changes or the node is isolated. */
 export function watchGroup(node: Node, server: ReturnType<typeof createCommands>["server"]) {
   const { peers, channels, discovery } = server;
-  node.clock.every(CHECK_EVERY_MS, () => {
+  node.clock.scheduler.checks.every(node.clock, CHECK_EVERY_MS, () => {
     peers.probe();
     server.budgets.backlogs.usedBytes = peers.backlogBytes;
     server.counts.sample(node.clock.nowMs());

@@ -1,16 +1,14 @@
 /**
  * Returns memory and disk space to the system after deletes, whether or not more writes arrive.
- * Once a second it starts a pass over the replicas and one over the storage. Each runs in short
- * slices, and rests as long as it has worked. After a start from an image, it also verifies the
- * rows.
+ * Once a second it starts a pass over the replicas and one over the storage, which run in the steps
+ * of the pacer. After a start from an image, it also verifies the rows.
  */
 
-import type { Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { UnusedMemory } from "#base/memory/unused-memory.ts";
 import type { YoungGarbage } from "#base/memory/young-garbage.ts";
 import { residentBytes } from "#base/net/open-files.ts";
-import { SLICE_MS } from "#base/scheduling/time-slice.ts";
+import type { Owner } from "#base/scheduling/owner.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { Node } from "#core/replication/node/node.ts";
 import type { NodeStorage } from "./load-storage.ts";
@@ -30,7 +28,7 @@ export interface HousekeepingParts {
   readonly node: Node;
   readonly storage: NodeStorage;
   readonly garbage: YoungGarbage;
-  readonly clock: Clock;
+  readonly clock: Owner;
   readonly logger: Logger;
 }
 
@@ -48,7 +46,7 @@ export class Housekeeping {
 
   constructor(parts: HousekeepingParts) {
     this.#parts = parts;
-    parts.clock.every(CHECK_EVERY_MS, () => this.#check());
+    parts.clock.scheduler.checks.every(parts.clock, CHECK_EVERY_MS, () => this.#check());
   }
 
   /** Call this in the turn in which the clock's owner ends, before the storage is closed. */
@@ -128,19 +126,16 @@ export class Housekeeping {
 
   /** Runs the steps, unless the previous pass of this task is still in progress. */
   #start(task: Task, steps: Generator<undefined>): void {
+    if (this.#running.has(task)) return;
+    this.#running.set(task, steps);
     const { clock } = this.#parts;
-    const runSlice = () => {
-      const startedAtMs = clock.nowMs();
-      while (steps.next().done !== true) {
-        const elapsedMs = clock.nowMs() - startedAtMs;
-        if (elapsedMs >= SLICE_MS) {
-          clock.after(elapsedMs, runSlice);
-          this.#running.set(task, steps);
-          return;
-        }
-      }
+    // Memory has a limit, so its compaction must not wait behind backups.
+    const kind = task === "memory" ? "gaining" : "bulk";
+    const chore = clock.scheduler.pacer.chore(clock, kind, (step) => {
+      while (steps.next().done !== true) if (step.over) return true;
       this.#running.delete(task);
-    };
-    if (!this.#running.has(task)) runSlice();
+      return false;
+    });
+    chore.wake();
   }
 }

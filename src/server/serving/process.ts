@@ -5,6 +5,7 @@ import { atMost } from "#base/clock.ts";
 import type { CountingLogger } from "#base/logging/log.ts";
 import type { Listeners } from "#base/net/listeners.ts";
 import { checkMemory } from "#base/progress.ts";
+import { Owner } from "#base/scheduling/owner.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { stopSignals } from "#base/stop-signals.ts";
 import type { ReadStalls } from "#core/contracts/api/status.ts";
@@ -17,13 +18,13 @@ import { Connections } from "../http/connections.ts";
 import { listen, type PeerSockets } from "../http/server/server.ts";
 import { ProgressReports, type ProgressReportsParts } from "./progress/progress-reports.ts";
 import { type Security, startSecurity } from "./security.ts";
-import { StallMonitor } from "./stall-monitor.ts";
+import { StallMonitor, TICK_EVERY_MS } from "./stall-monitor.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
 
 /** How long the last responses get before the remaining client connections are closed. */
 const LAST_ANSWERS_MS = 100;
-/** How often the list of peers is checked for new names, in ticks of the stall monitor. */
-const TICKS_PER_WATCH = 10;
+/** How often the list of peers is checked for new names. */
+const WATCH_EVERY_MS = 250;
 
 /** The inputs for starting a node of one role. */
 export interface ServeInput<S> {
@@ -102,7 +103,8 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   const server = startupStep(() =>
     listen({ ...others, host, port, idleTimeoutMs, connections, certificates, access, fetch }),
   );
-  using stalls = new StallMonitor({ clock: systemClock, logger });
+  const stalls = new StallMonitor({ clock: systemClock, logger });
+  using checking = new Owner(systemClock);
   const stores: { close(): void }[] = [];
   const stopping = new AbortController();
   const failure = Promise.withResolvers<Error>();
@@ -122,9 +124,12 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     const recipients = embedder ? undefined : application.recipients;
     const reports = recipients && new ProgressReports({ ...security, recipients, logger });
     if (reports !== undefined) stores.push(reports);
-    let ticks = 0;
-    stalls.start(() => {
-      if (ticks++ % TICKS_PER_WATCH === 0) security.names.watch(application.peers());
+    const { checks } = systemClock.scheduler;
+    const watchNames = () => security.names.watch(application.peers());
+    watchNames();
+    checks.every(checking, WATCH_EVERY_MS, watchNames);
+    checks.every(checking, TICK_EVERY_MS, (gapMs) => {
+      stalls.tick(gapMs);
       reports?.tick();
       checkMemory();
     });

@@ -2,15 +2,15 @@
  * Detects stalls of the event loop, during which the process answers nobody: long computations,
  * disk commits, garbage collection, or a machine that withholds the CPU.
  *
- * A stall is a gap between two ticks of a timer. So none is missed, and each is overestimated by at
- * most one interval. Requests pay nothing for the measurement.
+ * A stall is a gap between two ticks of a timer. Each is overestimated by at most one interval, and
+ * none is missed unless the process is asleep. Requests pay nothing for the measurement.
  */
 
-import type { Cancel, Clock } from "#base/clock.ts";
+import type { Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import type { StallStatus } from "#core/contracts/api/status.ts";
 
-const TICK_EVERY_MS = 20;
+export const TICK_EVERY_MS = 20;
 const STALL_MS = 100;
 /** A stall this long may cause an election, so it is logged as a warning. */
 const SEVERE_MS = 1_000;
@@ -18,14 +18,12 @@ const SEVERE_MS = 1_000;
 const RECENT_MS = 60_000;
 
 export interface StallMonitorParts {
-  readonly clock: Pick<Clock, "nowMs" | "every">;
+  readonly clock: Pick<Clock, "nowMs">;
   readonly logger: Logger;
 }
 
 export class StallMonitor {
   readonly #parts: StallMonitorParts;
-  #stop: Cancel = () => {};
-  #tickedMs = 0;
   #count = 0;
   #totalMs = 0;
   /** The recent stalls, oldest first; at most RECENT_MS / STALL_MS. */
@@ -35,31 +33,16 @@ export class StallMonitor {
     this.#parts = parts;
   }
 
-  /** `onTick` shares the timer, which saves an idle process as many wake-ups. */
-  start(onTick?: () => void): void {
-    const { clock } = this.#parts;
-    this.#tickedMs = clock.nowMs();
-    this.#stop = clock.every(TICK_EVERY_MS, () => {
-      this.#tick();
-      onTick?.();
-    });
-  }
-
-  [Symbol.dispose](): void {
-    this.#stop();
-  }
-
   readonly read = (): StallStatus => {
     this.#dropOld(this.#parts.clock.nowMs());
     const longestMs = this.#recent.reduce((max, { durationMs }) => Math.max(max, durationMs), 0);
     return { count: this.#count, totalMs: this.#totalMs, longestMs };
   };
 
-  #tick(): void {
-    const nowMs = this.#parts.clock.nowMs();
-    const durationMs = Math.floor(nowMs - this.#tickedMs);
-    this.#tickedMs = nowMs;
+  tick(gapMs: number): void {
+    const durationMs = Math.floor(gapMs);
     if (durationMs < STALL_MS) return;
+    const nowMs = this.#parts.clock.nowMs();
     this.#count += 1;
     this.#totalMs += durationMs;
     this.#dropOld(nowMs);

@@ -35,9 +35,11 @@ export class TurnClock {
     const durationsMs: number[] = [];
     while (this.#due.length > 0) {
       const beganAtMs = this.#nowMs;
-      for (const run of this.#due.splice(0)) run();
-      // Lets the promises settle that those callbacks resolved.
-      await new Promise(setImmediate);
+      for (const run of this.#due.splice(0)) {
+        run();
+        // As in the runtime, the promises that a callback has resolved settle before the next one.
+        await new Promise(setImmediate);
+      }
       durationsMs.push(this.#nowMs - beganAtMs);
     }
     return durationsMs;

@@ -275,7 +275,7 @@ export class Group implements Participant {
   /** Handles a message from a leader or candidate, on a link that the sender opened. */
   message(link: Link, address: string, message: DialerMessage): void {
     if (!isPlausible(message)) return;
-    if (message.type === "entries") this.clock.scheduler.pacer.served(this.clock.nowMs());
+    if (message.type === "entries") this.clock.scheduler.served();
     // If the replica numbers differ, the sender or this node has an outdated assignment.
     if ("copy" in message) {
       const handle = () => this.message(link, address, message);

@@ -320,7 +320,7 @@ export class GroupLeader {
         this.#onAcknowledge(index, message);
         break;
       case "requestBarrier":
-        this.#options.clock.scheduler.pacer.served(this.#options.clock.nowMs());
+        this.#options.clock.scheduler.served();
         this.#barriers.requested(index, message);
         break;
       case "memory":

@@ -14,7 +14,7 @@ declare const KVNODE_PROGRESS_THREAD: string | undefined;
 
 /** How long an unused thread is kept. */
 const LINGER_MS = 60_000;
-const TICKS_PER_REFRESH = 5;
+const REFRESH_EVERY_MS = 100;
 
 export interface ProgressReportsParts {
   readonly logger: Logger;
@@ -29,7 +29,7 @@ export class ProgressReports implements Reporter {
   readonly #steps = new Int32Array(new SharedArrayBuffer(4));
   /** Read in advance, because the members are stored in the replica that the work is changing. */
   #recipients: readonly Recipient[] = [];
-  #ticks = 0;
+  #refreshAtMs = 0;
   #url: string | undefined;
   #thread: Worker | undefined;
   #cancelLinger: Cancel | undefined;
@@ -39,6 +39,8 @@ export class ProgressReports implements Reporter {
     observeProgress(() => {
       Atomics.add(this.#steps, 0, 1);
       this.#watch.step();
+      // Without frequent ticks, the steps of many turns would add up to a long one.
+      systemClock.scheduler.checks.wake();
     });
   }
 
@@ -46,8 +48,10 @@ export class ProgressReports implements Reporter {
   readonly tick = (): void => {
     Atomics.add(this.#steps, 0, 1);
     this.#watch.tick();
-    const isDue = this.#ticks++ % TICKS_PER_REFRESH === 0 || this.#recipients.length === 0;
-    if (isDue) this.#recipients = this.#parts.recipients();
+    const nowMs = systemClock.nowMs();
+    if (nowMs < this.#refreshAtMs && this.#recipients.length > 0) return;
+    this.#refreshAtMs = nowMs + REFRESH_EVERY_MS;
+    this.#recipients = this.#parts.recipients();
   };
 
   start(): void {

@@ -1,5 +1,6 @@
 /** Which writes a node drops after an outage. The simulator checks that it drops enough. */
 import { expect, test } from "bun:test";
+import { Owner } from "#base/scheduling/owner.ts";
 import { Outages } from "#core/routing/outages.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { ConnectionOrigin } from "#server/redis/session/origin.ts";
@@ -10,9 +11,13 @@ type Parts = ConstructorParameters<typeof Outages>[0];
 function setUp({ isConnected = true } = {}) {
   const clock = new VirtualClock();
   const state = { isConnected, hasEnded: false, isPaused: false, isClosing: false };
-  const node = { groups: new Map(isConnected ? [[0, { leader: { epoch: 1 } }]] : []) };
+  const owner = new Owner(clock);
+  const node = {
+    clock: owner,
+    groups: new Map(isConnected ? [[0, { leader: { epoch: 1 } }]] : []),
+  };
   const topology = { isConnected: () => state.isConnected };
-  const outages = new Outages({ clock, node, topology } as unknown as Parts);
+  const outages = new Outages({ clock: owner, node, topology } as unknown as Parts);
   outages.watch();
   const origin = new ConnectionOrigin(clock, {
     hasEnded: () => state.hasEnded,

@@ -5,22 +5,16 @@ import { StallMonitor } from "#server/serving/stall-monitor.ts";
 
 function startMonitor() {
   let nowMs = 0;
-  let tick = () => {};
   const lines: string[] = [];
   const log = (level: string): Logger["info"] => {
     return (_, fields) => lines.push(`${level} ${fields?.durationMs}`);
   };
-  const every = (_: number, run: () => void) => {
-    tick = run;
-    return () => {};
-  };
   const logger = { ...silentLogger, info: log("info"), warn: log("warn") };
-  const monitor = new StallMonitor({ clock: { nowMs: () => nowMs, every }, logger });
-  monitor.start();
+  const monitor = new StallMonitor({ clock: { nowMs: () => nowMs }, logger });
   const tickAfter = (...gapsMs: number[]) => {
     for (const gapMs of gapsMs) {
       nowMs += gapMs;
-      tick();
+      monitor.tick(gapMs);
     }
   };
   const idle = (ms: number) => tickAfter(...Array<number>(ms / 20).fill(20));

@@ -1,0 +1,148 @@
+/** How background work shares the time with clients. */
+import { expect, test } from "bun:test";
+import { CLIENTS_STAY_MS } from "#base/scheduling/pacer.ts";
+import { runInSlices, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
+import { TurnClock } from "../../../support/stand-ins/turn-clock.ts";
+
+const ITEM_MS = 1 / 8;
+
+/** A node whose clients send a request in each turn, for as long as there is background work. */
+class Scene {
+  readonly clock = new TurnClock();
+  readonly pacer = this.clock.scheduler.pacer;
+  /** When each step began and how long it took, by task. */
+  readonly steps: Record<string, { atMs: number; ms: number }[]> = {};
+  #tasks = 0;
+
+  clients(turnMs: (turn: number) => number): void {
+    const { clock } = this;
+    let turn = 0;
+    const serve = () => {
+      clock.scheduler.served();
+      clock.spend(turnMs(turn++));
+      if (this.#tasks > 0) clock.endOfTurn(serve);
+    };
+    clock.endOfTurn(serve);
+  }
+
+  /** `owedMs` is work that each step does before it looks at the clock. */
+  chore(name: string, kind: "bulk" | "gaining", totalMs: number, owedMs = 0): void {
+    const { clock } = this;
+    const steps: Scene["steps"][string] = [];
+    this.steps[name] = steps;
+    let leftMs = totalMs;
+    this.#tasks++;
+    const work = (step: { readonly over: boolean }) => {
+      const atMs = clock.nowMs();
+      clock.spend(owedMs);
+      while (!step.over && clock.nowMs() - atMs < leftMs) clock.spend(ITEM_MS);
+      steps.push({ atMs, ms: clock.nowMs() - atMs });
+      leftMs -= clock.nowMs() - atMs;
+      if (leftMs <= 0) this.#tasks--;
+      return leftMs > 0;
+    };
+    this.pacer.chore({ hasEnded: false }, kind, work).wake();
+  }
+
+  longestMs(name: string): number {
+    return Math.max(...(this.steps[name] ?? []).map(({ ms }) => ms));
+  }
+
+  gapsMs(name: string): number[] {
+    const steps = this.steps[name] ?? [];
+    return steps
+      .slice(1)
+      .map(({ atMs }, at) => atMs - (steps[at]?.atMs ?? 0) - (steps[at]?.ms ?? 0));
+  }
+}
+
+test("without clients, steps of 2 ms follow each other directly", async () => {
+  const scene = new Scene();
+  scene.chore("backup", "bulk", 100);
+  await scene.clock.runTurns();
+  expect([scene.clock.nowMs(), scene.longestMs("backup")]).toEqual([100, 2]);
+});
+
+test("beside clients, a step takes 1 ms, and a rest of at least 4 ms follows", async () => {
+  const scene = new Scene();
+  scene.clients(() => 0.25);
+  scene.chore("backup", "bulk", 50);
+  await scene.clock.runTurns();
+  expect(scene.longestMs("backup")).toBe(1);
+  expect(Math.min(...scene.gapsMs("backup"))).toBeGreaterThanOrEqual(4);
+});
+
+test.each([0.25, 1, 4, 10, 100])(
+  "beside clients that fill turns of %d ms, the work gets at least a tenth of the time",
+  async (turnMs) => {
+    const scene = new Scene();
+    scene.clients(() => turnMs);
+    scene.chore("backup", "bulk", 100 + 10 * turnMs);
+    await scene.clock.runTurns();
+    expect(scene.clock.nowMs()).toBeLessThan(10 * (100 + 10 * turnMs));
+  },
+);
+
+test("a single stall does not make the next step longer", async () => {
+  const scene = new Scene();
+  scene.clients((turn) => (turn % 50 === 49 ? 200 : 0.25));
+  scene.chore("backup", "bulk", 30);
+  await scene.clock.runTurns();
+  expect(scene.longestMs("backup")).toBe(1);
+});
+
+test("ten tasks take no more of the time than one", async () => {
+  const scene = new Scene();
+  scene.clients(() => 0.25);
+  for (let task = 0; task < 10; task++) scene.chore(`backup ${task}`, "bulk", 5);
+  await scene.clock.runTurns();
+  expect(scene.clock.nowMs()).toBeGreaterThan(4.9 * 50);
+});
+
+test("work that must gain waits neither for other work nor for its own long steps", async () => {
+  const scene = new Scene();
+  scene.clients(() => 0.25);
+  scene.chore("large values", "bulk", 120, 30);
+  scene.chore("expiry", "gaining", 400, 10);
+  await scene.clock.runTurns();
+  expect(Math.min(...scene.gapsMs("large values"))).toBeGreaterThanOrEqual(120);
+  expect(Math.max(...scene.gapsMs("expiry"))).toBeLessThan(30 + 10);
+});
+
+test("a rest ends when the clients have left", async () => {
+  const scene = new Scene();
+  scene.clock.scheduler.served();
+  scene.chore("large values", "bulk", 40, 20);
+  await scene.clock.runTurns();
+  expect(scene.clock.nowMs()).toBe(CLIENTS_STAY_MS + 20);
+});
+
+test.each([
+  ["only its own request", 1, 20],
+  ["another request", 2, 20 + 4 * 2],
+])("work that follows %s", async (_, requests, leastMs) => {
+  const { clock, pacer } = new Scene();
+  for (let request = 0; request < requests; request++) clock.scheduler.served();
+  function* listing() {
+    for (let item = 0; item < 20 / ITEM_MS; item++) yield clock.spend(ITEM_MS);
+  }
+  const done = runInSlices(listing(), pacer.slice(UNSTOPPABLE));
+  await clock.runTurns();
+  await done;
+  if (requests === 1) expect(clock.nowMs()).toBe(leastMs);
+  else expect(clock.nowMs()).toBeGreaterThan(leastMs);
+});
+
+test("a chore runs once for many wakes, and not after its owner has ended", async () => {
+  const { clock, pacer } = new Scene();
+  const owner = { hasEnded: false };
+  let runs = 0;
+  const chore = pacer.chore(owner, "gaining", () => ++runs < 0);
+  chore.wake();
+  chore.wake();
+  await clock.runTurns();
+  chore.wake();
+  owner.hasEnded = true;
+  await clock.runTurns();
+  expect(runs).toBe(1);
+});
