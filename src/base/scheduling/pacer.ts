@@ -3,6 +3,7 @@
  * rest of four times its length follows each step, so most requests meet none. Otherwise the steps
  * follow each other directly. See DESIGN.md.
  */
+import type { Chore, Chores, LaneName, Step } from "../chores.ts";
 import type { Clock, StopSignal } from "../clock.ts";
 import { type SliceSource, TimeSlice } from "./time-slice.ts";
 
@@ -17,31 +18,20 @@ export const CLIENTS_STAY_MS = 25;
 /** If long turns keep delaying the steps, these take a share of that delay, so that work ends. */
 const DELAYED = { share: 1 / 3, stepMsMax: 50 };
 
-/** The time that background work may use now. */
-export interface Step {
-  readonly over: boolean;
-}
-
-/** Background work that a component starts again and again. */
-export interface Chore {
-  /** Asks for a step, unless one is already requested. */
-  wake(): void;
-}
-
-export class Pacer {
+export class Pacer implements Chores {
   readonly #clock: PacerClock;
-  /** For work that may take as long as it needs, such as a backup. */
-  readonly #bulk: Lane;
-  /** For work that must gain on the clients' writes. It never waits behind the other kind. */
-  readonly #gaining: Lane;
+  /** Work that must gain never waits behind the other kind. */
+  readonly #lanes: Record<LaneName, Lane>;
   #servedAtMs = Number.NEGATIVE_INFINITY;
   #servedBeforeMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: PacerClock) {
     this.#clock = clock;
     const aloneAtMs = () => this.#servedAtMs + CLIENTS_STAY_MS;
-    this.#bulk = new Lane(clock, aloneAtMs, false);
-    this.#gaining = new Lane(clock, aloneAtMs, true);
+    this.#lanes = {
+      bulk: new Lane(clock, aloneAtMs, false),
+      gaining: new Lane(clock, aloneAtMs, true),
+    };
   }
 
   /** Records work for a client, whichever port or node it came through. */
@@ -54,18 +44,17 @@ export class Pacer {
    * Starts the first step of background work that a request has asked for, and that ends with it.
    * That request no longer counts as a client, or the pages of an export would yield to each other.
    */
-  slice(signal: StopSignal, kind: "bulk" | "gaining" = "bulk"): TimeSlice {
+  slice(signal: StopSignal, lane: LaneName = "bulk"): TimeSlice {
     this.#servedAtMs = this.#servedBeforeMs;
-    return new TimeSlice(this.#laneOf(kind), signal, STEP_MS.besideClients);
+    return new TimeSlice(this.#lanes[lane], signal, STEP_MS.besideClients);
   }
 
-  /** `work` returns whether it needs another step. It is not called once `owner` has ended. */
   chore(
     owner: { readonly hasEnded: boolean },
-    kind: "bulk" | "gaining",
+    lane: LaneName,
     work: (step: Step) => boolean,
   ): Chore {
-    const [clock, lane] = [this.#clock, this.#laneOf(kind)];
+    const clock = this.#clock;
     let isWaiting = false;
     const run = (endsAtMs: number) => {
       isWaiting = false;
@@ -79,13 +68,9 @@ export class Pacer {
     const wake = () => {
       if (isWaiting) return;
       isWaiting = true;
-      lane.inOwnTurn(run);
+      this.#lanes[lane].inOwnTurn(run);
     };
     return { wake };
-  }
-
-  #laneOf(kind: "bulk" | "gaining"): Lane {
-    return kind === "bulk" ? this.#bulk : this.#gaining;
   }
 }
 

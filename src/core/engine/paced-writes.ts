@@ -2,7 +2,7 @@
  * Runs background work that proposes writes, in portions, in the steps of the pacer. It gains on
  * the clients' writes, but otherwise goes no faster than the followers commit.
  */
-import type { Chore, Step } from "#base/scheduling/pacer.ts";
+import type { Chore, Step } from "#base/chores.ts";
 import type { Proposer } from "../contracts/interfaces/proposer.ts";
 import { portionOf, Quota } from "../entries/quota.ts";
 

@@ -1,6 +1,6 @@
 /** Drops the tombstones that a heartbeat allows, in the steps of the pacer. */
 import { pushAll } from "#base/arrays.ts";
-import type { Step } from "#base/scheduling/pacer.ts";
+import type { Step } from "#base/chores.ts";
 import { portionOf, Quota } from "../entries/quota.ts";
 import { DROPPED_AT_ONCE, type Replica } from "../entries/replica.ts";
 import { assertRule } from "./assert-rule.ts";

@@ -130,8 +130,8 @@ export class Housekeeping {
     this.#running.set(task, steps);
     const { clock } = this.#parts;
     // Memory has a limit, so its compaction must not wait behind backups.
-    const kind = task === "memory" ? "gaining" : "bulk";
-    const chore = clock.scheduler.pacer.chore(clock, kind, (step) => {
+    const lane = task === "memory" ? "gaining" : "bulk";
+    const chore = clock.scheduler.pacer.chore(clock, lane, (step) => {
       while (steps.next().done !== true) if (step.over) return true;
       this.#running.delete(task);
       return false;

@@ -2,9 +2,9 @@
  * What the engine needs from replication. The engine knows nothing about followers, links or disks.
  */
 
+import type { Chores } from "#base/chores.ts";
 import type { Cancel } from "#base/clock.ts";
 import type { KvError } from "#base/errors.ts";
-import type { Pacer } from "#base/scheduling/pacer.ts";
 import type { Entry, Write } from "../../entries/formats/entry.ts";
 import type { GroupMetadata } from "../../entries/group/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
@@ -80,7 +80,7 @@ export interface Proposer {
   /** The deadline for a request that starts to wait now. `Engine.expire` will be called for it. */
   deadlineMs(): number;
   after(delayMs: number, run: () => void): Cancel;
-  readonly pacer: Pick<Pacer, "chore">;
+  readonly pacer: Chores;
 }
 
 /** What reading keys takes. A follower can provide it too. */

@@ -18,7 +18,7 @@
  * `takeChange`, and then sends the result of `takeAcknowledgement`.
  */
 
-import type { Step } from "#base/scheduling/pacer.ts";
+import type { Step } from "#base/chores.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { ReplicaChange } from "../../contracts/interfaces/storage.ts";
 import type { HeartbeatMessage } from "../../contracts/protocol/messages.ts";

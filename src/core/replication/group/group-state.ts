@@ -5,9 +5,9 @@
  */
 
 import { printableKey } from "#base/binary-keys.ts";
+import type { Chore } from "#base/chores.ts";
 import { randomId } from "#base/random.ts";
 import type { Owner } from "#base/scheduling/owner.ts";
-import type { Chore } from "#base/scheduling/pacer.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { GroupChange, ReplicaChange } from "../../contracts/interfaces/storage.ts";
 import type { Assignment, ClusterIdentity } from "../../contracts/protocol/assignment.ts";

@@ -5,8 +5,8 @@
  * in parallel, and the leader counts as a holder of a write only once it has stored it.
  */
 
+import type { Step } from "#base/chores.ts";
 import type { KvError } from "#base/errors.ts";
-import type { Step } from "#base/scheduling/pacer.ts";
 import type { CatchUp, FollowerStatus } from "../../contracts/api/status.ts";
 import type { WriteTrace } from "../../contracts/api/write-trace.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";

@@ -7,7 +7,7 @@
  */
 
 import { minOf, pushAll } from "#base/arrays.ts";
-import type { Step } from "#base/scheduling/pacer.ts";
+import type { Step } from "#base/chores.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import { TombstoneDropper } from "../tombstone-dropper.ts";
 import type { LeaderParts } from "./leadership.ts";

@@ -153,10 +153,8 @@ test("any part of a JSON string is read as the whole would be", () => {
 
 test("the chunk of a replaced string is deleted without waiting for the next tick", async () => {
   const { leader } = leaderWith("a");
-  const timers: (() => void)[] = [];
-  Object.assign(leader, { after: (_: number, run: () => void) => timers.push(run) && (() => {}) });
   await leader.finish(leader.redis(RENEW));
   await leader.finish(leader.redis({ do: "put", key: "a", value: TEXT }));
-  for (const run of timers) run();
+  leader.runChores();
   expect(leader.replica.collections.members).toBe(0);
 });

@@ -154,6 +154,10 @@ export class ManualLeader implements Proposer {
   /** The engine's periodic call, followed by one step of each chore that has work. */
   tick(): void {
     this.engine.tick();
+    this.runChores();
+  }
+
+  runChores(): void {
     const woken = [...this.#woken];
     this.#woken.clear();
     for (const run of woken) run();

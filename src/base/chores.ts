@@ -1,0 +1,24 @@
+/** What a component needs to do background work. `scheduling/pacer.ts` implements it. */
+
+/** The time that background work may use now. */
+export interface Step {
+  readonly over: boolean;
+}
+
+/** `bulk` work may take as long as it needs. `gaining` work must gain on the clients' writes. */
+export type LaneName = "bulk" | "gaining";
+
+/** Background work that a component starts again and again. */
+export interface Chore {
+  /** Asks for a step, unless one is already requested. */
+  wake(): void;
+}
+
+export interface Chores {
+  /** `work` returns whether it needs another step. It is not called once `owner` has ended. */
+  chore(
+    owner: { readonly hasEnded: boolean },
+    lane: LaneName,
+    work: (step: Step) => boolean,
+  ): Chore;
+}
