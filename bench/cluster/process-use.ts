@@ -37,6 +37,11 @@ export function cpuSeconds(processId: number): number {
   return (Number(fields[USER_FIELD]) + Number(fields[SYSTEM_FIELD])) / TICKS_PER_SECOND;
 }
 
+/** The kernel updates it when the thread sleeps, and otherwise with each tick of 1 to 10 ms. */
+export function mainThreadMs(processId: number): number {
+  return Number.parseInt(read(processId, "schedstat"), 10) / 1e6;
+}
+
 export function residentBytes(processId: number): number {
   const found = /^VmRSS:\s+(\d+) kB$/m.exec(read(processId, "status"));
   return Number(found?.[1]) * KIBIBYTE;

@@ -1,4 +1,4 @@
-/** The two general charts: lines and horizontal bars, each in one or more stacked panels. */
+/** The general charts: lines, dots and horizontal bars, each in one or more stacked panels. */
 import type { EChartsOption } from "echarts";
 import type { Plot } from "./render.ts";
 import { COLORS, frame, INK, INK_SOFT, symbolOf } from "./style.ts";
@@ -28,14 +28,21 @@ const PANEL_GAP = 72;
 const BAR_PIXELS = 17;
 
 export function lineChart(chart: Chart): Plot {
-  return draw(chart, false);
+  return draw(chart, "lines");
+}
+
+/** For values of very different sizes: the scale is logarithmic. */
+export function dotChart(chart: Chart): Plot {
+  return draw(chart, "dots");
 }
 
 export function barChart(chart: Chart): Plot {
-  return draw(chart, true);
+  return draw(chart, "bars");
 }
 
-function draw({ name, panels, xName = "", sharesScales, ...texts }: Chart, bars: boolean): Plot {
+function draw(chart: Chart, kind: "lines" | "dots" | "bars"): Plot {
+  const { name, panels, xName = "", sharesScales, ...texts } = chart;
+  const bars = kind === "bars";
   const base = frame({ ...texts, xName, yName: "" });
   const all = panels.flatMap(({ points }) => points);
   const names = [...new Set(all.map(([series]) => series))];
@@ -53,7 +60,8 @@ function draw({ name, panels, xName = "", sharesScales, ...texts }: Chart, bars:
   }));
   const yAxes = panels.map(({ yName }, gridIndex) => {
     const scale = sharesScales && { ...rangeOf(all, 2), splitNumber: 3 };
-    return { ...base.yAxis, ...scale, gridIndex, name: yName, nameGap: bars ? 34 : 72 };
+    const type = kind === "dots" && { type: "log" as const };
+    return { ...base.yAxis, ...scale, ...type, gridIndex, name: yName, nameGap: bars ? 34 : 72 };
   });
   const series = panels.flatMap(({ points }, panel) =>
     [...Map.groupBy(points, ([series]) => series)].map(([series, own]) => {
@@ -63,6 +71,11 @@ function draw({ name, panels, xName = "", sharesScales, ...texts }: Chart, bars:
       if (!bars) {
         const symbol = categories ? symbolOf(index) : "none";
         const data = own.map(([, x, y]) => [x, y]);
+        if (kind === "dots") {
+          // Side by side, so that equal values do not hide each other.
+          const symbolOffset = [12 * (index - (names.length - 1) / 2), 0];
+          return { ...shared, type: "scatter" as const, symbol, symbolOffset, data };
+        }
         return { ...shared, type: "line" as const, symbol, symbolSize: 8, data };
       }
       const label = { show: true, position: "right" as const, color: INK };

@@ -1,6 +1,5 @@
 /** Redis: one primary and its replicas. */
 import { rm } from "node:fs/promises";
-import { join } from "node:path";
 import { Redis } from "ioredis";
 import { sum } from "simple-statistics";
 import { freePorts, HOST } from "../../test/support/processes/free-port.ts";
@@ -14,21 +13,23 @@ import { type DeployOptions, fromProcesses, localTarget } from "./deployment.ts"
 
 const PROMPT_MS = 20;
 
-/** That of the `redis-server` on the PATH. */
-export function redisVersion(): string {
-  return /v=(\S+)/.exec(`${Bun.spawnSync(["redis-server", "--version"]).stdout}`)?.[1] ?? "0.0.0";
+export function redisVersion(program = "redis-server"): string {
+  return /v=(\S+)/.exec(`${Bun.spawnSync([program, "--version"]).stdout}`)?.[1] ?? "0.0.0";
 }
 
 /** Resolves when every replica acknowledges writes. */
-export async function startRedis(options: DeployOptions, onDisk = false): Promise<Recoverable> {
-  const { directory, followers } = options;
+export async function startRedis(
+  options: DeployOptions & { readonly program?: string },
+  onDisk = false,
+): Promise<Recoverable> {
+  const { directory, followers, program = "redis-server" } = options;
   const ports = freePorts(followers + 1);
   const targets = ports.map(localTarget);
   await using onError = new AsyncDisposableStack();
   const processes = onError.use(new Processes(options.logDirectory));
   const [primary = 0] = ports;
   // A replica may acknowledge a write to WAIT before it has synced it. WAITAOF is new in 7.2.
-  const synced = onDisk && Bun.semver.satisfies(redisVersion(), ">=7.2");
+  const synced = onDisk && Bun.semver.satisfies(redisVersion(program), ">=7.2");
   const replicationPort = options.proxy?.open(primary) ?? primary;
   const launch = (index: number) => {
     const port = ports[index] ?? 0;
@@ -41,7 +42,7 @@ export async function startRedis(options: DeployOptions, onDisk = false): Promis
       ...["--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0"],
       ...(index === 0 ? [] : ["--replicaof", HOST, String(replicationPort)]),
     ];
-    processes.start(`redis${index}`, redisCommand({ port, directory, flags }));
+    processes.start(`redis${index}`, redisCommand({ port, directory, program, flags }));
   };
   const untilReady = () =>
     processes.until("Redis and its replicas to start", async () => {
@@ -51,7 +52,7 @@ export async function startRedis(options: DeployOptions, onDisk = false): Promis
     });
   for (const index of ports.keys()) launch(index);
   await untilReady();
-  if (synced) onError.use(promptReplicas(primary));
+  if (synced && followers > 0) onError.use(promptReplicas(primary));
   const running = onError.move();
   return {
     ...fromProcesses(processes, () => ports.map((_, index) => `redis${index}`)),
@@ -61,7 +62,7 @@ export async function startRedis(options: DeployOptions, onDisk = false): Promis
       for (const slot of slots) {
         const port = ports[slot] ?? 0;
         // Redis has no log here, so it needs a snapshot to survive a crash too.
-        if (outage === "lost disk") await rm(join(directory, `${port}.rdb`), { force: true });
+        if (outage === "lost disk") await removeFiles(directory, port);
         else await ask(port, "SAVE");
       }
       await processes.kill(slots.map((slot) => `redis${slot}`));
@@ -72,7 +73,7 @@ export async function startRedis(options: DeployOptions, onDisk = false): Promis
     },
     countKeys: (slot) => ask(ports[slot] ?? 0, "DBSIZE"),
     description:
-      `Redis ${redisVersion()} ${onDisk ? "with appendfsync always" : "in memory"}, ` +
+      `Redis ${redisVersion(program)} ${onDisk ? "with appendfsync always" : "in memory"}, ` +
       `replicas: ${followers}, ${synced ? "WAITAOF 1" : "WAIT"} ${options.quorum}`,
     onBun: false,
     // Replicas reject writes and may be stale, so the follower workloads go to the primary.
@@ -97,6 +98,11 @@ function promptReplicas(port: number): Disposable {
       client.disconnect();
     },
   };
+}
+
+async function removeFiles(directory: string, port: number): Promise<void> {
+  const paths = new Bun.Glob(`**/${port}.{rdb,aof*}`).scanSync({ cwd: directory, absolute: true });
+  for (const path of [...paths]) await rm(path);
 }
 
 /** INFO includes the child processes that send snapshots. */

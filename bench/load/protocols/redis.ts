@@ -19,6 +19,8 @@ export interface RedisOptions {
   readonly synced?: boolean;
   /** The length that a value must have when it is read; default: any. */
   readonly valueBytes?: number;
+  /** Reading a key that is absent is no failure. */
+  readonly mayBeAbsent?: boolean;
   /** Commands per request, not counting WAIT; default 1. */
   readonly pipeline?: number;
 }
@@ -68,6 +70,7 @@ class RedisCodec implements Codec {
   readonly #replicas: number;
   readonly #pipeline: number;
   readonly #valueBytes: number | undefined;
+  readonly #mayBeAbsent: boolean;
   #rest: Buffer | undefined;
   /** The length of an incomplete reply, so that it is not parsed again too early. */
   #needBytes = 0;
@@ -75,7 +78,8 @@ class RedisCodec implements Codec {
   #missing = 0;
   #failed: Answer | undefined;
 
-  constructor({ replicas, pipeline = 1, valueBytes }: RedisOptions) {
+  constructor({ replicas, pipeline = 1, valueBytes, mayBeAbsent = false }: RedisOptions) {
+    this.#mayBeAbsent = mayBeAbsent;
     this.#valueBytes = valueBytes;
     this.#pipeline = pipeline;
     this.#replicas = replicas;
@@ -136,7 +140,7 @@ class RedisCodec implements Codec {
 
   #takeBulk(bytes: Buffer, from: number, lineEnd: number): number {
     if (bytes[from + 1] === MINUS) {
-      this.#fail("wrong", "the key is absent");
+      if (!this.#mayBeAbsent) this.#fail("wrong", "the key is absent");
       return lineEnd + 2;
     }
     const length = toNumber(bytes, from + 1, lineEnd);
