@@ -29,8 +29,6 @@ interface Run {
 const CONNECTIONS = 8;
 /** The warm-up has this multiple of the rate, so that the compiler gets further in its time. */
 const WARM_UP_FACTOR = 3;
-/** After a start, the runtime is still compiling and collecting garbage. */
-const BEFORE_IDLE_MS = 2_000;
 
 export const latency = defineBenchmark({
   command: "bench:latency",
@@ -43,11 +41,19 @@ export const latency = defineBenchmark({
     rows: [] as Row[],
   }),
   async measure({ results, rows }, options, bench) {
-    if (!isInstalled(options.redis)) console.error(`${options.redis} is missing, so is left out.`);
+    if (!isInstalled(options.redis))
+      console.error(`${options.redis} is not installed, so Redis is left out.`);
     await using session = new Session(results, bench, { seed: 0, disk: options.disk });
     using driver = new OpenLoop();
-    for (const setup of options.setups)
-      await measureSetup({ session, driver, options, rows }, setup);
+    const run = { session, driver, options, rows };
+    // These are measured last, when they have long finished compiling and collecting garbage.
+    await using stack = new AsyncDisposableStack();
+    const idle = new Map<string, Stage[]>();
+    for (const setup of options.setups.filter((name) => SETUPS[name].followers === 0)) {
+      idle.set(setup, await deploy(run, setup, stack, `${setup}, idle`));
+    }
+    for (const setup of options.setups) await measureSetup(run, setup);
+    await Promise.all([...idle].map(([setup, stages]) => measureIdle(run, setup, stages)));
   },
   report({ results, rows }, { out }) {
     if (rows.length + results.errors.length === 0) return undefined;
@@ -61,14 +67,16 @@ async function measureSetup(run: Run, setup: SetupName): Promise<void> {
   const { followers, onDisk } = SETUPS[setup];
   await using stack = new AsyncDisposableStack();
   const stages = await deploy(run, setup, stack);
-  if (followers === 0) await measureIdle(run, setup, stages);
   const perSecond = followers === 0 ? options.rate : options.groupRate;
   const load = { perSecond, connections: CONNECTIONS, seconds: options.seconds };
   for (const stage of stages) {
     await stage.load();
     const loaded = `${count(options.keys)} keys at ${count(stage.loadedPerSecond)} a second`;
     console.error(`${setup}: ${stage.deployment.description}; loaded ${loaded}`);
-    const warmUp = { perSecond: WARM_UP_FACTOR * perSecond, seconds: stage.group ? 3 : 0.5 };
+    const warmUp = {
+      perSecond: WARM_UP_FACTOR * perSecond,
+      seconds: stage.group ? Math.min(3, options.seconds) : 0.5,
+    };
     await driver.run({ ...stage.clients, ...load, ...warmUp });
   }
   console.error(lineOf());
@@ -91,7 +99,12 @@ async function measureSetup(run: Run, setup: SetupName): Promise<void> {
 }
 
 /** Redis comes first, so that kvnode's rows have their ratios at once. */
-async function deploy({ session, options }: Run, setup: SetupName, stack: AsyncDisposableStack) {
+async function deploy(
+  { session, options }: Run,
+  setup: SetupName,
+  stack: AsyncDisposableStack,
+  name: string = setup,
+) {
   const { followers, onDisk } = SETUPS[setup];
   const { keys, executable, redis: program } = options;
   const shape = { followers, quorum: Math.min(1, followers) };
@@ -99,7 +112,7 @@ async function deploy({ session, options }: Run, setup: SetupName, stack: AsyncD
   const stages: Stage[] = [];
   if (isInstalled(program)) {
     const deployment = stack.use(
-      await session.deploy(`Redis, ${setup}`, (at) =>
+      await session.deploy(`Redis, ${name}`, (at) =>
         startRedis({ ...at, ...shape, program }, onDisk),
       ),
     );
@@ -109,7 +122,7 @@ async function deploy({ session, options }: Run, setup: SetupName, stack: AsyncD
   const settings = { MAX_MEMORY: `${160 + Math.ceil((400 * keys) / 2 ** 20)}MiB`, EVICTION: "lru" };
   const own = { resp: true, onDisk, failover: followers > 0, settingsOf: () => settings };
   const deployment = stack.use(
-    await session.deploy(`kvnode, ${setup}`, (at) =>
+    await session.deploy(`kvnode, ${name}`, (at) =>
       startKvnode({ ...at, ...shape, ...own, ...(executable && { executable }) }),
     ),
   );
@@ -118,9 +131,8 @@ async function deploy({ session, options }: Run, setup: SetupName, stack: AsyncD
   return [...stages, stack.use(await Stage.of({ ...shared, deployment, group }))];
 }
 
-async function measureIdle({ session, options }: Run, setup: SetupName, stages: readonly Stage[]) {
-  await Bun.sleep(BEFORE_IDLE_MS);
-  const cores = await Promise.all(stages.map((each) => each.coresDuring(1_000 * options.seconds)));
+async function measureIdle({ session, options }: Run, setup: string, stages: readonly Stage[]) {
+  const cores = await Promise.all(stages.map((each) => each.coresDuring(2_000 * options.seconds)));
   const figures = stages.map(({ name }, at) =>
     inPart(setup)(`idle CPU time, ${name}`, 100 * (cores[at] ?? 0), "%", { digits: 2 }),
   );
@@ -129,9 +141,6 @@ async function measureIdle({ session, options }: Run, setup: SetupName, stages: 
     figures.push(
       inPart(setup)("idle CPU time, kvnode / Redis", kvnode / redis, "×", { digits: 2 }),
     );
-  }
-  for (const { name, value, unit } of figures) {
-    console.error(`${setup}: ${name}: ${value.toFixed(2)} ${unit}`);
   }
   session.results.figures.push(...figures);
 }

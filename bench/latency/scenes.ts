@@ -1,7 +1,6 @@
 /** What disturbs the clients. To add a scene, add a row. */
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { Group } from "../cluster/group.ts";
 import { newKeyAmong, type OpenLoopSpec, VALUE } from "../load/open-loop.ts";
 import type { Stage } from "./stage.ts";
 
@@ -41,6 +40,8 @@ const MEMBERS_PER_COMMAND = 10;
 /** Large values fill the memory or the disk quickly. */
 const BALLAST = "b".repeat(8_000);
 const BALLAST_AT_ONCE = 250;
+/** A quiet node checkpoints its log if that is larger. */
+const KEPT_LOG_BYTES = 2 ** 20;
 /** The time that the load needs to connect. */
 const CONNECT_MS = 50;
 const EMPTIED_SLOT = 2;
@@ -112,24 +113,25 @@ async function fillFollower({ deployment, group }: Stage): Promise<Disturbance> 
 }
 
 async function compaction(stage: Stage): Promise<Disturbance> {
-  if (!stage.group)
+  if (!stage.group) {
     return { task: () => inChild(stage, "BGREWRITEAOF", "aof_rewrite_in_progress") };
-  const path = databaseOf(stage.group);
+  }
+  const path = join(stage.group.directoryOf(0) as string, "kvnode.db");
+  const logBytes = (span: number) => statSync(join(path, `../kvnode.log-${span}`)).size;
+  const untilCheckpointed = () =>
+    stage.until("the log to be emptied", () => logBytes(0) + logBytes(1) <= KEPT_LOG_BYTES);
+  await untilCheckpointed();
   // A node rewrites its database once a third of it is free.
   const count = Math.ceil((0.6 * statSync(path).size) / BALLAST.length) + 2 * BALLAST_AT_ONCE;
   await stage.send(count, (number) => ["SET", `ballast:${number}`, BALLAST]);
-  // Values that are deleted while only the log has them never reach the database.
-  const holdsBallast = () => statSync(join(path, "../kvnode.log-0")).size < 2 ** 21;
-  await stage.until("the log to be emptied", holdsBallast);
+  await untilCheckpointed();
   const { ino } = statSync(path);
   await stage.send(count, (number) => ["DEL", `ballast:${number}`]);
+  // The deletes free no page while a short log holds them.
+  await stage.send(BALLAST_AT_ONCE, () => ["SET", "ballast", BALLAST]);
   const isReplaced = () => statSync(path).ino !== ino;
   await stage.until("a compaction to begin", () => existsSync(`${path}.new`) || isReplaced());
   return { task: () => stage.until("the compaction to end", isReplaced) };
-}
-
-function databaseOf(group: Group): string {
-  return join(group.directoryOf(0) as string, "kvnode.db");
 }
 
 /** Rows are written one span behind the log, so that span must hold random keys too. */
@@ -145,8 +147,10 @@ async function eviction(stage: Stage): Promise<Disturbance> {
     const limit = (await stage.info("memory", "used_memory")) - uncounted;
     await stage.call(`CONFIG SET maxmemory-policy allkeys-lru maxmemory ${limit}`);
   }
-  // kvnode's limit is fixed at its start.
-  for (let round = 0; (await stage.info("stats", "evicted_keys")) === 0; round++) {
+  const evicted = () => stage.info("stats", "evicted_keys");
+  const before = await evicted();
+  // kvnode's limit is fixed at its start, so its memory must be filled.
+  for (let round = 0; (await evicted()) === before; round++) {
     await stage.send(BALLAST_AT_ONCE, (number) => ["SET", `cache:${round}:${number}`, BALLAST]);
   }
   await stage.settle();

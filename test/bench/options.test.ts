@@ -1,13 +1,15 @@
 /** The options of the benchmarks, which all go through one parser. */
 import { expect, test } from "bun:test";
+import { backup } from "../../bench/backup/backup.ts";
 import { growth } from "../../bench/growth/growth.ts";
 import { guard, parsePoints } from "../../bench/guard/guard.ts";
+import { latency } from "../../bench/latency/latency.ts";
 import { partitioned } from "../../bench/partitioned/partitioned.ts";
 import { peers } from "../../bench/peers/peers.ts";
 import { quorum } from "../../bench/quorum/quorum.ts";
 import { soak } from "../../bench/soak/soak.ts";
 
-const BENCHMARKS = { growth, guard, partitioned, peers, quorum, soak };
+const BENCHMARKS = { growth, guard, latency, partitioned, peers, quorum, soak };
 
 test.each([
   ["quorum", "--writes 0", "--writes"],
@@ -30,6 +32,7 @@ test.each([
   ["growth", "--only followers,dta", '--only "followers,dta": must be a list of followers, '],
   ["growth", "--storage tape", '--storage "tape": must be memory or disk'],
   ["growth", "--followers 31", '--followers "31": must be a whole number from 1 to 30'],
+  ["latency", "--scenes sleep", '--scenes "sleep": must be a list of undisturbed, '],
   ["partitioned", "--only sleep", '--only "sleep": must be a list of'],
   ["peers", "--systems mysql", '--systems "mysql": must be'],
   ["peers", "--memory-keys 5000", "must be 0 or a whole number"],
@@ -48,6 +51,7 @@ test("lists, switches and zero are accepted", () => {
   expect(partitioned.read(["--only", "away,idle"])?.only).toEqual(["away", "idle"]);
   expect([soak.read([])?.profile, soak.read(["--no-profile"])?.profile]).toEqual([true, false]);
   expect(soak.read(["--only", "writes"])).toBeDefined();
+  expect(backup.read(["--seconds", "5"])).toBeDefined();
   expect(parsePoints("writes-20, reads-100")).toEqual([
     { workload: "writes", connections: 20 },
     { workload: "reads", connections: 100 },
@@ -56,6 +60,7 @@ test("lists, switches and zero are accepted", () => {
 
 test.each([
   ["growth", "rounds"],
+  ["latency", "keys"],
   ["partitioned", "rounds"],
   ["peers", "rounds"],
   ["soak", "writes"],
