@@ -161,13 +161,15 @@ export class Outages {
   #tick(): void {
     const nowMs = this.#clock.nowMs();
     this.#noticeFreeze(nowMs);
+    // A process that sleeps ticks less often, which must not make an outage seem shorter.
+    const dueAtMs = Math.min(nowMs, this.#tickedAtMs + TICK_EVERY_MS);
     this.#tickedAtMs = nowMs;
     const led: (number | undefined)[] = [];
     for (const [partition, { leader }] of this.#node.groups) led[partition] = leader?.epoch;
     // A new leader that needs no follower may never hear from one.
     const isElected = led.some((epoch, at) => epoch !== undefined && epoch !== this.#epochs[at]);
     const isConnected = isElected || this.#topology.isConnected();
-    this.#lost ??= isConnected ? undefined : { atMs: nowMs, epochs: this.#epochs };
+    this.#lost ??= isConnected ? undefined : { atMs: dueAtMs, epochs: this.#epochs };
     if (this.#lost !== undefined && nowMs - this.#lost.atMs >= OUTAGE_MS) {
       const { atMs, epochs } = this.#lost;
       // What a client sent into a cut arrives at most as long after the cut as the cut has lasted.
@@ -178,6 +180,8 @@ export class Outages {
         epochs: epochs ?? [],
         isStart: epochs === undefined,
       };
+    } else if (!isConnected) {
+      this.#clock.scheduler.checks.wake();
     }
     if (isConnected) this.#lost = undefined;
     this.#epochs = led;
