@@ -36,8 +36,16 @@ interface Outage {
   inputUntilMs: number;
   /** The epochs that this node led before it, by partition. */
   readonly epochs: readonly (number | undefined)[];
+  /** When the node was cut off. */
+  readonly cutAtMs?: number;
   /** Whether it began with the node's start. */
   readonly isStart?: boolean;
+}
+
+/** It has no `epochs` if the node has never been connected. */
+interface Loss {
+  readonly atMs: number;
+  readonly epochs?: Outage["epochs"];
 }
 
 const NONE: Outage = { endMs: NEVER, inputUntilMs: NEVER, epochs: [] };
@@ -55,8 +63,8 @@ export class Outages {
   #tickedAtMs = ONGOING;
   #resumedAtMs = NEVER;
   #epochs: Outage["epochs"] = [];
-  /** Set while this node is not connected. It has no `epochs` if it never was. */
-  #lost: { readonly atMs: number; readonly epochs?: Outage["epochs"] } | undefined;
+  /** Set while this node is not connected. */
+  #lost: Loss | undefined;
 
   constructor(parts: {
     readonly node: Node;
@@ -170,21 +178,26 @@ export class Outages {
     const isElected = led.some((epoch, at) => epoch !== undefined && epoch !== this.#epochs[at]);
     const isConnected = isElected || this.#topology.isConnected();
     this.#lost ??= isConnected ? undefined : { atMs: dueAtMs, epochs: this.#epochs };
-    if (this.#lost !== undefined && nowMs - this.#lost.atMs >= OUTAGE_MS) {
-      const { atMs, epochs } = this.#lost;
-      // What a client sent into a cut arrives at most as long after the cut as the cut has lasted.
-      const lateMs = Math.min(nowMs - atMs, RETRANSMIT_MS_MAX) + BACKLOG_MS;
-      this.#isolation = {
-        endMs: isConnected ? nowMs : ONGOING,
-        inputUntilMs: Math.max(this.#isolation.inputUntilMs, nowMs + lateMs),
-        epochs: epochs ?? [],
-        isStart: epochs === undefined,
-      };
-    } else if (!isConnected) {
-      this.#clock.scheduler.checks.wake();
-    }
+    if (this.#lost !== undefined) this.#noticeIsolation(this.#lost, isConnected, nowMs);
     if (isConnected) this.#lost = undefined;
     this.#epochs = led;
+  }
+
+  #noticeIsolation({ atMs, epochs }: Loss, isConnected: boolean, nowMs: number): void {
+    const earlier = this.#isolation;
+    // A retransmission that falls into another cut, however short, doubles its pause again.
+    const continues = atMs <= earlier.inputUntilMs;
+    const cutAtMs = continues ? (earlier.cutAtMs ?? atMs) : atMs;
+    // What a client sent into a cut arrives at most as long after the cut as the cut has lasted.
+    const lateMs = Math.min(nowMs - cutAtMs, RETRANSMIT_MS_MAX) + BACKLOG_MS;
+    const inputUntilMs = Math.max(earlier.inputUntilMs, nowMs + lateMs);
+    if (nowMs - atMs >= OUTAGE_MS) {
+      const [endMs, isStart] = [isConnected ? nowMs : ONGOING, epochs === undefined];
+      this.#isolation = { endMs, inputUntilMs, epochs: epochs ?? [], cutAtMs, isStart };
+      return;
+    }
+    if (continues) earlier.inputUntilMs = inputUntilMs;
+    if (!isConnected) this.#clock.scheduler.checks.wake();
   }
 }
 
