@@ -9,7 +9,7 @@
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { CatchUpPage } from "../../contracts/protocol/replica-state.ts";
 import { chunkOf, chunkSize } from "../../entries/collections/member-chunks.ts";
-import { idOfMember, isMemberKey } from "../../entries/collections/member-entry.ts";
+import { idOfMember, isMemberKey, prefixOf } from "../../entries/collections/member-entry.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
 import { type Extent, extentsIn } from "../../entries/extents.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
@@ -49,10 +49,10 @@ export class KeptRemovals {
   /** Whether an entry of a page is such a removal, and there is room for it. */
   shouldWait(entry: Entry, replica: Replica, keptBytes: number): boolean {
     if (keptBytes >= KEPT_BYTES_MAX || replica.collections.members === 0) return false;
+    if (INJECTED_BUG === "tombstones-early") return false;
     const current = replica.currentFor(entry);
-    if (current === undefined || isTombstone(current) || INJECTED_BUG === "tombstones-early") {
-      return false;
-    }
+    // Another voter may have this chunk, in place of the older one that it has replaced.
+    if (current === undefined || isTombstone(current)) return this.#removesInnerChunk(entry);
     // Half of the room is reserved for chunks, whose loss would take unrelated elements along.
     const hasRoom = keptBytes < KEPT_BYTES_MAX / 2;
     if (hasMetadata(current.type)) {
@@ -66,6 +66,14 @@ export class KeptRemovals {
     // If the leader has no key with this ID, the members may have been copied to another.
     const extent = this.#extents.get(id);
     return extent === undefined || (isChunk && reaches(current.value as string, extent));
+  }
+
+  #removesInnerChunk(entry: Entry): boolean {
+    if (!isTombstone(entry) || !isMemberKey(entry.key) || chunkSize(entry.key) === 0) return false;
+    const id = idOfMember(entry.key);
+    const [first = "", last = ""] = this.#extents.get(id) ?? [];
+    const name = entry.key.slice(prefixOf(id).length, -1);
+    return name >= first && name <= last;
   }
 }
 

@@ -57,6 +57,17 @@ test.each([
   expect(await elementsOf(elect().winner.ask, "l0")).toEqual(numbers(1, 500));
 });
 
+test("the removal of a chunk that only another voter may have waits too", async () => {
+  const { old, follower, page } = await pair([pushed(1, 500)]);
+  await old.play(["LREM l0 1 100"]);
+  await old.play(["LREM l0 1 101"]);
+  const between = old.leader.sequence;
+  await old.play(["LREM l0 1 102"]);
+  const before = follower.replica.tombstones;
+  page(between);
+  expect(follower.replica.tombstones).toBe(before);
+});
+
 test("members and chunks that nothing replaces are removed at once", async () => {
   const { old, page, elect } = await pair([pushed(1, 640), `SADD u0 ${numbers(1, 99).join(" ")}`]);
   await old.play(["LPOP l0 200", "RPOP l0 200", "SREM u0 5"]);

@@ -41,6 +41,7 @@ test.each([
   { cutsMs: [800], laterMs: 0, isDropped: false },
   { cutsMs: [5_000], laterMs: 5_000, isDropped: true },
   { cutsMs: [5_000], laterMs: 7_000, isDropped: false },
+  { cutsMs: [5_000, 800], laterMs: 6_500, isDropped: true },
   { cutsMs: [20_000, 2_000], laterMs: 7_000, isDropped: true },
 ])("a client that sends and closes after a cut: %j", async ({ cutsMs, laterMs, isDropped }) => {
   const { clock, state, forwards } = setUp();
