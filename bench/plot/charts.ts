@@ -57,6 +57,10 @@ function draw(chart: Chart, kind: "lines" | "dots" | "bars"): Plot {
     inverse: bars,
     ...(sharesScales && { ...rangeOf(all, 1), name: gridIndex === panels.length - 1 ? xName : "" }),
     ...(categories && { type: "category" as const, data: xs }),
+    ...(kind === "dots" && {
+      axisLabel: { ...base.xAxis.axisLabel, fontSize: 13, interval: 0 },
+      splitLine: { ...base.xAxis.splitLine, show: true },
+    }),
   }));
   const yAxes = panels.map(({ yName }, gridIndex) => {
     const scale = sharesScales && { ...rangeOf(all, 2), splitNumber: 3 };
