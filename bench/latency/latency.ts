@@ -29,6 +29,8 @@ interface Run {
 const CONNECTIONS = 8;
 /** The warm-up has this multiple of the rate, so that the compiler gets further in its time. */
 const WARM_UP_FACTOR = 3;
+/** A cold node would be slow when undisturbed, which would flatter the other scenes. */
+const WARM_UP_SECONDS_MAX = 8;
 
 export const latency = defineBenchmark({
   command: "bench:latency",
@@ -75,7 +77,7 @@ async function measureSetup(run: Run, setup: SetupName): Promise<void> {
     console.error(`${setup}: ${stage.deployment.description}; loaded ${loaded}`);
     const warmUp = {
       perSecond: WARM_UP_FACTOR * perSecond,
-      seconds: stage.group ? Math.min(3, options.seconds) : 0.5,
+      seconds: stage.group ? Math.min(WARM_UP_SECONDS_MAX, 2 * options.seconds) : 0.5,
     };
     await driver.run({ ...stage.clients, ...load, ...warmUp });
   }
