@@ -46,33 +46,46 @@ export interface CheckpointStep {
   readonly weight: number;
 }
 
-/** The typical number of rows per step, which takes under 1 ms. The maximum is twice this. */
+/** The typical number of rows per step, which takes about 1 ms. The maximum is twice this. */
 const BUCKET_KEYS = 128;
 /** A step ends early once its entries have about this many bytes. */
 const STEP_BYTES = 128 * 1024;
 /** How many keys one step distributes into buckets. */
 const DISTRIBUTED_KEYS = 2_000;
+/** Handling a key, relative to writing its row. The delay lets later writes replace hot keys. */
+const WEIGHTS = { listed: 1 / 8, distributed: 1 / 4 };
 /** The fractional parts of its multiples are spread evenly over [0, 1). */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
-/** The total work of `checkpointSteps`, which handles each key twice. */
+/** The total work of `checkpointSteps`. */
 export function checkpointWeight({ rows }: CheckpointBacklog): number {
-  return 2 * rows.values().reduce((keys, { size }) => keys + size, 0);
+  const keys = rows.values().reduce((sum, { size }) => sum + size, 0);
+  return (WEIGHTS.listed + WEIGHTS.distributed + 1) * keys;
 }
 
-/** Yields steps that together contain every key once. */
-export function* checkpointSteps({ rows }: CheckpointBacklog): Generator<CheckpointStep> {
+/** Yields steps that together contain every key once. `scale` can make the next one smaller. */
+export function* checkpointSteps(
+  { rows }: CheckpointBacklog,
+  scale = () => 1,
+): Generator<CheckpointStep> {
   for (const [side, bySide] of rows) {
-    const keys = [...bySide.keys()];
+    function* visitKeys(weight: number, visit: (key: string) => void): Generator<CheckpointStep> {
+      let count = 0;
+      for (const key of bySide.keys()) {
+        visit(key);
+        if (++count < scale() * DISTRIBUTED_KEYS) continue;
+        yield { side, keys: [], weight: weight * count };
+        count = 0;
+      }
+      yield { side, keys: [], weight: weight * count };
+    }
+    const keys: string[] = [];
+    yield* visitKeys(WEIGHTS.listed, (key) => keys.push(key));
     const bounds = boundsOf(keys, Math.ceil(keys.length / BUCKET_KEYS));
     const buckets = Array.from({ length: bounds.length + 1 }, (): string[] => []);
-    for (let distributed = 0; distributed < keys.length; distributed += DISTRIBUTED_KEYS) {
-      const some = keys.slice(distributed, distributed + DISTRIBUTED_KEYS);
-      for (const key of some) buckets[placeOf(key, bounds)]?.push(key);
-      yield { side, keys: [], weight: some.length };
-    }
+    yield* visitKeys(WEIGHTS.distributed, (key) => buckets[placeOf(key, bounds)]?.push(key));
     for (const bucket of buckets) {
-      for (const some of parts(bucket.sort(), bySide)) {
+      for (const some of parts(bucket.sort(), bySide, scale)) {
         yield { side, keys: some, weight: some.length };
       }
     }
@@ -80,14 +93,14 @@ export function* checkpointSteps({ rows }: CheckpointBacklog): Generator<Checkpo
 }
 
 /** Splits keys so that no part exceeds a step's key limit, or its size limit by much. */
-function* parts(keys: readonly string[], rows: Rows): Generator<string[]> {
+function* parts(keys: readonly string[], rows: Rows, scale: () => number): Generator<string[]> {
   let part: string[] = [];
   let bytes = 0;
   for (const key of keys) {
     part.push(key);
     const entry = rows.get(key);
     bytes += entry === undefined ? 0 : entrySizeOf(entry);
-    if (bytes >= STEP_BYTES || part.length === 2 * BUCKET_KEYS) {
+    if (bytes >= scale() * STEP_BYTES || part.length >= scale() * 2 * BUCKET_KEYS) {
       yield part;
       part = [];
       bytes = 0;

@@ -35,7 +35,7 @@ export const COMMIT_ROOM_BYTES = 2 * RESERVED_BYTES;
 /** How many passes go without a rewrite after one has failed. */
 const PASSES_AFTER_FAILURE = 600;
 /** How many rows of a dropped side one step deletes. Each may be on a page of its own. */
-const SWEPT_AT_ONCE = 64;
+const SWEPT_AT_ONCE = 24;
 
 export interface CompactionParts {
   readonly path: string;
@@ -144,7 +144,7 @@ export class Compaction {
   #sweep(): void {
     const { tables, sides } = this.#parts.connected();
     try {
-      tables.transaction(() => sides.sweep(SWEPT_AT_ONCE), { synced: false });
+      tables.transaction(() => sides.sweep(SWEPT_AT_ONCE), { synced: false, isBackground: true });
     } catch (error) {
       sides.forget();
       throw error;

@@ -10,7 +10,7 @@ import { CHECKPOINT_PAGES } from "./transactions.ts";
 import { rewriteWal } from "./wal.ts";
 
 /** A WAL that one large transaction has grown beyond this size is truncated to it. */
-const WAL_BYTES_MAX = 2 * CHECKPOINT_PAGES * 4_096;
+const WAL_BYTES_MAX = 16 * 1024 * 1024;
 
 export interface DatabaseOptions {
   readonly schema?: Schema;

@@ -27,7 +27,7 @@ export interface EntryRows {
    * Null starts at the beginning. The caller may commit between two pages.
    */
   page(side: number, after: string | null, bytesMax: number): Entry[];
-  /** Deletes about `entriesMax` entries from a side. Returns true if none is left. */
+  /** Deletes about `entriesMax` entries, or fewer large ones. Returns true if none is left. */
   sweep(side: number, entriesMax: number): boolean;
   /** Yields every side that has entries, with one query for each. */
   sides(): Iterable<number>;
@@ -82,7 +82,7 @@ export class EntryTable<Stored extends Content> implements EntryRows {
   readonly #putUnlessNewer: Statement<void, PutColumns>;
   readonly #remove: Statement<void, [number, BoundKey]>;
   readonly #page: Statement<Omit<Row<Stored>, "key"> & { bound: BoundKey }, [number, BoundKey]>;
-  readonly #keyAt: Statement<{ bound: BoundKey }, [number, number]>;
+  readonly #firstKeys: Statement<{ bound: BoundKey; bytes: number | null }, [number, number]>;
   readonly #sweepTo: Statement<void, [number, BoundKey]>;
   readonly #sweepAll: Statement<void, [number]>;
   readonly #sideAfter: Statement<{ side: number }, [number]>;
@@ -106,7 +106,9 @@ export class EntryTable<Stored extends Content> implements EntryRows {
       `SELECT ${KEY_OUT}, ${column} AS content, epoch, sequence, checksum FROM ${source}
        WHERE side = ?1 AND key >= ${KEY_IN} ORDER BY key`,
     );
-    this.#keyAt = database.query(`SELECT ${KEY_OUT} ${onSide} ORDER BY key LIMIT 1 OFFSET ?2`);
+    this.#firstKeys = database.query(
+      `SELECT ${KEY_OUT}, length(${column}) AS bytes ${onSide} ORDER BY key LIMIT ?2`,
+    );
     this.#sweepTo = database.query(`DELETE ${onSide} AND key <= ${KEY_IN}`);
     this.#sweepAll = database.query(`DELETE ${onSide}`);
     this.#sideAfter = database.query(
@@ -167,10 +169,14 @@ export class EntryTable<Stored extends Content> implements EntryRows {
   }
 
   sweep(side: number, entriesMax: number): boolean {
-    const last = this.#keyAt.get(side, entriesMax - 1);
-    if (last === null) this.#sweepAll.run(side);
+    let bytes = 0;
+    const last = this.#firstKeys.all(side, entriesMax).find((row, index) => {
+      bytes += row.bytes ?? 0;
+      return bytes >= PAGE_BYTES || index === entriesMax - 1;
+    });
+    if (last === undefined) this.#sweepAll.run(side);
     else this.#sweepTo.run(side, last.bound);
-    return last === null;
+    return last === undefined;
   }
 
   *sides(): Generator<number> {

@@ -3,6 +3,8 @@
  * fdatasync, and into an in-memory backlog. A checkpoint later copies the backlog into the tables
  * in key order, a few rows at a time. A frequently written key is copied only once per span.
  *
+ * Background steps keep the checkpoint ahead of its schedule. A commit does what they have not.
+ *
  * At most two spans exist: the current one, and the previous one, which is being checkpointed.
  * Progress is recorded only when the checkpoint is complete; after a crash the span is replayed
  * from the log, which is idempotent. Rows that the current span also has are skipped.
@@ -30,7 +32,13 @@ const URGENT_SPAN_BYTES = 256 * 1024 * 1024;
 /** Two spans are in memory, where small entries take several times their size. */
 const SPAN_MEMORY_SHARE = 1 / 64;
 /** A checkpoint should finish by the time the current span is this full. */
-const DONE_AT = 0.75;
+const DONE_AT = 0.875;
+/** Background steps stay this share of a checkpoint ahead. With more, fewer rows are skipped. */
+const LEAD = 1 / 8;
+/** With less of a lead, they are not keeping up, and short WAL checkpoints would cost too much. */
+const LEAD_MIN = 1 / 32;
+/** The size of a background step, relative to one in a commit. */
+const BACKGROUND_SCALE = 1 / 8;
 /** After a large record, commits do up to this multiple of their share of the checkpoint. */
 const CATCH_UP = 2;
 
@@ -43,6 +51,7 @@ export function spanBytesFor(maxMemoryBytes = Number.POSITIVE_INFINITY): number 
 interface Checkpoint {
   readonly backlog: CheckpointBacklog;
   readonly steps: Iterator<CheckpointStep>;
+  readonly weight: number;
   /** How much `checkpointWeight` becomes due with each byte written to the current span. */
   readonly weightPerByte: number;
   /** Whether the span outgrew its limit. */
@@ -70,6 +79,8 @@ export class LoggedCommits {
   #appendedBytes = 0;
   /** Whether a commit has put off its checkpoint work since the last `catchingUp`. */
   #postponed = false;
+  /** The size of the step of the checkpoint that is being taken. */
+  #scale = 1;
 
   constructor(tables: Tables, databasePath: string, spanBytesLimit: number) {
     this.#tables = tables;
@@ -96,7 +107,7 @@ export class LoggedCommits {
         yield;
       }
       for (const step of checkpointSteps(found)) {
-        this.#checkpointStep(found, step);
+        this.#checkpointStep(found, step, false);
         yield;
       }
       const lastCommit = new CheckpointBacklog();
@@ -190,6 +201,19 @@ export class LoggedCommits {
     yield* this.#finishing(log);
   }
 
+  /** Whether `checkpointAhead` has work to do. */
+  get isCheckpointDue(): boolean {
+    const checkpointing = this.#checkpointing;
+    return checkpointing !== undefined && !this.#failed && leadOf(checkpointing) < LEAD;
+  }
+
+  /** Takes a short step of the checkpoint, if one is due, so that no commit has to. */
+  checkpointAhead(): void {
+    const [log, checkpointing] = [this.#log, this.#checkpointing];
+    if (log === undefined || checkpointing === undefined || !this.isCheckpointDue) return;
+    this.#advance(log, checkpointing, BACKGROUND_SCALE, leadOf(checkpointing) >= LEAD_MIN);
+  }
+
   /** Whether the tables have everything. */
   get checkpointed(): boolean {
     return this.#backlog.empty && this.#checkpointing === undefined;
@@ -218,7 +242,7 @@ export class LoggedCommits {
   besideLog(work: () => void): void {
     const failed = this.#failed;
     this.#failed = true;
-    this.#tables.transaction(work, { synced: true });
+    this.#tables.transaction(work, { synced: true, isBackground: true });
     this.#failed = failed;
   }
 
@@ -263,10 +287,12 @@ export class LoggedCommits {
     this.#backlog = new CheckpointBacklog();
     this.#measure();
     const doneAtBytes = DONE_AT * Math.max(spanBytes, this.#spanBytesMax);
+    const weight = checkpointWeight(backlog);
     this.#checkpointing = {
       backlog,
-      steps: checkpointSteps(backlog),
-      weightPerByte: checkpointWeight(backlog) / doneAtBytes,
+      steps: checkpointSteps(backlog, () => this.#scale),
+      weight,
+      weightPerByte: weight / doneAtBytes,
       isOversized: spanBytes > this.#spanBytesMax,
       weightDue: 0,
       weightDone: 0,
@@ -291,7 +317,7 @@ export class LoggedCommits {
     const due = Math.min(log.spanBytes * weightPerByte, weightDue + share);
     checkpointing.weightDue = due;
     while (this.#checkpointing !== undefined && checkpointing.weightDone <= due) {
-      this.#advance(log, checkpointing);
+      this.#advance(log, checkpointing, 1, false);
     }
   }
 
@@ -299,12 +325,13 @@ export class LoggedCommits {
   *#finishing(log: CommitLog): Generator<undefined> {
     const checkpointing = this.#checkpointing;
     while (checkpointing !== undefined && checkpointing === this.#checkpointing && !this.#failed) {
-      this.#advance(log, checkpointing);
+      this.#advance(log, checkpointing, BACKGROUND_SCALE, true);
       yield;
     }
   }
 
-  #advance(log: CommitLog, checkpointing: Checkpoint): void {
+  #advance(log: CommitLog, checkpointing: Checkpoint, scale: number, isBackground: boolean): void {
+    this.#scale = scale;
     // If this throws, a step is lost, and only `transaction` can make up for it.
     this.#failed = true;
     const step = checkpointing.steps.next();
@@ -312,12 +339,16 @@ export class LoggedCommits {
       this.#finish(log, checkpointing.backlog);
     } else {
       checkpointing.weightDone += step.value.weight;
-      this.#checkpointStep(checkpointing.backlog, step.value);
+      this.#checkpointStep(checkpointing.backlog, step.value, isBackground);
     }
     this.#failed = false;
   }
 
-  #checkpointStep({ rows }: CheckpointBacklog, { side, keys }: CheckpointStep): void {
+  #checkpointStep(
+    { rows }: CheckpointBacklog,
+    { side, keys }: CheckpointStep,
+    isBackground: boolean,
+  ): void {
     const bySide = rows.get(side);
     const later = this.#backlog.rows.get(side);
     const due = later === undefined ? keys : keys.filter((key) => !later.has(key));
@@ -325,7 +356,7 @@ export class LoggedCommits {
     const some = () => {
       for (const key of due) this.#checkpointRow(side, key, bySide?.get(key));
     };
-    this.#tables.transaction(some, { synced: false });
+    this.#tables.transaction(some, { synced: false, isBackground });
   }
 
   /** Completes the checkpoint, so that recovery starts at the current span. */
@@ -362,4 +393,9 @@ export class LoggedCommits {
       this.#tables.writer.put(side, key, entry);
     }
   }
+}
+
+/** How far a checkpoint is ahead of its schedule, as a share of all its work. */
+function leadOf({ weight, weightDone, weightDue }: Checkpoint): number {
+  return (weightDone - weightDue) / Math.max(1, weight);
 }

@@ -17,11 +17,13 @@ import { type EntryRows, ROW_BYTES } from "./entry-table.ts";
 import { NODE_SCHEMA, raise } from "./schema.ts";
 import { type Mirror, rowsOf, type Tables } from "./tables.ts";
 
-/** How much one step copies, which takes about a millisecond. */
-const STEP_BYTES = 24 * 1024;
-/** The new file is synced this often, so that no sync has much to wait for. */
-const SYNC_EVERY_BYTES = 1024 * 1024;
-const PAGE_BYTES = 4_096;
+/** How much one step copies, which takes a few tenths of a millisecond. */
+const STEP_BYTES = 8 * 1024;
+/**
+ * The new file is synced whenever this much is copied, so that no sync has much to wait for.
+ * Repeated writes do not count, or enough of them would leave no step for copying.
+ */
+const SYNC_EVERY_BYTES = 256 * 1024;
 /** The tables other than the entries, which are small enough to copy in the last step. */
 const SMALL_TABLES = ["groups", "sides", "log"];
 
@@ -140,7 +142,6 @@ export class Rewrite implements Mirror {
     if (!isPassed || this.#target === undefined) return;
     try {
       write(this.#target.rows);
-      this.#unsyncedBytes += PAGE_BYTES;
     } catch (error) {
       this.#failure = error;
       this.cancel();

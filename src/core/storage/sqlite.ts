@@ -34,8 +34,8 @@ import { Sides } from "./sides.ts";
 import { Tables } from "./tables.ts";
 import { Reconnecting, type Transactions } from "./transactions.ts";
 
-/** A step takes about a millisecond. */
-const VERIFIED_BYTES = 64 * 1024;
+/** A step takes a few tenths of a millisecond. */
+const VERIFIED_BYTES = 16 * 1024;
 
 export interface DiskStorage extends Required<Omit<RowStorage, "files">> {
   /**
@@ -43,6 +43,13 @@ export interface DiskStorage extends Required<Omit<RowStorage, "files">> {
    * step. Commits may run in between. Throws StorageError; after damage, so does every commit.
    */
   verifying(group: number, entries: number): Generator<number>;
+  /** Calls `wake` after each commit that leaves work for `checkpointAhead`. */
+  onCheckpointDue(wake: () => void): void;
+  /**
+   * Takes a short step of the log's checkpoint, which a commit would otherwise have to. Returns
+   * whether another is due. Throws StorageError, which loses nothing.
+   */
+  checkpointAhead(): boolean;
   /** `whileLocked` runs once the database is closed, and learns whether that is free of faults. */
   close(whileLocked?: (isIntact: boolean) => void): void;
 }
@@ -126,6 +133,7 @@ class SqliteStorage implements DiskStorage {
   readonly #compaction: Compaction;
   #closed = false;
   #damage: unknown;
+  #wake = () => {};
   /** By group, an upper bound on the rows that were removed since startup. */
   readonly #removed = new Map<number, number>();
 
@@ -181,6 +189,22 @@ class SqliteStorage implements DiskStorage {
       if (logged === undefined || !this.#logged.append(logged, isUrgent)) {
         this.#commitToTables(connected, changes);
       }
+      if (this.#logged.isCheckpointDue) this.#wake();
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  onCheckpointDue(wake: () => void): void {
+    this.#wake = wake;
+  }
+
+  checkpointAhead(): boolean {
+    if (this.#damage) return false;
+    try {
+      this.#connected();
+      this.#logged.checkpointAhead();
+      return this.#logged.isCheckpointDue;
     } catch (error) {
       throw toStorageError(error, this.#opened.path);
     }

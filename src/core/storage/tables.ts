@@ -14,7 +14,7 @@ import { type EntryRows, EntryTable } from "./entry-table.ts";
 import { hasSealedRows, MixedRows, sealedRows } from "./legacy/sealed-rows.ts";
 import type { LogStart } from "./log-record.ts";
 import { BODY_VERSION, NODE_SCHEMA, raise, readPragma, versionOf } from "./schema.ts";
-import { Transactions } from "./transactions.ts";
+import { type TransactionOptions, Transactions } from "./transactions.ts";
 
 type RecordColumns = [number, string, number];
 type LogColumns = [number, number, number, number];
@@ -68,7 +68,7 @@ export class Tables {
   }
 
   /** See `Transactions.run`. */
-  transaction(work: () => void, options: { readonly synced: boolean }): void {
+  transaction(work: () => void, options: TransactionOptions): void {
     try {
       this.transactions.run(work, options);
     } catch (error) {

@@ -15,10 +15,17 @@ import { cutWal, syncWal } from "./wal.ts";
 
 /**
  * The WAL is checkpointed into the database when it reaches this many 4 KiB pages, and the commit
- * that triggers it waits. With a million random keys, on a disk that writes a page in 10 µs, that
- * takes 25 ms. It takes 45 ms at 4,000 pages, and 15 ms, but twice as often, at 1,000.
+ * that triggers it waits. Each checkpoint also costs several syncs, so fewer would lower throughput.
  */
-export const CHECKPOINT_PAGES = 2_000;
+export const CHECKPOINT_PAGES = 700;
+/** Background work checkpoints the WAL earlier, which takes about as long as a step. */
+const BACKGROUND_PAGES = 100;
+
+export interface TransactionOptions {
+  /** If not, it becomes durable with the next one that is. Until then a failure may undo it. */
+  readonly synced: boolean;
+  readonly isBackground?: boolean;
+}
 
 /** How many frames the WAL has, and how many of them are in the database file. */
 type CheckpointColumns = [busy: number, frames: number, moved: number];
@@ -53,17 +60,15 @@ export class Transactions {
     return this.#failure !== undefined;
   }
 
-  /**
-   * Runs `work` atomically. If `synced`, it is durable on return. Otherwise it becomes durable with
-   * the next synced transaction, and until then a power or disk failure may undo it.
-   */
-  run(work: () => void, { synced }: { synced: boolean }): void {
+  /** Runs `work` atomically. If `synced`, it is durable on return. */
+  run(work: () => void, { synced, isBackground }: TransactionOptions): void {
     if (this.#failure !== undefined) throw this.#failure;
     try {
       // A transaction is still open if even its rollback failed.
       if (this.#database.inTransaction) this.#database.run("ROLLBACK");
       // Checkpoint first, so that a failure hits a commit that has not been acknowledged.
-      if (this.#frames >= this.#checkpointPages) this.#checkpoint("PASSIVE");
+      const isDue = isBackground && this.#frames >= BACKGROUND_PAGES;
+      if (isDue || this.#frames >= this.#checkpointPages) this.#checkpoint("PASSIVE");
       this.#sync(synced);
       this.#begin.run();
       work();

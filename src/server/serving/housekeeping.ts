@@ -1,9 +1,11 @@
 /**
  * Returns memory and disk space to the system after deletes, whether or not more writes arrive.
  * Once a second it starts a pass over the replicas and one over the storage, which run in the steps
- * of the pacer. After a start from an image, it also verifies the rows.
+ * of the pacer. So do the checkpoints of the log, and the verification of the rows after a start
+ * from an image.
  */
 
+import type { Step } from "#base/chores.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { UnusedMemory } from "#base/memory/unused-memory.ts";
 import type { YoungGarbage } from "#base/memory/young-garbage.ts";
@@ -46,7 +48,10 @@ export class Housekeeping {
 
   constructor(parts: HousekeepingParts) {
     this.#parts = parts;
-    parts.clock.scheduler.checks.every(parts.clock, CHECK_EVERY_MS, () => this.#check());
+    const { clock, storage } = parts;
+    clock.scheduler.checks.every(clock, CHECK_EVERY_MS, () => this.#check());
+    const chore = clock.scheduler.pacer.chore(clock, "gaining", (step) => this.#checkpoint(step));
+    storage.onCheckpointDue?.(chore.wake);
   }
 
   /** Call this in the turn in which the clock's owner ends, before the storage is closed. */
@@ -72,6 +77,18 @@ export class Housekeeping {
       this.#start("disk", this.#compactDisk(isSettled ? dataBytes : undefined));
     }
     this.#start("memory", this.#compactMemory(hasTraffic));
+  }
+
+  #checkpoint(step: Step): boolean {
+    const { storage, logger } = this.#parts;
+    try {
+      while (storage.checkpointAhead?.()) if (step.over) return true;
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      // The next commit makes up for it, or fails.
+      logger.warn("storage.uncompacted", { reason: error.message });
+    }
+    return false;
   }
 
   *#verifyRows(): Generator<undefined> {

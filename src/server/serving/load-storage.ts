@@ -39,7 +39,9 @@ export interface LoadOptions {
   report(progress: string): void;
 }
 
-export interface NodeStorage extends Storage {
+export interface NodeStorage
+  extends Storage,
+    Partial<Pick<DiskStorage, "onCheckpointDue" | "checkpointAhead">> {
   /** Verifies the rows that an image has left unread. Throws StorageError. */
   verifying?(): Generator<number>;
   /** Leaves an image of these replicas, which must equal what was committed for their groups. */
@@ -60,6 +62,8 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
     commit: (changes) => files.commit(changes),
     staged: (group) => files.staged(group),
     compacting: (liveBytes) => storage.compacting(liveBytes),
+    onCheckpointDue: (wake) => storage.onCheckpointDue(wake),
+    checkpointAhead: () => storage.checkpointAhead(),
     verifying: () => image.verifying(storage),
     close: (replicas) =>
       storage.close((isIntact) => {

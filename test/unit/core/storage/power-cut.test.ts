@@ -57,9 +57,11 @@ const nodeStorage = (
     const options = { directory, nodeId: "node", spanBytesMax, checkpointPages };
     const storage = openSqliteStorage({ ...options, ...EAGER });
     const compact = compactEndlessly(storage);
+    let commits = 0;
     return {
       commit(changes) {
         try {
+          if (++commits % 2 === 0) storage.checkpointAhead();
           rewrites += compact(compactionSteps).length;
         } catch (error) {
           if (!(error instanceof StorageError)) throw error;
