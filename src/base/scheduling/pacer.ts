@@ -40,6 +40,16 @@ export class Pacer implements Chores {
     this.#servedAtMs = nowMs;
   }
 
+  /** The time since the last client, for work that can't be split and may be left out. */
+  get aloneForMs(): number {
+    return this.#clock.nowMs() - this.#servedAtMs;
+  }
+
+  /** Lengthens the lane's rest for work that a step had to leave to the end of its turn. */
+  charge(lane: LaneName, spentMs: number): void {
+    this.#lanes[lane].charge(spentMs);
+  }
+
   /**
    * Starts the first step of background work that a request has asked for, and that ends with it.
    * That request no longer counts as a client, or the pages of an export would yield to each other.
@@ -105,6 +115,10 @@ class Lane implements SliceSource {
     this.#isScheduled = true;
     this.#dueAtMs = this.#clock.nowMs();
     this.#schedule();
+  }
+
+  charge(spentMs: number): void {
+    this.#restsUntilMs = Math.max(this.#restsUntilMs, this.#clock.nowMs()) + REST * spentMs;
   }
 
   get #restEndsAtMs(): number {

@@ -38,7 +38,7 @@ const LEAD = 1 / 8;
 /** With less of a lead, they are not keeping up, and short WAL checkpoints would cost too much. */
 const LEAD_MIN = 1 / 32;
 /** The size of a background step, relative to one in a commit. */
-const BACKGROUND_SCALE = 1 / 8;
+const BACKGROUND_SCALE = 1 / 4;
 /** After a large record, commits do up to this multiple of their share of the checkpoint. */
 const CATCH_UP = 2;
 

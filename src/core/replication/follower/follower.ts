@@ -381,16 +381,24 @@ export class Follower {
     return restarted;
   }
 
-  /** Returns what must be stored before any reply is sent, or undefined if nothing changed. */
-  takeChange(): ReplicaChange | undefined {
+  /** Does this share of a turn's work on indexing and staging the snapshot. */
+  continueSnapshot(share: number): void {
     const snapshot = this.#hasLeader ? this.#snapshot : undefined;
-    const outcome = snapshot?.continue(this.#room.stagingBytes, this.#changes);
+    const outcome = snapshot?.continue(share * this.#room.stagingBytes, this.#changes);
     if (snapshot !== undefined && outcome === "invalid") {
       this.bulk.discardImage(snapshot.epoch);
     } else if (snapshot !== undefined && outcome === "done") {
       this.#advance(snapshot);
       this.#ackDue = true;
     }
+  }
+
+  /**
+   * Returns what must be stored before any reply is sent, or undefined if nothing changed. If
+   * `isPaced`, the caller continues the snapshot in steps of its own.
+   */
+  takeChange(isPaced = false): ReplicaChange | undefined {
+    if (!isPaced) this.continueSnapshot(1);
     if (this.#loaded && this.#incoming !== undefined) {
       this.#loaded = false;
       this.#changeOver(this.#incoming);

@@ -48,6 +48,8 @@ import { RecordKeeper } from "./record-keeper.ts";
 
 /** How many repaired keys the log names for one election. */
 const REPAIRS_LOGGED = 1_000;
+/** This share of a turn's work on a snapshot takes about a millisecond. */
+const STAGING_STEP_SHARE = 1 / 16;
 
 export class GroupState {
   readonly options: GroupOptions;
@@ -69,6 +71,7 @@ export class GroupState {
   /** The replica that started out equal to the disk's live state. Weak, as it may be unloaded. */
   #onDisk: WeakSet<Replica>;
   readonly #purge: Chore;
+  readonly #staging: Chore;
   readonly sightings = new Sightings();
   readonly roster: Roster = new Roster(this);
   readonly losses = new PossibleLosses();
@@ -83,6 +86,11 @@ export class GroupState {
     this.#purge = options.clock.scheduler.pacer.chore(options.clock, "gaining", (step) => {
       (this.leader ?? this.#follower.core).dropTombstones(step);
       // The end of that turn asks for the next step.
+      this.schedule();
+      return false;
+    });
+    this.#staging = options.clock.scheduler.pacer.chore(options.clock, "bulk", () => {
+      this.#follower.core.continueSnapshot(STAGING_STEP_SHARE);
       this.schedule();
       return false;
     });
@@ -385,15 +393,15 @@ export class GroupState {
   /** Returns the changes to store at the end of a turn. */
   takeChanges(): readonly GroupChange[] {
     const { core } = this.#follower;
-    const change = this.leader?.takeChange() ?? core.takeChange();
+    const isPaced = core.rebuilding && this.#isAssignedLearner;
+    const change = this.leader?.takeChange() ?? core.takeChange(isPaced);
     if (this.options.durable) {
       // In a worker, another partition's snapshot would make up for all upkeep in one long pause.
       const urgent = this.leader === undefined && !core.synced && this.assigned === undefined;
       this.stage(urgent && change ? { ...change, urgent } : change);
     }
-    if (core.busy) {
-      this.schedule();
-    }
+    if (core.busy && isPaced) this.#staging.wake();
+    else if (core.busy) this.schedule();
     if ((this.leader ?? core).mayDropTombstones) this.#purge.wake();
     this.#keeper.describe(this.holding);
     this.#journaled = this.#afterwards.length;
@@ -404,6 +412,12 @@ export class GroupState {
     if (changes.some(({ adopt }) => adopt)) this.#onDisk = new WeakSet([this.replica]);
     this.replica.isDirty = false;
     return changes;
+  }
+
+  /** No write waits for such a replica, while the clients of the worker's other partitions do. */
+  get #isAssignedLearner(): boolean {
+    const { node } = this.options.hello;
+    return this.assigned?.assignment.learners.some(({ worker }) => worker === node) === true;
   }
 
   /** Whether the replica has exactly the entries of the disk's live state. */

@@ -117,7 +117,7 @@ export class BulkSender {
     const { leader, leadership, images, links, clock, logger } = this.#parts;
     const { replica } = leadership;
     const writesWait = this.#blocksNode(follower);
-    if (!writesWait && (transfer.phase === "refused" || images.isResting)) return;
+    if (!writesWait && (transfer.phase === "refused" || !images.isGoodTimeFor(replica))) return;
     const paysOff = this.#unsent(follower).entries > SHARES.image * replica.size;
     const sinceMs = clock.nowMs();
     const image = paysOff && this.#allowsImage(follower) && images.take(replica, writesWait);

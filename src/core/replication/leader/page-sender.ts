@@ -1,8 +1,10 @@
 /**
  * Sends catch-up pages. One or two are in flight to each follower, or as many as a long round trip
- * needs (catch-up-meter.ts). Pages to learners share the node's rate limit.
+ * needs (catch-up-meter.ts). Pages to learners share the node's rate limit. Unless writes may be
+ * waiting for the follower, all but the first are background work.
  */
 
+import type { Chore, Step } from "#base/chores.ts";
 import type { CatchUp } from "../../contracts/api/status.ts";
 import type { CatchUpPage, Storing } from "../../contracts/protocol/replica-state.ts";
 import { withExtents } from "../../entries/extents.ts";
@@ -33,15 +35,21 @@ export class PageSender {
   readonly #meters = new Map<number, CatchUpMeter>();
   /** By follower, its latest report on storing a snapshot, and when it made the first. */
   readonly #storing = new Map<number, { first: Storing; sinceMs: number; latest: Storing }>();
-  #stopped = false;
+  /** The followers that wait for a step of the pacer, oldest first. */
+  readonly #due = new Set<number>();
+  readonly #chore: Chore;
+  readonly #owner = { hasEnded: false };
 
   constructor(parts: SendingParts) {
     this.#parts = parts;
     this.bulk = new BulkSender(parts);
+    this.#chore = parts.clock.scheduler.pacer.chore(this.#owner, "bulk", (step) =>
+      this.#step(step),
+    );
   }
 
   stop(): void {
-    this.#stopped = true;
+    this.#owner.hasEnded = true;
     this.bulk.stop();
   }
 
@@ -65,7 +73,7 @@ export class PageSender {
       leader.resume(follower);
     }
     if (leader.followers[follower]?.streaming) this.#meters.delete(follower);
-    this.#send(follower);
+    this.#continue(follower);
   }
 
   storing(follower: number, latest: Storing): void {
@@ -105,31 +113,64 @@ export class PageSender {
     return { ...ALL_SENT, stored: latest.done / (latest.done + left), leftMs };
   }
 
-  #send(follower: number): void {
-    const { leader, pace } = this.#parts;
-    const isPaced = leader.followers[follower]?.learner === true;
-    for (let pages = 0; pages < PAGES_AT_ONCE; pages++) {
-      if (isPaced && pace.waitMs > 0) {
-        this.#sendLater(follower);
-        return;
-      }
-      const bytes = this.#sendNow(follower);
-      if (bytes === 0) return;
-      if (isPaced) pace.sent(bytes);
+  #continue(follower: number): void {
+    if (this.#isUrgent(follower)) {
+      this.#send(follower);
+    } else {
+      this.#due.add(follower);
+      this.#chore.wake();
     }
   }
 
+  /** Whether writes may be waiting for this follower, or its pages must gain on them. */
+  #isUrgent(follower: number): boolean {
+    const { followers, writeQuorum } = this.#parts.leader;
+    const progress = followers[follower];
+    if (progress === undefined || (progress.learner && !progress.outgoing)) return false;
+    if (progress.behind && !this.bulk.sendingTo(follower)) return true;
+    // A joint configuration needs two quorums.
+    if (followers.some(({ outgoing }) => outgoing)) return true;
+    return followers.filter((it) => it.isPresent && it.streaming).length < writeQuorum;
+  }
+
+  #step(step: Step): boolean {
+    for (const follower of this.#due) {
+      this.#due.delete(follower);
+      if (this.#sendOne(follower)) this.#due.add(follower);
+      if (step.over) break;
+    }
+    return this.#due.size > 0;
+  }
+
+  #send(follower: number): void {
+    for (let pages = 0; pages < PAGES_AT_ONCE; pages++) {
+      if (!this.#sendOne(follower)) return;
+    }
+  }
+
+  /** Returns whether another page may be due. */
+  #sendOne(follower: number): boolean {
+    const { leader, pace } = this.#parts;
+    const progress = leader.followers[follower];
+    if (progress?.removed !== false) return false;
+    if (progress.learner && pace.waitMs > 0) {
+      this.#sendLater(follower);
+      return false;
+    }
+    const bytes = this.#sendNow(follower);
+    if (progress.learner) pace.sent(bytes);
+    return bytes > 0;
+  }
+
   #sendLater(follower: number): void {
-    const { pace, clock, leader } = this.#parts;
+    const { pace, clock } = this.#parts;
     if (this.#waiting.has(follower)) {
       return;
     }
     this.#waiting.add(follower);
     clock.after(pace.waitMs, () => {
       this.#waiting.delete(follower);
-      if (!this.#stopped && leader.followers[follower]?.removed === false) {
-        this.#send(follower);
-      }
+      if (!this.#owner.hasEnded) this.#continue(follower);
     });
   }
 

@@ -1,6 +1,6 @@
 /**
  * Writes the rows of the groups that have a snapshot file, one group at a time, and then releases
- * the file; see follower/BULK.md. After each step it rests as long as it has worked.
+ * the file; see follower/BULK.md.
  */
 import { type SnapshotFiles, StorageError } from "../../contracts/interfaces/storage.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
@@ -9,9 +9,11 @@ import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import type { Group } from "../group/group.ts";
 import type { Environment, GroupSettings } from "../options.ts";
 
-/** A step takes about ten milliseconds. In smaller ones, the syncs cost a third of the time. */
-const STEP_BYTES = 384 * 1024;
+/** A step takes about a millisecond, and a sync. */
+const STEP_BYTES = 32 * 1024;
 const RETRY_AFTER_MS = 10_000;
+/** Memory may have changed again before a step runs. */
+const UNSTORED_MS = 1;
 
 interface Source extends Pick<Group, "replica" | "isStored" | "afterCommit"> {
   readonly clock: Pick<Group["clock"], "after" | "hasEnded">;
@@ -40,37 +42,48 @@ export class RowWriter {
     const isDue = (number: number) => groups.get(number)?.follower.core.loading === false;
     const number = files.adopted.keys().find(isDue) ?? -1;
     this.#group = groups.get(number);
-    if (this.#group) this.#continue(this.#group, this.#steps(number, this.#group), 0);
+    if (this.#group) this.#continue(this.#group, this.#steps(number, this.#group));
   }
 
   /** The steps run right after a commit, when memory has nothing that the disk lacks. */
-  #continue(group: Source, steps: Iterator<number>, restMs: number): void {
+  #continue(group: Source, steps: Iterator<number | undefined>): void {
+    const { clock } = this.#parts;
+    const { scheduler } = clock;
     const run = () => {
+      const startedMs = clock.nowMs();
       const step = steps.next();
-      if (!step.done) return this.#continue(group, steps, step.value);
-      this.#group = undefined;
-      this.startNext();
+      const workedMs = clock.nowMs() - startedMs;
+      scheduler.pacer.charge("bulk", workedMs);
+      scheduler.onBusyTurn?.(workedMs);
+      if (step.done) {
+        this.#group = undefined;
+        this.startNext();
+      } else if (step.value === undefined) chore.wake();
+      else group.clock.after(step.value, chore.wake);
     };
-    group.clock.after(restMs, () => group.afterCommit(run));
+    const chore = scheduler.pacer.chore(group.clock, "bulk", () => {
+      group.afterCommit(run);
+      return false;
+    });
+    chore.wake();
   }
 
-  /** Yields the time to rest. It ends early if another state replaces this one. */
-  *#steps(number: number, group: Source): Generator<number> {
-    const { files, clock, logger, settings } = this.#parts;
+  /** Yields the time to wait if it can't go on. It ends early if another state replaces this one. */
+  *#steps(number: number, group: Source): Generator<number | undefined> {
+    const { files, logger, settings } = this.#parts;
     const [file, { replica }] = [files.adopted.get(number), group];
     const entries = replica.sorted();
     try {
       while (file && files.adopted.get(number)?.name === file.name && group.replica === replica) {
-        const startedMs = clock.nowMs();
-        if (group.isStored) {
-          replica.flush();
-          const rows = take(entries, settings.catchUpBytes ?? STEP_BYTES);
-          if (rows.length === 0) return files.release(file);
-          files.writeRows(number, rows);
+        if (!group.isStored) {
+          yield UNSTORED_MS;
+          continue;
         }
-        const workedMs = clock.nowMs() - startedMs;
-        clock.scheduler.onBusyTurn?.(workedMs);
-        yield Math.max(1, workedMs);
+        replica.flush();
+        const rows = take(entries, settings.catchUpBytes ?? STEP_BYTES);
+        if (rows.length === 0) return files.release(file);
+        files.writeRows(number, rows);
+        yield;
       }
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;

@@ -3,8 +3,8 @@
  * all groups of a node share; see follower/BULK.md.
  */
 import { attempt } from "#base/attempt.ts";
-import type { Clock } from "#base/clock.ts";
 import { checkMemory, madeProgress, STEP_BYTES } from "#base/progress.ts";
+import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { type Directory, StorageError } from "../../contracts/interfaces/storage.ts";
 import type { Build } from "../../contracts/protocol/replica-state.ts";
 import { ImagePieceWriter } from "../../entries/formats/image.ts";
@@ -16,6 +16,10 @@ const PAUSE_MS_MAX = 200;
 const TRIAL_MS = 50;
 /** After a copy, the node serves its clients for this multiple of the pause. */
 const REST_FACTOR = 2;
+/** A copy of this size takes about as long as a step of background work. */
+const STEP_IMAGE_BYTES = 2 * 1024 * 1024;
+/** A larger one needs a node that has had no client for this long. */
+const ALONE_MS = 100;
 const PIECE_BYTES = 256 * 1024;
 
 export interface OutgoingImage {
@@ -26,7 +30,7 @@ export interface OutgoingImage {
 }
 
 interface ImagesParts {
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   readonly memory: Pick<Memory, "roomBytes">;
   readonly build?: Build | undefined;
   readonly directory: Directory | undefined;
@@ -48,8 +52,11 @@ export class Images {
     this.#parts = parts;
   }
 
-  get isResting(): boolean {
-    return this.#parts.clock.nowMs() < this.#restsUntilMs;
+  /** Whether a copy that no write waits for may be made now. */
+  isGoodTimeFor({ imageBytes }: Replica): boolean {
+    const { clock } = this.#parts;
+    if (clock.nowMs() < this.#restsUntilMs) return false;
+    return imageBytes <= STEP_IMAGE_BYTES || clock.scheduler.pacer.aloneForMs >= ALONE_MS;
   }
 
   /** Where an image of this replica can be kept, if it can have one. */

@@ -29,7 +29,7 @@ const groupOn = (clock: VirtualClock) => ({
   isStored: true,
   follower: { core: { loading: false } },
   clock: { hasEnded: false, after: clock.after.bind(clock) },
-  afterCommit: (call: () => void) => call(),
+  afterCommit: (call: () => void) => void clock.after(1, call),
 });
 
 export class SnapshotNode {

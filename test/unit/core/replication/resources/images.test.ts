@@ -79,9 +79,9 @@ test.each([...PLACES])("%s: a slow copy is cut short, unless writes wait anyway"
   const { images, take, clock, expectNothingHeld } = setUp(place);
   clock.stepMs = 30;
   expect(take()).toBeUndefined();
-  expect(images.isResting).toBe(true);
+  expect(images.isGoodTimeFor(replica)).toBe(false);
   clock.spentMs *= 3;
-  expect(images.isResting).toBe(false);
+  expect(images.isGoodTimeFor(replica)).toBe(true);
   const image = images.take(replica, true);
   expect(image).toBeDefined();
   image?.drop();
@@ -101,4 +101,15 @@ test("a replica with a manual entry gets no image", () => {
   const manual = new Replica();
   manual.apply({ key: "key", value: "1", epoch: 0, sequence: 1 });
   expect(setUp("memory").images.take(manual, true)).toBeUndefined();
+});
+
+test("only a small copy is made beside clients", () => {
+  const { images, clock } = setUp("memory");
+  const large = new Replica();
+  large.apply({ key: "a", value: JSON.stringify("v".repeat(2 ** 22)), epoch: 1, sequence: 1 });
+  clock.scheduler.served();
+  clock.spentMs += 50;
+  expect([replica, large].map((it) => images.isGoodTimeFor(it))).toEqual([true, false]);
+  clock.spentMs += 50;
+  expect(images.isGoodTimeFor(large)).toBe(true);
 });
