@@ -67,8 +67,9 @@ export class Compaction {
     this.#appendedBytes = logged.appendedBytes;
     this.#passesToSkip -= 1;
     const mustRewrite = this.#passesToSkip <= 0 && this.#rewrittenBytes(liveBytes) !== undefined;
+    const mustShrink = isQuiet && logged.fileBytes > keptBytes;
     // The log may still hold the deletes.
-    if (mustRewrite || (isQuiet && logged.fileBytes > keptBytes)) yield* logged.emptying();
+    if (mustRewrite || mustShrink) yield* logged.emptying();
     else yield* logged.catchingUp();
     const result = mustRewrite ? yield* this.#rewriteIfRoom(liveBytes) : undefined;
     while (connected().sides.dirty && !logged.failed) {
@@ -76,7 +77,7 @@ export class Compaction {
       emptyWalIfShort(connected().tables, path);
       yield;
     }
-    if (isQuiet && !logged.failed && walBytes(path) > keptBytes) {
+    if (isQuiet && !logged.failed && (mustShrink || walBytes(path) > keptBytes)) {
       connected().tables.transactions.emptyWal();
     }
     return result;
