@@ -15,7 +15,7 @@ import { cutWal, syncWal } from "./wal.ts";
 
 /**
  * The WAL is checkpointed into the database when it reaches this many 4 KiB pages, and the commit
- * that triggers it waits. Each checkpoint also costs several syncs, so fewer would lower throughput.
+ * that triggers it waits. Each checkpoint costs several syncs, so fewer would lower throughput.
  */
 export const CHECKPOINT_PAGES = 700;
 /** Background work checkpoints the WAL earlier, which takes about as long as a step. */

@@ -68,7 +68,7 @@ export class RowWriter {
     chore.wake();
   }
 
-  /** Yields the time to wait if it can't go on. It ends early if another state replaces this one. */
+  /** Yields the time to wait, if any. It ends early if another state replaces this one. */
   *#steps(number: number, group: Source): Generator<number | undefined> {
     const { files, logger, settings } = this.#parts;
     const [file, { replica }] = [files.adopted.get(number), group];
