@@ -11,9 +11,10 @@ import { madeProgress } from "#base/progress.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Proposer, Waiter } from "../contracts/interfaces/proposer.ts";
 import { isUpgradeFirst } from "../contracts/protocol/protocol.ts";
-import { isMemberKey } from "../entries/collections/member-entry.ts";
+import { isMemberKey, KIND_AT } from "../entries/collections/member-entry.ts";
 import { CHUNKED_ABOVE } from "../entries/formats/chunks.ts";
 import type { Write } from "../entries/formats/entry.ts";
+import { sortByWords, WORD_BASE, WORD_BYTES } from "../entries/store/bulk-sort.ts";
 import type { Waiters } from "./blocking/waiters.ts";
 import { proposeBeforeRecord, proposeFirstChunk } from "./bug-effects.ts";
 import type { ByKey } from "./by-key.ts";
@@ -347,12 +348,22 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
  */
 function withMembersSorted(writes: Write[]): Write[] {
   if (writes.length <= SORTED_ABOVE) return writes;
-  const members = writes.filter(({ key }) => isMemberKey(key));
-  members.sort((one, other) => {
-    madeProgress();
-    return one.key < other.key ? -1 : 1;
-  });
-  return members.concat(writes.filter(({ key }) => !isMemberKey(key)));
+  const members: Write[] = [];
+  const others: Write[] = [];
+  for (const write of writes) (isMemberKey(write.key) ? members : others).push(write);
+  const order = new Int32Array(members.length).map((_, at) => at);
+  sortByWords(order, (at, depth) => wordOf((members[at] as Write).key, depth));
+  return Array.from(order, (at) => members[at] as Write).concat(others);
+}
+
+/** A word of a member's key; see bulk-sort.ts. */
+function wordOf(key: string, depth: number): number {
+  const from = KIND_AT + depth * WORD_BYTES;
+  let word = 0;
+  for (let at = from; at < from + WORD_BYTES; at++) {
+    word = word * WORD_BASE + (at < key.length ? key.charCodeAt(at) + 1 : 0);
+  }
+  return word;
 }
 
 function removesMember({ key, value }: Write): boolean {

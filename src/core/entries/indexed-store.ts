@@ -22,6 +22,8 @@ const MEMBER_INDEX_BYTES = 6;
 export const ENTRY_BYTES = 28 + INDEX_BYTES;
 /** The record header and the indexes of a tombstone. */
 const TOMBSTONE_BYTES = 76;
+/** The ordered indexes gather the rest of a batch after this many entries. */
+export const GATHERED_AFTER = 1_024;
 
 export class IndexedStore {
   readonly store = new EntryStore();
@@ -41,6 +43,9 @@ export class IndexedStore {
   usage: KeyUsage | undefined;
   #tombstoneBytes = 0;
   #stored = 0;
+  /** The sequence number of the last entry, and how many in a row have had it. */
+  #batch = 0;
+  #inBatch = 0;
 
   get bytes(): number {
     const indexBytes = INDEX_BYTES * this.store.size + EXPIRY_INDEX_BYTES * this.live.expiring;
@@ -100,7 +105,9 @@ export class IndexedStore {
   }
 
   *compacting(): Generator<undefined> {
-    yield* this.store.compacting((from, to) => this.#renumber(from, to));
+    const steps = this.store.compacting((from, to) => this.#renumber(from, to));
+    // A gathered record must keep its number.
+    for (this.settle(); steps.next().done !== true; this.settle()) yield;
     this.live.trim();
     this.usage?.trim();
   }
@@ -141,6 +148,25 @@ export class IndexedStore {
     if (entry.epoch > 0 && this.store.loadOrder !== "key") {
       this.byVersion.add(entry.sequence, number);
     }
+    this.#countInBatch(entry.sequence);
+  }
+
+  /** Ends a batch, so that its work is not left to a later reader. This is invisible to readers. */
+  settle(): void {
+    if (this.#inBatch >= GATHERED_AFTER) {
+      this.store.keyIndex.settle();
+      this.collections.memberIndex.settle();
+    }
+    this.#inBatch = 0;
+  }
+
+  #countInBatch(sequence: number): void {
+    if (sequence !== this.#batch) this.settle();
+    this.#batch = sequence;
+    // A read ends the gathering, so it is started repeatedly.
+    if (++this.#inBatch % GATHERED_AFTER !== 0 || this.store.loadOrder !== undefined) return;
+    this.store.keyIndex.gather();
+    this.collections.memberIndex.gather();
   }
 
   /** Counts a record, and indexes it if it is a tombstone or expires. */

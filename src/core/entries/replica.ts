@@ -268,6 +268,7 @@ export class Replica {
    */
   deferIndexes(order: LoadOrder): void {
     invariant(order === "version" || this.bytes === 0, "a load in key order starts empty");
+    this.flush();
     this.#data.store.loadOrder = order;
   }
 
@@ -302,7 +303,7 @@ export class Replica {
 
   /** Moves the buffered entries into the store. This is invisible to readers. */
   flush(): void {
-    this.#buffer.flush();
+    this.#data.settle();
   }
 
   /** Stores an entry regardless of version, for when another leader's state replaces this one. */

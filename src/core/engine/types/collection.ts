@@ -242,7 +242,7 @@ export class Collection {
     if (chunks !== undefined && ranks.length > 0) {
       this.view.work.unheld(() => chunks.deleteAt(ranks));
       this.#save();
-    } else for (const { name } of ranks.map((rank) => this.at(rank, false))) this.delete(name);
+    } else for (const one of ranks.map((rank) => this.at(rank))) this.delete(one.name, one);
   }
 
   /** Removes the members of `slice(start, end)`, or if that is less work, copies the others. */

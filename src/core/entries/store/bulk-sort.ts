@@ -9,6 +9,7 @@
  * searching strings", SODA 1997).
  */
 import { HASH_SEED, mixBits } from "#base/hash.ts";
+import { madeProgress } from "#base/progress.ts";
 
 /** A word has this many digits. Each is a byte plus one, or 0 beyond the end of the sort key. */
 export const WORD_BYTES = 6;
@@ -19,10 +20,12 @@ const STEP = 4_096;
 /** Ranges up to this length are sorted by insertion. */
 const SHORT = 24;
 
+/** The word of the record's sort key at this depth. It is 0 only beyond the key's end. */
+export type WordOf = (number: number, depth: number) => number;
+
 export interface BulkIndex {
   includes(number: number): boolean;
-  /** The word of the record's sort key at this depth. It is 0 only beyond the key's end. */
-  wordOf(number: number, depth: number): number;
+  readonly wordOf: WordOf;
   /** Receives the records in order. */
   append(number: number): void;
 }
@@ -34,8 +37,14 @@ export function* buildInBulk(index: BulkIndex, highest: number): Generator<undef
   yield* inSteps(highest, (at) => {
     if (index.includes(at + 1)) numbers[count++] = at + 1;
   });
-  for (const sort = new Sort(index, numbers.subarray(0, count)); sort.step(); ) yield;
+  for (const sort = new Sort(index.wordOf, numbers.subarray(0, count)); sort.step(); ) yield;
   yield* inSteps(count, (at) => index.append(numbers[at] as number));
+}
+
+/** Sorts the numbers in place, within this turn. */
+export function sortByWords(numbers: Int32Array, wordOf: WordOf): Int32Array {
+  for (const sort = new Sort(wordOf, numbers); sort.step(); ) madeProgress(STEP);
+  return numbers;
 }
 
 function* inSteps(count: number, visit: (at: number) => void): Generator<undefined> {
@@ -58,7 +67,7 @@ interface Range {
 }
 
 class Sort {
-  readonly #index: BulkIndex;
+  readonly #wordOf: WordOf;
   readonly #numbers: Int32Array;
   readonly #words: Float64Array;
   readonly #waiting: Range[] = [];
@@ -72,8 +81,8 @@ class Sort {
   #less = 0;
   #greater = 0;
 
-  constructor(index: BulkIndex, numbers: Int32Array) {
-    this.#index = index;
+  constructor(wordOf: WordOf, numbers: Int32Array) {
+    this.#wordOf = wordOf;
     this.#numbers = numbers;
     this.#words = new Float64Array(numbers.length);
     this.#add(0, numbers.length, 0, "unread");
@@ -122,7 +131,7 @@ class Sort {
     const words = this.#words;
     const end = Math.min(to, this.#at + STEP);
     for (let at = this.#at; at < end; at++) {
-      const word = this.#index.wordOf(this.#numbers[at] as number, depth);
+      const word = this.#wordOf(this.#numbers[at] as number, depth);
       words[at] = word;
       if (at > from && word < (words[at - 1] as number)) this.#ascends = false;
     }

@@ -26,7 +26,7 @@ import { hasMetadata } from "../formats/value.ts";
 import { type BulkIndex, WORD_BYTES } from "./bulk-sort.ts";
 import type { EntryStore } from "./entry-store.ts";
 import type { ExpiryIndex } from "./expiry-index.ts";
-import { LazyIndex } from "./lazy-index.ts";
+import { type Gathering, LazyIndex } from "./lazy-index.ts";
 import { difference, RankedIndex } from "./ranked-index.ts";
 import type { Records } from "./records.ts";
 import { ScoreProbe, scoredWord } from "./score-probe.ts";
@@ -45,11 +45,12 @@ export class CollectionIndex {
   readonly #store: EntryStore;
   readonly #records: Records;
   readonly #fieldExpiries: ExpiryIndex;
-  #members = new LazyIndex(
-    (number, from) => this.#compareMember(number, from),
-    (number) => this.#target(number),
-    (number) => this.#records.surplus(number),
-  );
+  #members = new LazyIndex({
+    compare: (number, from) => this.#compareMember(number, from),
+    target: (number) => this.#target(number),
+    wordOf: (number, depth) => this.#wordOf(number, depth),
+    weigh: (number) => this.#records.surplus(number),
+  });
   /** The metadata entries by ID. During a rename, two have the same. */
   readonly #owners = new RankedIndex((number, from) => this.#compareOwner(number, from));
   /** Whether the target among the members is `scoreProbe`. Otherwise it is the store's probe. */
@@ -63,6 +64,10 @@ export class CollectionIndex {
     this.#fieldExpiries = fieldExpiries;
     this.#store = store;
     this.#records = store.records;
+  }
+
+  get memberIndex(): Gathering {
+    return this.#members;
   }
 
   /** The number of members in all collections, including those that await cleanup. */
@@ -242,14 +247,17 @@ export class CollectionIndex {
         this.#defers(records.memberKind(number)) &&
         !records.isTombstone(number) &&
         !records.hasMetadata(number),
-      wordOf(number, depth) {
-        const from = KIND_AT + depth * WORD_BYTES;
-        return from + WORD_BYTES > PREFIX_LENGTH && records.memberKind(number) === SCORED_KIND
-          ? scoredWord(records.body(number), records.keyBytes(number), from)
-          : records.keyWord(number, from);
-      },
+      wordOf: (number, depth) => this.#wordOf(number, depth),
       append: (number) => members.append(number),
     };
+  }
+
+  #wordOf(number: number, depth: number): number {
+    const records = this.#records;
+    const from = KIND_AT + depth * WORD_BYTES;
+    return from + WORD_BYTES > PREFIX_LENGTH && records.memberKind(number) === SCORED_KIND
+      ? scoredWord(records.body(number), records.keyBytes(number), from)
+      : records.keyWord(number, from);
   }
 
   #defers(kind: number): boolean {

@@ -23,7 +23,7 @@ import { type BulkIndex, WORD_BYTES } from "./bulk-sort.ts";
 import { KeyProbe, LONGEST_KEY_BYTES, TOO_LONG } from "./key-probe.ts";
 import { KeyRun } from "./key-run.ts";
 import { KeyTable } from "./key-table.ts";
-import { LazyIndex } from "./lazy-index.ts";
+import { type Gathering, LazyIndex } from "./lazy-index.ts";
 import { NO_RECORD, Places } from "./places.ts";
 import type { RankedIndex } from "./ranked-index.ts";
 import { Reclaimer } from "./reclaimer.ts";
@@ -65,15 +65,20 @@ export class EntryStore {
   readonly records = new Records(this.#places, this.#segments);
   readonly #table = new KeyTable(this.#places);
   /** The numbers in key order. Updating an existing key does not touch it. */
-  #index = new LazyIndex(
-    (number, from) => this.records.compareKey(number, probe, from),
-    (number) => this.setProbeOf(number),
-  );
+  #index = new LazyIndex({
+    compare: (number, from) => this.records.compareKey(number, probe, from),
+    target: (number) => this.setProbeOf(number),
+    wordOf: (number, depth) => this.#wordOf(number, depth),
+  });
   readonly #reclaimer = new Reclaimer(this.#segments, this.records);
   /** How many iterations by number are in progress. Renumbering would make them miss records. */
   #iterations = 0;
   /** Set during a load; see `Replica.deferIndexes`. */
   loadOrder: LoadOrder | undefined;
+
+  get keyIndex(): Gathering {
+    return this.#index;
+  }
 
   get size(): number {
     return this.#table.size;
@@ -201,9 +206,13 @@ export class EntryStore {
     this.#index = this.#index.emptied();
     return {
       includes: (number) => this.isInKeyIndex(number),
-      wordOf: (number, depth) => this.records.keyWord(number, depth * WORD_BYTES),
+      wordOf: (number, depth) => this.#wordOf(number, depth),
       append: (number) => this.#index.ordered().append(number),
     };
+  }
+
+  #wordOf(number: number, depth: number): number {
+    return this.records.keyWord(number, depth * WORD_BYTES);
   }
 
   /**

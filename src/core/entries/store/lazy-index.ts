@@ -3,48 +3,93 @@
  * scores are gone before then, above all on a follower, which saves two searches for each.
  *
  * A waiting number has one possible slot. If that is taken, it is indexed at once.
+ *
+ * The changes of a large batch are *gathered* instead, and made together; see ../DESIGN.md.
  */
+import { madeProgress } from "#base/progress.ts";
+import { sortByWords, type WordOf } from "./bulk-sort.ts";
 import { type Compare, RankedIndex, type Weigh } from "./ranked-index.ts";
 
 /** Indexing this many records takes a few milliseconds. */
 const SLOTS = 2_048;
 /** Marks a slot that is free again, but still listed in `#used`. */
 const VACATED = -1;
+/** A search costs about as much as passing this many numbers in `removeAll`. */
+const PASSED_PER_SEARCH = 512;
+
+export interface RecordOrder {
+  readonly compare: Compare;
+  /** Makes a record the target of `compare`. Any method may call it. */
+  readonly target: (number: number) => void;
+  readonly wordOf: WordOf;
+  readonly weigh?: Weigh;
+}
+
+export type Gathering = Pick<LazyIndex, "gather" | "settle">;
+
+interface Gathered {
+  readonly added: Set<number>;
+  /** Still in the index, although their records have changed. So it must not be searched. */
+  readonly removed: number[];
+  /** How many more removals are searched for, before they have cost as much as a whole pass. */
+  searchesLeft: number;
+}
 
 export class LazyIndex {
-  readonly #compare: Compare;
-  readonly #target: (number: number) => void;
-  readonly #weigh: Weigh | undefined;
+  readonly #order: RecordOrder;
   readonly #index: RankedIndex;
   readonly #slots = new Int32Array(SLOTS);
   readonly #used: number[] = [];
   #waiting = 0;
   #collisions = 0;
+  #gathered: Gathered | undefined;
 
-  /** `target` makes a record the target of `compare`. Any method may call it. */
-  constructor(compare: Compare, target: (number: number) => void, weigh?: Weigh) {
-    this.#compare = compare;
-    this.#target = target;
-    this.#weigh = weigh;
-    this.#index = new RankedIndex(compare, weigh);
+  constructor(order: RecordOrder) {
+    this.#order = order;
+    this.#index = new RankedIndex(order.compare, order.weigh);
   }
 
   get size(): number {
-    return this.#index.size + this.#waiting;
+    const gathered = this.#gathered;
+    const change = gathered === undefined ? 0 : gathered.added.size - gathered.removed.length;
+    return this.#index.size + this.#waiting + change;
   }
 
   /** The index of all records. Set the target of a search after this call. */
   ordered(): RankedIndex {
+    this.settle();
     if (this.#waiting > 0) this.#indexWaiting();
     return this.#index;
   }
 
   /** An empty index with the same order. */
   emptied(): LazyIndex {
-    return new LazyIndex(this.#compare, this.#target, this.#weigh);
+    return new LazyIndex(this.#order);
+  }
+
+  /** Gathers the changes from now until `settle`, or the next read. */
+  gather(): void {
+    const searchesLeft = this.#index.size / PASSED_PER_SEARCH;
+    this.#gathered ??= { added: new Set(), removed: [], searchesLeft };
+  }
+
+  settle(): void {
+    if (this.#gathered === undefined) return;
+    const { added, removed } = this.#gathered;
+    this.#gathered = undefined;
+    if (removed.length > 0) this.#index.removeAll(removed);
+    sortByWords(Int32Array.from(added), this.#order.wordOf).forEach((number, at) => {
+      madeProgress();
+      if (at === 0) this.#at(number).add(number);
+      else this.#at(number).addNext(number);
+    });
   }
 
   add(number: number): void {
+    if (this.#gathered !== undefined) {
+      this.#gathered.added.add(number);
+      return;
+    }
     const slot = number % SLOTS;
     const old = this.#slots[slot] as number;
     if (old > 0) {
@@ -59,10 +104,13 @@ export class LazyIndex {
   }
 
   remove(number: number): void {
-    if (!this.#vacate(number)) this.#at(number).remove(number);
+    const gathered = this.#gathered;
+    if (this.#vacate(number) || gathered?.added.delete(number)) return;
+    if (gathered === undefined || --gathered.searchesLeft > 0) this.#at(number).remove(number);
+    else gathered.removed.push(number);
   }
 
-  /** Call this after the store has given a record another number. */
+  /** Call this after the store has given a record another number, and never while gathering. */
   renumber(from: number, to: number): void {
     if (this.#vacate(from)) this.#at(to).add(to);
     else this.#at(to).renumber(from, to);
@@ -87,7 +135,7 @@ export class LazyIndex {
   }
 
   #at(number: number): RankedIndex {
-    this.#target(number);
+    this.#order.target(number);
     return this.#index;
   }
 }

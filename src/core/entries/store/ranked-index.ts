@@ -9,6 +9,7 @@
  */
 
 import { invariant } from "#base/invariant.ts";
+import { madeProgress } from "#base/progress.ts";
 import type { ImageReader, ImageWriter } from "../formats/image.ts";
 
 const BLOCK = 512;
@@ -176,6 +177,16 @@ export class RankedIndex {
     this.#insert(number);
   }
 
+  /** Like `add`, right after adding a record that sorts before it. A neighbor needs no search. */
+  addNext(number: number): void {
+    const { numbers, count } = this.#blocks[this.#at] as Block;
+    this.#place += 1;
+    const next =
+      this.#place < count ? numbers[this.#place] : this.#blocks[this.#at + 1]?.numbers[0];
+    if (next !== undefined && this.#compare(next, 0) <= 0) this.#seek(this.#compare);
+    this.#insert(number);
+  }
+
   /** Adds a record that sorts after all others. */
   append(number: number): void {
     this.#at = this.#blocks.length - 1;
@@ -207,6 +218,22 @@ export class RankedIndex {
     if (this.#at > 0) this.#join(this.#at - 1);
   }
 
+  /** Removes these numbers in one pass over the whole index, which reads no record. */
+  removeAll(removed: readonly number[]): void {
+    const bits = new Int32Array((removed.reduce((a, b) => Math.max(a, b), 0) >> 5) + 1);
+    for (const number of removed) bits[number >> 5] = (bits[number >> 5] as number) | (1 << number);
+    const size = this.#size - removed.length;
+    for (const block of this.#blocks.splice(0)) {
+      madeProgress();
+      this.#size -= dropMarked(block, bits);
+      this.#blocks.push(block);
+      this.#join(this.#blocks.length - 2);
+    }
+    invariant(this.#size === size, "only indexed records are removed");
+    this.changes += 1;
+    this.#recent = this.#tree = undefined;
+  }
+
   /** Call this after the store has given the target another number. */
   renumber(old: number, to: number): void {
     const compare: Compare = (number, from) => this.#compare(number === old ? to : number, from);
@@ -215,6 +242,9 @@ export class RankedIndex {
 
   /** Like `#seek`, for one of the records that equal the target. */
   #find(number: number, compare: Compare): Block {
+    // Neighbors are often removed in order, and each has moved to the place of the one before.
+    const last = this.#blocks[this.#at];
+    if (last && this.#place < last.count && last.numbers[this.#place] === number) return last;
     this.#seek(compare);
     for (; ; this.#at++, this.#place = 0) {
       const block = this.#blocks[this.#at];
@@ -287,7 +317,7 @@ export class RankedIndex {
   /** Splits the block of the last search, and updates that search's result. */
   #split(): void {
     const block = this.#blocks[this.#at] as Block;
-    // Only a search for the end of the index ends behind a block's last number.
+    // Only numbers that arrive in order are placed behind a block's last one.
     const kept = this.#place === BLOCK ? BLOCK : BLOCK / 2;
     const numbers = new Int32Array(kept === BLOCK ? FIRST_BLOCK : BLOCK);
     numbers.set(block.numbers.subarray(kept));
@@ -330,6 +360,19 @@ export class RankedIndex {
 
 function blockOf(numbers: Int32Array, count: number): Block {
   return { numbers, count, weights: undefined, weight: undefined };
+}
+
+/** Removes the numbers whose bits are set, and returns how many. */
+function dropMarked(block: Block, bits: Int32Array): number {
+  const { numbers, count } = block;
+  let kept = 0;
+  for (let place = 0; place < count; place++) {
+    const number = numbers[place] as number;
+    if (((bits[number >> 5] ?? 0) & (1 << number)) === 0) numbers[kept++] = number;
+  }
+  if (kept < count) block.weights = block.weight = undefined;
+  block.count = kept;
+  return count - kept;
 }
 
 function enlarge(block: Block, capacity: number): void {
