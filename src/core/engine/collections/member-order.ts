@@ -68,6 +68,12 @@ export class MemberOrder extends PendingOrder<CollectionMember> {
       : found.expiresAtMs;
   }
 
+  isChunkAt(rank: number): boolean {
+    const found = this.find(rank);
+    if (typeof found !== "number") return chunkSize(found.name) > 0;
+    return this.#index.isChunkAt(this.#start + found);
+  }
+
   /** See CollectionIndex. It copies nothing. */
   mismatchAt(rank: number, value: string): number {
     const found = this.find(rank);

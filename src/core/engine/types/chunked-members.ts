@@ -25,7 +25,8 @@ import type { Ends, Metadata } from "../../entries/collections/metadata.ts";
 import { PackedMembers } from "../../entries/collections/packed-members.ts";
 import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 import type { View } from "../view.ts";
-import { SeparateMembers } from "./separate-members.ts";
+import { LOOKUP_COST } from "../work.ts";
+import { type Search, SeparateMembers } from "./separate-members.ts";
 
 /** The head, the tail or an entry. */
 interface Part {
@@ -224,16 +225,31 @@ export class ChunkedMembers {
     return values ? this.#entries.at(part.index, true) : { name: part.name, value: "" };
   }
 
-  /** Returns 0 if this member has the value, and otherwise how many a search can pass. */
-  passed(rank: number, value: string, from: End): number {
-    // A chunk of one member looks like a single one here, but it can't have a long value.
-    if (this.#isSingleAt(rank) && !isShort(value)) {
-      return this.#entries.passed(rank - this.#head.size, value);
-    }
+  /**
+   * Returns 0 if this member has the value, and otherwise how many a search can pass. They count as
+   * examined. Beyond `limit`, it passes only the rest of a chunk.
+   */
+  passed(rank: number, search: Search, limit: number): number {
+    const { value, from } = search;
     const { part, start, end } = this.#locate(rank);
-    if (part.chunk === undefined) return this.#entries.passed(part.index, value);
-    if (!part.chunk.lacks(value)) return Number(part.chunk.at(rank - start).value !== value);
-    return from === "first" ? end - rank : rank - start + 1;
+    if (part.chunk === undefined) {
+      const passed = this.#entries.passed(part.index, search, limit);
+      if (passed > 1) this.#moveBy(part.index, rank, from === "first" ? passed - 1 : 1 - passed);
+      return passed;
+    }
+    const rest = from === "first" ? end - rank : rank - start + 1;
+    const passed = part.chunk.lacks(value)
+      ? rest
+      : Number(part.chunk.at(rank - start).value !== value);
+    this.#view.work.examined(Math.max(passed, LOOKUP_COST));
+    return passed;
+  }
+
+  /** Moves from one single member across others, so that `#locate` goes on from there. */
+  #moveBy(index: number, rank: number, distance: number): void {
+    const { name } = this.#entries.order.at(index + distance, false);
+    const start = rank + distance;
+    this.#recent = { part: this.#entryPart(index + distance, name), start, end: start + 1 };
   }
 
   /** Whether each entry holds one member, and this rank is among them. */

@@ -28,15 +28,18 @@ import { PackedMembers, type PackedOrder } from "../../entries/collections/packe
 import { fromSortable } from "../../entries/collections/sortable.ts";
 import { DecodedMetadata } from "../collections/decoded-metadata.ts";
 import { type View, wrongType } from "../view.ts";
+import { LOOKUP_COST } from "../work.ts";
 import { ChunkedMembers } from "./chunked-members.ts";
 import { COPIED_ABOVE, copiesRest, type Rest } from "./copy-rest.ts";
-import { SeparateMembers } from "./separate-members.ts";
+import { type Search, SeparateMembers } from "./separate-members.ts";
 
 /** A page of a scan. `cursor` is 0 on the last one. */
 export interface MemberPage {
   readonly members: readonly CollectionMember[];
   readonly cursor: number;
 }
+
+type Form = PackedMembers | SeparateMembers | ChunkedMembers;
 
 export class Collection {
   readonly key: string;
@@ -45,7 +48,7 @@ export class Collection {
   /** Empty until it is created. */
   #id = "";
   /** Once it has outgrown the packed form, it stays large until it is replaced. */
-  #members: PackedMembers | SeparateMembers | ChunkedMembers = ABSENT;
+  #members: Form = ABSENT;
   #extra = "";
   #exists = false;
   readonly #expiresAtMs: number | undefined;
@@ -215,10 +218,11 @@ export class Collection {
   }
 
   /** See ChunkedMembers. */
-  protected passed(rank: number, value: string, from: End): number {
+  protected passed(rank: number, search: Search, limit: number): number {
     const members = this.#members;
-    if (members instanceof PackedMembers) return Number(members.at(rank).value !== value);
-    return members.passed(rank, value, from);
+    if (!(members instanceof PackedMembers)) return members.passed(rank, search, limit);
+    this.view.work.examined(LOOKUP_COST);
+    return Number(members.at(rank).value !== search.value);
   }
 
   protected held(member: CollectionMember): CollectionMember {
@@ -287,11 +291,16 @@ export class Collection {
     return end === "first" ? members : members.reverse();
   }
 
-  /** Keeps only the TTL. The old members are removed in the background. */
+  /** Keeps only the TTL. The names must be distinct. Old members are removed in the background. */
   replace(members: Iterable<CollectionMember>): void {
     [this.#id, this.#members] = ["", ABSENT];
-    for (const { name, value, expiresAtMs } of members) this.set(name, value, expiresAtMs);
-    if (this.size === 0 && this.#exists) this.#save();
+    for (const member of members) {
+      const { name, value, expiresAtMs } = member;
+      const form = this.#members as Form;
+      if (form instanceof SeparateMembers && expiresAtMs === undefined) form.insert(member);
+      else this.set(name, value, expiresAtMs);
+    }
+    if (this.#exists) this.#save();
   }
 
   /**

@@ -7,7 +7,6 @@ import type { CollectionType } from "#base/collection-types.ts";
 import type { CollectionMember, End } from "../../entries/collections/member-entry.ts";
 import { fromSortable, toSortable } from "../../entries/collections/sortable.ts";
 import type { View } from "../view.ts";
-import { LOOKUP_COST } from "../work.ts";
 import { Collection } from "./collection.ts";
 
 export class List extends Collection {
@@ -60,9 +59,9 @@ export class List extends Collection {
   /** Returns the first step at which it finds the value, or `end`. A generator would be slower. */
   #search(value: string, from: End, start: number, end: number): number {
     const { length } = this;
+    const search = { value, from };
     for (let step = start; step < end; ) {
-      const passed = this.passed(from === "first" ? step : length - 1 - step, value, from);
-      this.view.work.examined(Math.max(passed, LOOKUP_COST));
+      const passed = this.passed(from === "first" ? step : length - 1 - step, search, end - step);
       if (passed === 0) return step;
       step += passed;
     }

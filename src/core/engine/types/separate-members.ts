@@ -18,9 +18,16 @@ import {
 } from "../../entries/collections/member-entry.ts";
 import { MEMBER_BYTES } from "../../entries/collections/metadata.ts";
 import type { View } from "../view.ts";
+import { LOOKUP_COST } from "../work.ts";
 
 /** Comparing this many bytes takes about as long as passing over an element. */
 const BYTES_PER_EXAMINED = 64;
+
+/** A search for a value in a list. */
+export interface Search {
+  readonly value: string;
+  readonly from: End;
+}
 
 export class SeparateMembers {
   size: number;
@@ -76,13 +83,22 @@ export class SeparateMembers {
     const key = memberKey(this.#prefix, name);
     const old = this.outline(name, key);
     if (old !== undefined && isScored(key)) this.#record(key, old, undefined);
-    const member = expiring({ name, value }, expiresAtMs);
+    this.#put(key, expiring({ name, value }, expiresAtMs), old);
+    return old === undefined;
+  }
+
+  /** Like `set`, for a member that is known to be new. */
+  insert(member: CollectionMember): void {
+    this.#put(memberKey(this.#prefix, member.name), member, undefined);
+  }
+
+  #put(key: string, member: CollectionMember, old: MemberOutline | undefined): void {
+    const { name, value, expiresAtMs } = member;
     this.#view.putMember(key, storedValue(this.#prefix, member), expiresAtMs);
     this.#record(key, member, member);
     if (old === undefined && isGroupRecord(key)) this.bytes += MEMBER_BYTES;
     else if (old === undefined) this.size += 1;
     this.bytes += value.length + (old === undefined ? name.length : -valueLengthOf(old));
-    return old === undefined;
   }
 
   add(_: End, name: string, value: string): boolean {
@@ -109,12 +125,23 @@ export class SeparateMembers {
     return this.order.at(rank, values);
   }
 
-  /** Like ChunkedMembers.passed. Long elements that are nearly equal count as several. */
-  passed(rank: number, value: string): number {
-    const compared = this.order.mismatchAt(rank, value);
-    if (compared > BYTES_PER_EXAMINED)
-      this.#view.work.examined(Math.floor(compared / BYTES_PER_EXAMINED));
-    return Math.sign(compared);
+  /**
+   * How many single members a search passes from this rank on, before one that has the value or is
+   * a chunk. Long elements that are nearly equal count as several.
+   */
+  passed(rank: number, { value, from }: Search, limit: number): number {
+    const { order } = this;
+    const step = from === "first" ? 1 : -1;
+    const count = Math.min(limit, from === "first" ? order.size - rank : rank + 1);
+    let passed = 0;
+    for (let at = rank; passed < count && !order.isChunkAt(at); at += step, passed++) {
+      const compared = order.mismatchAt(at, value);
+      // The search comes back to a match, and counts it then.
+      if (compared === 0 && passed > 0) break;
+      this.#view.work.examined(LOOKUP_COST + Math.floor(compared / BYTES_PER_EXAMINED));
+      if (compared === 0) break;
+    }
+    return passed;
   }
 
   #record(key: string, place: CollectionMember, member: CollectionMember | undefined): void {

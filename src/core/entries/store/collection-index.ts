@@ -49,7 +49,7 @@ export class CollectionIndex {
     compare: (number, from) => this.#compareMember(number, from),
     target: (number) => this.#target(number),
     wordOf: (number, depth) => this.#wordOf(number, depth),
-    weigh: (number) => this.#records.surplus(number),
+    weigh: (number) => Math.max(0, this.#records.chunkSize(number) - 1),
   });
   /** The metadata entries by ID. During a rename, two have the same. */
   readonly #owners = new RankedIndex((number, from) => this.#compareOwner(number, from));
@@ -121,6 +121,10 @@ export class CollectionIndex {
   /** How many more members than entries these ranks have, because they include chunks. */
   surplus(rank: number, count: number): number {
     return this.#members.ordered().weight(rank, count);
+  }
+
+  isChunkAt(rank: number): boolean {
+    return this.#records.chunkSize(this.#members.ordered().at(rank)) > 0;
   }
 
   keyAt(rank: number): string {

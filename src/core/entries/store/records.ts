@@ -101,11 +101,11 @@ export class Records {
     return isMemberKind(kind) && this.#keyLength >= PREFIX_LENGTH ? kind : 0;
   }
 
-  /** For the key of a collection's member, how many more members than one its entry holds. */
-  surplus(number: number): number {
+  /** For the key of a collection's member, the size of its chunk, or 0 if it is a single one. */
+  chunkSize(number: number): number {
     const { bytes } = this.#locate(number);
     const end = this.#offset + HEADER + this.#keyLength;
-    return Math.max(0, chunkSizeIn(bytes[end - 2] as number, bytes[end - 1] as number) - 1);
+    return chunkSizeIn(bytes[end - 2] as number, bytes[end - 1] as number);
   }
 
   /** The byte at this position of a key that has the reserved prefix. Otherwise 0. */
