@@ -1,3 +1,5 @@
+import { madeProgress } from "#base/progress.ts";
+
 /** Up to this many items are searched in order, which is faster than creating a `Map`. */
 const SEARCHED_MAX = 8;
 
@@ -5,6 +7,8 @@ const SEARCHED_MAX = 8;
 export class ByKey<Item extends { readonly key: string }> {
   readonly items: Item[] = [];
   #positions: Map<string, number> | undefined;
+  /** The items with this prefix are not in `#positions` from this position on. */
+  #appended: { readonly prefix: string; readonly from: number } | undefined;
 
   get(key: string): Item | undefined {
     const position = this.#positionOf(key);
@@ -26,8 +30,34 @@ export class ByKey<Item extends { readonly key: string }> {
     return true;
   }
 
+  /** Like `set`, for one of many new keys with this prefix, which are seldom looked up again. */
+  append(item: Item, prefix: string): void {
+    if (this.#positions === undefined) {
+      this.set(item);
+      return;
+    }
+    if (this.#appended?.prefix !== prefix) {
+      this.#indexAppended(this.#positions);
+      this.#appended = { prefix, from: this.items.length };
+    }
+    this.items.push(item);
+  }
+
+  #indexAppended(positions: Map<string, number>): void {
+    const { items } = this;
+    for (let at = this.#appended?.from ?? items.length; at < items.length; at++) {
+      positions.set((items[at] as Item).key, at);
+      madeProgress();
+    }
+    this.#appended = undefined;
+  }
+
   #positionOf(key: string): number {
-    if (this.#positions !== undefined) return this.#positions.get(key) ?? -1;
+    const positions = this.#positions;
+    if (positions !== undefined) {
+      if (this.#appended && key.startsWith(this.#appended.prefix)) this.#indexAppended(positions);
+      return positions.get(key) ?? -1;
+    }
     const { items } = this;
     for (let at = 0; at < items.length; at++) {
       if ((items[at] as Item).key === key) return at;

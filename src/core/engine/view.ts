@@ -378,6 +378,14 @@ export class View {
     if (value !== undefined) this.work.stored();
   }
 
+  /** Like `putMember`, for one of many new members of the collection with this prefix. */
+  addMember(prefix: string, key: string, value: string): void {
+    this.#listing?.changed(key);
+    this.#writes.append({ key, value, type: "bytes" }, prefix);
+    this.work.wrote("members", true, key.length + value.length);
+    this.work.stored();
+  }
+
   /** Counts the change of a member that has no entry of its own. */
   countPacked(id: string, name: string, value: string | undefined): void {
     this.work.readMember(id, name);

@@ -83,22 +83,23 @@ export class SeparateMembers {
     const key = memberKey(this.#prefix, name);
     const old = this.outline(name, key);
     if (old !== undefined && isScored(key)) this.#record(key, old, undefined);
-    this.#put(key, expiring({ name, value }, expiresAtMs), old);
-    return old === undefined;
-  }
-
-  /** Like `set`, for a member that is known to be new. */
-  insert(member: CollectionMember): void {
-    this.#put(memberKey(this.#prefix, member.name), member, undefined);
-  }
-
-  #put(key: string, member: CollectionMember, old: MemberOutline | undefined): void {
-    const { name, value, expiresAtMs } = member;
+    const member = expiring({ name, value }, expiresAtMs);
     this.#view.putMember(key, storedValue(this.#prefix, member), expiresAtMs);
     this.#record(key, member, member);
     if (old === undefined && isGroupRecord(key)) this.bytes += MEMBER_BYTES;
     else if (old === undefined) this.size += 1;
     this.bytes += value.length + (old === undefined ? name.length : -valueLengthOf(old));
+    return old === undefined;
+  }
+
+  /** Like `set` without any lookup, for a member that is known to be new and has no TTL. */
+  insert(member: CollectionMember): void {
+    const prefix = this.#prefix;
+    const key = memberKey(prefix, member.name);
+    this.#view.addMember(prefix, key, storedValue(prefix, member));
+    this.#record(key, member, member);
+    this.size += 1;
+    this.bytes += member.name.length + member.value.length;
   }
 
   add(_: End, name: string, value: string): boolean {

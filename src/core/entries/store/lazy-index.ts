@@ -8,6 +8,7 @@
  */
 import { madeProgress } from "#base/progress.ts";
 import { sortByWords, type WordOf } from "./bulk-sort.ts";
+import { NumberSet } from "./number-set.ts";
 import { type Compare, RankedIndex, type Weigh } from "./ranked-index.ts";
 
 /** Indexing this many records takes a few milliseconds. */
@@ -28,9 +29,11 @@ export interface RecordOrder {
 export type Gathering = Pick<LazyIndex, "gather" | "settle">;
 
 interface Gathered {
-  readonly added: Set<number>;
+  readonly added: NumberSet;
+  /** All that were ever in `added`. They tend to arrive sorted, which the sort profits from. */
+  readonly arrivals: number[];
   /** Still in the index, although their records have changed. So it must not be searched. */
-  readonly removed: number[];
+  readonly removed: NumberSet;
   /** How many more removals are searched for, before they have cost as much as a whole pass. */
   searchesLeft: number;
 }
@@ -51,7 +54,7 @@ export class LazyIndex {
 
   get size(): number {
     const gathered = this.#gathered;
-    const change = gathered === undefined ? 0 : gathered.added.size - gathered.removed.length;
+    const change = gathered === undefined ? 0 : gathered.added.size - gathered.removed.size;
     return this.#index.size + this.#waiting + change;
   }
 
@@ -70,15 +73,21 @@ export class LazyIndex {
   /** Gathers the changes from now until `settle`, or the next read. */
   gather(): void {
     const searchesLeft = this.#index.size / PASSED_PER_SEARCH;
-    this.#gathered ??= { added: new Set(), removed: [], searchesLeft };
+    this.#gathered ??= {
+      added: new NumberSet(),
+      arrivals: [],
+      removed: new NumberSet(),
+      searchesLeft,
+    };
   }
 
   settle(): void {
     if (this.#gathered === undefined) return;
-    const { added, removed } = this.#gathered;
+    const { added, arrivals, removed } = this.#gathered;
     this.#gathered = undefined;
-    if (removed.length > 0) this.#index.removeAll(removed);
-    sortByWords(Int32Array.from(added), this.#order.wordOf).forEach((number, at) => {
+    if (removed.size > 0) this.#index.removeAll(removed);
+    const numbers = new Int32Array(arrivals.filter((number) => added.delete(number)));
+    sortByWords(numbers, this.#order.wordOf).forEach((number, at) => {
       madeProgress();
       if (at === 0) this.#at(number).add(number);
       else this.#at(number).addNext(number);
@@ -88,6 +97,7 @@ export class LazyIndex {
   add(number: number): void {
     if (this.#gathered !== undefined) {
       this.#gathered.added.add(number);
+      this.#gathered.arrivals.push(number);
       return;
     }
     const slot = number % SLOTS;
@@ -107,7 +117,7 @@ export class LazyIndex {
     const gathered = this.#gathered;
     if (this.#vacate(number) || gathered?.added.delete(number)) return;
     if (gathered === undefined || --gathered.searchesLeft > 0) this.#at(number).remove(number);
-    else gathered.removed.push(number);
+    else gathered.removed.add(number);
   }
 
   /** Call this after the store has given a record another number, and never while gathering. */

@@ -11,6 +11,7 @@
 import { invariant } from "#base/invariant.ts";
 import { madeProgress } from "#base/progress.ts";
 import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import type { NumberSet } from "./number-set.ts";
 
 const BLOCK = 512;
 const FIRST_BLOCK = 16;
@@ -219,13 +220,11 @@ export class RankedIndex {
   }
 
   /** Removes these numbers in one pass over the whole index, which reads no record. */
-  removeAll(removed: readonly number[]): void {
-    const bits = new Int32Array((removed.reduce((a, b) => Math.max(a, b), 0) >> 5) + 1);
-    for (const number of removed) bits[number >> 5] = (bits[number >> 5] as number) | (1 << number);
-    const size = this.#size - removed.length;
+  removeAll(removed: NumberSet): void {
+    const size = this.#size - removed.size;
     for (const block of this.#blocks.splice(0)) {
       madeProgress();
-      this.#size -= dropMarked(block, bits);
+      this.#size -= removeFrom(block, removed);
       this.#blocks.push(block);
       this.#join(this.#blocks.length - 2);
     }
@@ -362,13 +361,13 @@ function blockOf(numbers: Int32Array, count: number): Block {
   return { numbers, count, weights: undefined, weight: undefined };
 }
 
-/** Removes the numbers whose bits are set, and returns how many. */
-function dropMarked(block: Block, bits: Int32Array): number {
+/** Returns how many of the numbers the block had. */
+function removeFrom(block: Block, removed: NumberSet): number {
   const { numbers, count } = block;
   let kept = 0;
   for (let place = 0; place < count; place++) {
     const number = numbers[place] as number;
-    if (((bits[number >> 5] ?? 0) & (1 << number)) === 0) numbers[kept++] = number;
+    if (!removed.has(number)) numbers[kept++] = number;
   }
   if (kept < count) block.weights = block.weight = undefined;
   block.count = kept;

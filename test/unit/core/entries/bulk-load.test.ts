@@ -1,11 +1,17 @@
 /** A replica whose indexes are built in bulk equals one that is built by inserts. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { randomBelow } from "#base/random.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { memberKey, prefixOf, storedValue } from "#core/entries/collections/member-entry.ts";
 import { collectionId } from "#core/entries/collections/metadata.ts";
+import { toSortable } from "#core/entries/collections/sortable.ts";
 import type { Entry, Write } from "#core/entries/formats/entry.ts";
+import { GATHERED_AFTER } from "#core/entries/indexed-store.ts";
+import { Recent } from "#core/entries/indexes/recent.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { buildInBulk } from "#core/entries/store/bulk-sort.ts";
+import { Records } from "#core/entries/store/records.ts";
+import { ScoreProbe } from "#core/entries/store/score-probe.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 
 const ALL = Number.POSITIVE_INFINITY;
@@ -75,6 +81,63 @@ test.each(LOADS)("%d entries by %s, with writes during and after indexing", (cou
   write(count / 4);
   for (const replica of [bulk, plain]) replica.dropTombstones(ALL);
   expect(contentsOf(bulk)).toEqual(contentsOf(plain));
+});
+
+test.each([false, true])("large batches equal single writes (watched: %p)", (isWatched) => {
+  const next = entrySource(Number(isWatched));
+  const [bulk, plain] = [new Replica(), new Replica()];
+  if (isWatched) bulk.record(new Recent(0));
+  const stateOf = (replica: Replica) => ({
+    ...contentsOf(replica),
+    fields: replica.expiredFields(ALL, ALL).sort(),
+    digest: runAtOnce(replica.digesting()),
+  });
+  const compacting = bulk.compacting();
+  for (const [at, removedShare] of [0, 0, 0.5, 0.9, 0, 1, 0.1].entries()) {
+    const version = { epoch: 1, sequence: at + 1 };
+    const writes = Array.from({ length: 4 * GATHERED_AFTER }, next).map((write, place): Write => {
+      if (place % 10 < 10 * removedShare) return { key: write.key, value: undefined };
+      return place % 7 === 0 && write.value ? { ...write, expiresAtMs: 1 + place } : write;
+    });
+    const batch = [...new Map(writes.map((write) => [write.key, write])).values()];
+    // A follower may receive a batch twice, and may be read in the middle of one.
+    for (const [place, write] of (at % 3 === 1 ? [...batch, ...batch] : batch).entries()) {
+      for (const replica of [bulk, plain]) replica.apply({ ...write, ...version }, true);
+      plain.flush();
+      if (at === 2 && place === 1.5 * GATHERED_AFTER) bulk.collections.rank("");
+    }
+    expect(bulk.bytes).toBe(plain.bytes);
+    if (at === 5) {
+      for (const replica of [bulk, plain]) replica.dropTombstones(ALL, false, ALL);
+      runAtOnce(compacting);
+    }
+    if (at % 3 > 0 || at === 6) expect(stateOf(bulk)).toEqual(stateOf(plain));
+  }
+});
+
+test.each([false, true])("a large batch needs few comparisons (watched: %p)", (isWatched) => {
+  const replica = new Replica();
+  if (isWatched) replica.record(new Recent(0));
+  const count = 16 * GATHERED_AFTER;
+  const prefix = prefixOf(collectionId("zset", 1, 0));
+  const spies = [spyOn(Records.prototype, "compareKey"), spyOn(ScoreProbe.prototype, "compare")];
+  const comparisons = () => spies.reduce((sum, { mock }) => sum + mock.calls.length, 0);
+  try {
+    for (const sequence of [1, 2]) {
+      const before = comparisons();
+      for (let at = 0; at < count; at++) {
+        const value = sequence === 1 ? toSortable((at * 7_919) % count) : undefined;
+        const type = value === undefined ? undefined : "bytes";
+        replica.apply({ key: memberKey(prefix, `${at}`), value, type, epoch: 1, sequence }, true);
+      }
+      replica.flush();
+      expect(replica.collections.members).toBe(sequence === 1 ? count : 0);
+      // A search of both indexes takes about 28.
+      expect((comparisons() - before) / count).toBeLessThan(4);
+    }
+  } finally {
+    for (const spy of spies) spy.mockRestore();
+  }
 });
 
 test.each<[string, (number: number) => number]>([

@@ -8,15 +8,17 @@ function createIndex() {
   const keys = new Map<number, number>();
   const counts = { comparisons: 0 };
   let target = 0;
-  const index = new LazyIndex(
-    (number) => {
+  const index = new LazyIndex({
+    compare(number) {
       counts.comparisons += 1;
       return Math.sign((keys.get(number) as number) - target);
     },
-    (number) => {
+    target(number) {
       target = keys.get(number) as number;
     },
-  );
+    wordOf: (number, depth) => (depth === 0 ? 1 + (keys.get(number) as number) : 0),
+    weigh: (number) => number % 64,
+  });
   return { index, keys, counts };
 }
 
@@ -54,4 +56,39 @@ test("short-lived records cost no search, even after long-lived ones have taken 
     index.remove(3_001);
   }
   expect(counts.comparisons).toBe(0);
+});
+
+test("gathered changes give the same order, ranks and weights", () => {
+  const random = createSeededRandom(2);
+  const { index, keys } = createIndex();
+  for (let round = 0; round < 40; round++) {
+    const [first, length] = [1 + randomBelow(random, 6_000), randomBelow(random, 4_000)];
+    const [removedShare, spread] = [(round % 4) / 3, round % 3 === 0 ? 1 : 0.001];
+    const low = random.next();
+    index.gather();
+    for (let step = 0; step < length; step++) {
+      const number = first + (round % 8 < 4 ? step : randomBelow(random, length));
+      if (keys.has(number)) index.remove(number);
+      // As with a tombstone, the old key can't be compared anymore.
+      keys.delete(number);
+      if (random.next() < removedShare) continue;
+      keys.set(number, low + spread * random.next());
+      index.add(number);
+    }
+    expect(index.size).toBe(keys.size);
+    const sorted = [...keys].sort((a, b) => a[1] - b[1]).map(([number]) => number);
+    expect(sorted.map((_, rank) => index.ordered().at(rank))).toEqual(sorted);
+    const weight = sorted.reduce((sum, number) => sum + (number % 64), 0);
+    expect(index.ordered().weight(0, keys.size)).toBe(weight);
+  }
+});
+
+test("removing neighbors in order takes one search", () => {
+  const { index, keys, counts } = createIndex();
+  for (let number = 1; number <= 300; number++) keys.set(number, number);
+  for (const number of keys.keys()) index.add(number);
+  index.ordered();
+  counts.comparisons = 0;
+  for (let number = 100; number < 200; number++) index.remove(number);
+  expect(counts.comparisons).toBeLessThan(20);
 });
