@@ -40,7 +40,7 @@ export class Pacer implements Chores {
     this.#servedAtMs = nowMs;
   }
 
-  /** The time since the last client, for work that can't be split and may be left out. */
+  /** The time since the last client, for work whose size is chosen before it begins. */
   get aloneForMs(): number {
     return this.#clock.nowMs() - this.#servedAtMs;
   }

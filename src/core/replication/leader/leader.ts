@@ -378,7 +378,12 @@ export class Leader<Waiter> {
    * Returns the next page to send to this follower, if any. Each page is returned once.
    * It may grow to `budgetMax` if it must gain on new entries.
    */
-  nextPage(follower: number, budgetMax = 0, room?: LinkRoom): CatchUpPage | undefined {
+  nextPage(
+    follower: number,
+    budgetMax = 0,
+    room?: LinkRoom,
+    stepBudget = this.#pageBudget,
+  ): CatchUpPage | undefined {
     const progress = this.#progress(follower);
     const range = progress.nextRange(this.#sequence, room);
     if (range === undefined) {
@@ -387,7 +392,8 @@ export class Leader<Waiter> {
     const { from, until, reset } = range;
     const owed = progress.behind ? progress.quota.take(this.#replica) : 0;
     const quota = { entries: owed, budget: budgetMax };
-    let entries = this.#replica.above(from, until, this.#pageBudget, quota);
+    const budget = Math.min(stepBudget, this.#pageBudget);
+    let entries = this.#replica.above(from, until, budget, quota);
     if (INJECTED_BUG === "batch-split") entries = entries.slice(0, 4);
     const newest = entries[entries.length - 1]?.sequence ?? until;
     const last = this.#replica.firstAbove(newest, until) === undefined;

@@ -5,6 +5,7 @@
  */
 
 import type { Chore, Step } from "#base/chores.ts";
+import { CLIENTS_STAY_MS } from "#base/scheduling/pacer.ts";
 import type { CatchUp } from "../../contracts/api/status.ts";
 import type { CatchUpPage, Storing } from "../../contracts/protocol/replica-state.ts";
 import { withExtents } from "../../entries/extents.ts";
@@ -25,6 +26,8 @@ const ALL_SENT: CatchUp = { progress: 0.99, leftMs: null };
 
 /** More pages in one turn would keep the leader from its clients. */
 const PAGES_AT_ONCE = 4;
+/** Such a page fits in a step beside clients. Without them, larger ones save round trips. */
+const STEP_BUDGET = 64 * 1024;
 
 export class PageSender {
   readonly bulk: BulkSender;
@@ -134,9 +137,10 @@ export class PageSender {
   }
 
   #step(step: Step): boolean {
+    const hasClients = this.#parts.clock.scheduler.pacer.aloneForMs < CLIENTS_STAY_MS;
     for (const follower of this.#due) {
       this.#due.delete(follower);
-      if (this.#sendOne(follower)) this.#due.add(follower);
+      if (this.#sendOne(follower, hasClients ? STEP_BUDGET : undefined)) this.#due.add(follower);
       if (step.over) break;
     }
     return this.#due.size > 0;
@@ -149,7 +153,7 @@ export class PageSender {
   }
 
   /** Returns whether another page may be due. */
-  #sendOne(follower: number): boolean {
+  #sendOne(follower: number, stepBudget?: number): boolean {
     const { leader, pace } = this.#parts;
     const progress = leader.followers[follower];
     if (progress?.removed !== false) return false;
@@ -157,7 +161,7 @@ export class PageSender {
       this.#sendLater(follower);
       return false;
     }
-    const bytes = this.#sendNow(follower);
+    const bytes = this.#sendNow(follower, stepBudget);
     if (progress.learner) pace.sent(bytes);
     return bytes > 0;
   }
@@ -175,7 +179,7 @@ export class PageSender {
   }
 
   /** Returns the approximate number of bytes sent. */
-  #sendNow(follower: number): number {
+  #sendNow(follower: number, stepBudget?: number): number {
     const { group, leader, links, host, sender, clock, linkQueueBytes } = this.#parts;
     const peer = links.peers[follower];
     if (peer === undefined) return 0;
@@ -183,7 +187,7 @@ export class PageSender {
     const queueBytes = sender.queueBytes(follower);
     const isUnderused = queueBytes < (this.#meters.get(follower)?.windowBytes ?? 0);
     const room = queueBytes > budget ? "full" : isUnderused ? "underused" : "free";
-    const page = leader.nextPage(follower, budget, room);
+    const page = leader.nextPage(follower, budget, room, stepBudget);
     if (page === undefined) {
       return this.bulk.sendPiece(follower, room);
     }

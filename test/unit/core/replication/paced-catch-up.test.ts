@@ -36,6 +36,20 @@ test.each([
   await group.converge();
 });
 
+test("pages are small beside clients", async () => {
+  const settings = { bulkEntries: Number.POSITIVE_INFINITY, catchUpBytes: undefined };
+  const group = new BulkGroup(newStorages(), { ...settings, linkQueueBytes: 2 ** 24 });
+  await group.startAndLeave();
+  const value = JSON.stringify("v".repeat(2 ** 15));
+  for (let at = 0; at < 30; at++) await group.outcome(putAt(group.leader.service, `${at}`, value));
+  const { clock } = group.leader.node;
+  clock.every(10, () => clock.scheduler.served());
+  group.late.start();
+  await group.converge();
+  const sizes = group.messages.flatMap((it) => (it.type === "page" ? it.page.entries.length : []));
+  expect(sizes.slice(-5)).toEqual([2, 2, 2, 2, 2]);
+});
+
 test("a follower that the quorum needs does not wait for the pacer", async () => {
   const group = await lagging(Number.POSITIVE_INFINITY);
   restBesideClients(group.leader.node.clock);
