@@ -1,7 +1,8 @@
 /** `GET /backup` is consistent as of one moment, even while clients write. */
 import { afterAll, describe, expect, spyOn, test } from "bun:test";
 import { createHash } from "node:crypto";
-import { Connections } from "#server/http/connections.ts";
+
+import { SharedSteps } from "#base/scheduling/shared-steps.ts";
 import { PROXIED_HEADER } from "#server/http/forwarding/proxy.ts";
 import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
@@ -127,9 +128,9 @@ test("a local backup yields to other requests only while its node is ready", asy
   const url = own.followers[0]?.url;
   await call("PUT", `${own.leader.url}/kv/key`, { value: 1 });
   const yields = async () => {
-    using others = spyOn(Connections.prototype, "otherRequests");
+    using steps = spyOn(SharedSteps.prototype, "admits");
     expect(await (await fetch(`${url}/backup?level=local`)).text()).toContain('"key":"key"');
-    return others.mock.calls.length > 0;
+    return steps.mock.calls.length > 0;
   };
   await untilStatus(200, "GET", `${url}/ready`);
   expect(await yields()).toBe(true);

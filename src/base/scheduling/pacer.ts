@@ -5,6 +5,7 @@
  */
 import type { Chore, Chores, LaneName, Step } from "../chores.ts";
 import type { Clock, StopSignal } from "../clock.ts";
+import { SharedSteps } from "./shared-steps.ts";
 import { type SliceSource, TimeSlice } from "./time-slice.ts";
 
 type PacerClock = Pick<Clock, "nowMs" | "endOfTurn" | "after">;
@@ -19,6 +20,7 @@ export const CLIENTS_STAY_MS = 25;
 const DELAYED = { share: 1 / 3, stepMsMax: 50 };
 
 export class Pacer implements Chores {
+  readonly shared: SharedSteps;
   readonly #clock: PacerClock;
   /** Work that must gain never waits behind the other kind. */
   readonly #lanes: Record<LaneName, Lane>;
@@ -32,6 +34,7 @@ export class Pacer implements Chores {
       bulk: new Lane(clock, aloneAtMs, false),
       gaining: new Lane(clock, aloneAtMs, true),
     };
+    this.shared = new SharedSteps(clock, this);
   }
 
   /** Records work for a client, whichever port or node it came through. */
@@ -51,11 +54,16 @@ export class Pacer implements Chores {
   }
 
   /**
-   * Starts the first step of background work that a request has asked for, and that ends with it.
-   * That request no longer counts as a client, or the pages of an export would yield to each other.
+   * The request that has just begun asks for background work. It no longer counts as a client, or
+   * the pages of an export would yield to each other.
    */
-  slice(signal: StopSignal, lane: LaneName = "bulk"): TimeSlice {
+  discountRequest(): void {
     this.#servedAtMs = this.#servedBeforeMs;
+  }
+
+  /** Starts the first step of background work that a request has asked for, and ends with it. */
+  slice(signal: StopSignal, lane: LaneName = "bulk"): TimeSlice {
+    this.discountRequest();
     return new TimeSlice(this.#lanes[lane], signal, STEP_MS.besideClients);
   }
 

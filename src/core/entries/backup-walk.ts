@@ -10,7 +10,8 @@ import { isInternal, isLibraryKey } from "./keys/internal-keys.ts";
 import { planRepair } from "./repair/repair.ts";
 import type { Replica } from "./replica.ts";
 
-const PAGE_BUDGET = 64 * 1024;
+/** A reader that lets more dropped tombstones than this pile up has stalled. */
+const DROPPED_MAX = 200_000;
 
 /**
  * Yields all keys and members, and then what has changed in the meantime, including deletes. So the
@@ -32,21 +33,37 @@ export function* walkForBackup(
     return isData ? readChange(entry, clockMs) : undefined;
   };
   let position = replica.newest;
-  const forgottenAtStart = replica.removals.ownedFloor;
-  for (const entry of replica.all()) {
-    const shown = entry.value === undefined ? undefined : read(entry);
-    yield shown?.ttlMs === 0 ? undefined : shown && asInitial(shown);
-  }
-  for (;;) {
-    if (replica.removals.ownedFloor > Math.max(position, forgottenAtStart)) {
-      throw refusal("overloaded", "Too many keys were deleted during the backup; start it again.");
+  const { removals } = replica;
+  const raisedAtStart = removals.keys.raisedTo;
+  // Beside clients, a walk may last for more deletes than the replica remembers.
+  const dropped: Entry[] = [];
+  const keep = (tombstone: Entry) => {
+    const isNeeded = tombstone.sequence > position && read(tombstone) !== undefined;
+    if (isNeeded && dropped.length <= DROPPED_MAX) dropped.push(tombstone);
+  };
+  const takeDropped = () => {
+    const isRaised = removals.keys.raisedTo > Math.max(position, raisedAtStart);
+    if (dropped.length <= DROPPED_MAX && !isRaised) return dropped.splice(0);
+    throw refusal("overloaded", "Too many keys were deleted during the backup; start it again.");
+  };
+  const scan = replica.scan();
+  removals.listeners.add(keep);
+  try {
+    for (const entry of replica.all()) {
+      const shown = entry.value === undefined ? undefined : read(entry);
+      yield shown?.ttlMs === 0 ? undefined : shown && asInitial(shown);
+      if (dropped.length > 0) for (const tombstone of takeDropped()) yield read(tombstone);
     }
-    const page = replica.above(position, Number.POSITIVE_INFINITY, PAGE_BUDGET);
-    const end = page.at(-1)?.sequence ?? replica.newest;
-    const entries = [...replica.removals.between(position, end), ...page];
-    if (entries.length === 0) break;
-    for (const entry of entries) yield read(entry);
-    position = end;
+    for (;;) {
+      const page = scan.next(position, Math.max(position, replica.newest));
+      const entries = [...takeDropped(), ...page.entries];
+      if (entries.length === 0) break;
+      position = page.end;
+      for (const entry of entries) yield read(entry);
+    }
+  } finally {
+    removals.listeners.delete(keep);
+    scan.close();
   }
   const watermark = wholeUpTo();
   if (watermark !== undefined) yield* repairsAbove(replica, watermark).map(read);

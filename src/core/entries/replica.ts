@@ -32,6 +32,7 @@ import type { LoadOrder, RunStart } from "./store/entry-store.ts";
 import { ExpiryIndex } from "./store/expiry-index.ts";
 import type { KeyRun } from "./store/key-run.ts";
 import { NO_RECORD } from "./store/places.ts";
+import { VersionScan } from "./version-scan.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
 export interface ListOptions extends KeyRange {
@@ -42,7 +43,7 @@ export interface ListOptions extends KeyRange {
 }
 
 export class Replica {
-  readonly removals = new RemovalHistory((id) => this.collections.isOwned(id));
+  readonly removals = new RemovalHistory();
   /** Set by `trackUsage`. Whoever reads a key for a client reports that to it. */
   usage: KeyUsage | undefined;
   /** Set by every change, and cleared by whoever stores the changes. */
@@ -382,6 +383,10 @@ export class Replica {
     return page;
   }
 
+  scan(): VersionScan {
+    return new VersionScan(this.#data);
+  }
+
   /** How many entries `above` would return without a budget. */
   countAbove(sequence: number, upTo: number): number {
     const { byVersion } = this.#data;
@@ -425,7 +430,7 @@ export class Replica {
     return dropped;
   }
 
-  /** Hashes all live entries, in steps of about 1 ms. The result is as of the last step. */
+  /** Hashes all live entries, in short steps. The result is as of the last step. */
   *digesting(follower?: DigestFollower): Generator<number, Digest> {
     const { store, digests } = this.#data;
     return yield* digesting(store, digests, follower);

@@ -41,7 +41,7 @@ export interface PullOptions {
 export async function pull(options: PullOptions, asked: PullRequest): Promise<number> {
   const { node, clock } = options;
   const to = addressOf(options, asked.source);
-  const slice = clock.scheduler.slice(asked.signal);
+  const slice = clock.scheduler.pacer.slice(asked.signal);
   const isAwaited = (one: Wanted) => isNewer(one, copyFor(options, one.key)?.replica.get(one.key));
   let awaited: Wanted[] = [];
   for await (const entries of fetchEntries(options, to, asked.keys)) {

@@ -5,7 +5,7 @@
  * A watcher first *scans*: it receives the entries above its position, one page at a time, oldest
  * first. Once it has everything that is committed it is *live* and receives each write as it
  * commits. A watcher that reads too slowly goes back to scanning, so no backlog is kept for it.
- * All scans of a process share one time slice in each turn, and continue in later turns.
+ * A scan is background work, unless it is nearly done or falls behind (see scan-pace.ts).
  *
  * When the replica switches to another leader's state, every watcher scans from its position.
  * Committed writes are also in the new state, at the same or a higher sequence number.
@@ -47,11 +47,6 @@ export interface FeedSource {
   read(entries: Iterable<Entry>): ReadEntry[];
 }
 
-/** Approximate size of one page of a scan, in UTF-16 code units. */
-const PAGE_BUDGET = 64 * 1024;
-/** The same for a backup that must gain on writes. */
-const PAGE_BUDGET_MAX = 4 * 1024 * 1024;
-
 export class Feed implements WatchedFeed {
   /** Live watchers have received everything up to this sequence number. */
   position = 0;
@@ -71,7 +66,6 @@ export class Feed implements WatchedFeed {
   /** Set if a watcher is ahead of this node and is waiting for it to catch up. */
   #awaited = false;
 
-  /** All scans of a process share `slice`. */
   constructor(source: FeedSource, scheduler: Scheduler) {
     this.#source = source;
     this.#scheduler = scheduler;
@@ -87,7 +81,7 @@ export class Feed implements WatchedFeed {
   }
 
   watch(options: WatchOptions): GroupWatch {
-    const watch = new GroupWatch(this, options);
+    const watch = new GroupWatch(this, options, this.#scheduler);
     this.#watches.add(watch);
     this.turn();
     return watch;
@@ -153,7 +147,7 @@ export class Feed implements WatchedFeed {
 
   /** Returns the next page for a watcher at this position, or undefined if it must wait. */
   scan(position: number, scanner: Scanner): Page | undefined {
-    const { prefix, wake: retry, dropped } = scanner;
+    const { prefix, dropped } = scanner;
     const replica = this.#replica;
     if (replica === undefined || !this.started) {
       return undefined;
@@ -163,30 +157,18 @@ export class Feed implements WatchedFeed {
       this.#awaited = true;
       return undefined;
     }
-    // Without an account, many scans would all count as cheap, and go before every command. A
-    // backup paces itself, and must gain on the writes.
-    const account = dropped === undefined ? this.#scheduler.accountOf("watch scans") : undefined;
-    const startMs = this.#scheduler.nowMs();
-    if (position < upTo && !this.#scheduler.admits(retry, account, false, startMs)) {
-      return undefined;
-    }
-    const quota = { entries: scanner.quotaIn(replica), budget: PAGE_BUDGET_MAX };
-    const page = replica.above(position, upTo, PAGE_BUDGET, quota);
-    const last = page[page.length - 1]?.sequence ?? upTo;
-    const live = replica.firstAbove(last, upTo) === undefined;
-    const end = live ? upTo : last;
+    const page = scanner.readPage(replica, upTo);
+    if (page === undefined) return undefined;
+    const { end } = page;
     // Entries that an uncommitted write has replaced exist only in `#recent`.
-    const hidden = this.#recent.changedSince(upTo);
-    const replaced = hidden.filter(({ sequence }) => sequence > position && sequence <= end);
+    const replaced = this.#recent.changedSince(upTo).filter(page.covers);
     const removed =
       dropped?.take(upTo) ?? (position === 0 ? [] : replica.removals.keys.between(position, end));
     const isShown = this.#visibility();
-    const entries = [...page, ...replaced, ...removed]
+    const entries = [...page.entries, ...replaced, ...removed]
       .filter(({ key }) => isShown(prefix, key))
       .sort((one, other) => one.sequence - other.sequence);
-    const endMs = this.#scheduler.nowMs();
-    account?.add(endMs - startMs, endMs);
-    return { entries, position: end, live };
+    return { entries, position: end, live: end === upTo };
   }
 
   droppedAfter(position: number): Entry[] | undefined {

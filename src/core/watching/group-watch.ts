@@ -3,6 +3,7 @@
  * that reads too slowly later receives only the net changes.
  */
 
+import type { Scheduler } from "#base/scheduling/scheduler.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import {
   NOW,
@@ -14,10 +15,11 @@ import { chunkedBytes } from "../entries/formats/chunks.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import { asInitial, type ReadEntry } from "../entries/formats/reading.ts";
 import { EVERY_DATABASE } from "../entries/keys/internal-keys.ts";
-import { Quota } from "../entries/quota.ts";
 import type { Replica } from "../entries/replica.ts";
+import type { ScannedPage, VersionScan } from "../entries/version-scan.ts";
 import { DroppedDeletes } from "./dropped-deletes.ts";
 import { EventWaiter } from "./event-waiter.ts";
+import { ScanPace } from "./scan-pace.ts";
 import { BEGUN, readToken, shorten } from "./token.ts";
 import { hasChunks, UnreadEvents } from "./unread-events.ts";
 
@@ -42,7 +44,7 @@ export interface Page {
   readonly live: boolean;
 }
 
-export type Scanner = Pick<GroupWatch, "prefix" | "wake" | "dropped" | "quotaIn">;
+export type Scanner = Pick<GroupWatch, "prefix" | "dropped" | "readPage">;
 
 export interface WatchedFeed {
   /** Live watchers have received everything up to this sequence number. */
@@ -107,14 +109,15 @@ export class GroupWatch implements Watch {
   readonly #exact: boolean;
   /** Set to start at the feed's position at the time of the first read. */
   #fromNow: boolean;
-  readonly #quota = new Quota();
-  /** The feed's position at the first scan. What lies beyond it was written since. */
-  #firstEnd: number | undefined;
+  readonly #pace: ScanPace;
+  /** Set while the scan is inside a batch, just above `#position`. */
+  #inBatch: VersionScan | undefined;
+  #pages = 0;
   /** A backup that began with nothing gets only one state of each key up to this position. */
   #initialUpTo = 0;
 
   /** Throws `invalid_request` for a malformed token. */
-  constructor(feed: WatchedFeed, options: WatchOptions) {
+  constructor(feed: WatchedFeed, options: WatchOptions, scheduler: Scheduler) {
     const { after, prefix, exact = false, requireLeader = false, watches = 1 } = options;
     const asked = after === undefined || after === NOW ? undefined : readToken(after);
     const isKnown = asked?.historyId === shorten(feed.historyId);
@@ -128,6 +131,7 @@ export class GroupWatch implements Watch {
     };
     this.prefix = prefix;
     this.dropped = prefix === EVERY_DATABASE ? new DroppedDeletes() : undefined;
+    this.#pace = new ScanPace(scheduler, this.dropped !== undefined, options.isUrgent === true);
     this.#position = isKnown ? asked.sequence : 0;
     this.#whole = isKnown;
     this.#owesGap = asked !== undefined;
@@ -174,11 +178,11 @@ export class GroupWatch implements Watch {
 
   #takeEvents(): readonly WatchEvent[] {
     for (;;) {
-      const from = this.#position;
+      const pages = this.#pages;
       const events = this.#waiting.length > 0 || this.#live ? this.#takeWaiting() : this.#scan();
       // Keep scanning after a page without matching keys, because nothing would wake the watch for
       // the next.
-      const continues = !this.#live && this.#position > from;
+      const continues = !this.#live && this.#pages > pages;
       if (events.length > 0 || !continues) {
         return events;
       }
@@ -188,6 +192,7 @@ export class GroupWatch implements Watch {
   close(): void {
     if (this.#waiter.close()) {
       this.#dropUnread();
+      this.#leaveBatch();
       this.#feed.leave(this);
       this.onWake();
     }
@@ -208,12 +213,21 @@ export class GroupWatch implements Watch {
     this.onWake();
   }
 
-  /** How many entries the next page needs, so that a backup gains on the writes that follow it. */
-  quotaIn(replica: Replica): number {
-    if (this.dropped === undefined) return 0;
-    this.#firstEnd ??= this.#feed.position;
-    const quota = this.#quota.take(replica);
-    return this.#position < this.#firstEnd ? 0 : quota;
+  /** Returns undefined if it is not this scan's turn. It is woken then. */
+  readPage(replica: Replica, upTo: number): ScannedPage | undefined {
+    const backlog = { replica, position: this.#position, upTo, isWhole: this.#whole };
+    return this.#pace.run(backlog, this.wake, (quota) => {
+      const scan = this.#inBatch ?? replica.scan();
+      const page = scan.next(this.#position, upTo, quota);
+      this.#inBatch = scan.isInsideBatch ? scan : undefined;
+      this.#pages += 1;
+      return page;
+    });
+  }
+
+  #leaveBatch(): void {
+    this.#inBatch?.close();
+    this.#inBatch = undefined;
   }
 
   noteDropped(tombstone: Entry): void {
@@ -224,9 +238,12 @@ export class GroupWatch implements Watch {
   scanAgain(): void {
     this.dropped?.abandon();
     this.#initialUpTo = 0;
+    // A part of the first batch gives it no position from which to learn of deletes.
+    const isLost = this.#inBatch !== undefined && this.#position === 0 && !this.#whole;
+    this.#leaveBatch();
     this.#leaveLive();
     // The chunks that its unread events need may be gone.
-    if (this.#unread !== undefined) this.#waiting = [this.#reset()];
+    if (isLost || this.#unread !== undefined) this.#waiting = [this.#reset()];
     this.#dropUnread();
   }
 
@@ -273,11 +290,11 @@ export class GroupWatch implements Watch {
       return feed.started ? this.#begin() : [];
     }
     if (feed.started && !this.#knowsDeletes()) {
-      return [this.#reset()];
+      return [this.#reset(this.#pages > 0)];
     }
-    const isFirst = this.#position === 0;
+    const isFirst = this.#position === 0 && this.#inBatch === undefined;
     if (isFirst) {
-      this.#begunAt = feed.forgotten;
+      this.#begunAt = Math.max(feed.forgotten, feed.position);
       if (this.dropped !== undefined) this.#initialUpTo = feed.position;
     }
     const page = feed.scan(this.#position, this);
@@ -285,13 +302,14 @@ export class GroupWatch implements Watch {
       return [];
     }
     const { position } = page;
-    const token = feed.token(position);
+    const token = position === 0 && !page.live ? BEGUN : feed.token(position);
     // A client that starts from nothing does not need deletions.
     const living = isFirst ? page.entries.filter(({ value }) => value !== undefined) : page.entries;
-    if (this.#whole) {
+    // A backup needs a complete state only at its end.
+    if (this.#whole && this.dropped === undefined) {
       return this.#gatherPage({ ...page, entries: living }, token);
     }
-    const begin = isFirst ? BEGUN : feed.token(this.#position);
+    const begin = this.#position === 0 ? BEGUN : feed.token(this.#position);
     this.#position = position;
     return this.#separately({ ...page, entries: living }, begin, token);
   }
@@ -310,8 +328,10 @@ export class GroupWatch implements Watch {
     const { dropped } = this;
     if (dropped === undefined) {
       const knownTo = Math.max(this.#position, this.#begunAt);
-      return this.#position === 0 || knownTo >= this.#feed.forgotten;
+      const hasNothing = this.#position === 0 && this.#inBatch === undefined;
+      return hasNothing || knownTo >= this.#feed.forgotten;
     }
+    if (this.#inBatch !== undefined) return dropped.isComplete;
     const earlier = dropped.isComplete ? undefined : this.#feed.droppedAfter(this.#position);
     if (earlier !== undefined) dropped.begin(earlier);
     return dropped.isComplete;
@@ -319,23 +339,9 @@ export class GroupWatch implements Watch {
 
   #gatherPage({ entries, position, live }: Page, token: string): readonly WatchEvent[] {
     this.#gather(entries);
-    const isFull = isAbove(this.#gatheredSize, GATHERED_MAX);
-    if (isFull && this.dropped === undefined) {
-      return [this.#reset()];
-    }
+    if (isAbove(this.#gatheredSize, GATHERED_MAX)) return [this.#reset()];
     this.#position = position;
-    if (!isFull) {
-      return live ? this.#caughtUp(token, [[...this.#gathered.values()]]) : [];
-    }
-    // A backup needs a complete state only at its end, so it does not have to start again. A string
-    // that has changed since it was gathered no longer has those chunks, and is on a later page.
-    const current = [...this.#gathered.values()].filter(
-      ({ key, type, sequence }) =>
-        type !== "chunks" || this.#feed.committedAt(key)?.sequence === sequence,
-    );
-    const begin = this.#feed.token(this.#gatheredFrom as number);
-    this.#gather(undefined);
-    return this.#separately({ entries: current, position, live }, begin, token);
+    return live ? this.#caughtUp(token, [[...this.#gathered.values()]]) : [];
   }
 
   /** Collects these changes. With undefined, discards all collected changes. */
@@ -367,6 +373,7 @@ export class GroupWatch implements Watch {
     this.#gather(undefined);
     this.#whole = true;
     this.#live = true;
+    this.#pace.caughtUp();
     return [...events, { type: "caught-up", token }];
   }
 
@@ -382,7 +389,9 @@ export class GroupWatch implements Watch {
     return isInitial ? read.map(asInitial) : read;
   }
 
-  #reset(): WatchEvent {
+  #reset(wasTooSlow = false): WatchEvent {
+    this.#pace.restart(wasTooSlow);
+    this.#leaveBatch();
     this.#position = 0;
     this.#whole = false;
     this.#gather(undefined);

@@ -137,7 +137,9 @@ export function clusterRanges(parts: RangeParts, own: Ranges) {
   }
 
   function watchReplicas(asked: ReplicasWatchOptions): ReplicasWatch {
-    return new OwnReplicas({ ...asked, groupOf: (partition) => topology.readable(partition) });
+    // A backup opens its streams again while it pauses the writes, to get the last changes.
+    const isUrgent = asked.prefix === EVERY_DATABASE && topology.gate.closed !== undefined;
+    return new OwnReplicas({ ...asked, isUrgent, groupOf: (each) => topology.readable(each) });
   }
 
   function stop(): void {

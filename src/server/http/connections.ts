@@ -104,11 +104,6 @@ export class Connections {
     this.#clock.end();
   }
 
-  /** The requests in progress besides the caller's and this many that only wait. */
-  otherRequests(waiting: number): number {
-    return Math.max(0, this.underWay() - 1 - waiting);
-  }
-
   /** False once the response has been handed to the OS in full, or the client has disconnected. */
   isUnderWay(request: Request): boolean {
     return Boolean(this.#farEndOf(request));

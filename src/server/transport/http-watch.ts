@@ -2,6 +2,7 @@
 
 import { elementTexts, memberTexts } from "#base/json-text.ts";
 import { streamFrom } from "#base/net/http-stream.ts";
+import { linesOf } from "#base/net/lines.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type {
   ReplicaEvent,
@@ -50,17 +51,12 @@ async function* readEvents(
   const flags = [...(requireLeader ? [] : ["stale=true"]), ...(isOfAll ? ["all=true"] : [])];
   const path = flags.length === 0 ? "/watch" : `/watch?${flags.join("&")}`;
   const request = { method: "POST", path, headers: [mark], body };
-  const stream = streamFrom(to, request, connection.signal);
-  const decoder = new TextDecoder();
-  let rest = "";
+  const stream = linesOf(streamFrom(to, request, connection.signal));
   for (let limitMs = timeoutMs; ; limitMs = SILENCE_MS_MAX) {
-    const { done, value: bytes } = await within(limitMs, stream.next(), connection);
+    const { done, value: lines } = await within(limitMs, stream.next(), connection);
     if (done) {
       return;
     }
-    const lines = decoder.decode(bytes, { stream: true }).split("\n");
-    lines[0] = rest + lines[0];
-    rest = lines.pop() ?? "";
     const events = lines.filter((line) => line !== "").map(readEvent);
     if (events.length > 0) {
       yield events;

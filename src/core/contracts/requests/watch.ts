@@ -38,6 +38,8 @@ export interface WatchOptions {
   readonly requireLeader?: boolean;
   /** How many watches the reader has, one per group. They share one buffer limit. */
   readonly watches?: number;
+  /** Set if clients wait until it has caught up, so that its scan is not background work. */
+  readonly isUrgent?: boolean;
 }
 
 export interface Watch<Event = WatchEvent> {

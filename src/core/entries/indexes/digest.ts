@@ -22,7 +22,7 @@ const SECOND_FACTOR = 0xc2b2ae35;
 /** Separates key and value, so that ("ab", "c") and ("a", "bc") differ. It is not a UTF-16 unit. */
 const SEPARATOR = 0x10000;
 /** How much is hashed in one step, in bytes. */
-const STEP_BYTES = 262_144;
+const STEP_BYTES = 16_384;
 
 export class Digest {
   #high = 0;
@@ -124,8 +124,8 @@ export class DigestWalk {
 }
 
 /**
- * Hashes all live entries, in steps of about a millisecond, and yields the share that is done. The
- * result is as of the last step.
+ * Hashes all live entries, in short steps, and yields the share that is done. The result is
+ * as of the last step.
  */
 export function* digesting(
   store: EntryStore,

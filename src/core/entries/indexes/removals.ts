@@ -2,7 +2,7 @@
  * The most recent deletes whose tombstones were dropped. Replicas no longer need them, but a
  * watcher that was briefly disconnected does.
  */
-import { idOfMember, isMemberKey } from "../collections/member-entry.ts";
+import { isMemberKey } from "../collections/member-entry.ts";
 import type { Entry } from "../formats/entry.ts";
 import { isInternal, isLibraryKey } from "../keys/internal-keys.ts";
 
@@ -15,20 +15,9 @@ const DROPPED = 1_000;
 export class RemovalHistory {
   readonly keys = new Removals();
   /** Separate, so that a busy queue does not make watchers of keys start again. */
-  readonly #members: Removals;
-  #ownedFloor = 0;
-
-  /** `isOwned` says whether a key still holds the collection with this ID. */
-  constructor(isOwned: (id: string) => boolean) {
-    this.#members = new Removals(({ key, sequence }) => {
-      if (isOwned(idOfMember(key))) this.#ownedFloor = sequence;
-    });
-  }
-
-  /** Like `floor`, without the members of deleted collections, whose cleanup no reader needs. */
-  get ownedFloor(): number {
-    return Math.max(this.keys.floor, this.#ownedFloor);
-  }
+  readonly #members = new Removals();
+  /** They get each delete that is added. */
+  readonly listeners = new Set<(tombstone: Entry) => void>();
 
   /** Like `keys.floor`, including the deletes of members. */
   get floor(): number {
@@ -45,6 +34,7 @@ export class RemovalHistory {
     if (isMemberKey(tombstone.key)) this.#members.add(tombstone);
     else if (isInternal(tombstone.key) && !isLibraryKey(tombstone.key)) return false;
     else this.keys.add(tombstone);
+    for (const listener of this.listeners) listener(tombstone);
     return true;
   }
 }
@@ -54,11 +44,7 @@ class Removals {
   #entries: Entry[] = [];
   #units = 0;
   #floor = 0;
-  readonly #onForgotten: ((tombstone: Entry) => void) | undefined;
-
-  constructor(onForgotten?: (tombstone: Entry) => void) {
-    this.#onForgotten = onForgotten;
-  }
+  #raisedTo = 0;
 
   /** Deletes up to this sequence number may be missing. Later ones are here or have a tombstone. */
   get floor(): number {
@@ -68,6 +54,12 @@ class Removals {
   /** Records that deletes up to this sequence number may be missing. */
   raise(floor: number): void {
     this.#floor = Math.max(this.#floor, floor);
+    this.#raisedTo = Math.max(this.#raisedTo, floor);
+  }
+
+  /** Like `floor`, but only for deletes that may never have been added. */
+  get raisedTo(): number {
+    return this.#raisedTo;
   }
 
   /** Adds a tombstone that is being dropped. They are dropped in sequence order. */
@@ -77,8 +69,7 @@ class Removals {
     while (this.#entries.length > KEPT + DROPPED || this.#units > KEPT_UNITS) {
       for (const forgotten of this.#entries.splice(0, DROPPED)) {
         this.#units -= forgotten.key.length;
-        this.raise(forgotten.sequence);
-        this.#onForgotten?.(forgotten);
+        this.#floor = Math.max(this.#floor, forgotten.sequence);
       }
     }
   }

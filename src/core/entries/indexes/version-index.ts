@@ -20,7 +20,7 @@ const FIRST_BLOCK = 16;
 const JOINED = 448;
 /** A block checks whether it can merge after this many removals. */
 const JOIN_EVERY = 16;
-const NUMBER_MAX = 2 ** 31 - 1;
+export const NUMBER_MAX = 2 ** 31 - 1;
 const WORD = 2 ** 32;
 
 /** Pairs whose sequences agree in all but the lowest 32 bits. */
@@ -125,12 +125,12 @@ export class VersionIndex {
     this.add(sequence, to);
   }
 
-  /** Yields the records with a higher sequence number, in sequence order. */
-  *above(sequence: number): Generator<number> {
-    const start = Math.max(0, this.#blockOf(sequence, NUMBER_MAX));
+  /** Yields the records with a higher sequence number, or with this one and a higher number. */
+  *above(sequence: number, after = NUMBER_MAX): Generator<number> {
+    const start = Math.max(0, this.#blockOf(sequence, after));
     for (let at = start; at < this.#blocks.length; at++) {
       const block = this.#blocks[at] as Block;
-      for (let place = this.#placeAbove(block, sequence); place < block.count; place++) {
+      for (let place = this.#placeAbove(block, sequence, after); place < block.count; place++) {
         const number = block.numbers[place] as number;
         if (number > 0) {
           yield number;
@@ -172,12 +172,12 @@ export class VersionIndex {
     return (this.#blocks[at] as Block).firstNumber <= number;
   }
 
-  #placeAbove(block: Block, sequence: number): number {
+  #placeAbove(block: Block, sequence: number, number = NUMBER_MAX): number {
     const start = block.high * WORD;
     if (sequence < start) {
       return 0;
     }
-    return sequence - start >= WORD ? block.count : firstAbove(block, sequence - start, NUMBER_MAX);
+    return sequence - start >= WORD ? block.count : firstAbove(block, sequence - start, number);
   }
 
   /** Adds a pair whose upper bits differ from the preceding block's, to the next or a new block. */

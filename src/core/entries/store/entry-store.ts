@@ -289,7 +289,7 @@ export class EntryStore {
    * throughout are yielded exactly once.
    */
   *numbers(): Generator<number> {
-    this.#iterations += 1;
+    const release = this.keepNumbers();
     try {
       for (let number = 1; number <= this.#places.highest; number++) {
         if (this.#places.isTaken(number)) {
@@ -297,8 +297,16 @@ export class EntryStore {
         }
       }
     } finally {
-      this.#iterations -= 1;
+      release();
     }
+  }
+
+  /** No record gets another number until the result is called. */
+  keepNumbers(): () => void {
+    this.#iterations += 1;
+    return () => {
+      this.#iterations -= 1;
+    };
   }
 
   /**

@@ -23,6 +23,7 @@ const TOGETHER_MAX = 1_000;
 export interface OwnReplicasOptions extends ReplicasWatchOptions {
   /** This worker's replica of the partition, if it is readable. */
   readonly groupOf: (partition: number) => Group | undefined;
+  readonly isUrgent: boolean;
 }
 
 interface Watched {
@@ -60,17 +61,17 @@ export class OwnReplicas implements ReplicasWatch {
   #begin(
     partition: number,
     start: ReplicaStart,
-    { prefix, exact = false, requireLeader = false, groupOf, after: all }: OwnReplicasOptions,
+    { groupOf, after: all, ...asked }: OwnReplicasOptions,
   ): void {
     const group = groupOf(partition);
-    if (group === undefined || (requireLeader && group.cutOff)) {
+    if (group === undefined || (asked.requireLeader && group.cutOff)) {
       this.#outgoing.push({ partition, type: "gone" });
       return;
     }
     const historyId = group.watches.historyId;
     const token = typeof start === "number" ? formatToken({ historyId, sequence: start }) : start;
     const after = token === ALL ? undefined : token;
-    const watch = group.watches.watch({ prefix, exact, requireLeader, after, watches: all.size });
+    const watch = group.watches.watch({ ...asked, after, watches: all.size });
     watch.onWake = () => {
       this.#woken.add(partition);
       this.#waiter.wake();

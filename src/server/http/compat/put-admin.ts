@@ -52,7 +52,7 @@ export function putAdmin(parts: HttpParts) {
       return jsonOf({ status: "ok", quorum: set.writeQuorum });
     }),
     adminRoute("GET /admin/store", STORE_DOC, (request) =>
-      streamMembers(service.entries(), STORE, parts.scheduler.slice(clientGone(request))),
+      streamMembers(service.entries(), STORE, parts.scheduler.pacer.slice(clientGone(request))),
     ),
   ];
 }

@@ -79,7 +79,7 @@ export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" 
   const route = dialect(parts, "keysPull", toError);
   return [
     route("GET /keys", KEYS_DOC, (request) =>
-      streamMembers(own.keys(), KEY_LIST, parts.scheduler.slice(clientGone(request))),
+      streamMembers(own.keys(), KEY_LIST, parts.scheduler.pacer.slice(clientGone(request))),
     ),
     route("POST /replicate/*", REPLICATE_KEY_DOC, async (request) =>
       insert(parts, await readItemAt("/replicate/", request, parts)),

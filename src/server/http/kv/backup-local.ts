@@ -5,6 +5,7 @@
 
 import { maxOf } from "#base/arrays.ts";
 import { KvError, refusal } from "#base/errors.ts";
+import { linesOf } from "#base/net/lines.ts";
 import {
   FORMAT_HEADER,
   isEntryLine,
@@ -15,12 +16,11 @@ import {
 import type { KvService, PartitionedService } from "#core/contracts/interfaces/service.ts";
 import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 import type { ReadEntry } from "#core/entries/formats/reading.ts";
+import { PAGE_BUDGET } from "#core/entries/version-scan.ts";
 import type { ProxyRequest } from "../forwarding/proxy.ts";
 
-/** Approximate size of one page, in UTF-16 units. */
-const PAGE_UNITS = 64 * 1024;
-/** What a deleted or expired key counts toward that size, so that a page's work is limited too. */
-const SKIPPED_UNITS = 16;
+/** What an entry adds to a page besides its key and value, also if it is deleted or expired. */
+const ENTRY_UNITS = 32;
 
 export type SourceEvent =
   | WatchEvent
@@ -133,8 +133,8 @@ function* pagesOf(
   let units = 0;
   for (const entry of entries) {
     if (entry !== undefined) page.push(entry);
-    units += entry === undefined ? SKIPPED_UNITS : entry.key.length + (entry.value?.length ?? 0);
-    if (units < PAGE_UNITS) continue;
+    units += ENTRY_UNITS + (entry?.key.length ?? 0) + (entry?.value?.length ?? 0);
+    if (units < PAGE_BUDGET) continue;
     yield { type: "changes", token: "", entries: page, partition };
     [page, units] = [[], 0];
   }
@@ -145,11 +145,7 @@ function* pagesOf(
 async function* remotePages(open: () => Promise<Response>): AsyncGenerator<SourceEvent> {
   const { ok, body } = await open();
   const beganAtMs = performance.now();
-  let rest = "";
-  for await (const text of (ok && body?.pipeThrough(new TextDecoderStream())) || []) {
-    const lines = text.split("\n");
-    lines[0] = rest + lines[0];
-    rest = lines.pop() ?? "";
+  for await (const lines of linesOf((ok && body) || [])) {
     const data = lines.filter((one) => isEntryLine(one) || isMemberLine(one) || isLibraryLine(one));
     yield { type: "lines", lines: data, beganAtMs };
     if (lines.at(-1)?.startsWith('{"moment":')) return;

@@ -4,9 +4,8 @@
 
 import { createHash } from "node:crypto";
 import { isBinaryKey } from "#base/binary-keys.ts";
-import { delay } from "#base/clock.ts";
 import { refusal } from "#base/errors.ts";
-import { SLICE_MS, type TimeSlice } from "#base/scheduling/time-slice.ts";
+import { type TimeSlice } from "#base/scheduling/time-slice.ts";
 import {
   type BackupEnd,
   type BackupHead,
@@ -27,6 +26,7 @@ import { isGroupRecord, isMemberKey, shortNameIn } from "#core/entries/collectio
 import type { ReadEntry } from "#core/entries/formats/reading.ts";
 import { clientKey, databaseOf } from "#core/entries/keys/databases.ts";
 import { isLibraryKey } from "#core/entries/keys/internal-keys.ts";
+import { PAGE_BUDGET, PAGE_BUDGET_MAX } from "#core/entries/version-scan.ts";
 import { clientGone } from "../connections.ts";
 import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
 import { createProxy } from "../forwarding/proxy.ts";
@@ -44,16 +44,11 @@ import { PARTITION_IN_QUERY } from "./contents.ts";
 import { databasesInUse, FIRST_KEY } from "./list.ts";
 
 /**
- * A backup gets the time of one client: after each page, it pauses for this multiple of the page's
- * time for each other request in progress.
+ * Only a replica knows what a backup owes for its writes. For the pages of other workers and of
+ * `level=local`, a step owes this much text times the ratio of the lines that clients have added to
+ * the first ones. So the steps stay short at a moderate rate, and grow until the backup gains.
  */
-const PAUSE = { times: 1, msMax: 250 };
-/** In a partitioned cluster, other workers do most of a page's work in advance, so pause longer. */
-const CLUSTER_PAUSE = { times: 4, msMax: 1_000 };
-/** More requests do not slow a backup further, so that it ends under any load. */
-const REQUESTS_MAX = 20;
-/** The longest that a backup runs at a time while it catches up with writes. */
-const CHASE_MS_MAX = 50;
+const CHASE = { units: 512 * 1024, firstLinesMin: 100_000 };
 
 /** While a backup gains on heavy writes, each of its pages holds tens of thousands of entries. */
 const BACKUP_BYTES = 6 * 1024 * 1024;
@@ -63,7 +58,7 @@ const NO_LINES = { entries: 0, others: 0, binary: 0, members: 0, groups: 0, repl
 const encoder = new TextEncoder();
 
 export function backup(parts: HttpParts) {
-  const { service, connections, watches, responses, forwardTimeoutMs } = parts;
+  const { service, connections, responses, forwardTimeoutMs } = parts;
   const proxy = createProxy(forwardTimeoutMs);
   const orAtLeader = createLeaderFallback(service, proxy);
   const backups = new ResponseMemory(parts.budgets.backups, parts);
@@ -77,14 +72,11 @@ export function backup(parts: HttpParts) {
       return new Response(null, { headers });
     }
     request.signal.addEventListener("abort", () => moment.close());
-    const pause = service.partitioned === undefined ? PAUSE : CLUSTER_PAUSE;
-    // During an outage, the other requests are retries that fail anyway.
+    parts.scheduler.pacer.discountRequest();
+    // During an outage, the other requests are retries that fail anyway, so it does not rest.
     const isRescue = stale && !service.readiness().ready;
-    const pauseAfter = (pageMs: number) => {
-      const others = isRescue ? 0 : (connections?.otherRequests(watches.size) ?? 0);
-      return Math.min(pause.msMax, pause.times * Math.min(others, REQUESTS_MAX) * pageMs);
-    };
-    const text = new BackupText(moment, { ...parts, pauseAfter, signal: clientGone(request) });
+    const slice = isRescue ? parts.scheduler.slice(clientGone(request)) : undefined;
+    const text = new BackupText(moment, parts, slice);
     const head = { format, ...(stale && { stale }), ...(partial && { partial }) };
     return new Response(text.stream(head), { headers });
   }
@@ -109,7 +101,7 @@ export function backup(parts: HttpParts) {
       // Only a confirmed leader knows that there are no keys: a follower may lag.
       const leading = service.here ?? service;
       await leading.readLinearizable("restore");
-      const inUse = await databasesInUse(leading, parts.scheduler.slice(clientGone(request)));
+      const inUse = await databasesInUse(leading, parts.scheduler.pacer.slice(clientGone(request)));
       if (inUse.length === 0) return jsonOf({ empty: true });
       throw refusal(
         "not_empty",
@@ -139,11 +131,6 @@ function readQuery(query: Query) {
   return { isLocal: level === "local", partition };
 }
 
-interface BackupParts extends HttpParts {
-  readonly signal: AbortSignal;
-  pauseAfter(pageMs: number): number;
-}
-
 /** Writes the lines that src/core/contracts/api/backup.ts describes. */
 class BackupText {
   readonly #moment: Source["watch"];
@@ -152,16 +139,17 @@ class BackupText {
   readonly #beganAtMs = performance.now();
   /** Any lines beyond these are what clients have written since the start. */
   #firstLines: number;
-  readonly #parts: BackupParts;
-  #slice: TimeSlice;
+  readonly #parts: HttpParts;
+  /** Set if the backup is not background work. */
+  readonly #slice: TimeSlice | undefined;
   readonly #counts = { ...NO_LINES, expiring: 0, libraries: 0 };
   #resets = 0;
-  /** How long the last page took to produce. */
-  #pageMs = 0;
+  /** The text that the current step still owes. */
+  #owedUnits = 0;
 
-  constructor(moment: Source["watch"], parts: BackupParts) {
+  constructor(moment: Source["watch"], parts: HttpParts, slice: TimeSlice | undefined) {
     this.#parts = parts;
-    this.#slice = parts.scheduler.slice(parts.signal);
+    this.#slice = slice;
     this.#firstLines = parts.service.backupLines();
     this.#moment = moment;
   }
@@ -173,18 +161,16 @@ class BackupText {
     return new ReadableStream<Uint8Array>({
       start: (controller) => controller.enqueue(this.#bytes(`${JSON.stringify(head)}\n`)),
       pull: async (controller) => {
-        const lines = Object.values(this.#counts).reduce((sum, count) => sum + count);
-        const isChasing = lines > this.#firstLines;
-        await (isChasing ? this.#keepUp() : this.#pause()).catch(() => this.#moment.close());
-        const beganAtMs = performance.now();
+        if (this.#owedUnits <= 0) await this.#turn();
         const events = await this.#moment.next();
         if (events.length === 0) {
           // Passing a reason would make the runtime print a stack trace to the log.
           controller.error();
           return;
         }
-        controller.enqueue(this.#bytes(events.map((event) => this.#lines(event)).join("")));
-        this.#pageMs = performance.now() - beganAtMs;
+        const text = events.map((event) => this.#lines(event)).join("");
+        this.#owedUnits -= Math.max(text.length, PAGE_BUDGET);
+        controller.enqueue(this.#bytes(text));
         if (events.some(({ type }) => type === "caught-up")) {
           this.#moment.close();
           controller.enqueue(encoder.encode(`${JSON.stringify(this.#end())}\n`));
@@ -195,20 +181,19 @@ class BackupText {
     });
   }
 
-  /** Leaves the other requests their share of the node's time. */
-  async #pause(): Promise<void> {
-    const pauseMs = this.#parts.pauseAfter(this.#pageMs);
-    if (pauseMs === 0) return this.#parts.scheduler.slice(this.#parts.signal).next();
-    await delay(this.#parts.clock, pauseMs);
-  }
-
-  /** Takes twice as much time as the clients, because it ends only if it gains on them. */
-  async #keepUp(): Promise<void> {
-    if (!this.#slice.over) return;
-    const fromMs = performance.now();
-    await this.#slice.next();
-    const lengthMs = SLICE_MS + 2 * (performance.now() - fromMs);
-    this.#slice = this.#parts.scheduler.slice(this.#parts.signal, Math.min(CHASE_MS_MAX, lengthMs));
+  /** Resolves when the next page may be read. */
+  async #turn(): Promise<void> {
+    if (this.#slice !== undefined) {
+      if (this.#slice.over) await this.#slice.next().catch(() => this.#moment.close());
+      return;
+    }
+    const lines = Object.values(this.#counts).reduce((sum, count) => sum + count);
+    const added = (lines - this.#firstLines) / Math.max(this.#firstLines, CHASE.firstLinesMin);
+    const step = Promise.withResolvers<void>();
+    const { shared } = this.#parts.scheduler.pacer;
+    if (shared.admits(step.resolve, added > 0 ? "gaining" : "bulk")) return;
+    await step.promise;
+    this.#owedUnits = Math.min(PAGE_BUDGET_MAX, added * CHASE.units);
   }
 
   #bytes(text: string): Uint8Array {

@@ -60,7 +60,7 @@ export function contents({ service, clock, scheduler, connections, logger }: Htt
       const database = databaseIn(url);
       const own = partition === undefined ? undefined : partitioned?.entries(partition, database);
       const entries = own ?? service.entries(database);
-      const slice = scheduler.slice(clientGone(request));
+      const slice = scheduler.pacer.slice(clientGone(request));
       return streamMembers(entries, { head: "{", member: dumped, tail: "}" }, slice);
     }),
   ];

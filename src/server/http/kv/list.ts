@@ -62,7 +62,7 @@ export function listKeys(parts: HttpParts) {
       values: flagOf(query, "values"),
     };
     const [match, type] = [searchOf(query, "match"), choiceOf(query, "type", KEY_TYPES)];
-    const slice = parts.scheduler.slice(clientGone(request));
+    const slice = parts.scheduler.pacer.slice(clientGone(request));
     const page = await (match || type
       ? search(service, options, { pattern: match || "*", type }, slice)
       : listPastEmptyPages(service, options, slice));
@@ -194,7 +194,7 @@ export function databases(parts: HttpParts) {
   return route("GET /databases", DATABASES_DOC, async (request) => {
     const token = parts.access && tokenOf(request);
     const scoped = token ? scopeService(service, token) : service;
-    const inUse = await databasesInUse(scoped, parts.scheduler.slice(clientGone(request)));
+    const inUse = await databasesInUse(scoped, parts.scheduler.pacer.slice(clientGone(request)));
     // Anything else would need a scan.
     const isCounted = service.partitioned === undefined && !token?.prefix;
     const countOf = (db: number) => isCounted && { keys: service.databaseStats(db).keys };

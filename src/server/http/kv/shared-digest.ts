@@ -43,10 +43,15 @@ export class SharedDigest {
       for (const request of this.#requests) request.onProgress(Math.floor(100 * share));
     };
     const steps = start({ signal, reached: (digest) => this.#reached(digest) });
-    this.#result = runInSlices(steps, clock.scheduler.slice(signal), report).finally(() => {
-      signal.removeEventListener("abort", onEnd);
-      if (!signal.aborted) onEnd();
-    });
+    const slice = clock.scheduler.pacer.slice(signal);
+    // A check asks for many partitions, and each may take less than its first slice.
+    this.#result = slice
+      .next()
+      .then(() => runInSlices(steps, slice, report))
+      .finally(() => {
+        signal.removeEventListener("abort", onEnd);
+        if (!signal.aborted) onEnd();
+      });
   }
 
   /** Rejects as soon as the request's signal aborts. The work stops when the last one has gone. */

@@ -20,6 +20,11 @@ export interface WatchStreamOptions<Event> {
   readonly bytesOf: (events: readonly Event[]) => Uint8Array;
   /** What to send first, and then periodically, to show that the stream is alive. */
   readonly keepAlive: { readonly first: string; readonly later: string; readonly everyMs: number };
+  /**
+   * For a watch that relays other workers' scans: about how many events these may have. They are
+   * background work. Any more are current writes, with which the stream must keep up.
+   */
+  readonly relayedEvents?: number;
   /** Called at least once, however the stream ends. */
   readonly ended?: () => void;
 }
@@ -28,11 +33,21 @@ const encoder = new TextEncoder();
 
 export function streamOf<Event extends WatchEvent | ReplicaEvent>(
   watching: Watch<Event>,
-  { request, clock, memory, bytesOf, keepAlive, ended }: WatchStreamOptions<Event>,
+  {
+    request,
+    clock,
+    memory,
+    bytesOf,
+    keepAlive,
+    relayedEvents = 0,
+    ended,
+  }: WatchStreamOptions<Event>,
 ): ReadableStream<Uint8Array> {
   const { signal } = request;
   let stopKeepAlive: Cancel | undefined;
-  let isLive = false;
+  /** The partitions in a gap. Undefined stands for a whole watch, which starts in one. */
+  const inGap = new Set<number | undefined>([undefined]);
+  let relayedLeft = relayedEvents;
   let isPulling = false;
   const end = () => {
     stopKeepAlive?.();
@@ -45,13 +60,15 @@ export function streamOf<Event extends WatchEvent | ReplicaEvent>(
     const events = await watching.next();
     if (events.length === 0) return undefined;
     const bytes = sizeOf(events);
-    const marker = events.findLast(({ type }) => type !== "changes");
-    const mayWait = bytes <= WAITING_BYTES_MAX || (isLive && marker === undefined);
-    if (marker !== undefined) isLive = marker.type === "caught-up";
+    const isLive = inGap.size === 0 && events.every(({ type }) => type === "changes");
+    const mayWait = bytes <= WAITING_BYTES_MAX || isLive;
+    for (const event of events) noteGap(inGap, event);
+    relayedLeft = inGap.size === 0 ? 0 : relayedLeft - events.length;
     const isLarge = bytes > SMALL_RESPONSE_BYTES;
     if (isLarge && !(await memory.reserveChunk(request, bytes, mayWait))) return undefined;
-    // The scheduler has just admitted the scan that found a chunk that may not wait.
-    while (mayWait) {
+    if (mayWait && relayedLeft > 0) return clock.scheduler.pacer.shared.run(() => bytesOf(events));
+    // A scan of this node has just had its turn, and must not count as its own client.
+    while (isLive || (mayWait && relayedEvents > 0)) {
       const later = Promise.withResolvers<void>();
       if (clock.scheduler.admits(later.resolve)) break;
       await later.promise;
@@ -59,6 +76,7 @@ export function streamOf<Event extends WatchEvent | ReplicaEvent>(
     return bytesOf(events);
   }
 
+  clock.scheduler.pacer.discountRequest();
   signal.addEventListener("abort", end);
   return new ReadableStream<Uint8Array>(
     {
@@ -85,6 +103,14 @@ export function streamOf<Event extends WatchEvent | ReplicaEvent>(
     // Without a queue, the runtime pulls only when the OS has taken the previous chunk.
     { highWaterMark: 0 },
   );
+}
+
+function noteGap(inGap: Set<number | undefined>, event: WatchEvent | ReplicaEvent): void {
+  if (event.type === "changes") return;
+  const partition = "partition" in event ? event.partition : undefined;
+  inGap.delete(undefined);
+  if (["begins", "catching-up", "reset"].includes(event.type)) inGap.add(partition);
+  else inGap.delete(partition);
 }
 
 /** An estimate of the encoded size. */

@@ -50,7 +50,8 @@ export function watch(parts: HttpParts) {
     }
     connections?.disableTimeout(request);
     const ended = parts.watches.add(request, "stream", printableKey(prefix));
-    const events = streamOf(watching, { ...shared, request, bytesOf, ended });
+    const relayedEvents = parts.service.partitioned ? 1 + parts.service.backupLines() : 0;
+    const events = streamOf(watching, { ...shared, request, bytesOf, relayedEvents, ended });
     return new Response(events, { headers: HEADERS });
   });
 }

@@ -1,5 +1,6 @@
 /** The watch behind a backup: members, and deletes whose tombstones are dropped during its scan. */
 import { expect, test } from "bun:test";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { walkForBackup } from "#core/entries/backup-walk.ts";
 import { memberKey, prefixOf } from "#core/entries/collections/member-entry.ts";
 import { collectionId, formatMetadata } from "#core/entries/collections/metadata.ts";
@@ -7,6 +8,7 @@ import { toEntry, type Write } from "#core/entries/formats/entry.ts";
 import { EVERY_DATABASE, LIBRARY_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Feed } from "#core/watching/feed.ts";
+import { BEGUN } from "#core/watching/token.ts";
 import { TurnClock } from "../../../support/stand-ins/turn-clock.ts";
 
 const ID = collectionId("set", 1, 0);
@@ -19,7 +21,7 @@ const keyOf = (at: number) => memberKey(prefixOf(ID), String(at));
 
 class Store {
   readonly replica = new Replica();
-  readonly epoch = 1;
+  epoch = 1;
   readonly compactedTo = 0;
   readonly historyId = "life";
   readonly read = <T>(entries: Iterable<T>) => [...entries];
@@ -120,12 +122,73 @@ test("a backup without a leader ends with what changed while it was read", () =>
   expect(store.saved).toEqual(new Set(["set", keyOf(99)]));
 });
 
-test("a backup without a leader fails if deletes were forgotten while it was read", () => {
+test("a backup without a leader goes on although the replica forgets deletes meanwhile", () => {
   const store = new Store(12_000);
-  const walk = walkForBackup(store.replica, () => 0);
+  let seen = 0;
+  for (const entry of walkForBackup(store.replica, () => 0)) {
+    if (entry !== undefined) store.save(entry);
+    if (++seen === 500) store.remove(11_999);
+  }
+  expect(store.saved).toEqual(new Set(["set", keyOf(11_999)]));
+  expect(store.replica.removals.listeners.size).toBe(0);
+});
+
+test("a backup without a leader fails if a catch-up may have skipped deletes", () => {
+  const { replica } = new Store(10);
+  const walk = walkForBackup(replica, () => 0);
   walk.next();
-  store.remove(11_999);
+  replica.removals.keys.raise(11);
   expect(() => [...walk]).toThrow("deleted during the backup");
+});
+
+/** A backup that has read the first page of one batch, which is the first write. */
+async function insideBatch(before: (store: Store) => void = () => {}) {
+  const store = new Store(0);
+  const keys = Array.from({ length: 5_000 }, (_, at) => `key${at}`);
+  before(store);
+  store.commit(...keys.map((key) => ({ key, value: "1" })));
+  const watch = store.feed.watch({ prefix: EVERY_DATABASE, after: undefined });
+  const events = [...(await watch.next())];
+  async function finish(): Promise<string[]> {
+    while (events.at(-1)?.type !== "caught-up") {
+      const page = await watch.next();
+      expect(page.length).toBeLessThan(1_000);
+      events.push(...page);
+    }
+    return events.flatMap((it) => ("entries" in it ? it.entries.map(({ key }) => key) : it.type));
+  }
+  return { store, keys, events, finish };
+}
+
+test("a large batch takes many pages, and has each key once beside uncommitted writes", async () => {
+  const { store, keys, events, finish } = await insideBatch();
+  expect(events.length).toBeLessThan(1_000);
+  expect(new Set(events.map(({ token }) => token))).toEqual(new Set([BEGUN]));
+  for (const key of ["key0", "key2500", "key4999"]) {
+    store.replica.apply(toEntry({ key, value: undefined }, 1, 2));
+  }
+  expect((await finish()).sort()).toEqual([...keys, "caught-up"].sort());
+});
+
+test("a large batch is complete although memory is compacted between its pages", async () => {
+  const others = Array.from({ length: 20_000 }, (_, at) => `other${at}`);
+  const { store, keys, finish } = await insideBatch((empty) => {
+    empty.commit(...others.map((key) => ({ key, value: undefined })));
+    empty.replica.scan = () => {
+      for (const key of others) empty.replica.forget(key);
+      return Replica.prototype.scan.call(empty.replica);
+    };
+  });
+  runAtOnce(store.replica.compacting());
+  expect(await finish()).toEqual([...keys, "caught-up"]);
+});
+
+test("a backup starts again if the leader changes inside the first batch", async () => {
+  const { store, keys, finish } = await insideBatch();
+  store.epoch = 2;
+  store.feed.turn();
+  const seen = await finish();
+  expect(seen.slice(seen.indexOf("reset"))).toEqual(["reset", ...keys, "caught-up"]);
 });
 
 test("a backup without a leader does not fail because a deleted collection is cleaned up", () => {

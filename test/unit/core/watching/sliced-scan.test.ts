@@ -13,9 +13,9 @@ const KEYS = ["a", "b", "c", "d", "e"];
 function slowFeed() {
   const clock = new TurnClock();
   class SlowReplica extends Replica {
-    override above(sequence: number, upTo: number, budget: number): Entry[] {
-      if (budget > 1) clock.spend(SLICE_MS);
-      return super.above(sequence, upTo, budget);
+    override scan() {
+      clock.spend(SLICE_MS);
+      return super.scan();
     }
   }
   const source = {

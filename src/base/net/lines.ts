@@ -1,0 +1,21 @@
+/** Splits a stream of UTF-8 text into lines. */
+
+/** A socket may deliver megabytes at once, which would take too long to parse in one step. */
+const PORTION_BYTES = 16 * 1024;
+
+/** Yields the complete lines, a few at a time, or none while a long one arrives. */
+export async function* linesOf(
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): AsyncGenerator<string[], void> {
+  const decoder = new TextDecoder();
+  let rest = "";
+  for await (const bytes of chunks) {
+    for (let at = 0; at < bytes.length; at += PORTION_BYTES) {
+      const portion = bytes.subarray(at, at + PORTION_BYTES);
+      const lines = decoder.decode(portion, { stream: true }).split("\n");
+      lines[0] = rest + lines[0];
+      rest = lines.pop() ?? "";
+      yield lines;
+    }
+  }
+}

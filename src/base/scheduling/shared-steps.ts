@@ -1,0 +1,83 @@
+/**
+ * The steps of background work that comes in many small pieces, such as the pages of scans. A piece
+ * may use what is left of another's step. All that wait share one place in their lane, or a thousand
+ * watchers or partitions would take a thousand steps for each step of another task.
+ */
+import type { Chore, Chores, LaneName, Step } from "../chores.ts";
+import type { Clock } from "../clock.ts";
+
+/** After this long without a step, a piece starts one of this length at once. */
+const AT_ONCE = { afterMs: 25, lengthMs: 1 };
+
+interface Queue {
+  readonly waiting: Set<() => void>;
+  readonly chore: Chore;
+}
+
+export class SharedSteps {
+  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #queues: Record<LaneName, Queue>;
+  #step: Step = { over: true };
+  #beganAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Pick<Clock, "nowMs">, pacer: Chores) {
+    this.#clock = clock;
+    const queueIn = (lane: LaneName): Queue => ({
+      waiting: new Set(),
+      chore: pacer.chore({ hasEnded: false }, lane, (step) => {
+        void this.#wake(this.#queues[lane], step);
+        return false;
+      }),
+    });
+    this.#queues = { bulk: queueIn("bulk"), gaining: queueIn("gaining") };
+  }
+
+  /** Whether a piece may run now. If not, `retry` is called once in a later step. */
+  admits(retry: () => void, lane: LaneName = "bulk"): boolean {
+    if (!this.#step.over) return true;
+    const { waiting, chore } = this.#queues[lane];
+    const nowMs = this.#clock.nowMs();
+    if (waiting.size === 0 && nowMs - this.#beganAtMs > AT_ONCE.afterMs) {
+      this.#beganAtMs = nowMs;
+      this.#step = stepUntil(this.#clock, nowMs + AT_ONCE.lengthMs);
+      return true;
+    }
+    waiting.add(retry);
+    chore.wake();
+    return false;
+  }
+
+  /** Calls `piece` in a step, and settles like it. */
+  run<T>(piece: (step: Step) => T | Promise<T>, lane?: LaneName): Promise<T> {
+    return new Promise((resolve) => {
+      const start = () => resolve(Promise.try(piece, this.#step));
+      if (this.admits(start, lane)) start();
+    });
+  }
+
+  /** Resolves when a piece may run. Several may resolve together, so it must be short. */
+  turn(lane?: LaneName): Promise<void> {
+    return this.run(() => {}, lane);
+  }
+
+  async #wake({ waiting, chore }: Queue, step: Step): Promise<void> {
+    this.#step = step;
+    this.#beganAtMs = this.#clock.nowMs();
+    for (const retry of waiting) {
+      waiting.delete(retry);
+      retry();
+      // A piece usually continues in a microtask. Let it use its time before waking the next.
+      await undefined;
+      if (step.over) break;
+    }
+    if (waiting.size > 0) chore.wake();
+  }
+}
+
+function stepUntil(clock: Pick<Clock, "nowMs">, endsAtMs: number): Step {
+  return {
+    get over() {
+      return clock.nowMs() >= endsAtMs;
+    },
+  };
+}
