@@ -1,6 +1,8 @@
 /** Long requests end with their client, share their work, and report their progress. */
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
-import { Scheduler } from "#base/scheduling/scheduler.ts";
+import { Pacer } from "#base/scheduling/pacer.ts";
+import { SharedSteps } from "#base/scheduling/shared-steps.ts";
+import { TimeSlice } from "#base/scheduling/time-slice.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { PROGRESS_EVERY_MS } from "#server/http/kv/progress.ts";
 import { call } from "../support/http/call.ts";
@@ -29,11 +31,14 @@ afterAll(() => group.stop());
 /** Ends every slice at its first check, and lets the test decide when the next one starts. */
 function holdSlices() {
   const waiting: (() => void)[] = [];
-  const { slice } = Scheduler.prototype;
+  let isHeld = true;
+  const inOwnTurn = (run: () => void) => void (isHeld ? waiting.push(run) : setImmediate(run));
+  const source = { nowMs: () => 0, inOwnTurn };
   const spies = [
-    spyOn(Scheduler.prototype, "inOwnTurn").mockImplementation((run) => void waiting.push(run)),
-    spyOn(Scheduler.prototype, "slice").mockImplementation(function (this: Scheduler, signal) {
-      return slice.call(this, signal, 0);
+    spyOn(Pacer.prototype, "slice").mockImplementation((stop) => new TimeSlice(source, stop, 0)),
+    spyOn(SharedSteps.prototype, "admits").mockImplementation((retry) => {
+      inOwnTurn(retry);
+      return false;
     }),
   ];
   const release = () => {
@@ -44,6 +49,7 @@ function holdSlices() {
     release,
     started: () => waitUntil(() => waiting.length > 0, { what: "the work to yield" }),
     [Symbol.dispose]() {
+      isHeld = false;
       for (const spy of spies) spy.mockRestore();
       release();
     },

@@ -85,7 +85,9 @@ export class TransactionRequest implements Request {
   }
 
   get expensive(): readonly Operation[] | undefined {
-    const { operations } = this.#transaction;
+    const { operations, silent } = this.#transaction;
+    // The portions of a prefix delete are background work, and must not count as clients.
+    if (silent) return undefined;
     // A write with a condition, such as that of a lock, costs no more than one without.
     const first = operations[0]?.do;
     const count = operations.length - Number(first === "test" || first === "compare");

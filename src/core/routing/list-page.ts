@@ -14,9 +14,9 @@ import { mergeOrdered } from "./ordered-merge.ts";
 const PAGE_UNITS_MAX = 8 * 1024 * 1024;
 /**
  * A page also ends early once it has passed this many keys that it does not list and then taken
- * this long. The count keeps ordinary pages full on a busy machine.
+ * a step. The count keeps ordinary pages full on a busy machine.
  */
-const PASSED = { keys: 256, ms: 20 };
+const PASSED_KEYS = 256;
 
 /** Yields a replica's keys in order. Entries without a value are deleted or expired. */
 export type Walk = (range: KeyRange) => Iterable<ReadEntry>;
@@ -41,7 +41,7 @@ export function listPage(
     const isListed = common !== undefined && common === listedPrefix;
     if (value === undefined || isListed) {
       passed += 1;
-      if (passed === PASSED.keys) slice = clock.scheduler.slice(UNSTOPPABLE, PASSED.ms);
+      if (passed === PASSED_KEYS) slice = clock.scheduler.pacer.slice(UNSTOPPABLE);
       if (!slice?.over) continue;
       if (isListed) return { items, next: common };
       // As `next`, a deleted key that equals its common prefix would hide the keys below it.

@@ -161,7 +161,10 @@ export class Service {
     writes: true,
     here: (leader, step, timing) =>
       this.#topology.admitWrite()?.then(() => this.deleteBatch(step, timing)) ??
-      deleteBatch(leader, step),
+      deleteBatch(leader, step, {
+        steps: this.#node.clock.scheduler.pacer.shared,
+        admitWrite: () => this.#topology.admitWrite(),
+      }),
     there: (port, to, step) => port.deleteBatch(to, step),
   };
 

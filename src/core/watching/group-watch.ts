@@ -316,7 +316,9 @@ export class GroupWatch implements Watch {
 
   /** One event for each entry. A client that disconnects among them resumes at `begin`. */
   #separately({ entries, live }: Page, begin: string, token: string): readonly WatchEvent[] {
-    const each = entries.map((entry) => [entry]);
+    // A backup's page is cheaper as one event, but strings in chunks are joined event by event.
+    const isOne = this.dropped !== undefined && !entries.some(({ type }) => type === "chunks");
+    const each = isOne ? [entries] : entries.map((entry) => [entry]);
     const events = live ? this.#caughtUp(token, each) : this.#eventsOf(token, each);
     return events.map((event, index) =>
       event.type === "changes" && index < events.length - 1 ? { ...event, token: begin } : event,
@@ -385,8 +387,9 @@ export class GroupWatch implements Watch {
 
   #read(entries: readonly Entry[]): ReadEntry[] {
     const read = this.#feed.read(entries);
-    const isInitial = entries.every(({ sequence }) => sequence <= this.#initialUpTo);
-    return isInitial ? read.map(asInitial) : read;
+    const upTo = this.#initialUpTo;
+    if (upTo === 0) return read;
+    return read.map((one, at) => ((entries[at] as Entry).sequence <= upTo ? asInitial(one) : one));
   }
 
   #reset(wasTooSlow = false): WatchEvent {

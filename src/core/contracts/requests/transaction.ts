@@ -110,7 +110,7 @@ export interface Transaction {
   readonly shared?: boolean | undefined;
   /** The ID of its Redis connection, if that tracks its scripts' reads or uses NOLOOP. */
   readonly client?: number | undefined;
-  /** It causes no keyspace events. This field is not forwarded. */
+  /** It is background work, and causes no keyspace events. This field is not forwarded. */
   readonly silent?: true;
 }
 

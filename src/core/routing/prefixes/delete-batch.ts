@@ -1,33 +1,74 @@
 /**
  * One step of a prefix delete, at the partition's leader.
  *
- * The leader picks the keys from its own replica and deletes them with an ordinary transaction. The
+ * The leader picks the keys from its own replica and deletes them with ordinary transactions. A
  * commit proves that it was still the leader when it picked them, so it missed no acknowledged key.
  */
+import { KvError } from "#base/errors.ts";
+import type { SharedSteps } from "#base/scheduling/shared-steps.ts";
 import type { DeleteCursor, DeletedBatch, DeleteStep } from "../../contracts/requests/prefixes.ts";
 import { covers } from "../../entries/keys/internal-keys.ts";
 import { compareKeys } from "../../entries/keys/key-order.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import { mergeOrdered } from "../ordered-merge.ts";
 
-/** The most keys in one batch. It takes a few milliseconds to evaluate. */
+/** The most keys in one batch, which waits for its commits once. */
 const BATCH_KEYS_MAX = 1_000;
+/** The keys of one transaction, which takes a few tenths of a millisecond to evaluate. */
+const PORTION_KEYS = 125;
 /** A batch also ends at this size of its keys and values, which watchers make the node decode. */
 const BATCH_BYTES_MAX = 8 * 1024 * 1024;
-/** A step ends after passing this many entries, which takes a few milliseconds. */
-const PASSED_MAX = 20_000;
+/** A step ends after passing this many entries, which takes about a millisecond. */
+const PASSED_MAX = 2_000;
 
-export async function deleteBatch(leader: GroupLeader, step: DeleteStep): Promise<DeletedBatch> {
+export interface DeleteTime {
+  readonly steps: SharedSteps;
+  /** See Topology.admitWrite. */
+  admitWrite(): Promise<unknown> | undefined;
+}
+
+export async function deleteBatch(
+  leader: GroupLeader,
+  step: DeleteStep,
+  time: DeleteTime,
+): Promise<DeletedBatch> {
   if (step.cursor === null) leader.proposer.observer?.flushes(step.prefix);
-  const { keys, next } = pickKeys(leader, step);
+  const pick = () => pickKeys(leader, step);
+  const { keys, next } = step.cursor === null ? pick() : await time.steps.run(pick);
   if (keys.length === 0) {
     // Confirms the leadership, like any linearizable read.
     await leader.engine.read("");
     return { deleted: 0, next };
   }
-  const operations = keys.map((key) => ({ do: "delete", key }) as const);
-  const { results } = await leader.engine.execute({ conditions: [], operations, silent: true });
-  return { deleted: results.filter(({ existed }) => existed).length, next };
+  const outcomes = await deleteKeys(leader, keys, time);
+  const counts = outcomes.filter((outcome) => typeof outcome === "number");
+  const errors = outcomes.filter((outcome) => typeof outcome !== "number");
+  const unknown = errors.find((it) => !(it instanceof KvError) || it.outcome === "indeterminate");
+  if (unknown !== undefined || counts.length === 0) throw unknown ?? errors[0];
+  // A refusal would say that nothing was deleted. The next step picks the refused keys again.
+  const deleted = counts.reduce((sum, count) => sum + count);
+  return { deleted, next: errors.length > 0 ? step.cursor : next };
+}
+
+/** Resolves to each transaction's error, or the number of keys that it deleted. */
+async function deleteKeys(leader: GroupLeader, keys: string[], { steps, admitWrite }: DeleteTime) {
+  const outcomes: Promise<number | Error>[] = [];
+  async function deletePortion(): Promise<number> {
+    const operations = keys.splice(0, PORTION_KEYS).map((key) => ({ do: "delete", key }) as const);
+    const { results } = await leader.engine.execute({ conditions: [], operations, silent: true });
+    return results.filter(({ existed }) => existed).length;
+  }
+  function startPortion() {
+    const paused = admitWrite();
+    if (paused === undefined) outcomes.push(deletePortion().catch((error: Error) => error));
+    return paused;
+  }
+  try {
+    while (keys.length > 0) await steps.run(startPortion);
+  } catch (error) {
+    outcomes.push(Promise.resolve(error as Error));
+  }
+  return Promise.all(outcomes);
 }
 
 function pickKeys(

@@ -24,7 +24,8 @@ export async function deletePrefix(
   { clock, partitions, deleteBatch }: DeleteTarget,
   { prefix, signal, onProgress, onWrite }: DeletePrefixOptions,
 ): Promise<number> {
-  const slice = clock.scheduler.slice(signal);
+  // Each leader paces its own batches.
+  clock.scheduler.pacer.discountRequest();
   const errors: unknown[] = [];
   let deleted = 0;
   let steps = partitions.map((partition): DeleteStep => ({ partition, prefix, cursor: null }));
@@ -32,7 +33,7 @@ export async function deletePrefix(
   async function runSteps(due: Iterable<DeleteStep>): Promise<void> {
     for (const step of due) {
       try {
-        await slice.next();
+        signal.throwIfAborted();
         if (errors.length > 0) return;
         const batch = await deleteBatch(step);
         deleted += batch.deleted;

@@ -19,7 +19,7 @@ import type { GroupReads } from "../../replication/group/group-reads.ts";
 /** A page ends once it has this many prefixes, which bounds the memory of a scan. */
 export const PAGE_PREFIXES_MAX = 2_000;
 /** The length of all runs together, and the least for one, which has to pay for its seek. */
-const RUN_KEYS = { total: 2_048, min: 32 };
+const RUN_KEYS = { total: 1_024, min: 32 };
 
 export interface UsageReplicas {
   readonly clock: Pick<ProcessClock, "scheduler">;
@@ -31,7 +31,7 @@ export interface UsageReplicas {
 
 export function usagePage(source: UsageReplicas, step: UsageStep): UsagePage {
   const { clock, replicas, countsManual } = source;
-  const slice = clock.scheduler.slice(UNSTOPPABLE);
+  const slice = clock.scheduler.pacer.slice(UNSTOPPABLE);
   const count = Math.max(RUN_KEYS.min, Math.floor(RUN_KEYS.total / (replicas.length || 1)));
   const sums = new Map<string, Sum & { readonly prefix: string }>();
   /** Starts with the keys that have no common prefix. */

@@ -24,7 +24,7 @@ type Scan = Pick<UsageStep, "partitions" | "after">;
 /** See KvService.usage. */
 export async function measureUsage(source: UsageSource, options: UsageOptions): Promise<Usage> {
   const { prefix, delimiters, limit, signal, onProgress } = options;
-  const slice = source.clock.scheduler.slice(signal);
+  const slice = source.clock.scheduler.pacer.slice(signal);
   const sums = new PrefixSums(limit);
   let scans: Scan[] = [{ partitions: source.partitions, after: null }];
   while (scans.length > 0) {

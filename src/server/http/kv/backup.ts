@@ -50,6 +50,9 @@ import { databasesInUse, FIRST_KEY } from "./list.ts";
  */
 const CHASE = { units: 512 * 1024, firstLinesMin: 100_000 };
 
+/** Smaller writes to the socket would take more time. */
+const CHUNK_UNITS = 64 * 1024;
+
 /** While a backup gains on heavy writes, each of its pages holds tens of thousands of entries. */
 const BACKUP_BYTES = 6 * 1024 * 1024;
 
@@ -161,17 +164,20 @@ class BackupText {
     return new ReadableStream<Uint8Array>({
       start: (controller) => controller.enqueue(this.#bytes(`${JSON.stringify(head)}\n`)),
       pull: async (controller) => {
-        if (this.#owedUnits <= 0) await this.#turn();
-        const events = await this.#moment.next();
-        if (events.length === 0) {
+        let text = "";
+        let events: readonly SourceEvent[];
+        const isLast = () => events.some(({ type }) => type === "caught-up");
+        do {
+          if (this.#owedUnits <= 0) await this.#turn();
+          events = await this.#moment.next();
           // Passing a reason would make the runtime print a stack trace to the log.
-          controller.error();
-          return;
-        }
-        const text = events.map((event) => this.#lines(event)).join("");
-        this.#owedUnits -= Math.max(text.length, PAGE_BUDGET);
+          if (events.length === 0) return controller.error();
+          const page = events.map((event) => this.#lines(event)).join("");
+          this.#owedUnits -= Math.max(page.length, PAGE_BUDGET);
+          text += page;
+        } while (text.length < CHUNK_UNITS && !isLast());
         controller.enqueue(this.#bytes(text));
-        if (events.some(({ type }) => type === "caught-up")) {
+        if (isLast()) {
           this.#moment.close();
           controller.enqueue(encoder.encode(`${JSON.stringify(this.#end())}\n`));
           controller.close();

@@ -51,17 +51,20 @@ function readOptions({ url, headers }: Request) {
 const BODY_BYTES_MAX = 1024 ** 2;
 
 /** `POST /steps/delete` and `POST /steps/usage`: the steps that one node asks of another. */
-export function prefixSteps({ service, forwarded, bodies }: HttpParts) {
-  const read = async <T>(request: Request, schema: Schema<T>) =>
-    parseBody(await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies }), schema);
+export function prefixSteps({ service, forwarded, bodies, scheduler: { pacer } }: HttpParts) {
+  async function read<T>(request: Request, schema: Schema<T>): Promise<T> {
+    pacer.discountRequest();
+    return parseBody(await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies }), schema);
+  }
   const here = forwarded?.service ?? service;
   const remove = route("POST /steps/delete", DELETE_BATCH_DOC, async (request) =>
     jsonOf(await here.deleteBatch(await read(request, DELETE_STEP))),
   );
   const { partitioned } = service;
   if (partitioned === undefined) return [remove];
-  const count = route("POST /steps/usage", USAGE_PAGE_DOC, async (request) =>
-    jsonOf(partitioned.usagePage(await read(request, USAGE_STEP))),
-  );
+  const count = route("POST /steps/usage", USAGE_PAGE_DOC, async (request) => {
+    const step = await read(request, USAGE_STEP);
+    return jsonOf(await pacer.shared.run(() => partitioned.usagePage(step)));
+  });
   return [remove, count];
 }

@@ -32,6 +32,7 @@ import { invalidField } from "../request/body.ts";
 import { boundOf, usesBase64 } from "../request/key-encoding.ts";
 import {
   choiceOf,
+  DEFAULT_LIMIT,
   flagOf,
   MAX_LIMIT,
   readDelimiters,
@@ -62,7 +63,10 @@ export function listKeys(parts: HttpParts) {
       values: flagOf(query, "values"),
     };
     const [match, type] = [searchOf(query, "match"), choiceOf(query, "type", KEY_TYPES)];
-    const slice = parts.scheduler.pacer.slice(clientGone(request));
+    // A short page is an ordinary read.
+    const isShort = options.limit <= DEFAULT_LIMIT && !match && !type;
+    const slice = (isShort ? parts.scheduler : parts.scheduler.pacer).slice(clientGone(request));
+    if (!isShort) await slice.next();
     const page = await (match || type
       ? search(service, options, { pattern: match || "*", type }, slice)
       : listPastEmptyPages(service, options, slice));
@@ -128,7 +132,7 @@ async function search(
   const items: ReadEntry[] = [];
   let { after } = options;
   for (let pages = 0; pages < SEARCHED_PAGES_MAX && items.length === 0; pages++) {
-    await slice.next();
+    if (slice.over) await slice.next();
     const page = await service.list({ ...options, prefix, after, limit: MAX_LIMIT });
     for (const item of page.items) {
       if (items.length === options.limit) return { items, next: after };

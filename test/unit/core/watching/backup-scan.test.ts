@@ -1,6 +1,7 @@
 /** The watch behind a backup: members, and deletes whose tombstones are dropped during its scan. */
 import { expect, test } from "bun:test";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 import { walkForBackup } from "#core/entries/backup-walk.ts";
 import { memberKey, prefixOf } from "#core/entries/collections/member-entry.ts";
 import { collectionId, formatMetadata } from "#core/entries/collections/metadata.ts";
@@ -141,6 +142,8 @@ test("a backup without a leader fails if a catch-up may have skipped deletes", (
   expect(() => [...walk]).toThrow("deleted during the backup");
 });
 
+const keysOf = (it: WatchEvent) => ("entries" in it ? it.entries.map(({ key }) => key) : it.type);
+
 /** A backup that has read the first page of one batch, which is the first write. */
 async function insideBatch(before: (store: Store) => void = () => {}) {
   const store = new Store(0);
@@ -152,17 +155,17 @@ async function insideBatch(before: (store: Store) => void = () => {}) {
   async function finish(): Promise<string[]> {
     while (events.at(-1)?.type !== "caught-up") {
       const page = await watch.next();
-      expect(page.length).toBeLessThan(1_000);
+      expect(page.flatMap(keysOf).length).toBeLessThan(1_000);
       events.push(...page);
     }
-    return events.flatMap((it) => ("entries" in it ? it.entries.map(({ key }) => key) : it.type));
+    return events.flatMap(keysOf);
   }
   return { store, keys, events, finish };
 }
 
 test("a large batch takes many pages, and has each key once beside uncommitted writes", async () => {
   const { store, keys, events, finish } = await insideBatch();
-  expect(events.length).toBeLessThan(1_000);
+  expect(events.flatMap(keysOf).length).toBeLessThan(1_000);
   expect(new Set(events.map(({ token }) => token))).toEqual(new Set([BEGUN]));
   for (const key of ["key0", "key2500", "key4999"]) {
     store.replica.apply(toEntry({ key, value: undefined }, 1, 2));

@@ -74,6 +74,7 @@ test.each(["other", EVERY_DATABASE])("a scan rests only beside clients (%#)", as
     const { clock, scan, serve } = slowFeed(1_600);
     const scanned = scan({ prefix });
     if (hasClients) serve(scanned);
+    await new Promise(setImmediate);
     await clock.runTurns();
     if (hasClients) expect(scanned.endedAtMs).toBeGreaterThan(4 * WORK_MS);
     else expect(scanned.endedAtMs).toBeLessThanOrEqual(WORK_MS);

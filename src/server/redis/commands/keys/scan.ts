@@ -137,7 +137,8 @@ async function listKeys(client: Client, range: Range) {
 async function walk(client: Client, range: Range, take: (page: readonly string[]) => void) {
   const { pattern, rewind, type } = range;
   const { keyspace, database } = client;
-  const slice = client.slice(client.whileOpen());
+  const signal = client.whileOpen();
+  let slice = client.slice(signal);
   // However many scans are pipelined or run on other connections, only one runs in each turn.
   await slice.next();
   const prefix = prefixOfGlob(pattern);
@@ -145,7 +146,9 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
   const step = pattern.length > SHORT_PATTERN ? 1 : PAGE_MAX;
   const undo = rewind?.pagesAfter(database, { prefix, after: range.after });
   let { after } = range;
-  for (let left = range.limit; ; ) {
+  for (let [left, pages] = [range.limit, 0]; ; pages++) {
+    // One page is an ordinary read, and a longer walk is background work.
+    if (pages === 1) slice = client.server.clock.scheduler.pacer.slice(signal);
     const limit = Math.min(left, PAGE_MAX);
     const page = await keyspace.list(database, { prefix, after, limit, values: false });
     const items = page.items.filter((item) => type === undefined || typeNameOf(item) === type);
