@@ -70,7 +70,7 @@ export function checkLogs({ history }: Deployment): void {
 }
 
 /** Empty on systems other than Linux. */
-function procFile(pid: number, name: string): string {
+export function procFile(pid: number, name: string): string {
   const path = `/proc/${pid}/${name}`;
   return existsSync(path) ? readFileSync(path, "utf8") : "";
 }

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { watchSnapshotFiles } from "../support/checks/snapshot-watch.ts";
 import { logged } from "../support/processes/guarded-nodes.ts";
 import type { Application } from "./application.ts";
+import { backUpBesideWrites } from "./backup-latency.ts";
 import type { Deployment, Machine } from "./deployment.ts";
 import { eventually } from "./eventually.ts";
 import { stop } from "./judges.ts";
@@ -42,9 +43,8 @@ async function rollingRestart(deployment: Deployment, application: Application):
 
 /** backup.md. The application moves to the new store, which lacks the writes since the backup. */
 async function backUpAndRestore(deployment: Deployment, application: Application): Promise<void> {
-  const [{ url }] = deployment.machines as [Machine];
   application.conditions.mayLoseWrites = true;
-  await deployment.kvnode(`backup monday.kvbackup --node ${url}`);
+  await backUpBesideWrites(deployment, deployment.machines[0] as Machine, "monday.kvbackup");
   await deployment.kvnode("restore --verify monday.kvbackup");
   await application.pause();
   await Promise.all(deployment.all.map((machine) => stop(deployment, machine)));
