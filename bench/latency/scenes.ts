@@ -142,17 +142,25 @@ async function inserts(stage: Stage): Promise<Disturbance> {
 }
 
 async function eviction(stage: Stage): Promise<Disturbance> {
-  if (!stage.group) {
+  const evicted = () => stage.info("stats", "evicted_keys");
+  const fillWith = async (value: string) => {
+    const before = await evicted();
+    while ((await evicted()) === before) {
+      await stage.send(BALLAST_AT_ONCE, () => ["SET", newKeyAmong(stage.keys), value]);
+    }
+  };
+  if (stage.group) {
+    // kvnode's limit is fixed at its start.
+    await fillWith(BALLAST);
+  } else {
+    // Redis counts its buffers too, and refuses writes if they outweigh the keys.
+    await stage.send(4 * BALLAST_AT_ONCE, (number) => ["SET", `ballast:${number}`, BALLAST]);
     const uncounted = await stage.info("memory", "mem_not_counted_for_evict");
     const limit = (await stage.info("memory", "used_memory")) - uncounted;
     await stage.call(`CONFIG SET maxmemory-policy allkeys-lru maxmemory ${limit}`);
   }
-  const evicted = () => stage.info("stats", "evicted_keys");
-  const before = await evicted();
-  // kvnode's limit is fixed at its start, so its memory must be filled.
-  for (let round = 0; (await evicted()) === before; round++) {
-    await stage.send(BALLAST_AT_ONCE, (number) => ["SET", `cache:${round}:${number}`, BALLAST]);
-  }
   await stage.settle();
+  // Buffers and tombstones that were freed meanwhile have left some room.
+  await fillWith(VALUE);
   return { inserts: true };
 }
