@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { isBinaryKey } from "#base/binary-keys.ts";
 import { refusal } from "#base/errors.ts";
-import { type TimeSlice } from "#base/scheduling/time-slice.ts";
+import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import {
   type BackupEnd,
   type BackupHead,

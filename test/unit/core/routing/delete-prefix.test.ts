@@ -1,6 +1,6 @@
 /** Prefix deletes with concurrent writers, failures and full memory, in virtual time. */
 
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { refusal } from "#base/errors.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
@@ -65,6 +65,20 @@ describe("a prefix delete in a group", () => {
       outcome: "indeterminate",
       details: { deleted: 1_000 },
     });
+  });
+
+  test("takes small transactions, and repeats one that was refused among them", async () => {
+    const { cluster, service, left } = await groupWith(1_000);
+    const { engine } = cluster.leader.node.group.leader!;
+    const execute = engine.execute.bind(engine);
+    const sizes: number[] = [];
+    using _ = spyOn(engine, "execute").mockImplementation((transaction) =>
+      sizes.push(transaction.operations.length) === 2
+        ? Promise.reject(refusal("overloaded", "Busy."))
+        : execute(transaction),
+    );
+    expect(await cluster.outcome(service.deletePrefix(OLD))).toBe(1_000);
+    expect([Math.max(...sizes), await left()]).toEqual([125, 0]);
   });
 
   test("is refused at a leader that can't confirm that it has every key", async () => {
