@@ -1,7 +1,7 @@
 /**
  * The steps of background work that comes in many small pieces, such as the pages of scans. A piece
- * may use what is left of another's step. All that wait share one place in their lane, or a thousand
- * watchers or partitions would take a thousand steps for each step of another task.
+ * may use what is left of another's step. All that wait share one place in their lane, or a
+ * thousand watchers or partitions would take a thousand steps for each step of another task.
  */
 import type { Chore, Chores, LaneName, Step } from "../chores.ts";
 import type { Clock } from "../clock.ts";

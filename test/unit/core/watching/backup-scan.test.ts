@@ -163,7 +163,7 @@ async function insideBatch(before: (store: Store) => void = () => {}) {
   return { store, keys, events, finish };
 }
 
-test("a large batch takes many pages, and has each key once beside uncommitted writes", async () => {
+test("a large batch takes many pages with each key once beside uncommitted writes", async () => {
   const { store, keys, events, finish } = await insideBatch();
   expect(events.flatMap(keysOf).length).toBeLessThan(1_000);
   expect(new Set(events.map(({ token }) => token))).toEqual(new Set([BEGUN]));
