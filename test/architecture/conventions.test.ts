@@ -1,10 +1,9 @@
 /** Project conventions that neither the linter nor the dependency checker can enforce. */
 import { describe, expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
+import { filesIn, linesWhere, read, withoutComments } from "./sources.ts";
 
-const ROOT = join(import.meta.dir, "../..");
 const COLUMNS = 100;
 
 /** Impure constructs that the linter misses, because they are not plain globals. */
@@ -66,29 +65,6 @@ function nodeFilesOutside(places: readonly string[]): string[] {
   return ["base", "core", "server"]
     .flatMap((folder) => filesIn(`src/${folder}`))
     .filter((file) => !places.some((place) => file.startsWith(place)));
-}
-
-function filesIn(folder: string, pattern = "**/*.{ts,tsx,mjs,cjs}"): string[] {
-  return [...new Bun.Glob(pattern).scanSync(join(ROOT, folder))].map((name) => join(folder, name));
-}
-
-function read(file: string): string {
-  return readFileSync(join(ROOT, file), "utf8");
-}
-
-/** Returns `file:line: text` for each line that matches, optionally ignoring comments. */
-function linesWhere(files: string[], picks: (line: string) => boolean, withComments = true) {
-  return files.flatMap((file) => {
-    const text = withComments ? read(file) : withoutComments(read(file));
-    return text.split("\n").flatMap((line, index) => {
-      return picks(line) ? [`${file}:${index + 1}: ${line.trim()}`] : [];
-    });
-  });
-}
-
-function withoutComments(text: string): string {
-  const blank = (comment: string) => comment.replace(/[^\n]/g, " ");
-  return text.replace(/\/\*[\s\S]*?\*\//g, blank).replace(/(^|\s)\/\/.*/g, blank);
 }
 
 describe("project conventions", () => {
