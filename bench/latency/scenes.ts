@@ -57,7 +57,8 @@ async function inChild(stage: Stage, command: string, flag: string): Promise<voi
 }
 
 async function steadyExpiry(stage: Stage): Promise<Disturbance> {
-  return { inserts: true, ttlSeconds: 1, leadInSeconds: 1, cleanUp: () => untilExpired(stage) };
+  const cleanUp = async () => untilExpired(stage, await expiring(stage));
+  return { inserts: true, ttlSeconds: 1, leadInSeconds: 1, cleanUp };
 }
 
 async function massExpiry(stage: Stage): Promise<Disturbance> {
@@ -68,12 +69,17 @@ async function massExpiry(stage: Stage): Promise<Disturbance> {
     await stage.send(count, (number) => ["SET", `session:${number}`, VALUE, "PXAT", `${atMs}`]);
     if (Date.now() > atMs - CONNECT_MS) continue;
     await Bun.sleep(atMs - CONNECT_MS - Date.now());
-    return { task: () => untilExpired(stage) };
+    return { task: () => untilExpired(stage, count) };
   }
 }
 
-function untilExpired(stage: Stage): Promise<void> {
-  return stage.until("keys to expire", async () => (await stage.info("keyspace", "expires")) === 0);
+function expiring(stage: Stage): Promise<number> {
+  return stage.info("keyspace", "expires");
+}
+
+/** Redis samples its keys, and takes a minute to find the last tenth. */
+function untilExpired(stage: Stage, count: number): Promise<void> {
+  return stage.until("keys to expire", async () => (await expiring(stage)) <= count / 10);
 }
 
 async function unlink(stage: Stage): Promise<Disturbance> {
