@@ -11,8 +11,10 @@ import { sortByWords, type WordOf } from "./bulk-sort.ts";
 import { NumberSet } from "./number-set.ts";
 import { type Compare, RankedIndex, type Weigh } from "./ranked-index.ts";
 
-/** Indexing this many records takes a few milliseconds. */
+/** Indexing this many records in a small index takes a few milliseconds. */
 const SLOTS = 2_048;
+/** In a large one, a search misses the CPU cache and takes ten times as long, so fewer may wait. */
+const WAITING = { timesSizeMax: 2 ** 26, min: 64 };
 /** Marks a slot that is free again, but still listed in `#used`. */
 const VACATED = -1;
 /** A search costs about as much as passing this many numbers in `removeAll`. */
@@ -111,6 +113,8 @@ export class LazyIndex {
     if (old !== VACATED) this.#used.push(slot);
     this.#slots[slot] = number;
     this.#waiting += 1;
+    if (this.#waiting < WAITING.min) return;
+    if (this.#waiting * this.#index.size > WAITING.timesSizeMax) this.#indexWaiting();
   }
 
   remove(number: number): void {

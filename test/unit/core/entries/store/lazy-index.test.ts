@@ -58,6 +58,19 @@ test("short-lived records cost no search, even after long-lived ones have taken 
   expect(counts.comparisons).toBe(0);
 });
 
+test("in a large index, a read has few waiting records to index", () => {
+  const { index, keys, counts } = createIndex();
+  for (let number = 1; number <= 302_000; number++) {
+    keys.set(number, number);
+    index.add(number);
+    if (number === 300_000) index.ordered();
+  }
+  counts.comparisons = 0;
+  index.ordered();
+  // A search takes about 20 comparisons.
+  expect(counts.comparisons).toBeLessThan(250 * 25);
+});
+
 test("gathered changes give the same order, ranks and weights", () => {
   const random = createSeededRandom(2);
   const { index, keys } = createIndex();
