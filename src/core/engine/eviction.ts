@@ -19,6 +19,8 @@ import type { KeyQueues } from "./key-queues.ts";
 const CANDIDATES = { first: 64, most: 4_096 };
 /** Each round takes the worst of a sample. Hot keys are safe unless nearly all keys are hot. */
 const ROUND = { samples: 256, share: 1 / 12 };
+/** Evicting ahead ends with the first round, which takes under a millisecond. */
+const AHEAD_KEYS_MAX = Math.ceil(ROUND.share * ROUND.samples);
 /** Keeps the tombstones of long keys well within a frame. */
 const KEY_UNITS_MAX = 16 * 1024 * 1024;
 
@@ -49,7 +51,7 @@ export class Eviction implements Evictor {
   }
 
   /** Must not be called while a batch is open, because the batch may have read these keys. */
-  evict(bytes: number): number {
+  evict(bytes: number, aheadBytes = 0): number {
     const leader = this.#leader;
     if (this.evictableKeys === 0 || leader.refusal !== undefined) return 0;
     const tombstones: Write[] = [];
@@ -60,7 +62,8 @@ export class Eviction implements Evictor {
       tombstones.push({ key, value: undefined });
       freed += countedBytes(leader.replica.outline(key));
       keyUnits += key.length;
-      if (freed >= bytes || keyUnits > KEY_UNITS_MAX) break;
+      const isAhead = freed >= aheadBytes || tombstones.length >= AHEAD_KEYS_MAX;
+      if ((freed >= bytes && isAhead) || keyUnits > KEY_UNITS_MAX) break;
     }
     if (tombstones.length > 0) {
       leader.propose(tombstones, undefined);

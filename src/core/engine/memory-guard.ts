@@ -130,9 +130,10 @@ export class MemoryGuard {
     const { memory, replica } = this.#leader;
     if (this.#owedBytes <= 0) return;
     const chunkBytes = Math.min(CHUNK_BYTES_MAX, CHUNK_SHARE * replica.bytes);
-    this.#owedBytes -= memory.largerEvictor()?.evict(chunkBytes) ?? 0;
+    const share = Math.min(this.#owedBytes, chunkBytes);
+    this.#owedBytes -= memory.largerEvictor()?.evict(share, chunkBytes) ?? 0;
     if (this.#owedBytes > 0) {
-      this.#owedBytes -= this.#eviction.evict(Math.max(this.#owedBytes, chunkBytes));
+      this.#owedBytes -= this.#eviction.evict(this.#owedBytes, chunkBytes);
     }
     for (const other of memory.otherEvictors()) {
       if (this.#owedBytes <= 0) break;

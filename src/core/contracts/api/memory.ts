@@ -49,6 +49,9 @@ export interface Evictor {
   readonly evictableKeys: number;
   /** Their memory, or `enough` if it is more. */
   evictableBytes(enough: number): number;
-  /** Deletes such keys until this many bytes are free, if it can. Returns the bytes freed. */
-  evict(bytes: number): number;
+  /**
+   * Deletes such keys until this many bytes are free, if it can. If that takes little time, it goes
+   * on up to `aheadBytes`. Returns the bytes freed.
+   */
+  evict(bytes: number, aheadBytes?: number): number;
 }
