@@ -15,6 +15,8 @@ export interface Chore {
 }
 
 export interface Chores {
+  /** Lengthens the lane's rest for work that a step leaves to the end of its turn. */
+  charge(lane: LaneName, spentMs: number): void;
   /** `work` returns whether it needs another step. It is not called once `owner` has ended. */
   chore(
     owner: { readonly hasEnded: boolean },

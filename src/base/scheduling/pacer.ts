@@ -10,7 +10,7 @@ import { type SliceSource, TimeSlice } from "./time-slice.ts";
 
 type PacerClock = Pick<Clock, "nowMs" | "endOfTurn" | "after">;
 
-/** The length of a step. Sending and storing what it has changed takes up to as long again. */
+/** The length of a step. */
 export const STEP_MS = { besideClients: 1, alone: 2 };
 /** The rest after a step, as a multiple of its length. */
 const REST = 4;
@@ -48,7 +48,6 @@ export class Pacer implements Chores {
     return this.#clock.nowMs() - this.#servedAtMs;
   }
 
-  /** Lengthens the lane's rest for work that a step had to leave to the end of its turn. */
   charge(lane: LaneName, spentMs: number): void {
     this.#lanes[lane].charge(spentMs);
   }
@@ -150,7 +149,7 @@ class Lane implements SliceSource {
     const nowMs = this.#clock.nowMs();
     // A client may have arrived in this turn.
     if (nowMs < this.#restEndsAtMs) return;
-    this.#beganAtMs = nowMs;
+    this.#beganAtMs = this.#restsUntilMs = nowMs;
     this.#lengthMs = this.#lengthAt(nowMs);
     const endsAtMs = nowMs + this.#lengthMs;
     // Each partition has its own chores, and most of them have little to do.
@@ -174,7 +173,7 @@ class Lane implements SliceSource {
       const spentMs = nowMs - this.#beganAtMs;
       // What a step owes for the clients' writes makes it longer. A longer rest would add to that.
       const chargedMs = this.#mustGain ? Math.min(spentMs, this.#lengthMs) : spentMs;
-      this.#restsUntilMs = nowMs + REST * chargedMs;
+      this.charge(chargedMs);
       this.#dueAtMs = nowMs;
       this.#beganAtMs = undefined;
     }

@@ -9,6 +9,9 @@ import { portionOf, Quota } from "../entries/quota.ts";
 /** Work beyond the quota waits for a commit after this many entries. */
 export const UNCOMMITTED_MAX = 2_048;
 
+/** Sending and storing the writes of a whole step takes about as long again. */
+const REPLICATION_MS = 1;
+
 export interface PacedWork {
   /** Handles up to `limit` entries, and returns how many. With 0, it waits for the next `wake`. */
   portion(limit: number, isOwed: boolean): number;
@@ -51,7 +54,9 @@ export class PacedWrites {
       if (owed <= 0)
         [this.#uncommitted, this.#newest] = [this.#uncommitted + handled, leader.sequence];
       owed -= handled;
-      if (owed <= 0 && step.over) break;
+      if (owed > 0 || !step.over) continue;
+      leader.pacer.charge("gaining", REPLICATION_MS);
+      break;
     }
     this.#quota.carryOver();
     const awaitsCommit =

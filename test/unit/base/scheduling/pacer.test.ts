@@ -109,6 +109,20 @@ test("work that must gain waits neither for other work nor for its own long step
   expect(Math.max(...scene.gapsMs("expiry"))).toBeLessThan(30 + 10);
 });
 
+test("work that a step leaves to the end of its turn lengthens the rest", async () => {
+  const scene = new Scene();
+  scene.clients(() => 0.25);
+  scene.chore("expiry", "gaining", 2);
+  const charge = () => {
+    scene.pacer.charge("gaining", 3);
+    return false;
+  };
+  scene.pacer.chore({ hasEnded: false }, "gaining", charge).wake();
+  scene.chore("cleanup", "gaining", 2);
+  await scene.clock.runTurns();
+  expect(scene.gapsMs("expiry")[0]).toBeGreaterThan(4 * (1 + 3 + 1));
+});
+
 test("a rest ends when the clients have left", async () => {
   const scene = new Scene();
   scene.clock.scheduler.served();

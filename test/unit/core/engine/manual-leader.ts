@@ -143,6 +143,7 @@ export class ManualLeader implements Proposer {
   }
 
   readonly pacer: Proposer["pacer"] = {
+    charge() {},
     chore: (owner, _kind, work) => {
       const run = () => {
         if (!owner.hasEnded && work({ over: this.hasShortSteps })) this.#woken.add(run);
