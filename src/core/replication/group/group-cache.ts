@@ -67,9 +67,10 @@ export class GroupCache implements Evictor {
     return -roomBytes > overdraftOf(limitBytes) ? 0 : this.#evictable.bytesUpTo(enough);
   }
 
-  evict(bytes: number): number {
+  evict(bytes: number, aheadBytes = 0): number {
     const before = this.#neededBytes;
-    const needed = this.#evictable.bytesUpTo(Math.min(NEEDED_BYTES_MAX, before + Math.ceil(bytes)));
+    const wanted = before + Math.ceil(Math.max(bytes, aheadBytes));
+    const needed = this.#evictable.bytesUpTo(Math.min(NEEDED_BYTES_MAX, wanted));
     if (needed <= before) return 0;
     this.#neededBytes = needed;
     this.#sendSoon();
