@@ -6,8 +6,8 @@
 import type { Chore, Chores, LaneName, Step } from "../chores.ts";
 import type { Clock } from "../clock.ts";
 
-/** After this long without a step, a piece starts one of this length at once. */
-const AT_ONCE = { afterMs: 25, lengthMs: 1 };
+/** After this long without a step, and a rest for that one, a piece starts a step at once. */
+const AT_ONCE = { afterMs: 25, rest: 4, lengthMs: 1 };
 
 interface Queue {
   readonly waiting: Set<() => void>;
@@ -15,12 +15,12 @@ interface Queue {
 }
 
 export class SharedSteps {
-  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #clock: Pick<Clock, "nowMs" | "endOfTurn">;
   readonly #queues: Record<LaneName, Queue>;
   #step: Step = { over: true };
-  #beganAtMs = Number.NEGATIVE_INFINITY;
+  #atOnceFromMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Pick<Clock, "nowMs">, pacer: Chores) {
+  constructor(clock: Pick<Clock, "nowMs" | "endOfTurn">, pacer: Chores) {
     this.#clock = clock;
     const queueIn = (lane: LaneName): Queue => ({
       waiting: new Set(),
@@ -37,9 +37,8 @@ export class SharedSteps {
     if (!this.#step.over) return true;
     const { waiting, chore } = this.#queues[lane];
     const nowMs = this.#clock.nowMs();
-    if (waiting.size === 0 && nowMs - this.#beganAtMs > AT_ONCE.afterMs) {
-      this.#beganAtMs = nowMs;
-      this.#step = stepUntil(this.#clock, nowMs + AT_ONCE.lengthMs);
+    if (waiting.size === 0 && nowMs > this.#atOnceFromMs) {
+      this.#begin(stepUntil(this.#clock, nowMs + AT_ONCE.lengthMs));
       return true;
     }
     waiting.add(retry);
@@ -60,9 +59,21 @@ export class SharedSteps {
     return this.run(() => {}, lane);
   }
 
-  async #wake({ waiting, chore }: Queue, step: Step): Promise<void> {
+  /** A piece with a large value may outlast `afterMs`, so that counts from the end of its turn. */
+  #begin(step: Step): void {
+    const clock = this.#clock;
+    const beganAtMs = clock.nowMs();
     this.#step = step;
-    this.#beganAtMs = this.#clock.nowMs();
+    this.#atOnceFromMs = Number.POSITIVE_INFINITY;
+    clock.endOfTurn(() => {
+      if (this.#step !== step) return;
+      const nowMs = clock.nowMs();
+      this.#atOnceFromMs = nowMs + AT_ONCE.afterMs + AT_ONCE.rest * (nowMs - beganAtMs);
+    });
+  }
+
+  async #wake({ waiting, chore }: Queue, step: Step): Promise<void> {
+    this.#begin(step);
     for (const retry of waiting) {
       waiting.delete(retry);
       retry();
