@@ -146,6 +146,11 @@ export class GroupWatch implements Watch {
     return this.#waiter.next(() => this.take());
   }
 
+  /** How many pages it has scanned, including those without a matching key. */
+  get pages(): number {
+    return this.#pages;
+  }
+
   get closed(): boolean {
     return this.#waiter.closed;
   }

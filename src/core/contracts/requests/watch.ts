@@ -60,7 +60,7 @@ export type ReplicaEvent = { readonly partition: number } & (
   | {
       /**
        * Opens a gap that `caught-up` closes. Sent at the start, and whenever the replica has to
-       * catch up again.
+       * catch up again. A long scan that finds no key repeats it.
        */
       readonly type: "begins";
       /** The partition's group ID. Positions are valid only within it. */

@@ -54,6 +54,8 @@ export class ClusterWatch implements Watch, WatchProgress {
   readonly #begun = new Set<number>();
   /** How many replicas of each partition no longer have the history that the watcher needs. */
   readonly #forgotten = new Map<number, number>();
+  /** The partitions whose stream has begun. It repeats `begins` while a long scan finds no key. */
+  readonly #streamed = new Set<number>();
   /** Where to start in a partition that has no position. */
   #start: typeof ALL | typeof NOW = ALL;
   /** Whether the watcher has received a full snapshot and now gets only changes. */
@@ -180,12 +182,16 @@ export class ClusterWatch implements Watch, WatchProgress {
     const { partition } = event;
     switch (event.type) {
       case "begins":
+        if (this.#streamed.has(partition)) this.#behind.advance(partition);
+        this.#streamed.add(partition);
         this.#fallBehind(partition);
         return this.#isSameHistory(partition, event.life);
       case "gone":
+        this.#streamed.delete(partition);
         this.#fallBehind(partition);
         return !this.#begun.has(partition);
       case "forgotten":
+        this.#streamed.delete(partition);
         this.#fallBehind(partition);
         return !this.#begun.has(partition) && this.#mayAskOthers(partition);
       case "changes":

@@ -19,6 +19,8 @@ import { formatToken, readToken } from "../../watching/token.ts";
 
 /** How many events without values are sent in one batch. */
 const TOGETHER_MAX = 1_000;
+/** A scan that finds no key for this many pages repeats `begins`, to show that it advances. */
+const SILENT_PAGES_MAX = 64;
 
 export interface OwnReplicasOptions extends ReplicasWatchOptions {
   /** This worker's replica of the partition, if it is readable. */
@@ -39,6 +41,7 @@ export class OwnReplicas implements ReplicasWatch {
   readonly #woken = new Set<number>();
   readonly #outgoing: ReplicaEvent[] = [];
   readonly #waiter = new EventWaiter<ReplicaEvent>();
+  #silentPages = 0;
 
   constructor(options: OwnReplicasOptions) {
     for (const [partition, start] of options.after) {
@@ -92,7 +95,13 @@ export class OwnReplicas implements ReplicasWatch {
         continue;
       }
       const { watch } = watched;
+      const { pages } = watch;
       const outgoing = watch.closed ? [] : watch.take();
+      this.#silentPages = outgoing.length > 0 ? 0 : this.#silentPages + watch.pages - pages;
+      if (this.#silentPages >= SILENT_PAGES_MAX) {
+        this.#silentPages = 0;
+        events.push({ partition, type: "begins", life: watched.historyId });
+      }
       const isLost = outgoing.some(({ type }) => type === "reset");
       if (watch.closed || isLost) {
         this.#watched.delete(partition);
