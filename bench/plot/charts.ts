@@ -51,13 +51,14 @@ function draw(chart: Chart, kind: "lines" | "dots" | "bars"): Plot {
   const lineHeight = panels.length === 1 ? 360 : sharesScales ? 140 : 200;
   const height = bars ? xs.length * (names.length + 1) * BAR_PIXELS : lineHeight;
   const left = bars ? 40 + 7.5 * Math.max(...xs.map((x) => String(x).length)) : 100;
-  const xAxes = panels.map((_, gridIndex) => ({
+  const xAxes = panels.map(({ points }, gridIndex) => ({
     ...base.xAxis,
     gridIndex,
     inverse: bars,
     ...(sharesScales && { ...rangeOf(all, 1), name: gridIndex === panels.length - 1 ? xName : "" }),
     ...(categories && { type: "category" as const, data: xs }),
     ...(kind === "dots" && {
+      data: [...new Set(points.map(([, x]) => x))],
       axisLabel: { ...base.xAxis.axisLabel, fontSize: 13, interval: 0 },
       splitLine: { ...base.xAxis.splitLine, show: true },
     }),
