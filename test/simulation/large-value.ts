@@ -71,9 +71,10 @@ export function playLargeValue<M extends NodeMachine>(
   world.runUntil(isAnswered, world.clientTimeoutMs);
   parts.recover();
   network.bandwidth.weigh = undefined;
-  if (way === "election" || hasCandidate) return;
+  const hasNewLeader = groupOf(leader)?.leader?.epoch !== epoch;
+  if (way === "election" || (hasCandidate && hasNewLeader)) return;
   const followers = machines.filter((machine) => machine !== leader && groupOf(machine)).length;
-  if (groupOf(leader)?.leader?.epoch !== epoch) {
+  if (hasNewLeader) {
     world.broken("large", `${leader.id} lost its leadership during a ${way} on slow links`);
   } else if (way === "write" && copies > followers) {
     world.broken("large", `a large value was sent ${copies} times to ${followers} followers`);
