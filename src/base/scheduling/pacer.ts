@@ -5,7 +5,7 @@
  */
 import type { Chore, Chores, LaneName, Step } from "../chores.ts";
 import type { Clock, StopSignal } from "../clock.ts";
-import { SharedSteps } from "./shared-steps.ts";
+import { SharedSteps, stepUntil } from "./shared-steps.ts";
 import { type SliceSource, TimeSlice } from "./time-slice.ts";
 
 type PacerClock = Pick<Clock, "nowMs" | "endOfTurn" | "after">;
@@ -34,7 +34,7 @@ export class Pacer implements Chores {
       bulk: new Lane(clock, aloneAtMs, false),
       gaining: new Lane(clock, aloneAtMs, true),
     };
-    this.shared = new SharedSteps(clock, this);
+    this.shared = new SharedSteps(clock, (lane, work) => this.#choreIn(lane, work, true));
   }
 
   /** Records work for a client, whichever port or node it came through. */
@@ -61,9 +61,9 @@ export class Pacer implements Chores {
   }
 
   /** Starts the first step of background work that a request has asked for, and ends with it. */
-  slice(signal: StopSignal, lane: LaneName = "bulk"): TimeSlice {
+  slice(signal: StopSignal): TimeSlice {
     this.discountRequest();
-    return new TimeSlice(this.#lanes[lane], signal, STEP_MS.besideClients);
+    return new TimeSlice(this.#lanes.bulk, signal, STEP_MS.besideClients);
   }
 
   chore(
@@ -71,16 +71,15 @@ export class Pacer implements Chores {
     lane: LaneName,
     work: (step: Step) => boolean,
   ): Chore {
-    const clock = this.#clock;
+    return this.#choreIn(lane, (step) => !owner.hasEnded && work(step), false);
+  }
+
+  #choreIn(lane: LaneName, work: (step: Step) => boolean, isAsync: boolean): Chore {
     let isWaiting = false;
     const run = (endsAtMs: number) => {
       isWaiting = false;
-      const step = {
-        get over() {
-          return clock.nowMs() >= endsAtMs;
-        },
-      };
-      if (!owner.hasEnded && work(step)) wake();
+      if (work(stepUntil(this.#clock, endsAtMs))) wake();
+      if (isAsync) this.#lanes[lane].leaveRestOfStep();
     };
     const wake = () => {
       if (isWaiting) return;
@@ -105,6 +104,8 @@ class Lane implements SliceSource {
   /** The current step. */
   #beganAtMs: number | undefined;
   #lengthMs = 0;
+  /** How many more tasks may run in it. */
+  #tasksLeft = 0;
 
   constructor(clock: PacerClock, aloneAtMs: () => number, mustGain: boolean) {
     this.#clock = clock;
@@ -122,6 +123,11 @@ class Lane implements SliceSource {
     this.#isScheduled = true;
     this.#dueAtMs = this.#clock.nowMs();
     this.#schedule();
+  }
+
+  /** The running task continues in a microtask, and later ones would use up its time first. */
+  leaveRestOfStep(): void {
+    this.#tasksLeft = 0;
   }
 
   charge(spentMs: number): void {
@@ -153,9 +159,9 @@ class Lane implements SliceSource {
     this.#lengthMs = this.#lengthAt(nowMs);
     const endsAtMs = nowMs + this.#lengthMs;
     // Each partition has its own chores, and most of them have little to do.
-    let left = this.#mustGain ? this.#waiting.length : 1;
+    this.#tasksLeft = this.#mustGain ? this.#waiting.length : 1;
     do this.#waiting.shift()?.(endsAtMs);
-    while (--left > 0 && this.#clock.nowMs() < endsAtMs);
+    while (--this.#tasksLeft > 0 && this.#clock.nowMs() < endsAtMs);
   };
 
   #lengthAt(nowMs: number): number {

@@ -3,7 +3,7 @@
  * may use what is left of another's step. All that wait share one place in their lane, or a
  * thousand watchers or partitions would take a thousand steps for each step of another task.
  */
-import type { Chore, Chores, LaneName, Step } from "../chores.ts";
+import type { Chore, LaneName, Step } from "../chores.ts";
 import type { Clock } from "../clock.ts";
 
 /** After this long without a step, and a rest for that one, a piece starts a step at once. */
@@ -20,11 +20,14 @@ export class SharedSteps {
   #step: Step = { over: true };
   #atOnceFromMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Pick<Clock, "nowMs" | "endOfTurn">, pacer: Chores) {
+  constructor(
+    clock: Pick<Clock, "nowMs" | "endOfTurn">,
+    choreIn: (lane: LaneName, work: (step: Step) => boolean) => Chore,
+  ) {
     this.#clock = clock;
     const queueIn = (lane: LaneName): Queue => ({
       waiting: new Set(),
-      chore: pacer.chore({ hasEnded: false }, lane, (step) => {
+      chore: choreIn(lane, (step) => {
         void this.#wake(this.#queues[lane], step);
         return false;
       }),
@@ -85,7 +88,7 @@ export class SharedSteps {
   }
 }
 
-function stepUntil(clock: Pick<Clock, "nowMs">, endsAtMs: number): Step {
+export function stepUntil(clock: Pick<Clock, "nowMs">, endsAtMs: number): Step {
   return {
     get over() {
       return clock.nowMs() >= endsAtMs;

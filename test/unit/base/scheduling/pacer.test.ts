@@ -160,3 +160,24 @@ test("a chore runs once for many wakes, and not after its owner has ended", asyn
   await clock.runTurns();
   expect(runs).toBe(1);
 });
+
+test("a piece that continues in a microtask gets its share beside a busy chore", async () => {
+  const scene = new Scene();
+  const { clock, pacer } = scene;
+  scene.clients(() => 0.25);
+  scene.chore("expiry", "gaining", 20);
+  // As a backup's scan does, it asks again once it has been woken.
+  async function readPages(): Promise<number> {
+    for (let pages = 0; pages < 40; ) {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      if (pacer.shared.admits(resolve, "gaining")) {
+        clock.spend(ITEM_MS);
+        pages++;
+      } else await promise;
+    }
+    return scene.steps.expiry?.length ?? 0;
+  }
+  const stepsOfExpiry = readPages();
+  await clock.runTurns();
+  expect(await stepsOfExpiry).toBeLessThanOrEqual(5);
+});
