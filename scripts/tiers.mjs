@@ -104,6 +104,7 @@ export const LISTED = {
     "process/warm-up.test.ts",
     "redis/collections/expiring-fields.test.ts",
     "redis/collections/many-promotions.test.ts",
+    "redis/saturation.test.ts",
   ],
 };
 
