@@ -1,0 +1,27 @@
+/** What Redis's configuration says about its files. */
+
+/** A save is due when this many changes have been made, and the last save is this old. */
+export interface SaveRule {
+  readonly seconds: number;
+  readonly changes: number;
+}
+
+export interface FileSettings {
+  /** `dir`, as an absolute path. */
+  readonly directory: string;
+  readonly dbFilename: string;
+  readonly saveRules: readonly SaveRule[];
+  readonly appendOnly: boolean;
+  readonly appendDirname: string;
+  readonly appendFilename: string;
+  /** `aof-load-truncated`: whether a torn last command is dropped instead of refused. */
+  readonly loadsTruncated: boolean;
+}
+
+/** The node's DATA_DIR, inside `dir`. */
+export const DATA_FOLDER = "kvnode-data";
+
+/** Whether Redis would store anything by itself. */
+export function persists({ saveRules, appendOnly }: FileSettings): boolean {
+  return appendOnly || saveRules.length > 0;
+}
