@@ -275,6 +275,8 @@ export class LuaInterpreter {
     this.#redis.push(REDIS_VERSION);
     api.lua_enablereadonlytable(main, -1, 1);
     machine.setField(main, "redis");
+    this.#load("server = redis");
+    api.lua_pcall(main, 0, 0);
     api.lua_createtable(main, 0, 0);
     machine.setField(main, "os");
     replace("os", { clock: (thread) => clock(machine, thread) });

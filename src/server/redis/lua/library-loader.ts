@@ -75,10 +75,10 @@ end
 
 local api = {register_function = register, log = redis.log}
 for name, value in pairs(redis) do
-  if name:find("^LOG_") or name:find("^REDIS_") then api[name] = value end
+  if type(value) ~= "function" and not name:find("^REPL_") then api[name] = value end
 end
 local function strict(fields) return protect(setmetatable(fields, getmetatable(_G))) end
-local whileLoading, scope = strict({redis = strict(api)}), {}
+local whileLoading, scope = strict({redis = strict(api), server = api}), {}
 
 local function instantiate(chunk)
   registered, scope.__index = {callbacks = {}, functions = {}}, whileLoading

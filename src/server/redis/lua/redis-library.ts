@@ -1,4 +1,4 @@
-/** The `redis` table that scripts see, as in Redis 7.4. */
+/** The `redis` table that scripts see, as in Redis 7.4. Valkey also calls it `server`. */
 import { createHash } from "node:crypto";
 import { invariant } from "#base/invariant.ts";
 import { formatDouble } from "../values/double-text.ts";
@@ -25,6 +25,13 @@ const CONSTANTS = {
   REPL_REPLICA: 2,
   REPL_ALL: 3,
 };
+
+/** Valkey's first release. Scripts that test for a later one would use commands that we lack. */
+const VALKEY_VERSION = "7.2.5";
+
+function versionNumber(version: string): number {
+  return version.split(".").reduce((sum, part) => 256 * sum + Number(part), 0);
+}
 
 /** Carries what a host threw, so that it is not mistaken for an error of the interpreter. */
 export class HostFailure extends Error {}
@@ -68,13 +75,18 @@ export class RedisLibrary {
       machine.pushFunction(main, f);
       machine.setField(main, name);
     }
-    const REDIS_VERSION_NUM = version.split(".").reduce((sum, part) => 256 * sum + Number(part), 0);
-    for (const [name, value] of Object.entries({ ...CONSTANTS, REDIS_VERSION_NUM })) {
-      api.lua_pushnumber(main, value);
+    const facts = {
+      REDIS_VERSION: version,
+      REDIS_VERSION_NUM: versionNumber(version),
+      SERVER_NAME: "valkey",
+      VALKEY_VERSION,
+      VALKEY_VERSION_NUM: versionNumber(VALKEY_VERSION),
+    };
+    for (const [name, value] of Object.entries({ ...CONSTANTS, ...facts })) {
+      if (typeof value === "string") machine.pushString(main, value);
+      else api.lua_pushnumber(main, value);
       machine.setField(main, name);
     }
-    machine.pushString(main, version);
-    machine.setField(main, "REDIS_VERSION");
   }
 
   /** Pushes the reply of a command, and returns false if it is an error. */

@@ -19,13 +19,18 @@ const host: ScriptHost = {
       : replyOfRedis([name, ...args].join(" "), protocol),
 };
 
+/** The list of globals has Valkey's name too. */
+function withoutServer(reply: string): string {
+  return reply.replace(/^\*33(\r\n.*)\$6\r\nserver\r\n/s, "*32$1");
+}
+
 describe.each([2, 3] as const)("a RESP%d client gets the replies of Redis 7.4", (protocol) => {
   const lua = new Lua({ memoryBytes: 64 * MIB });
 
   test.each(Object.entries(CORPUS))("%s", (_, sources) => {
     const replies = sources.map((source) => ({
       source,
-      ours: run(lua, source, { keys: KEYS, args: ARGS, protocol, host }),
+      ours: withoutServer(run(lua, source, { keys: KEYS, args: ARGS, protocol, host })),
       redis: replyOfRedis(source, protocol),
     }));
     expect(replies.filter(({ ours, redis }) => ours !== redis)).toEqual([]);

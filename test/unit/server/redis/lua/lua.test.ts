@@ -31,6 +31,18 @@ describe("compiling", () => {
   });
 });
 
+test("scripts and libraries have Valkey's name for the table, and its version", () => {
+  const facts = "server.SERVER_NAME, server.VALKEY_VERSION, server.VALKEY_VERSION_NUM";
+  expect(run(lua, `return table.concat({${facts}, tostring(server == redis)}, " ")`)).toContain(
+    "valkey 7.2.5 459269 true",
+  );
+  expect(run(lua, "server.call = nil")).toContain("readonly table");
+  const library = scriptOf(`#!lua name=a
+    local facts = {${facts}, server.REDIS_VERSION, server.LOG_DEBUG}
+    server.register_function("f" .. #facts, function() end)`);
+  expect(lua.describe(library, OK_HOST, NEVER)).toEqual([{ name: "f5" }]);
+});
+
 describe("the host", () => {
   test("receives a new string that has the address of a collected one", () => {
     const seen: string[] = [];
