@@ -36,6 +36,7 @@ import { Standstill } from "./standstill.ts";
 import { StoredClock } from "./stored-clock.ts";
 import { TransactionRequest } from "./transaction-request.ts";
 import { type Interpreter, isHidden, NO_INTERPRETER } from "./view.ts";
+import { clockOriginOf } from "./wall-clock.ts";
 
 /** Without an interpreter, the engine refuses `call` operations. */
 export function createEngine(leader: Proposer, interpreter = NO_INTERPRETER): Engine {
@@ -85,6 +86,10 @@ class LeaderEngine implements Engine {
 
   get busy(): boolean {
     return !this.#queues.empty;
+  }
+
+  get clockOriginMs(): number {
+    return clockOriginOf(this.#leader);
   }
 
   execute(

@@ -82,7 +82,8 @@ function readEvent(line: string): ReplicaEvent {
 function readItem(text: string): ReadEntry {
   const members = memberTexts(text);
   const type = members.get("metadataOf");
-  const stored = parseFoundEntry(members);
+  const readAtMs = members.has("readAtMs") && { readAtMs: Number(members.get("readAtMs")) };
+  const stored = { ...parseFoundEntry(members), ...readAtMs };
   const entry = type === undefined ? stored : { ...stored, type: JSON.parse(type) };
   return members.has("initial") ? { ...entry, isInitial: true } : entry;
 }

@@ -21,6 +21,9 @@
  * the state at one moment (here 4,000 ms after the start), even though writes continued. The
  * checksum in the last line covers all bytes before that line.
  *
+ * If a leader was read, "unixMs" precedes each "ends": the same time as PEXPIRETIME shows it. Only
+ * an export to an RDB file uses it, and earlier releases ignore it.
+ *
  * Members come in any order, before or after their key, and a list's have a "position". Those of an
  * ID that no key has at the end are ignored.
  *

@@ -40,6 +40,8 @@ export interface Engine {
   settle(request: InDoubtRequest, timing?: Timing): Promise<Settlement>;
   /** A linearizable read. A tombstone's value is undefined. */
   read(key: string, timing?: Timing): Promise<ReadEntry | undefined>;
+  /** The Unix time at which the group clock read 0, as commands such as PEXPIRETIME see it. */
+  readonly clockOriginMs: number;
 
   // Called by the leader.
 

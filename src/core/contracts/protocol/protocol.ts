@@ -7,7 +7,7 @@ import { KvError, refusal } from "#base/errors.ts";
  *
  *   5  release 0.7. A node raises a lower stored level to this one when it starts.
  *   6  release 0.8: controller file 8, waits for followers, `advancing` in heartbeats,
- *      the reply `blocked` and `followsGap` on call links
+ *      the reply `blocked` and `followsGap` on call links, Unix times for the fields of a `load`
  */
 export const FEATURE_LEVEL_MIN = 5;
 export const FEATURE_LEVEL_MAX = 6;

@@ -16,7 +16,8 @@ export function checkLoad(load: Load, maxValueBytes: number): Load {
   }
   for (const member of members) {
     const { ttlMs } = member;
-    if (ttlMs !== undefined && !(type === "hash" && ttlMs >= 1 && ttlMs <= TTL_MS_MAX)) {
+    const isInRange = typeof ttlMs !== "number" || (ttlMs >= 1 && ttlMs <= TTL_MS_MAX);
+    if (ttlMs !== undefined && !(type === "hash" && isInRange)) {
       throw refusal("invalid_request", `A field's ttl must be from 1ms to ${TTL_YEARS_MAX} years.`);
     }
     for (const part of partsOf(type, member)) checkValueBytes(part.length, maxValueBytes);

@@ -3,7 +3,7 @@
  */
 
 import type { CollectionType } from "#base/collection-types.ts";
-import type { TimedMember } from "../../entries/collections/member-json.ts";
+import type { CollectionMember } from "../../entries/collections/member-entry.ts";
 import type { LoadedHistory } from "../../entries/collections/stream-history.ts";
 import type { PresentValue, Value } from "../../entries/formats/value.ts";
 import type { Version } from "../../entries/formats/version.ts";
@@ -138,12 +138,17 @@ export interface Browse extends Omit<ReadMembers, "do"> {
   readonly group: string;
 }
 
+export interface LoadedMember extends CollectionMember {
+  /** Only for a hash's field. Nodes of 0.7 can't read a Unix time here. */
+  readonly ttlMs?: ExpiryTime | undefined;
+}
+
 export interface Load {
   readonly do: "load";
   readonly key: string;
   readonly type: CollectionType;
   /** Each replaces the member with its name. A list's element without a name is appended. */
-  readonly members: readonly TimedMember[];
+  readonly members: readonly LoadedMember[];
   /** Whether the key is deleted first, whatever it holds. */
   readonly replaces: boolean;
   /** A stream's history is raised to this one. */

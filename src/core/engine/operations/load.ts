@@ -40,9 +40,13 @@ const HISTORY: Codec<LoadedHistory | undefined> = {
   },
 };
 
-/** A "timed hash" is followed by the TTL of each field, or 0. */
-const TYPES = [...COLLECTION_TYPES, "timed hash"] as const;
+/**
+ * A "timed hash" is followed by the TTL of each field, or 0. A "dated hash" has Unix times among
+ * them, and needs feature level 6.
+ */
+const TYPES = [...COLLECTION_TYPES, "timed hash", "dated hash"] as const;
 const TTLS = listCodec(NUMBER, 8);
+const EXPIRIES = listCodec(TTL, 1);
 const LOAD = fields<Omit<Load, "type"> & { type: (typeof TYPES)[number] }>({
   do: constant("load"),
   key: KEY,
@@ -69,15 +73,21 @@ export const LOAD_HANDLERS: Handlers<Load> = {
     },
     codec: {
       write(to, load) {
-        const hasTtls = load.members.some(({ ttlMs }) => ttlMs !== undefined);
-        const ttlsMs = hasTtls && load.members.map(({ ttlMs = 0 }) => ttlMs);
-        LOAD.write(to, { ...load, type: ttlsMs ? "timed hash" : load.type });
-        if (ttlsMs) TTLS.write(to, ttlsMs);
+        const ttlsMs = load.members.map(({ ttlMs }) => ttlMs);
+        if (ttlsMs.every((ttlMs) => ttlMs === undefined)) return LOAD.write(to, load);
+        const isTimed = ttlsMs.every((ttlMs) => typeof ttlMs !== "object");
+        LOAD.write(to, { ...load, type: isTimed ? "timed hash" : "dated hash" });
+        if (isTimed)
+          TTLS.write(
+            to,
+            ttlsMs.map((ttlMs) => ttlMs ?? 0),
+          );
+        else EXPIRIES.write(to, ttlsMs);
       },
       read(from) {
         const load = LOAD.read(from);
-        if (load.type !== "timed hash") return load as Load;
-        const ttlsMs = TTLS.read(from);
+        if (load.type !== "timed hash" && load.type !== "dated hash") return load as Load;
+        const ttlsMs = (load.type === "timed hash" ? TTLS : EXPIRIES).read(from);
         const members = load.members.map((it, at) => ({ ...it, ttlMs: ttlsMs[at] || undefined }));
         return { ...load, type: "hash", members };
       },

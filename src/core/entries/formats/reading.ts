@@ -11,6 +11,8 @@ export interface ReadEntry extends Value, Version {
   readonly key: string;
   /** The remaining TTL in milliseconds. Absent if the key does not expire. */
   readonly ttlMs?: number | undefined;
+  /** The Unix time from which its TTLs count, if a leader has read it for a watch or backup. */
+  readonly readAtMs?: number | undefined;
   /** The size of the stored value, if a listing left it out. */
   readonly valueBytes?: number | undefined;
   /** Set if a backup can't have received an earlier state of the members in this entry. */
@@ -46,13 +48,21 @@ export function readEntry(entry: WalkedEntry, clockMs: () => number): ReadEntry 
 
 /**
  * Like `readEntry`, for what may go into a backup. Its reader has no group clock, so the expiry
- * times of packed fields become the milliseconds that are left, as in `ttlMs`.
+ * times of packed fields become the milliseconds that are left, as in `ttlMs`. `originMs`
+ * returns the Unix time at which the group clock read 0.
  */
-export function readChange(entry: WalkedEntry, clockMs: () => number): ReadEntry {
-  const read = readEntry(entry, clockMs);
-  const metadata = read.type === "hash" ? parseMetadata(read.value as string) : undefined;
+export function readChange(
+  entry: WalkedEntry,
+  clockMs: () => number,
+  originMs?: () => number | undefined,
+): ReadEntry {
+  const metadata = entry.type === "hash" ? parseMetadata(entry.value as string) : undefined;
+  if ((entry.expiresAtMs ?? metadata?.earliestMs) === undefined) return readEntry(entry, clockMs);
+  const [nowMs, zeroMs] = [Math.floor(clockMs()), originMs?.()];
+  const { key, value, type, epoch, sequence, ttlMs } = readEntry(entry, () => nowMs);
+  const read = { key, value, type, epoch, sequence, ttlMs, readAtMs: zeroMs && zeroMs + nowMs };
   if (metadata?.earliestMs === undefined) return read;
-  const [fields, nowMs] = [new PackedMembers(""), Math.floor(clockMs())];
+  const fields = new PackedMembers("");
   for (const { name, value, expiresAtMs } of new PackedMembers(metadata.extra).all()) {
     fields.set(name, value, expiresAtMs && Math.max(0, expiresAtMs - nowMs));
   }

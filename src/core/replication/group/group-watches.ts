@@ -70,6 +70,7 @@ export class GroupWatches {
 
   #feedSource(): FeedSource {
     const state = this.#state;
+    const originMs = () => state.leader?.engine.clockOriginMs;
     return {
       get replica() {
         return state.holding.replica;
@@ -88,7 +89,7 @@ export class GroupWatches {
       get historyId() {
         return historyIdOf(state.record);
       },
-      read: (entries) => [...entries].map((entry) => readChange(entry, this.#clockMs)),
+      read: (entries) => [...entries].map((entry) => readChange(entry, this.#clockMs, originMs)),
     };
   }
 }

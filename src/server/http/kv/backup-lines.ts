@@ -32,7 +32,7 @@ export function keyLine(entry: ReadEntry, partition: number | undefined, sinceMs
     ? `"keyBase64":"${keyToBase64(own)}","db":${database}`
     : `${db}"key":${quote(own)}`;
   if (value === undefined) return `{${name}}`;
-  const ends = ttlMs === undefined ? "" : endsField(sinceMs + ttlMs);
+  const ends = ttlMs === undefined ? "" : unixField(ttlMs, entry) + endsField(sinceMs + ttlMs);
   if (isCollection(type)) {
     return `{${name},${typeFields(type, value)},"id":${ownIdText(entry, partition)}${ends}}`;
   }
@@ -44,6 +44,10 @@ export function keyLine(entry: ReadEntry, partition: number | undefined, sinceMs
 export function libraryLine(entry: ReadEntry): string {
   const library = entry.key.slice(LIBRARY_PREFIX.length);
   return JSON.stringify({ library, base64: entry.value && btoa(bytesOf(entry)) });
+}
+
+function unixField(ttlMs: number, { readAtMs }: Pick<ReadEntry, "readAtMs">): string {
+  return readAtMs === undefined ? "" : `,"unixMs":${readAtMs + ttlMs}`;
 }
 
 function endsField(endsMs: number): string {
@@ -74,7 +78,8 @@ export class MemberLines {
   }
 
   /** The lines for the entry of a member or a chunk. */
-  ofEntry({ key, value, ttlMs, isInitial }: ReadEntry, partition: number | undefined): string[] {
+  ofEntry(entry: ReadEntry, partition: number | undefined): string[] {
+    const { key, value, ttlMs, isInitial } = entry;
     const id = idOfMember(key);
     const [type, head] = [typeOfId(id), `{"in":${idText(id, partition)}`];
     const size = chunkSize(key);
@@ -87,7 +92,7 @@ export class MemberLines {
       const name = isGroupRecord(key) ? shortName(shortNameIn(key)) : shortNameIn(key);
       return [`${head},"removed":"${btoa(name)}"}`];
     }
-    return [this.#line(head, type, memberOf(key, value), ttlMs)];
+    return [this.#line(head, type, memberOf(key, value), this.#ends(ttlMs, entry))];
   }
 
   /** The lines of the members that this key's entry holds itself. */
@@ -99,11 +104,15 @@ export class MemberLines {
     if (ends) return this.#ofPart({ head, type, part: ENDS, isInitial }, ends.head + ends.tail);
     // In an entry that has been read, a packed field's `expiresAtMs` is the time that it has left.
     const members = isPacked ? new PackedMembers(extra).all() : [];
-    return members.map((member) => this.#line(head, type, member, member.expiresAtMs));
+    return members.map((it) => this.#line(head, type, it, this.#ends(it.expiresAtMs, entry)));
   }
 
-  #line(head: string, type: CollectionType, member: CollectionMember, ttlMs?: number): string {
-    const ends = ttlMs === undefined ? "" : endsField(ttlMs && this.#sinceMs() + ttlMs);
+  #ends(ttlMs: number | undefined, entry: ReadEntry): string {
+    if (ttlMs === undefined) return "";
+    return unixField(ttlMs, entry) + endsField(ttlMs && this.#sinceMs() + ttlMs);
+  }
+
+  #line(head: string, type: CollectionType, member: CollectionMember, ends = ""): string {
     return `${head},"member":${JSON.stringify(memberToJson(type, member, true))}${ends}}`;
   }
 

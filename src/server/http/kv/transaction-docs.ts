@@ -66,10 +66,17 @@ const CONDITION = closed(
   { minProperties: 2 },
 );
 
+const EXPIRY = {
+  ttl: optional(TTL),
+  expiresAtMs: rare(
+    whole(1_900_000_000_000, "Replaces `ttl`: a Unix time, by the leader's clock."),
+  ),
+};
+
 const OPERATION = Type.Unsafe({
   oneOf: [
-    closed({ put: NAMED, value: ANY_VALUE, ttl: optional(TTL) }),
-    closed({ put: NAMED, base64: BASE64, ttl: optional(TTL) }),
+    closed({ put: NAMED, value: ANY_VALUE, ...EXPIRY }),
+    closed({ put: NAMED, base64: BASE64, ...EXPIRY }),
     closed({ delete: NAMED }),
     closed({ add: NAMED, by: optional(whole(1)), ttl: optional(TTL) }),
     closed({ get: NAMED }),
@@ -77,12 +84,14 @@ const OPERATION = Type.Unsafe({
     closed({
       load: NAMED,
       type: choice(COLLECTION_TYPES),
-      members: optional(list(anyObject(), "As in a read. A hash's field may have a `ttl`.")),
+      members: optional(
+        list(anyObject(), "As in a read. A hash's field may have `ttl` or `expiresAtMs`."),
+      ),
       replace: optional(flag(true, "Delete the key first.")),
       lastId: optional(text("5-0", "Raises a stream's last ID to this one.")),
       entriesAdded: optional(whole(7, "With `lastId`: raises the count of entries ever added.")),
       maxDeletedId: optional(text("3-0", "With `lastId`: raises the greatest deleted ID.")),
-      ttl: optional(TTL),
+      ...EXPIRY,
     }),
   ],
 });

@@ -1,19 +1,18 @@
 /** Parses the body of `POST /batch`, `{"if": […], "do": […]}`, into a transaction. */
 
-import { COLLECTION_TYPES } from "#base/collection-types.ts";
+import { COLLECTION_TYPES, type CollectionType } from "#base/collection-types.ts";
 import { eachElement, memberTexts, wholeNumberOf } from "#base/json-text.ts";
 import { madeProgress } from "#base/progress.ts";
 import { unquoted } from "#base/value-bytes.ts";
 import { checkLoad } from "#core/contracts/requests/check-load.ts";
 import { checkKey } from "#core/contracts/requests/keys.ts";
-import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { LoadedMember, Operation } from "#core/contracts/requests/operations.ts";
 import {
   BATCH_BYTES_MAX,
   type Condition,
   checkValueBytes,
   type Transaction,
 } from "#core/contracts/requests/transaction.ts";
-import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import { exampleFor, memberFromJson } from "#core/entries/collections/member-json.ts";
 import {
   HISTORY_FIELDS,
@@ -25,7 +24,7 @@ import { storedJson } from "#core/entries/formats/value.ts";
 import { type BodyLimits, checkValue, invalidField, onlyFields, parseFields } from "./body.ts";
 import type { KeyReader } from "./key-encoding.ts";
 import { VERSION_FORM } from "./preconditions.ts";
-import { ttlOfJson } from "./ttl.ts";
+import { ttlOfJson, unixTimeOf } from "./ttl.ts";
 
 /** The maximum number of operations in a batch, and of preconditions. */
 export const OPERATIONS_MAX = 1_000;
@@ -43,12 +42,12 @@ type Fields = ReadonlyMap<string, string>;
 
 /** The extra fields that each operation accepts. */
 const OPERATIONS = {
-  put: ["value", "base64", "ttl"],
+  put: ["value", "base64", "ttl", "expiresAtMs"],
   delete: [],
   add: ["by", "ttl"],
   get: [],
   renew: ["ttl"],
-  load: ["type", "members", "replace", ...HISTORY_FIELDS, "ttl"],
+  load: ["type", "members", "replace", ...HISTORY_FIELDS, "ttl", "expiresAtMs"],
 } as const;
 
 type Name = keyof typeof OPERATIONS;
@@ -142,8 +141,7 @@ function readOperation(
   }
   onlyFields(fields, [name, ...OPERATIONS[name]]);
   const key = keyFrom(keyOf(fields, name, place));
-  const ttl = fields.get("ttl");
-  const ttlMs = ttl === undefined ? undefined : ttlOfJson(ttl);
+  const ttlMs = readExpiry(fields);
   const expiry = ttlMs === undefined ? {} : { ttlMs };
   switch (name) {
     case "put":
@@ -160,6 +158,12 @@ function readOperation(
     default:
       return { do: name, key };
   }
+}
+
+function readExpiry(fields: Fields) {
+  const [ttl, expiresAtMs] = [fields.get("ttl"), fields.get("expiresAtMs")];
+  if (expiresAtMs !== undefined) return unixTimeOf(JSON.parse(expiresAtMs), ttl);
+  return ttl === undefined ? undefined : ttlOfJson(ttl);
 }
 
 function readPut(fields: Fields, place: string, maxValueBytes: number) {
@@ -209,10 +213,10 @@ function readLoad(fields: Fields, place: string) {
   const [listed, replaces] = [fields.get("members") ?? "[]", read("replace", "false")];
   if (!listed.startsWith("[")) throw wrong("members must be a list");
   if (typeof replaces !== "boolean") throw wrong("replace must be true or false");
-  const members: CollectionMember[] = [];
+  const members: LoadedMember[] = [];
   eachElement(listed, (text) => {
     madeProgress();
-    const member = memberFromJson(type, JSON.parse(text));
+    const member = readMember(type, JSON.parse(text));
     if (member === undefined)
       throw wrong(
         `members[${members.length}] must look like ${exampleFor(type, JSON.parse(text))}`,
@@ -222,4 +226,11 @@ function readLoad(fields: Fields, place: string) {
   const history = historyFromJson(type, readHistory(fields));
   if (history === null) throw wrong(HISTORY_RULE);
   return { type, members, replaces, history };
+}
+
+function readMember(type: CollectionType, json: unknown): LoadedMember | undefined {
+  if (type !== "hash" || !("expiresAtMs" in Object(json))) return memberFromJson(type, json);
+  const { expiresAtMs, ttl, ...rest } = json as Record<string, unknown>;
+  const member = memberFromJson(type, rest);
+  return member && { ...member, ttlMs: unixTimeOf(expiresAtMs, ttl) };
 }

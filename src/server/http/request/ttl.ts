@@ -1,6 +1,7 @@
 /** Parses the TTLs in requests. */
 
 import { readMs } from "#base/duration.ts";
+import { EXPIRY_MS_MAX, type ExpiryTime } from "#core/contracts/requests/operations.ts";
 import { TTL_MS_MAX, TTL_YEARS_MAX } from "#core/contracts/requests/transaction.ts";
 import { invalidField } from "./body.ts";
 
@@ -19,6 +20,17 @@ export function ttlOf(text: string, name = "ttl"): number {
   if (ttlMs >= 1 && ttlMs <= TTL_MS_MAX) return ttlMs;
   const range = `from 1ms to ${TTL_YEARS_MAX} years`;
   throw invalidField(name, `The ${name} must be ${range}, not ${text.slice(0, 32)}.`);
+}
+
+/** Parses `expiresAtMs`, which may have passed. `ttl` is what was sent beside it. */
+export function unixTimeOf(value: unknown, ttl: unknown): ExpiryTime {
+  if (typeof value === "number" && Number.isInteger(value) && value >= 0 && ttl === undefined) {
+    return { unixMs: Math.min(value, EXPIRY_MS_MAX) };
+  }
+  throw invalidField(
+    "expiresAtMs",
+    "expiresAtMs must be a Unix time in whole milliseconds; send either that or a ttl.",
+  );
 }
 
 function invalidTtl(text: string, name = "ttl") {

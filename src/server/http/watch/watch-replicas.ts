@@ -77,9 +77,10 @@ function eventText(event: ReplicaEvent, isBackup: boolean): string {
   if (event.type !== "changes") return `${JSON.stringify(event)}\n`;
   const { entries, ...about } = event;
   const items = entries.map((entry) => {
-    const { ttlMs, type } = entry;
+    const { ttlMs, readAtMs, type } = entry;
     const ttlText = ttlMs === undefined ? "" : `,"ttl":"${Math.ceil(ttlMs)}ms"`;
-    const more = entry.isInitial ? `${ttlText},"initial":true` : ttlText;
+    const times = isBackup && readAtMs ? `${ttlText},"readAtMs":${readAtMs}` : ttlText;
+    const more = entry.isInitial ? `${times},"initial":true` : times;
     // Workers exchange stored keys, whose escapes JSON preserves.
     const keyText = `"key":${JSON.stringify(entry.key)}`;
     if (!isBackup || !isCollection(type)) return changeText(entry, more, keyText);

@@ -43,6 +43,14 @@ const TRANSACTION_EXAMPLE: Transaction = {
       ttlMs: 5,
     },
     {
+      do: "load",
+      key,
+      type: "hash",
+      members: [{ unixMs: 4e12 }, 5, undefined].map((ttlMs) => ({ name: "f", value: "", ttlMs })),
+      replaces: false,
+      ttlMs: { unixMs: 4e12 },
+    },
+    {
       do: "browse",
       key,
       position: "",
