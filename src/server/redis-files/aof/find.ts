@@ -1,0 +1,62 @@
+/** Finds the files that Redis would load, in either layout. */
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { RedisFileError } from "../records.ts";
+import { type ManifestEntry, parseManifest } from "./manifest.ts";
+
+const MANIFEST_BYTES_MAX = 1024 * 1024;
+
+export interface AppendOnlyFiles {
+  /** In the order in which they are loaded. */
+  readonly paths: readonly string[];
+  /** Undefined for the single file of Redis 6. It lists the history files too. */
+  readonly manifest: { readonly path: string; readonly entries: ManifestEntry[] } | undefined;
+}
+
+/**
+ * `path` is a single file, a file whose name ends with `.manifest`, or a directory with one
+ * manifest. Throws RedisFileError, and the errors of the file system.
+ */
+export function findAppendOnly(path: string): AppendOnlyFiles {
+  if (statSync(path).isDirectory()) {
+    const manifest = join(path, manifestIn(path));
+    try {
+      return listedIn(manifest);
+    } catch (error) {
+      throw inFile(manifest, error);
+    }
+  }
+  return path.endsWith(".manifest") ? listedIn(path) : { paths: [path], manifest: undefined };
+}
+
+/** Makes the message of a RedisFileError continue after the name of the directory or manifest. */
+export function inFile(path: string, error: unknown): unknown {
+  if (!(error instanceof RedisFileError)) return error;
+  return new RedisFileError(`has a file, ${basename(path)}, that ${error.message}`);
+}
+
+function manifestIn(directory: string): string {
+  // Redis writes a new manifest under a temporary name first.
+  const names = readdirSync(directory).filter((name) => /^(?!temp-).*\.manifest$/s.test(name));
+  if (names.length === 1) return names[0] as string;
+  throw new RedisFileError(
+    names.length === 0
+      ? "has no manifest; name Redis's appendonlydir, or a single RDB or append-only file."
+      : `has ${names.length} manifests; name the one to read.`,
+  );
+}
+
+function listedIn(path: string): AppendOnlyFiles {
+  if (statSync(path).size > MANIFEST_BYTES_MAX) {
+    throw new RedisFileError("is too large for a manifest; restore it from a backup.");
+  }
+  const entries = parseManifest(readFileSync(path));
+  const paths = ["base", "incremental"].flatMap((wanted) =>
+    entries.filter(({ type }) => type === wanted).map(({ name }) => join(dirname(path), name)),
+  );
+  const missing = paths.find((each) => !existsSync(each));
+  if (missing === undefined) return { paths, manifest: { path, entries } };
+  throw new RedisFileError(
+    `lists ${basename(missing)}, which is missing; copy the whole directory while Redis is stopped.`,
+  );
+}

@@ -1,0 +1,107 @@
+/** Reads a key of a replica as RedisRecords. record-operations.ts is the opposite. */
+import { bytesOfKey } from "#base/binary-keys.ts";
+import { hasIds, hasPositions } from "#base/collection-types.ts";
+import { GROUP_MARK, RECORDS } from "#core/entries/collections/group-records.ts";
+import { chunkOf, membersIn } from "#core/entries/collections/member-chunks.ts";
+import { type CollectionMember, prefixOf } from "#core/entries/collections/member-entry.ts";
+import { type Metadata, parseMetadata } from "#core/entries/collections/metadata.ts";
+import { nameOfId, parseHistory } from "#core/entries/collections/stream-entry.ts";
+import { withChunksJoined } from "#core/entries/formats/chunks.ts";
+import type { Write } from "#core/entries/formats/entry.ts";
+import { bytesOf, isCollection } from "#core/entries/formats/value.ts";
+import { clientKey, databaseOf } from "#core/entries/keys/databases.ts";
+import type { Replica } from "#core/entries/replica.ts";
+import { AFTER_ALL } from "#core/entries/store/collection-index.ts";
+import type { MembersRecord, StringRecord } from "./records.ts";
+
+const PART_MAX = { members: 2_000, bytes: 256 * 1024 };
+
+type Source = Pick<Replica, "get" | "collections">;
+
+/**
+ * `entry` is that of a client's key, with its value, as `Replica.walk` yields it. `originMs` is the
+ * Unix time at which the group clock read 0. Keys and fields that have expired are included.
+ * Between two parts, other keys may change, but this one must not.
+ */
+export function* storedRecords(
+  replica: Source,
+  entry: Write,
+  originMs: number,
+): Generator<StringRecord | MembersRecord> {
+  const db = databaseOf(entry.key);
+  const key = bytesOfKey(clientKey(entry.key));
+  const { type } = entry;
+  const expiresAtMs = unixMsOf(entry, originMs);
+  if (!isCollection(type)) {
+    const value = bytesOf(withChunksJoined(entry, replica));
+    yield { kind: "string", db, key, expiresAtMs, value };
+    return;
+  }
+  const metadata = parseMetadata(entry.value as string);
+  const isNamed = !hasPositions(type);
+  let [members, bytes, isFirst] = [[] as CollectionMember[], 0, true];
+  const part = (isLast: boolean): MembersRecord => {
+    const history = isLast && hasIds(type) ? historyOf(metadata) : undefined;
+    return { kind: "members", db, key, expiresAtMs, type, members, isFirst, isLast, history };
+  };
+  for (const stored of membersOf(replica, metadata, hasIds(type))) {
+    const { name, value } = stored;
+    const isFull = bytes + name.length + value.length > PART_MAX.bytes && members.length > 0;
+    if (isFull || members.length === PART_MAX.members) {
+      yield part(false);
+      [members, bytes, isFirst] = [[], 0, false];
+    }
+    bytes += name.length + value.length;
+    if (stored.expiresAtMs === undefined) members.push(isNamed ? stored : { name: "", value });
+    else members.push({ name, value, expiresAtMs: unixMsOf(stored, originMs) });
+  }
+  yield part(true);
+}
+
+function unixMsOf({ expiresAtMs }: Pick<Write, "expiresAtMs">, originMs: number) {
+  return expiresAtMs === undefined ? undefined : Math.round(originMs + expiresAtMs);
+}
+
+function historyOf({ extra, size }: Metadata): MembersRecord["history"] {
+  const { lastId, entriesAdded, maxDeletedId } = parseHistory(extra, size);
+  return { lastId: nameOfId(lastId), entriesAdded, maxDeletedId: nameOfId(maxDeletedId) };
+}
+
+function membersOf(replica: Source, metadata: Metadata, isStream: boolean) {
+  return metadata.isPacked ? chunkOf(metadata.extra).all() : unpacked(replica, metadata, isStream);
+}
+
+function* unpacked(replica: Source, { id, ends }: Metadata, isStream: boolean) {
+  const within = (start: string, end = AFTER_ALL) => entriesOf(replica, prefixOf(id) + start, end);
+  yield* chunkOf(ends?.head).all();
+  for (const entry of within("", isStream ? GROUP_MARK : AFTER_ALL)) yield* membersIn(entry);
+  yield* chunkOf(ends?.tail).all();
+  for (const record of isStream ? within(RECORDS.groups) : []) {
+    yield record;
+    const group = record.name.slice(RECORDS.groups.length);
+    // A load has no mark for a consumer that was never active.
+    for (const { name, value } of within(RECORDS.consumers(group))) {
+      yield { name, value: String(Number(value)) };
+    }
+    yield* within(RECORDS.pending(group));
+  }
+}
+
+/** Each page finds its ranks again, because a change of another collection shifts them. */
+function* entriesOf(replica: Source, prefix: string, end: string): Generator<CollectionMember> {
+  for (let done = 0, hasMore = true; hasMore; ) {
+    const { collections } = replica;
+    const page: CollectionMember[] = [];
+    const start = collections.rank(prefix) + done;
+    const left = collections.rank(prefix + end) - start;
+    const count = Math.min(left, PART_MAX.members);
+    for (let bytes = 0; page.length < count && bytes < PART_MAX.bytes; ) {
+      const member = collections.memberAt(start + page.length);
+      bytes += member.name.length + member.value.length;
+      page.push(member);
+    }
+    hasMore = page.length < left;
+    done += page.length;
+    yield* page;
+  }
+}
