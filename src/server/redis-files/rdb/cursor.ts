@@ -1,0 +1,87 @@
+import { RedisFileError } from "../records.ts";
+
+export function fileError(problem: string): RedisFileError {
+  return new RedisFileError(`${problem}; use an intact copy, or save it again in Redis`);
+}
+
+/** Reads from bytes in memory, and never past their end. */
+export class Cursor {
+  protected buffer: Buffer;
+  protected at = 0;
+  /** Where the bytes, or what they were decompressed from, are in the file. */
+  protected origin: number;
+
+  constructor(buffer: Buffer, origin: number) {
+    this.buffer = buffer;
+    this.origin = origin;
+  }
+
+  /** The position in the file, for messages. */
+  get offset(): number {
+    return this.origin;
+  }
+
+  get left(): number {
+    return this.buffer.length - this.at;
+  }
+
+  damaged(what: string): RedisFileError {
+    return fileError(`is damaged at byte ${this.offset}: ${what}`);
+  }
+
+  byte(): number {
+    const at = this.advance(1);
+    return this.buffer[at] as number;
+  }
+
+  /** Little-endian, as are the next three. */
+  unsigned(bytes: number): number {
+    const at = this.advance(bytes);
+    return this.buffer.readUIntLE(at, bytes);
+  }
+
+  /** A signed integer in decimal. */
+  decimal(bytes: number): string {
+    const at = this.advance(bytes);
+    return String(bytes === 8 ? this.buffer.readBigInt64LE(at) : this.buffer.readIntLE(at, bytes));
+  }
+
+  /** Unix milliseconds. */
+  time(): number {
+    const at = this.advance(8);
+    return this.buffer.readInt32LE(at + 4) * 2 ** 32 + this.buffer.readUInt32LE(at);
+  }
+
+  double(): number {
+    const at = this.advance(8);
+    return this.buffer.readDoubleLE(at);
+  }
+
+  bigEndian32(): number {
+    const at = this.advance(4);
+    return this.buffer.readUInt32BE(at);
+  }
+
+  /** A byte string. */
+  text(bytes: number): string {
+    const at = this.advance(bytes);
+    return this.buffer.toString("latin1", at, at + bytes);
+  }
+
+  /** The result is valid until the next read. */
+  view(bytes: number): Buffer {
+    const at = this.advance(bytes);
+    return this.buffer.subarray(at, at + bytes);
+  }
+
+  /** Returns where the bytes start. It may replace `buffer`, so call it before reading that. */
+  advance(bytes: number): number {
+    if (this.at + bytes > this.buffer.length) this.refill(bytes);
+    this.at += bytes;
+    return this.at - bytes;
+  }
+
+  protected refill(_bytes: number): void {
+    throw this.damaged("an element reaches past the end of its value");
+  }
+}

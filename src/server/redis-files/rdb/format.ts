@@ -1,0 +1,79 @@
+/** The numbers of the RDB format. ../DESIGN.md has the layouts. */
+
+export const HEADER_BYTES = 9;
+
+/** The first version of the format that holds each kind of data. */
+export const VERSIONS = {
+  checksum: 5,
+  /** Redis 5 and 6. */
+  streams: 9,
+  /** Redis 7.0, which also counts what was added to a stream and read by its groups. */
+  libraries: 10,
+  fieldTtls: { redis: 12, valkey: 80 },
+  newest: { redis: 14, valkey: 80 },
+} as const;
+
+export function headerOf(version: number): string {
+  const magic = version >= VERSIONS.fieldTtls.valkey ? "VALKEY" : "REDIS";
+  return magic + String(version).padStart(HEADER_BYTES - magic.length, "0");
+}
+
+export const OPCODES = {
+  /** Valkey uses this number for a slot migration. */
+  keyMetadata: 243,
+  slotInfo: 244,
+  library: 245,
+  moduleAux: 247,
+  idle: 248,
+  frequency: 249,
+  aux: 250,
+  resize: 251,
+  expiryMs: 252,
+  expirySeconds: 253,
+  select: 254,
+  end: 255,
+} as const;
+
+export const TYPES = {
+  string: 0,
+  list: 1,
+  set: 2,
+  zsetText: 3,
+  hash: 4,
+  zset: 5,
+  module: 7,
+  hashZipmap: 9,
+  listZiplist: 10,
+  setIntset: 11,
+  zsetZiplist: 12,
+  hashZiplist: 13,
+  quicklist: 14,
+  stream1: 15,
+  hashListpack: 16,
+  zsetListpack: 17,
+  quicklist2: 18,
+  stream2: 19,
+  setListpack: 20,
+  stream3: 21,
+  /** Valkey's hash with TTLs. The release candidates of Redis 7.4 wrote another layout. */
+  timedHashValkey: 22,
+  timedListpackCandidate: 23,
+  timedHash: 24,
+  timedListpack: 25,
+  stream4: 26,
+  stream5: 27,
+  array: 28,
+} as const;
+
+/** The first byte of a length that does not fit into 14 bits. */
+export const LENGTH_32 = 0x80;
+export const LENGTH_64 = 0x81;
+
+/** The flags of an entry in a stream's listpack. */
+export const DELETED = 1;
+export const SAME_FIELDS = 2;
+
+/** Two big-endian 64-bit integers. */
+export const RAW_ID_BYTES = 16;
+/** The last byte of a listpack, ziplist or zipmap. */
+export const PACK_END = 0xff;

@@ -1,0 +1,162 @@
+/** A stream: its entries in listpacks, its history, and its consumer groups. */
+import { countWhile } from "#base/arrays.ts";
+import {
+  formatDelivery,
+  formatPosition,
+  GROUP_NAME_BYTES_MAX,
+  RECORDS,
+} from "#core/entries/collections/group-records.ts";
+import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
+import { joinFields, nameOfId, type StreamId } from "#core/entries/collections/stream-entry.ts";
+import type { LoadedHistory } from "#core/entries/collections/stream-history.ts";
+import type { Cursor } from "./cursor.ts";
+import { DELETED, RAW_ID_BYTES, SAME_FIELDS } from "./format.ts";
+import type { RdbInput } from "./input.ts";
+import { Output } from "./output.ts";
+import { listpack, take, takeCount } from "./packs.ts";
+
+const COUNT_MAX = 2 ** 63;
+
+/** `form` is from 1 to 5. Each adds fields to the one before. */
+export function* readStream(
+  input: RdbInput,
+  form: number,
+): Generator<CollectionMember, LoadedHistory> {
+  let [size, newest] = [0, ""];
+  for (let nodes = input.count(); nodes > 0; nodes--) {
+    const base = Buffer.from(input.string(RAW_ID_BYTES), "latin1");
+    if (base.length !== RAW_ID_BYTES) throw input.damaged("an ID has the wrong size");
+    const pack = input.pack();
+    for (const entry of pack ? readEntries(pack, idOf(base)) : []) {
+      if (entry.name <= newest) throw input.damaged("a stream's entries are out of order");
+      newest = entry.name;
+      size++;
+      yield entry;
+    }
+  }
+  if (input.length() !== size && input.refusal === undefined) {
+    throw input.damaged("a stream has the wrong number of entries");
+  }
+  let history: LoadedHistory = { lastId: nameOfId(readId(input)) };
+  if (form >= 2) {
+    // The first entry's ID.
+    readId(input);
+    const maxDeletedId = nameOfId(readId(input));
+    history = { ...history, maxDeletedId, entriesAdded: Math.min(input.length(), COUNT_MAX) };
+  }
+  for (let groups = input.count(); groups > 0; groups--) yield* readGroup(input, form);
+  if (form >= 4) skipProducers(input);
+  return history;
+}
+
+function* readEntries(pack: Cursor, base: StreamId): Generator<CollectionMember> {
+  const elements = listpack(pack);
+  const [text, count] = [() => take(elements, pack), () => takeCount(elements, pack)];
+  const entries = count() + count();
+  const sharedNames: string[] = [];
+  for (let left = count(); left > 0; left--) sharedNames.push(text());
+  // This and each entry end with a count for walking backward.
+  count();
+  for (let left = entries; left > 0; left--) {
+    const flags = count();
+    const id = { ms: add(pack, base.ms, text()), sequence: add(pack, base.sequence, text()) };
+    const fields: string[] = [];
+    if (flags & SAME_FIELDS) for (const name of sharedNames) fields.push(name, text());
+    else for (let pairs = count(); pairs > 0; pairs--) fields.push(text(), text());
+    count();
+    if (fields.length === 0) throw pack.damaged("a stream's entry has no fields");
+    if (!(flags & DELETED)) yield { name: nameOfId(id), value: joinFields(fields) };
+  }
+  if (!elements.next().done) throw pack.damaged("a stream has the wrong number of entries");
+}
+
+/** Adds modulo 2 ** 64. */
+function add(pack: Cursor, base: string, difference: string): string {
+  if (!/^-?\d{1,19}$/.test(difference)) throw pack.damaged("an ID is not a number");
+  const sum = Number(base) + Number(difference);
+  if (base.length < 16 && difference.length < 16 && sum >= 0) return String(sum);
+  return String(BigInt.asUintN(64, BigInt(base) + BigInt(difference)));
+}
+
+function* readGroup(input: RdbInput, form: number): Generator<CollectionMember> {
+  const readName = () => input.string(GROUP_NAME_BYTES_MAX, "the name of a group or consumer");
+  const [group, lastId] = [readName(), readId(input)];
+  // An unknown count is stored as -1.
+  const read = form >= 2 ? input.length() : Number.POSITIVE_INFINITY;
+  const entriesRead = read > COUNT_MAX ? undefined : read;
+  yield { name: RECORDS.groups + group, value: formatPosition({ lastId, entriesRead }) };
+  const pending = new PendingEntries(input, group);
+  for (let consumers = input.count(); consumers > 0; consumers--) {
+    const [consumer, seenAtMs] = [readName(), Math.max(0, input.time())];
+    // When it last got an entry. kvnode keeps only one time.
+    if (form >= 3) input.time();
+    yield { name: RECORDS.consumers(group) + consumer, value: String(seenAtMs) };
+    for (let left = input.count(); left > 0; left--) yield pending.readOwned(consumer);
+  }
+  // XNACK leaves entries without a consumer. XPENDING shows an empty name for them.
+  const released = form >= 5 ? input.count() : 0;
+  if (released > 0) yield { name: RECORDS.consumers(group), value: "0" };
+  for (let left = released; left > 0; left--) yield pending.readOwned("");
+  if (pending.unowned > 0) throw input.damaged("a pending entry has no consumer");
+}
+
+/** An ID, and two doubles: the time of the last delivery, and their number or else OWNED. */
+const ROW_BYTES = RAW_ID_BYTES + 16;
+const OWNED = -1;
+
+/** A group's pending entries, which the file lists in order before it names their consumers. */
+class PendingEntries {
+  unowned: number;
+  readonly #input: RdbInput;
+  readonly #group: string;
+  readonly #rows: Buffer;
+
+  constructor(input: RdbInput, group: string) {
+    this.#input = input;
+    this.#group = group;
+    this.unowned = input.count();
+    const rows = new Output();
+    for (let [left, previous] = [this.unowned, ""]; left > 0; left--) {
+      const id = input.text(RAW_ID_BYTES);
+      if (id <= previous) throw input.damaged("a group's pending entries are out of order");
+      previous = id;
+      rows.text(id).double(Math.max(0, input.time())).double(Math.min(input.length(), COUNT_MAX));
+    }
+    this.#rows = rows.bytes;
+  }
+
+  readOwned(consumer: string): CollectionMember {
+    const [rows, id] = [this.#rows, this.#input.view(RAW_ID_BYTES)];
+    const compareAt = (row: number) => id.compare(rows, row, row + RAW_ID_BYTES);
+    const at = ROW_BYTES * countWhile(rows.length / ROW_BYTES, (n) => compareAt(n * ROW_BYTES) > 0);
+    const isListed = at < rows.length && compareAt(at) === 0;
+    const deliveries = isListed ? rows.readDoubleLE(at + RAW_ID_BYTES + 8) : OWNED;
+    if (deliveries === OWNED) throw this.#input.damaged("a consumer has an unlisted entry");
+    rows.writeDoubleLE(OWNED, at + RAW_ID_BYTES + 8);
+    this.unowned--;
+    const deliveredAtMs = rows.readDoubleLE(at + RAW_ID_BYTES);
+    const value = formatDelivery({ consumer, deliveredAtMs, deliveries });
+    return { name: RECORDS.pending(this.#group) + nameOfId(idOf(id)), value };
+  }
+}
+
+/** What `XADD … IDMP` remembers for a short while. kvnode refuses that option. */
+function skipProducers(input: RdbInput): void {
+  input.skipLengths(2);
+  for (let producers = input.count(); producers > 0; producers--) {
+    input.skipString();
+    for (let left = input.count(); left > 0; left--) {
+      input.skipString();
+      readId(input);
+    }
+  }
+  input.skipLengths(2);
+}
+
+function readId(input: RdbInput): StreamId {
+  return { ms: String(input.exactLength()), sequence: String(input.exactLength()) };
+}
+
+function idOf(raw: Buffer): StreamId {
+  return { ms: String(raw.readBigUInt64BE(0)), sequence: String(raw.readBigUInt64BE(8)) };
+}

@@ -1,0 +1,195 @@
+/** Writes a stream's entries as they come, and its history and groups at the end. */
+import {
+  GROUP_MARK,
+  type GroupPosition,
+  parsePosition,
+  parseRecord,
+  RECORDS,
+} from "#core/entries/collections/group-records.ts";
+import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
+import {
+  idOfName,
+  MIN_ID,
+  nameOfId,
+  type StreamId,
+  splitFields,
+  splitId,
+} from "#core/entries/collections/stream-entry.ts";
+import type { LoadedHistory } from "#core/entries/collections/stream-history.ts";
+import { PACK_END, RAW_ID_BYTES, SAME_FIELDS } from "./format.ts";
+import { Output } from "./output.ts";
+import { UNCOUNTED } from "./packs.ts";
+
+/** Redis's defaults for one listpack. */
+const NODE_ENTRIES_MAX = 100;
+const NODE_BYTES = 4096;
+const UNKNOWN_COUNT = 2n ** 64n - 1n;
+const NO_ID = nameOfId(MIN_ID);
+
+interface Group {
+  position: GroupPosition;
+  /** Each as the file has it. The ID comes first, so they sort by it. */
+  readonly pending: string[];
+  readonly consumers: Map<string, { seenAtMs: number; readonly ids: Output }>;
+}
+
+export function isEntry({ name }: CollectionMember): boolean {
+  return !name.startsWith(GROUP_MARK);
+}
+
+export class StreamWriter {
+  readonly #size: number;
+  readonly #nodeEntries: number;
+  readonly #groups = new Map<string, Group>();
+  #node: CollectionMember[] = [];
+  #firstId: string | undefined;
+  #lastId = NO_ID;
+
+  /** The number of listpacks comes first, so the first part decides how many entries each gets. */
+  constructor(output: Output, size: number, firstPart: readonly CollectionMember[]) {
+    const bytes = firstPart.reduce((sum, { value }) => sum + value.length, 1);
+    const fitting = Math.ceil((NODE_BYTES * Math.max(firstPart.length, 1)) / bytes);
+    this.#size = size;
+    this.#nodeEntries = Math.min(fitting, NODE_ENTRIES_MAX);
+    output.length(Math.ceil(size / this.#nodeEntries));
+  }
+
+  add(output: Output, member: CollectionMember): void {
+    if (isEntry(member)) {
+      this.#firstId ??= member.name;
+      this.#lastId = member.name;
+      if (this.#node.push(member) === this.#nodeEntries) writeNode(output, this.#node.splice(0));
+    } else if (!member.name.startsWith(RECORDS.derived)) this.#addRecord(member);
+  }
+
+  end(output: Output, history: LoadedHistory | undefined, hasCounters: boolean): void {
+    if (this.#node.length > 0) writeNode(output, this.#node);
+    const { lastId = NO_ID, maxDeletedId = NO_ID, entriesAdded = 0 } = history ?? {};
+    const added = Math.max(entriesAdded, this.#size);
+    output.length(this.#size);
+    writeId(output, idOfName(lastId > this.#lastId ? lastId : this.#lastId));
+    if (hasCounters) {
+      writeId(output, idOfName(this.#firstId ?? NO_ID));
+      writeId(output, idOfName(maxDeletedId));
+      output.length(added);
+    }
+    output.length(this.#groups.size);
+    for (const [name, { position, pending, consumers }] of this.#groups) {
+      writeId(output.string(name), position.lastId);
+      if (hasCounters) output.length(position.entriesRead ?? UNKNOWN_COUNT);
+      output.length(pending.length);
+      for (const entry of pending.sort()) output.text(entry);
+      output.length(consumers.size);
+      for (const [consumer, { seenAtMs, ids }] of consumers) {
+        output.string(consumer).time(seenAtMs);
+        output.length(ids.size / RAW_ID_BYTES).append(ids.bytes);
+      }
+    }
+  }
+
+  /** As in the `load` operation, a record creates its group and consumer if they are absent. */
+  #addRecord(member: CollectionMember): void {
+    const record = parseRecord(member);
+    const group: Group = this.#groups.get(record.group) ?? {
+      position: { lastId: MIN_ID, entriesRead: undefined },
+      pending: [],
+      consumers: new Map(),
+    };
+    this.#groups.set(record.group, group);
+    if ("lastId" in record) {
+      group.position = parsePosition(member.value);
+      return;
+    }
+    const seenAtMs = "id" in record ? record.deliveredAtMs : record.seenAtMs;
+    const consumer = group.consumers.get(record.consumer) ?? { seenAtMs, ids: new Output() };
+    group.consumers.set(record.consumer, consumer);
+    if ("id" in record) {
+      const id = splitId(record.id);
+      writeRawId(consumer.ids, id);
+      const entry = writeRawId(new Output(), id).time(record.deliveredAtMs);
+      group.pending.push(entry.length(record.deliveries).bytes.toString("latin1"));
+    } else consumer.seenAtMs = seenAtMs;
+  }
+}
+
+/** Entries with the same field names as the first one store only their values. */
+function writeNode(output: Output, entries: readonly CollectionMember[]): void {
+  const first = entries[0] as CollectionMember;
+  const base = idOfName(first.name);
+  const names = splitFields(first.value).filter((_, at) => at % 2 === 0);
+  const pack = new Listpack().integer(entries.length).integer(0).integer(names.length);
+  for (const name of names) pack.string(name);
+  pack.integer(0);
+  for (const { name, value } of entries) {
+    const [id, fields] = [idOfName(name), splitFields(value)];
+    const pairs = fields.length / 2;
+    const isSame = pairs === names.length && names.every((it, at) => it === fields[2 * at]);
+    pack.integer(isSame ? SAME_FIELDS : 0);
+    pack.integer(subtract(id.ms, base.ms)).integer(subtract(id.sequence, base.sequence));
+    if (!isSame) pack.integer(pairs);
+    for (const [at, field] of fields.entries()) if (!isSame || at % 2 === 1) pack.string(field);
+    // How many elements the entry has before this one.
+    pack.integer(isSame ? pairs + 3 : 2 * pairs + 4);
+  }
+  pack.writeTo(writeRawId(output.length(RAW_ID_BYTES), base));
+}
+
+function subtract(one: string, other: string): number | bigint {
+  if (one.length < 16 && other.length < 16) return Number(one) - Number(other);
+  return BigInt.asIntN(64, BigInt(one) - BigInt(other));
+}
+
+function writeId(output: Output, { ms, sequence }: StreamId): void {
+  output.length(BigInt(ms)).length(BigInt(sequence));
+}
+
+function writeRawId(output: Output, { ms, sequence }: StreamId): Output {
+  return output.bigEndian64(BigInt(ms)).bigEndian64(BigInt(sequence));
+}
+
+class Listpack {
+  readonly #elements = new Output(2 * NODE_BYTES);
+  #count = 0;
+
+  integer(value: number | bigint): this {
+    const [to, start, small] = [this.#elements, this.#elements.size, Number(value)];
+    if (small >= 0 && small < 128) to.byte(small);
+    else if (Math.abs(small) < 4096) to.byte(0xc0 | ((small >> 8) & 0x1f)).byte(small);
+    else if (Math.abs(small) < 2 ** 31) to.byte(0xf3).int32(small);
+    else {
+      const big = BigInt(value);
+      to.byte(0xf4)
+        .int32(Number(big & 0xffffffffn))
+        .int32(Number(big >> 32n));
+    }
+    return this.#endElement(to.size - start);
+  }
+
+  string(text: string): this {
+    const [to, start, { length }] = [this.#elements, this.#elements.size, text];
+    if (length < 64) to.byte(0x80 | length);
+    else if (length < 4096) to.byte(0xe0 | (length >> 8)).byte(length);
+    else to.byte(0xf0).int32(length);
+    return this.#endElement(to.text(text).size - start);
+  }
+
+  writeTo(output: Output): void {
+    const [size, count] = [this.#elements.size + 7, Math.min(this.#count, UNCOUNTED)];
+    output
+      .length(size)
+      .int32(size)
+      .byte(count)
+      .byte(count >> 8);
+    output.append(this.#elements.bytes).byte(PACK_END);
+  }
+
+  /** Appends the element's size in groups of seven bits, as many as Redis expects. */
+  #endElement(size: number): this {
+    const groups = size < 128 ? 1 : Math.ceil((32 - Math.clz32(size + 1)) / 7);
+    for (let left = groups - 1; left >= 0; left--) {
+      this.#elements.byte(((size >>> (7 * left)) & 0x7f) | (left < groups - 1 ? 0x80 : 0));
+    }
+    this.#count++;
+    return this;
+  }
+}

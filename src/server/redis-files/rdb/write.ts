@@ -1,0 +1,181 @@
+/** Writes records as an RDB file of the lowest version that holds them. See ../DESIGN.md. */
+import { hasIds } from "#base/collection-types.ts";
+import { invariant } from "#base/invariant.ts";
+import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
+import { fromSortable } from "#core/entries/collections/sortable.ts";
+import type { Dialect, LibraryRecord, MembersRecord, StringRecord } from "../records.ts";
+import { crc64, crc64OfZeros } from "./crc64.ts";
+import { HEADER_BYTES, headerOf, OPCODES, TYPES, VERSIONS } from "./format.ts";
+import { Output } from "./output.ts";
+import { isEntry, StreamWriter } from "./write-stream.ts";
+
+export interface RdbWriterOptions {
+  readonly dialect: Dialect;
+  /** Gets the file in order, in chunks that it may keep. Only `add` and `end` call it. */
+  readonly write: (chunk: Buffer) => void;
+  /**
+   * The version to start with. A pipe can't take a corrected header, so pass the one that `end`
+   * returned for the same records, or the result of `versionFor`.
+   */
+  readonly version?: number | undefined;
+  /**
+   * The version of the file that the data came from. If that was Redis 6 or older, streams lose
+   * the counters that it lacks, so that it can load them again.
+   */
+  readonly loadedVersion?: number | undefined;
+}
+
+/** What the file states before a collection's members. */
+export interface CollectionShape {
+  /** The members of all parts. A stream's group records don't count. */
+  readonly size: number;
+  /** Whether any field of a hash has a TTL. */
+  readonly hasFieldTtls?: boolean | undefined;
+}
+
+export interface WrittenRdb {
+  readonly version: number;
+  /** If the data needed a higher version, write this at offset 0. The checksum assumes that. */
+  readonly header: Buffer | undefined;
+}
+
+const CHUNK_BYTES = 64 * 1024;
+
+export function versionFor(
+  dialect: Dialect,
+  data: { readonly hasFieldTtls: boolean; readonly hasStreamsOrLibraries: boolean },
+): number {
+  if (data.hasFieldTtls) return VERSIONS.fieldTtls[dialect];
+  return data.hasStreamsOrLibraries ? VERSIONS.libraries : VERSIONS.streams;
+}
+
+/**
+ * Keys may come in any order, but each only once. A stream's entries must ascend. Its group records
+ * may be anywhere among them, and in any order.
+ */
+export class RdbWriter {
+  readonly #options: RdbWriterOptions;
+  readonly #firstVersion: number;
+  #version: number;
+  #output = new Output(2 * CHUNK_BYTES);
+  #crc = 0n;
+  #writtenBytes = 0;
+  #db: number | undefined;
+  /** The type in the file of the current collection, and how many members it still lacks. */
+  #code = 0;
+  #missing = 0;
+  #stream: StreamWriter | undefined;
+
+  constructor(options: RdbWriterOptions) {
+    this.#options = options;
+    this.#firstVersion = options.version ?? VERSIONS.streams;
+    this.#version = this.#firstVersion;
+    this.#output.text(headerOf(this.#version));
+    // Without a field's TTL, nothing else would tell a later reader the dialect.
+    if (options.dialect === "valkey") {
+      this.#output.byte(OPCODES.aux).string("valkey-ver").string("kvnode");
+    }
+  }
+
+  /** The first part of a collection needs a `shape`, unless it is also the last. */
+  add(record: StringRecord | MembersRecord | LibraryRecord, shape?: CollectionShape): void {
+    if (record.kind === "string") this.#startKey(record, TYPES.string).string(record.value);
+    else if (record.kind === "members") this.#addPart(record, shape);
+    else {
+      this.#require(VERSIONS.libraries);
+      this.#output.byte(OPCODES.library).string(record.source);
+    }
+    if (this.#output.size >= CHUNK_BYTES) this.#flush();
+  }
+
+  end(): WrittenRdb {
+    invariant(this.#missing === 0, "the last collection is complete");
+    this.#output.byte(OPCODES.end);
+    this.#flush();
+    const [first, header] = [this.#firstVersion, this.#version].map((version) =>
+      Buffer.from(headerOf(version)),
+    ) as [Buffer, Buffer];
+    const change = crc64OfZeros(this.#writtenBytes - HEADER_BYTES, crc64(first) ^ crc64(header));
+    const checksum = Buffer.alloc(8);
+    checksum.writeBigUInt64LE(this.#crc ^ change);
+    this.#options.write(checksum);
+    return { version: this.#version, header: header.equals(first) ? undefined : header };
+  }
+
+  #startKey({ db, key, expiresAtMs }: StringRecord | MembersRecord, code: number): Output {
+    invariant(this.#missing === 0, "the previous collection is complete");
+    if (db !== this.#db) this.#output.byte(OPCODES.select).length(db);
+    this.#db = db;
+    if (expiresAtMs !== undefined) this.#output.byte(OPCODES.expiryMs).time(expiresAtMs);
+    return this.#output.byte(code).string(key);
+  }
+
+  #addPart(record: MembersRecord, shape: CollectionShape | undefined): void {
+    const { type, members, isFirst, isLast } = record;
+    const count = hasIds(type) ? members.filter(isEntry).length : members.length;
+    if (isFirst) {
+      const whole = isLast ? { size: count, hasFieldTtls: members.some(hasTtl) } : shape;
+      invariant(whole !== undefined, "a collection of several parts has a shape");
+      if (whole.size === 0 && isLast && !hasIds(type)) return;
+      this.#startCollection(record, whole);
+    }
+    for (const member of members) this.#addMember(member);
+    this.#missing -= count;
+    if (isLast) this.#stream?.end(this.#output, record.history, this.#code === TYPES.stream2);
+  }
+
+  #startCollection(record: MembersRecord, { size, hasFieldTtls }: CollectionShape): void {
+    const { dialect, loadedVersion = VERSIONS.libraries } = this.#options;
+    if (record.type === "stream") {
+      const hasCounters = loadedVersion >= VERSIONS.libraries;
+      this.#code = hasCounters ? TYPES.stream2 : TYPES.stream1;
+      if (hasCounters) this.#require(VERSIONS.libraries);
+    } else if (record.type === "hash" && hasFieldTtls) {
+      this.#code = dialect === "valkey" ? TYPES.timedHashValkey : TYPES.timedHash;
+      this.#require(VERSIONS.fieldTtls[dialect]);
+    } else this.#code = TYPES[record.type];
+    const output = this.#startKey(record, this.#code);
+    this.#missing = size;
+    // The fields' times count from this one, which need not be the earliest of them.
+    if (this.#code === TYPES.timedHash) output.time(1);
+    this.#stream = hasIds(record.type) ? new StreamWriter(output, size, record.members) : undefined;
+    if (this.#stream === undefined) output.length(size);
+  }
+
+  #addMember(member: CollectionMember): void {
+    const output = this.#output;
+    const { name, value, expiresAtMs } = member;
+    if (this.#stream) this.#stream.add(output, member);
+    else if (this.#code === TYPES.list) output.string(value);
+    else if (this.#code === TYPES.set) output.string(name);
+    else if (this.#code === TYPES.zset) output.string(name).double(fromSortable(value));
+    else if (this.#code === TYPES.timedHashValkey) {
+      output
+        .string(name)
+        .string(value)
+        .time(expiresAtMs ?? -1);
+    } else if (this.#code === TYPES.timedHash) {
+      const time = expiresAtMs === undefined ? 0 : Math.max(1, Math.round(expiresAtMs));
+      output.length(time).string(name).string(value);
+    } else {
+      invariant(expiresAtMs === undefined, "the shape of a hash tells of its fields' TTLs");
+      output.string(name).string(value);
+    }
+  }
+
+  #require(version: number): void {
+    this.#version = Math.max(this.#version, version);
+  }
+
+  #flush(): void {
+    const { bytes } = this.#output;
+    this.#output = new Output(2 * CHUNK_BYTES);
+    this.#crc = crc64(bytes, this.#crc);
+    this.#writtenBytes += bytes.length;
+    this.#options.write(bytes);
+  }
+}
+
+function hasTtl({ expiresAtMs }: CollectionMember): boolean {
+  return expiresAtMs !== undefined;
+}
