@@ -9,6 +9,8 @@ export const VERSIONS = {
   streams: 9,
   /** Redis 7.0, which also counts what was added to a stream and read by its groups. */
   libraries: 10,
+  /** Redis 8.8 and Valkey 9.1 changed how a listpack stores three sizes. */
+  shortSizes: 14,
   fieldTtls: { redis: 12, valkey: 80 },
   newest: { redis: 14, valkey: 80 },
 } as const;

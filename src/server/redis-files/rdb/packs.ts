@@ -22,12 +22,17 @@ export function* listpack(pack: Cursor): Elements {
   for (let first = pack.byte(); first !== PACK_END; first = pack.byte(), found++) {
     const before = pack.left + 1;
     const element = listpackElement(pack, first);
-    // Its size follows, in groups of seven bits. At some sizes, Redis starts with an empty group.
-    const groups = Math.ceil((32 - Math.clz32(before - pack.left)) / 7);
+    // Its size follows, in groups of seven bits. Older servers may start with an empty group.
+    const groups = groupsOf(before - pack.left);
     pack.advance(pack.byte() === 0 ? groups : groups - 1);
     yield element;
   }
   checkEnd(pack, count === UNCOUNTED || count === found);
+}
+
+/** How many groups of seven bits the number needs. */
+export function groupsOf(size: number): number {
+  return Math.ceil((32 - Math.clz32(size)) / 7);
 }
 
 function listpackElement(pack: Cursor, first: number): string {

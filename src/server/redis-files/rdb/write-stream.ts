@@ -16,9 +16,9 @@ import {
   splitId,
 } from "#core/entries/collections/stream-entry.ts";
 import type { LoadedHistory } from "#core/entries/collections/stream-history.ts";
-import { PACK_END, RAW_ID_BYTES, SAME_FIELDS } from "./format.ts";
+import { RAW_ID_BYTES, SAME_FIELDS, VERSIONS } from "./format.ts";
 import { Output } from "./output.ts";
-import { UNCOUNTED } from "./packs.ts";
+import { Listpack } from "./write-listpack.ts";
 
 /** Redis's defaults for one listpack. */
 const NODE_ENTRIES_MAX = 100;
@@ -33,20 +33,29 @@ interface Group {
   readonly consumers: Map<string, { seenAtMs: number; readonly ids: Output }>;
 }
 
+interface StreamStart {
+  readonly size: number;
+  readonly firstPart: readonly CollectionMember[];
+  /** The version that the server writes which is to load the file. */
+  readonly serverVersion: number;
+}
+
 export function isEntry({ name }: CollectionMember): boolean {
   return !name.startsWith(GROUP_MARK);
 }
 
 export class StreamWriter {
+  readonly #serverVersion: number;
   readonly #size: number;
   readonly #nodeEntries: number;
   readonly #groups = new Map<string, Group>();
-  #node: CollectionMember[] = [];
+  readonly #node: CollectionMember[] = [];
   #firstId: string | undefined;
   #lastId = NO_ID;
 
   /** The number of listpacks comes first, so the first part decides how many entries each gets. */
-  constructor(output: Output, size: number, firstPart: readonly CollectionMember[]) {
+  constructor(output: Output, { size, firstPart, serverVersion }: StreamStart) {
+    this.#serverVersion = serverVersion;
     const bytes = firstPart.reduce((sum, { value }) => sum + value.length, 1);
     const fitting = Math.ceil((NODE_BYTES * Math.max(firstPart.length, 1)) / bytes);
     this.#size = size;
@@ -58,12 +67,13 @@ export class StreamWriter {
     if (isEntry(member)) {
       this.#firstId ??= member.name;
       this.#lastId = member.name;
-      if (this.#node.push(member) === this.#nodeEntries) writeNode(output, this.#node.splice(0));
+      if (this.#node.push(member) === this.#nodeEntries) this.#endNode(output);
     } else if (!member.name.startsWith(RECORDS.derived)) this.#addRecord(member);
   }
 
-  end(output: Output, history: LoadedHistory | undefined, hasCounters: boolean): void {
-    if (this.#node.length > 0) writeNode(output, this.#node);
+  end(output: Output, history: LoadedHistory | undefined): void {
+    if (this.#node.length > 0) this.#endNode(output);
+    const hasCounters = this.#serverVersion >= VERSIONS.libraries;
     const { lastId = NO_ID, maxDeletedId = NO_ID, entriesAdded = 0 } = history ?? {};
     const added = Math.max(entriesAdded, this.#size);
     output.length(this.#size);
@@ -85,6 +95,11 @@ export class StreamWriter {
         output.length(ids.size / RAW_ID_BYTES).append(ids.bytes);
       }
     }
+  }
+
+  #endNode(output: Output): void {
+    const pack = new Listpack(this.#serverVersion >= VERSIONS.shortSizes);
+    writeNode(output, pack, this.#node.splice(0));
   }
 
   /** As in the `load` operation, a record creates its group and consumer if they are absent. */
@@ -113,11 +128,11 @@ export class StreamWriter {
 }
 
 /** Entries with the same field names as the first one store only their values. */
-function writeNode(output: Output, entries: readonly CollectionMember[]): void {
+function writeNode(output: Output, pack: Listpack, entries: readonly CollectionMember[]): void {
   const first = entries[0] as CollectionMember;
   const base = idOfName(first.name);
   const names = splitFields(first.value).filter((_, at) => at % 2 === 0);
-  const pack = new Listpack().integer(entries.length).integer(0).integer(names.length);
+  pack.integer(entries.length).integer(0).integer(names.length);
   for (const name of names) pack.string(name);
   pack.integer(0);
   for (const { name, value } of entries) {
@@ -145,51 +160,4 @@ function writeId(output: Output, { ms, sequence }: StreamId): void {
 
 function writeRawId(output: Output, { ms, sequence }: StreamId): Output {
   return output.bigEndian64(BigInt(ms)).bigEndian64(BigInt(sequence));
-}
-
-class Listpack {
-  readonly #elements = new Output(2 * NODE_BYTES);
-  #count = 0;
-
-  integer(value: number | bigint): this {
-    const [to, start, small] = [this.#elements, this.#elements.size, Number(value)];
-    if (small >= 0 && small < 128) to.byte(small);
-    else if (Math.abs(small) < 4096) to.byte(0xc0 | ((small >> 8) & 0x1f)).byte(small);
-    else if (Math.abs(small) < 2 ** 31) to.byte(0xf3).int32(small);
-    else {
-      const big = BigInt(value);
-      to.byte(0xf4)
-        .int32(Number(big & 0xffffffffn))
-        .int32(Number(big >> 32n));
-    }
-    return this.#endElement(to.size - start);
-  }
-
-  string(text: string): this {
-    const [to, start, { length }] = [this.#elements, this.#elements.size, text];
-    if (length < 64) to.byte(0x80 | length);
-    else if (length < 4096) to.byte(0xe0 | (length >> 8)).byte(length);
-    else to.byte(0xf0).int32(length);
-    return this.#endElement(to.text(text).size - start);
-  }
-
-  writeTo(output: Output): void {
-    const [size, count] = [this.#elements.size + 7, Math.min(this.#count, UNCOUNTED)];
-    output
-      .length(size)
-      .int32(size)
-      .byte(count)
-      .byte(count >> 8);
-    output.append(this.#elements.bytes).byte(PACK_END);
-  }
-
-  /** Appends the element's size in groups of seven bits, as many as Redis expects. */
-  #endElement(size: number): this {
-    const groups = size < 128 ? 1 : Math.ceil((32 - Math.clz32(size + 1)) / 7);
-    for (let left = groups - 1; left >= 0; left--) {
-      this.#elements.byte(((size >>> (7 * left)) & 0x7f) | (left < groups - 1 ? 0x80 : 0));
-    }
-    this.#count++;
-    return this;
-  }
 }

@@ -19,8 +19,8 @@ export interface RdbWriterOptions {
    */
   readonly version?: number | undefined;
   /**
-   * The version of the file that the data came from. If that was Redis 6 or older, streams lose
-   * the counters that it lacks, so that it can load them again.
+   * The version of the last file that Redis or Valkey itself wrote. Streams are written as that
+   * server expects them: for Redis 6, without counters. The default is Redis 7.4's or Valkey 9's.
    */
   readonly loadedVersion?: number | undefined;
 }
@@ -121,13 +121,13 @@ export class RdbWriter {
     }
     for (const member of members) this.#addMember(member);
     this.#missing -= count;
-    if (isLast) this.#stream?.end(this.#output, record.history, this.#code === TYPES.stream2);
+    if (isLast) this.#stream?.end(this.#output, record.history);
   }
 
   #startCollection(record: MembersRecord, { size, hasFieldTtls }: CollectionShape): void {
-    const { dialect, loadedVersion = VERSIONS.libraries } = this.#options;
+    const { dialect, loadedVersion: serverVersion = VERSIONS.fieldTtls[dialect] } = this.#options;
     if (record.type === "stream") {
-      const hasCounters = loadedVersion >= VERSIONS.libraries;
+      const hasCounters = serverVersion >= VERSIONS.libraries;
       this.#code = hasCounters ? TYPES.stream2 : TYPES.stream1;
       if (hasCounters) this.#require(VERSIONS.libraries);
     } else if (record.type === "hash" && hasFieldTtls) {
@@ -138,7 +138,8 @@ export class RdbWriter {
     this.#missing = size;
     // The fields' times count from this one, which need not be the earliest of them.
     if (this.#code === TYPES.timedHash) output.time(1);
-    this.#stream = hasIds(record.type) ? new StreamWriter(output, size, record.members) : undefined;
+    const start = { size, firstPart: record.members, serverVersion };
+    this.#stream = hasIds(record.type) ? new StreamWriter(output, start) : undefined;
     if (this.#stream === undefined) output.length(size);
   }
 
