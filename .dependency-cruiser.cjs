@@ -348,7 +348,9 @@ module.exports = {
         // The forms of members, which backups, exports and imports read and write.
         "^src/core/entries/(formats/value|collections/(member-[a-z]+|metadata|stream-[a-z]+|group-records))\\.ts$",
         // Which Redis commands a node has, which a dry run reports before any node exists.
-        "^src/server/redis/commands/table/(table|refusals)\\.ts$",
+        "^src/server/redis/commands/table/(table|refusals|command)\\.ts$",
+        // Whether a node would load a function library, likewise.
+        "^src/server/redis/(functions/library|lua/(lua|running-time))\\.ts$",
         // The tokens file format, and secure connections to the nodes of `kvnode cluster`.
         "^src/server/security/(tokens-file|certificates|secure-dialler)\\.ts$",
         "^package\\.json$",

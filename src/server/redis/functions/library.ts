@@ -8,6 +8,8 @@ import { fail } from "../resp/reply.ts";
 export const NAME_LENGTH_MAX = 256;
 /** For all libraries together, because every partition stores them, and one batch may copy them. */
 const BYTES_MAX = 8 * 1024 * 1024;
+/** What each function counts toward that limit, for its entry. */
+const FUNCTION_BYTES = 256;
 
 export interface Library extends Script {
   readonly name: string;
@@ -34,4 +36,14 @@ export function libraryNameOf(source: string): string {
 
 export function checkLibraryBytes(bytes: number): void {
   if (bytes > BYTES_MAX) fail("The libraries would exceed 8 MiB in total; delete or shorten some.");
+}
+
+export function bytesOf({ source, functions }: Library): number {
+  return source.length + JSON.stringify(functions).length + FUNCTION_BYTES * functions.length;
+}
+
+export function checkNames(library: Library): void {
+  if ([library, ...library.functions].some(({ name }) => name.length > NAME_LENGTH_MAX)) {
+    fail(`A library or function has a name of over ${NAME_LENGTH_MAX} characters; shorten it.`);
+  }
 }

@@ -2,13 +2,11 @@
 import type { View } from "#core/engine/view.ts";
 import { FUNCTIONS_PREFIX, LIBRARY_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { fail } from "../resp/reply.ts";
-import { checkLibraryBytes, type Library, NAME_LENGTH_MAX } from "./library.ts";
+import { bytesOf, checkLibraryBytes, checkNames, type Library } from "./library.ts";
 
 const HEAD_KEY = `${FUNCTIONS_PREFIX}head`;
 const CONTENTS_PREFIX = `${FUNCTIONS_PREFIX}contents/`;
 const FUNCTION_PREFIX = `${FUNCTIONS_PREFIX}name/`;
-/** What each function counts toward the limit on bytes, for its entry. */
-const FUNCTION_BYTES = 256;
 
 interface Head {
   /** The number of the last change. It only grows. */
@@ -54,9 +52,7 @@ export class StoredLibraries {
 
   /** Throws unless the library may be added, or replace the one with its name. */
   check(library: Library): void {
-    if ([library, ...library.functions].some(({ name }) => name.length > NAME_LENGTH_MAX)) {
-      fail(`A library or function has a name of over ${NAME_LENGTH_MAX} characters; shorten it.`);
-    }
+    checkNames(library);
     checkLibraryBytes(this.head.bytes + bytesOf(library) - (this.get(library.name)?.bytes ?? 0));
     for (const { name } of library.functions) {
       const owner = findFunction(this.#view, name.toLowerCase())?.library ?? library.name;
@@ -97,8 +93,4 @@ export class StoredLibraries {
   #put(key: string, value: string): void {
     this.#view.put(key, { value, type: "bytes" });
   }
-}
-
-function bytesOf({ source, functions }: Library): number {
-  return source.length + JSON.stringify(functions).length + FUNCTION_BYTES * functions.length;
 }

@@ -30,7 +30,10 @@ export function addImport(program: Command): void {
     .option("--skip-unsupported", "accept that some Redis, etcd or Consul keys are left out");
   addFileOptions(command);
   command
-    .option("--from <url>", "redis[s]://[user:password@]host[:port][/db] (env: REDISCLI_AUTH)")
+    .option(
+      "--from <url>",
+      "redis[s]://[user:password@]host[:port][/db] or unix:///path[?db=N] (env: REDISCLI_AUTH)",
+    )
     .addOption(new Option("--follow", "keep the copy current until Ctrl-C").conflicts("dryRun"))
     .option("--replace", "with --follow, remove the keys here that Redis does not have")
     .option("--from-ca <file>", "the CA certificate of a rediss:// server")
@@ -68,7 +71,7 @@ function addFileOptions(command: Command): void {
 async function runImport(file: string | undefined, options: ImportOptions): Promise<void> {
   const { from, follow, replace } = options;
   // Caught here because a message about a missing file would repeat the password.
-  if (file !== undefined && /^(rediss?|valkeys?):\/\//i.test(file)) {
+  if (file !== undefined && /^(unix|(redis|valkey)(s|[+-]\w+)?):\/\//i.test(file)) {
     throw new UsageError("To import from Redis, put --from before its URL.");
   }
   if (replace && !follow) throw new UsageError("--replace needs --follow.");

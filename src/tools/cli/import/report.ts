@@ -1,8 +1,10 @@
 /** What `kvnode import` prints at the end, for a file and for Redis alike. */
 
 import { keyFields } from "#base/binary-keys.ts";
+import { CommandError } from "#base/exit-code.ts";
 import { printEntries } from "../io/entry-table.ts";
 import { count, printJson, printNote } from "../io/output.ts";
+import { countLibraries } from "../transfer/libraries.ts";
 import type { StoredEntry } from "../transfer/operations.ts";
 import type { FileEntry, SkippedKeys } from "./input-file.ts";
 
@@ -11,6 +13,8 @@ export const PREVIEW_ENTRIES = 10;
 export interface Outcome {
   readonly entries: number;
   readonly skipped: SkippedKeys;
+  /** How many function libraries were left behind. */
+  readonly skippedLibraries?: number;
   readonly json: boolean | undefined;
 }
 
@@ -49,8 +53,22 @@ export function printIncomplete(written: number, total: number): void {
   printNote(`The import stopped after writing ${written} of ${total} keys; it is safe to rerun.`);
 }
 
-function print({ skipped, json }: Outcome, sentence: string, fields: object): void {
+/** Like `cp`, an import from Redis copies what it can, lists the rest, and then fails. */
+export function refuseSkipped(outcome: Outcome, options: { skipUnsupported?: boolean }): void {
+  const { skipped, skippedLibraries } = outcome;
+  const parts = [
+    ...(skipped.total > 0 ? [count(skipped.total, "key")] : []),
+    ...(skippedLibraries ? [countLibraries(skippedLibraries)] : []),
+  ];
+  if (parts.length === 0 || options.skipUnsupported) return;
+  throw new CommandError(
+    `${parts.join(" and ")} cannot be imported; use --skip-unsupported to accept that.`,
+  );
+}
+
+function print({ skipped, skippedLibraries, json }: Outcome, sentence: string, fields: object) {
   for (const line of skipped.describe()) printNote(line);
-  if (json) printJson({ ...fields, ...(skipped.total > 0 && { skipped: skipped.counts() }) });
+  const keys = skipped.total > 0 && { skipped: skipped.counts() };
+  if (json) printJson({ ...fields, ...keys, skippedLibraries: skippedLibraries || undefined });
   else printNote(sentence);
 }

@@ -7,18 +7,14 @@ import { selectedDatabase } from "../../nodes/database.ts";
 import { asFailure } from "../../nodes/errors.ts";
 import { clientOf } from "../../options/client-options.ts";
 import { BulkWriter } from "../../transfer/bulk-writer.ts";
+import type { Sources } from "../../transfer/libraries.ts";
 import { SkippedKeys, showKeyBytes } from "../input-file.ts";
-import { showAddress } from "../redis/connection.ts";
 import { EntrySink } from "../redis/entry-sink.ts";
-import {
-  type RedisImportOptions,
-  refuseSkipped,
-  TICK_MS,
-  targetOf,
-} from "../redis/import-redis.ts";
-import { copyLibraries } from "../redis/libraries.ts";
+import { type RedisImportOptions, TICK_MS, targetOf } from "../redis/import-redis.ts";
+import { copyLibraries, readLibraries } from "../redis/libraries.ts";
 import { openServers } from "../redis/servers.ts";
-import { printImported } from "../report.ts";
+import { showAddress } from "../redis/url.ts";
+import { printImported, refuseSkipped } from "../report.ts";
 import { CopiedNames } from "./copied-names.ts";
 import { bytesOf } from "./mirror.ts";
 import { Pace } from "./pace.ts";
@@ -70,16 +66,19 @@ export async function followRedis(url: string, options: FollowOptions): Promise<
     for (const { redis } of sources) redis.call("ping").catch(() => {});
   };
   cleanup.adopt(setInterval(tick, TICK_MS), clearInterval);
+  const syncLibraries = async (earlier?: Sources) => {
+    const found = await readLibraries(sources.map(({ redis }) => redis));
+    if (found.sources === undefined) return { loaded: earlier, left: found.withheld };
+    return copyLibraries(found.sources, target.client, earlier);
+  };
   const copyAll = async () => {
-    const connections = () => sources.map(({ redis }) => redis);
-    const libraries = await copyLibraries(connections(), target.client);
+    const { loaded } = await syncLibraries();
     const late = await passes.run();
     progress.end(0);
     // Tracking does not report changes to libraries.
-    await copyLibraries(connections(), target.client, libraries);
-    return late;
+    return { late, skippedLibraries: (await syncLibraries(loaded)).left };
   };
-  const late = await copyAll().catch(async (error: unknown) => {
+  const { late, skippedLibraries } = await copyAll().catch(async (error: unknown) => {
     await writer.drain();
     note(INCOMPLETE);
     // The other exit codes would claim that nothing was done, or that one write is in doubt.
@@ -92,15 +91,17 @@ export async function followRedis(url: string, options: FollowOptions): Promise<
     for (const [name, reason] of mirror.skipped) skipped.add(bytesOf(name), reason);
     keys += Number(await mirror.source.redis.call("dbsize"));
   }
+  const result =
+    skippedLibraries > 0 ? "but the function libraries differ" : "so the copy is current";
   note(
     late.length === 0
-      ? "No key was written during the last pass, so the copy is current."
+      ? `No key was written during the last pass, ${result}.`
       : `Keys were still being written, so the copy lacks the last changes to ${showNames(late)}.`,
   );
   const took = `; the last pass took ${duration(performance.now() - stop.reason)}`;
-  const outcome = { entries: keys - skipped.total, skipped, json: options.json };
+  const outcome = { entries: keys - skipped.total, skipped, skippedLibraries, json: options.json };
   printImported({ from: showAddress(from), stillWritten: late.length }, took, outcome);
-  refuseSkipped(skipped, options);
+  refuseSkipped(outcome, options);
 }
 
 function refuseUsedTarget(sourceKeys: number, { replace }: FollowOptions): void {

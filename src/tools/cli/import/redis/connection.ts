@@ -3,53 +3,8 @@ import { isAscii } from "node:buffer";
 import { tracingChannel } from "node:diagnostics_channel";
 import { isIP } from "node:net";
 import type { Redis } from "ioredis";
-import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
-import { hostAndPort } from "#base/loopback.ts";
-
-export interface RedisAddress {
-  readonly host: string;
-  readonly port: number;
-}
-
-export interface RedisUrl extends RedisAddress {
-  readonly usesTls: boolean;
-  readonly username: string | undefined;
-  readonly password: string | undefined;
-  /** Undefined if the URL names none. */
-  readonly database: number | undefined;
-}
-
-const DEFAULT_PORT = 6379;
-
-/** Reads it as `redis-cli -u` does: `redis://secret@host` has a password, not a user. */
-export function parseRedisUrl(text: string, defaultPassword?: string): RedisUrl {
-  try {
-    const url = new URL(text.trim());
-    const path = /^\/?$|^\/(\d{1,9})\/?$/.exec(url.pathname);
-    const scheme = /^(?:redis|valkey)(s?):$/.exec(url.protocol);
-    const isValid = scheme && url.hostname && !url.search && !url.hash;
-    if (!isValid || path === null) throw new Error("not a Redis URL");
-    const [first, second] = [url.username, url.password].map(decodeURIComponent);
-    const hasUser = Boolean(second || defaultPassword);
-    return {
-      host: url.hostname.replace(/^\[|\]$/g, ""),
-      port: Number(url.port || DEFAULT_PORT),
-      usesTls: scheme[1] === "s",
-      username: (hasUser && first) || undefined,
-      password: second || defaultPassword || first || undefined,
-      database: path[1] === undefined ? undefined : Number(path[1]),
-    };
-  } catch {
-    throw new UsageError(
-      "--from needs a URL such as redis://user:password@host:6379/0, or rediss:// for TLS; " +
-        "percent-encode special characters in the password, or put it in REDISCLI_AUTH.",
-    );
-  }
-}
-
-export function showAddress({ host, port }: RedisAddress): string {
-  return hostAndPort(host, port);
-}
+import { CommandError, EXIT } from "#base/exit-code.ts";
+import { type RedisUrl, showAddress } from "./url.ts";
 
 export interface RedisTarget extends RedisUrl {
   /** PEM files' contents, for rediss://. */
@@ -113,10 +68,9 @@ export class RedisConnection {
     Object.getPrototypeOf(tracingChannel("kvnode")).hasSubscribers ??= false;
     // Loaded on demand, so that other commands start without it.
     const { Redis } = await import("ioredis");
-    const { host, port, timeoutMs } = target;
+    const { host, port, path, timeoutMs } = target;
     const redis = new Redis({
-      host,
-      port,
+      ...(path === undefined ? { host, port } : { path }),
       ...(target.usesTls && { tls: { ...target.tls, ...(!isIP(host) && { servername: host }) } }),
       protocol: 2,
       lazyConnect: true,
@@ -207,9 +161,10 @@ export class RedisConnection {
       const lost = `The connection to ${this.name} was lost (${cause})`;
       return new DisconnectedError(`${lost}; run the import again.`);
     }
-    const advice = this.target.usesTls
+    let advice = this.target.usesTls
       ? "check the address, that the port uses TLS, and --from-ca, --from-cert and --from-key"
       : "check the address, and use rediss:// if the port uses TLS";
+    if (this.target.path) advice = "check the path, and that this user may write to the socket";
     return new DisconnectedError(
       `Cannot connect to ${this.name} (${cause}); ${advice}.`,
       EXIT.unreachable,

@@ -1,9 +1,9 @@
 /** Imports the keys of a running Redis, writing while it scans. */
-import { CommandError, UsageError } from "#base/exit-code.ts";
+import { UsageError } from "#base/exit-code.ts";
 import { readBytes } from "../../io/input.ts";
 import { count, Progress, printNote } from "../../io/output.ts";
 import { clientOf } from "../../options/client-options.ts";
-import type { BulkWriter } from "../../transfer/bulk-writer.ts";
+import type { Sources } from "../../transfer/libraries.ts";
 import { SkippedKeys } from "../input-file.ts";
 import {
   PREVIEW_ENTRIES,
@@ -11,13 +11,15 @@ import {
   printImported,
   printIncomplete,
   printPreview,
+  refuseSkipped,
 } from "../report.ts";
 import { type WriterOptions, writerFor } from "../writer.ts";
-import { parseRedisUrl, type RedisTarget, showAddress } from "./connection.ts";
+import type { RedisTarget } from "./connection.ts";
 import { type Copied, copyKey, EntrySink } from "./entry-sink.ts";
-import { copyLibraries, nameLibraries } from "./libraries.ts";
+import { copyLibraries, previewLibraries, readLibraries } from "./libraries.ts";
 import { scanKeys } from "./scan.ts";
 import { openServers, type RedisServers } from "./servers.ts";
+import { parseRedisUrl, showAddress } from "./url.ts";
 import { checkUsedCommands } from "./used-commands.ts";
 
 export interface RedisImportOptions extends WriterOptions {
@@ -29,82 +31,81 @@ export interface RedisImportOptions extends WriterOptions {
 
 export const TICK_MS = 250;
 
-interface Tally {
-  entries: number;
-  /** Keys that expired or were deleted between SCAN and the write. */
-  gone: number;
-  readonly first: PreviewEntry[];
-  readonly skipped: SkippedKeys;
+/** Keys that Redis has, by whatever way they are read. */
+export interface KeySource {
+  /** The field that names it in --json. */
+  readonly name: object;
+  readonly keyCount: number;
+  /** Undefined if they may not be read. `withheld` then counts them. */
+  readonly libraries: { readonly sources: Sources | undefined; readonly withheld: number };
+  /** Ends the sentence about the keys that were gone when their turn came. */
+  readonly gone: string;
+  /** Without a sink, it only reads. */
+  copy(sink: EntrySink | undefined, onKey: (key: string, copied: Copied) => void): Promise<void>;
 }
 
-/**
- * Like `cp`, it copies what it can, lists the rest, and then fails, unless --skip-unsupported is
- * set.
- */
 export async function importRedis(url: string, options: RedisImportOptions): Promise<void> {
   const target = await targetOf(url, options);
-  const servers = await openServers(target);
-  const progress = new Progress(servers.keyCount);
-  const tally: Tally = { entries: 0, gone: 0, first: [], skipped: new SkippedKeys() };
-  let writer: BulkWriter | undefined;
-  let commands = {};
-  // A timer shows the progress, because a large key or a failover may hold up the scan for long.
-  const show = () => progress.show(tally.entries + tally.gone + tally.skipped.total);
-  const ticker = setInterval(show, TICK_MS);
+  using servers = await openServers(target);
+  for (const note of servers.notes) printNote(note);
+  const commands = options.dryRun ? await checkUsedCommands(servers.connections) : {};
+  const source: KeySource = {
+    name: { from: showAddress(target) },
+    keyCount: servers.keyCount,
+    libraries: await readLibraries(servers.connections),
+    gone: "expired or disappeared during the scan",
+    copy: (sink, onKey) => scanAll(servers, sink, onKey),
+  };
+  await importKeys(source, options, commands);
+}
+
+/** `findings` are further fields for a dry run's --json. */
+export async function importKeys(source: KeySource, options: RedisImportOptions, findings = {}) {
+  const { sources = new Map(), withheld } = source.libraries;
+  const writer = await writerFor(options);
+  const left = options.dryRun
+    ? await previewLibraries(sources)
+    : (await copyLibraries(sources, clientOf(options))).left;
+  const progress = new Progress(source.keyCount);
+  const [first, skipped] = [[] as PreviewEntry[], new SkippedKeys()];
+  let [entries, gone] = [0, 0];
+  // A timer shows the progress, because a large key or a failover may hold up the copy for long.
+  const ticker = setInterval(() => progress.show(entries + gone + skipped.total), TICK_MS);
   try {
-    for (const note of servers.notes) printNote(note);
-    if (options.dryRun) commands = await checkUsedCommands(servers.connections);
-    writer = await writerFor(options);
-    if (options.dryRun) await nameLibraries(servers.connections);
-    else await copyLibraries(servers.connections, clientOf(options));
-    await copy(servers, writer && new EntrySink(writer), tally);
+    await source.copy(writer && new EntrySink(writer), (key, copied) => {
+      if (copied === "gone") gone += 1;
+      else if ("skipped" in copied) skipped.add(Buffer.from(key, "latin1"), copied.skipped);
+      else if (++entries <= PREVIEW_ENTRIES) first.push(copied);
+    });
     await writer?.end();
   } catch (error) {
     await writer?.drain();
     progress.end(0);
-    if (!options.dryRun) printIncomplete(writer?.written ?? 0, servers.keyCount);
+    if (!options.dryRun) printIncomplete(writer?.written ?? 0, source.keyCount);
     throw error;
   } finally {
     clearInterval(ticker);
-    servers.dispose();
   }
-  const { entries, gone, first, skipped } = tally;
   const rate = progress.end(entries);
-  if (gone > 0) printNote(`${count(gone, "key")} expired or disappeared during the scan.`);
-  const outcome = { entries, skipped, json: options.json };
-  if (options.dryRun) printPreview(first, outcome, commands);
-  else printImported({ from: showAddress(target) }, rate, outcome);
-  refuseSkipped(skipped, options);
+  if (gone > 0) printNote(`${count(gone, "key")} ${source.gone}.`);
+  const outcome = { entries, skipped, skippedLibraries: left + withheld, json: options.json };
+  if (options.dryRun) printPreview(first, outcome, findings);
+  else printImported(source.name, rate, outcome);
+  refuseSkipped(outcome, options);
 }
 
-export function refuseSkipped({ total }: SkippedKeys, options: RedisImportOptions): void {
-  if (total === 0 || options.skipUnsupported) return;
-  throw new CommandError(
-    `${count(total, "key")} cannot be imported; use --skip-unsupported to accept that.`,
-  );
-}
-
-async function copy(servers: RedisServers, sink: EntrySink | undefined, tally: Tally) {
+async function scanAll(servers: RedisServers, ...[sink, onKey]: Parameters<KeySource["copy"]>) {
   // The servers take turns, so that none closes its connection for being idle.
   const scans = new Set(servers.connections.map(scanKeys));
   while (scans.size > 0) {
     for (const scan of scans) {
       const { done, value: group } = await scan.next();
       if (done) scans.delete(scan);
-      else for (const each of group) addToTally(each.key, await copyKey(each, sink), tally);
+      else for (const each of group) onKey(each.key.toString("latin1"), await copyKey(each, sink));
       await sink?.flushIfDue();
     }
   }
   await servers.checkUnchanged();
-}
-
-function addToTally(key: Buffer, copied: Copied, tally: Tally): void {
-  if (copied === "gone") tally.gone += 1;
-  else if ("skipped" in copied) tally.skipped.add(key, copied.skipped);
-  else {
-    tally.entries += 1;
-    if (tally.first.length < PREVIEW_ENTRIES) tally.first.push(copied);
-  }
 }
 
 export async function targetOf(text: string, options: RedisImportOptions): Promise<RedisTarget> {

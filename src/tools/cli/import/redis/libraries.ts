@@ -1,4 +1,4 @@
-/** Copies the function libraries of Redis. A refusal at either end is only a warning. */
+/** Copies the function libraries of Redis. One that is refused at either end stops no other. */
 
 import { printNote } from "../../io/output.ts";
 import type { NodeClient } from "../../nodes/node-client.ts";
@@ -11,38 +11,55 @@ import {
 import type { RedisConnection } from "./connection.ts";
 import { infoOf } from "./group-pages.ts";
 
-export async function nameLibraries(servers: readonly RedisConnection[]): Promise<void> {
-  const sources = await readLibraries(servers);
-  if (sources?.size) printNote(`The import would load ${showLibraries([...sources.keys()])}.`);
+/** For a dry run. Returns how many an import would leave behind. */
+export async function previewLibraries(sources: Sources): Promise<number> {
+  if (sources.size === 0) return 0;
+  // Loaded on demand, so that other commands start without the server's code.
+  const { refusedCalls, tryLibraries } = await import("./try-libraries.ts");
+  const failures = tryLibraries(sources);
+  const names = report(sources, failures, "the import would not load");
+  if (names.length > 0) printNote(`The import would load ${showLibraries(names)}.`);
+  for (const [name, source] of sources) {
+    for (const call of refusedCalls(source.toString("latin1"))) {
+      printNote(`Warning: the library ${name} calls ${call}`);
+    }
+  }
+  return failures.size;
 }
 
-/** Returns those that it has loaded. Given them as `earlier`, it copies only the changes since. */
-export async function copyLibraries(
-  servers: readonly RedisConnection[],
-  client: NodeClient,
-  earlier: Sources = new Map(),
-): Promise<Sources> {
-  const sources = await readLibraries(servers);
-  if (sources === undefined) return earlier;
-  for (const [name, source] of earlier) {
+/**
+ * Returns those that it has loaded, and how many it has left behind. Given the former as `earlier`,
+ * it copies only the changes since.
+ */
+export async function copyLibraries(all: Sources, client: NodeClient, earlier?: Sources) {
+  const sources = new Map(all);
+  let undeleted = 0;
+  for (const [name, source] of earlier ?? []) {
     if (sources.get(name)?.equals(source)) sources.delete(name);
     else {
       // A changed one is deleted too, because another library may now have one of its functions.
       const failure = await deleteLibrary(client, name);
       if (failure) printNote(`Warning: could not delete the library ${name}. ${failure.message}`);
+      if (failure && !sources.has(name)) undeleted += 1;
     }
   }
   const failures = await loadLibraries(client, sources);
-  for (const [why, names] of Map.groupBy(failures.keys(), (name) => failures.get(name)?.message)) {
-    printNote(`Warning: could not load ${showLibraries(names)}. ${why}`);
-    for (const name of names) sources.delete(name);
-  }
-  if (sources.size > 0) printNote(`Loaded ${showLibraries([...sources.keys()])}.`);
-  return sources;
+  const names = report(sources, failures, "could not load");
+  if (names.length > 0) printNote(`Loaded ${showLibraries(names)}.`);
+  for (const name of failures.keys()) sources.delete(name);
+  return { loaded: sources, left: undeleted + failures.size };
 }
 
-/** Each primary of a Redis cluster has its own. Undefined if they may not be read. */
-async function readLibraries(servers: readonly RedisConnection[]): Promise<Sources | undefined> {
+/** Warns of the failures, and returns the names of the others. */
+function report(sources: Sources, failures: ReadonlyMap<string, Error>, what: string): string[] {
+  for (const [why, names] of Map.groupBy(failures.keys(), (name) => failures.get(name)?.message)) {
+    printNote(`Warning: ${what} ${showLibraries(names)}. ${why}`);
+  }
+  return [...sources.keys()].filter((name) => !failures.has(name));
+}
+
+/** Each primary of a Redis cluster has its own. `withheld` counts those that may not be read. */
+export async function readLibraries(servers: readonly RedisConnection[]) {
   const sources: Sources = new Map();
   for (const redis of servers) {
     const [reply] = await redis.pipeline([["function", "list", "withcode"]]);
@@ -51,14 +68,15 @@ async function readLibraries(servers: readonly RedisConnection[]): Promise<Sourc
       const [info] = await redis.pipeline([["info", "memory"]]);
       const amount = /^number_of_libraries:(\d+)/m.exec(String(info))?.[1];
       if (amount ? amount === "0" : /unknown (sub)?command/i.test(reply.message)) continue;
-      return void printNote(
+      printNote(
         `Warning: function libraries are not copied, because ${redis.name} refuses FUNCTION ` +
           "LIST; allow it, for example with the ACL rule +function|list.",
       );
+      return { sources: undefined, withheld: Number(amount ?? 0) };
     }
     for (const library of (reply as unknown[]).map(infoOf)) {
       sources.set(String(library.library_name), library.library_code as Buffer);
     }
   }
-  return sources;
+  return { sources, withheld: 0 };
 }

@@ -2,7 +2,8 @@
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import { count } from "../../io/output.ts";
 import { selectedDatabase } from "../../nodes/database.ts";
-import { type RedisAddress, RedisConnection, type RedisTarget, showAddress } from "./connection.ts";
+import { RedisConnection, type RedisTarget } from "./connection.ts";
+import { type RedisAddress, showAddress } from "./url.ts";
 
 const CLUSTER_SLOTS = 16_384;
 
@@ -35,7 +36,7 @@ export async function openServers(target: RedisTarget) {
   // Their keys do not overlap.
   const connections = cluster === undefined ? [first] : [];
   for (const address of cluster?.primaries ?? []) {
-    connections.push(await open({ ...target, ...address }));
+    connections.push(await open({ ...target, path: undefined, ...address }));
   }
   let keyCount = 0;
   for (const connection of connections) keyCount += Number(await connection.call("dbsize"));
@@ -89,7 +90,7 @@ async function readCluster(connection: RedisConnection, target: RedisTarget) {
 }
 
 /** Sentences about where the keys go and what stays behind, given the INFO of every primary. */
-function notesOf(info: string, { database = 0 }: RedisTarget): string[] {
+function notesOf(info: string, { database = 0, path }: RedisTarget): string[] {
   const to = selectedDatabase();
   const advice = to === database ? "" : `; use --db ${database} to keep its number`;
   const notes = [`Database ${database} of Redis goes to database ${to} of kvnode${advice}.`];
@@ -98,7 +99,7 @@ function notesOf(info: string, { database = 0 }: RedisTarget): string[] {
     const keys = rows.reduce((sum, row) => sum + Number(row[2]), 0);
     notes.push(
       `Database ${db} has ${count(keys, "key")}; to import it, ` +
-        `end the URL with /${db}, and choose where it goes with --db.`,
+        `end the URL with ${path ? "?db=" : "/"}${db}, and choose where it goes with --db.`,
     );
   }
   return [...notes, ...OMISSIONS.flatMap(([sign, note]) => (sign.test(info) ? note : []))];
