@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { connect, createServer, type Socket } from "node:net";
 import { Redis } from "ioredis";
 import { duplicateFilter } from "#tools/cli/import/redis/scan.ts";
+import { parseRedisUrl } from "#tools/cli/import/redis/url.ts";
 import { checkUsedCommands } from "#tools/cli/import/redis/used-commands.ts";
 import { call } from "../support/http/call.ts";
 import {
@@ -12,7 +13,7 @@ import {
 } from "../support/in-process/http-group.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
 import { type RedisServer, startRedisServer } from "../support/processes/redis-server.ts";
 import { has } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
@@ -41,6 +42,25 @@ test("a dry run understands the statistics of modules, Redis 8, Redis 6 and Sent
   ]);
 });
 
+test.each([
+  ["unix:///run/r.sock", {}],
+  ["/run/r.sock", {}],
+  ["unix:/run/r.sock?db=2", { database: 2 }],
+  ["unix://ada:p%40@/run/r.sock?db=2", { username: "ada", password: "p@", database: 2 }],
+  ["redis+unix:///run/r.sock?user=ada&pass=p", { username: "ada", password: "p" }],
+  ["redis+socket://:p@/run/r.sock?virtual_host=3", { password: "p", database: 3 }],
+  ["redis-socket://p@/run/r.sock?database=1", { password: "p", database: 1 }],
+  ["unix://a%20b@c.sock", { path: "c.sock", password: "a b" }],
+])("%s names a Unix socket", (url, parts) => {
+  const plain = { path: "/run/r.sock", username: undefined, password: undefined, database: 0 };
+  expect(parseRedisUrl(url)).toMatchObject({ ...plain, ...parts });
+});
+
+test.each(["unix://:secret@", "unix:///r.sock?db=secret", "unix:///r.sock?passwd=secret"])(
+  "%s is refused, and not repeated",
+  (url) => expect(() => parseRedisUrl(url)).toThrow(/^--from needs a URL(?!.*secret)/),
+);
+
 describe.if(has("redis-server"))("an import from Redis", () => {
   const servers: { child: RedisServer; client: Redis }[] = [];
   const [port, tlsPort] = [freePort(), freePort()];
@@ -68,6 +88,23 @@ describe.if(has("redis-server"))("an import from Redis", () => {
   };
   const manyKeys = (prefix: string, length: number) =>
     Array.from({ length }, (_, index) => [`${prefix}${index}`, "v"]).flat();
+
+  test("it reads a Unix socket, also with --follow", async () => {
+    const unixsocket = `${newDirectory()}/redis.sock`;
+    const source = await startRedis(freePort(), { unixsocket });
+    await source.set("socket/a", "1");
+    const url = `unix://:${encodeURIComponent(PASSWORD)}@${unixsocket}`;
+    expect((await run(url, ["--db", "14"])).code).toBe(0);
+    const flags = ["--node", group.leader.url, "--db", "14", "--follow", "--replace"];
+    const following = startKvnode(["import", "--from", url, ...flags]);
+    using _ = { [Symbol.dispose]: () => following.kill("SIGKILL") };
+    await following.untilPrinted("All keys are copied");
+    await source.set("socket/b", "2");
+    expect((await following.stop()).code).toBe(0);
+    expect(await stored("socket/&db=14")).toHaveLength(2);
+    for (const key of "ab") await call("DELETE", `${group.leader.url}/kv/socket/${key}?db=14`);
+    expect((await run(`${url}x`)).stderr).toContain(`${unixsocket}x (connect ENOENT`);
+  });
 
   /** Runs the import through a proxy that calls `act` before it forwards a given command. */
   async function runIntercepted(

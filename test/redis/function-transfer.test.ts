@@ -184,16 +184,60 @@ describe.if(hasRedis())("with a real Redis", () => {
     await expectFilled(target);
   });
 
-  test("an import warns of libraries that it may not read or load", async () => {
+  const attempt = async (flags: string[], user?: string) =>
+    runKvnode([...(await importFrom(user)), "--node", leader.url, ...flags]);
+
+  test("an import fails for libraries that it may not read or load", async () => {
     const [source, target] = [await filled(await nodes.reference()), await emptied(leader)];
     await target.function("LOAD", sourceOf("rival", "raw"));
-    const { stderr } = await run(leader, await importFrom());
+    const { code, stderr } = await attempt([]);
     expect(stderr).toContain("could not load 1 function library (raw). Function raw already");
     expect(stderr).toContain("Loaded 1 function library (shop)");
+    expect([code, await target.get("key")]).toEqual([1, "value"]);
     await source.call("ACL", "SETUSER u on >p ~* +@read +@connection +info".split(" "));
-    expect((await run(leader, await importFrom("u:p@"))).stderr).toContain("+function|list");
+    const withheld = await attempt(["--skip-unsupported", "--json"], "u:p@");
+    expect(withheld).toMatchObject({ code: 0, stderr: expect.stringContaining("+function|list") });
+    expect(JSON.parse(withheld.stdout).skippedLibraries).toBe(2);
     await source.function("FLUSH");
     expect((await run(leader, await importFrom("u:p@"))).stderr).not.toContain("librar");
+  });
+
+  test("--follow does not call a copy current that lacks a library", async () => {
+    const [, target] = [await filled(await nodes.reference()), await emptied(leader)];
+    await target.function("LOAD", sourceOf("rival", "raw"));
+    using cleanup = new DisposableStack();
+    const running = startKvnode([...(await importFrom()), "--follow", "--node", leader.url]);
+    cleanup.defer(() => running.kill("SIGKILL"));
+    await running.untilPrinted("All keys are copied");
+    const { code, stderr } = await running.stop();
+    expect([code, stderr]).toEqual([1, expect.not.stringContaining("is current")]);
+    expect(stderr).toContain("1 function library cannot be imported");
+  });
+
+  test("a dry run without a node warns of what the libraries would be refused", async () => {
+    const source = await emptied(await nodes.reference());
+    const calls = `#!lua name=calls
+      redis.register_function('calls', function(keys, args)
+        local rcall = redis.pcall
+        -- redis.call('SAVE')
+        rcall("dump", keys[1]) redis.call('FLUSHALL') redis.call('memory', 'stats')
+        redis.call('GET', keys[1]) redis.call('XINFO', args[1]) redis.call('h' .. args[1])
+      end)`;
+    const large = `${sourceOf("large")}\n--${"x".repeat(8 * 1024 * 1024)}`;
+    for (const each of [calls, large, sourceOf("long", "f".repeat(300))]) {
+      await source.function("LOAD", each);
+    }
+    await source.eval("return 1", 0);
+    const { code, stderr } = await runKvnode([...(await importFrom()), "--dry-run"]);
+    expect(stderr).toContain("not load 1 function library (large). The libraries would exceed");
+    expect(stderr).toContain("not load 1 function library (long). A library or function has a");
+    expect(stderr).toContain("would load 1 function library (calls)");
+    expect(stderr.match(/(?<=library calls calls ).*?\./g)).toEqual([
+      "DUMP, which kvnode lacks.",
+      "FLUSHALL, which scripts may not call.",
+      "MEMORY STATS, which kvnode lacks.",
+    ]);
+    expect([code, stderr]).toEqual([1, expect.stringContaining("scripts may not call FLUSHALL")]);
   });
 
   test("--follow copies the libraries at its start, and their changes at its end", async () => {

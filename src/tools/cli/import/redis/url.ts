@@ -61,7 +61,9 @@ function parseSocketUrl({ login = "", rest = "" }, defaultPassword?: string): Re
   const user = take("user", "username") ?? first;
   const password = take("pass", "password") ?? second.join(":");
   const database = take("db", "database", "virtual_host") ?? "0";
-  if (path === "" || given.size > 0 || !/^\d{1,9}$/.test(database)) throw new Error("invalid");
+  // Messages show the path, so it must not be the rest of a password that was not encoded.
+  const isPath = login === "" ? /^\/|^[^:@]+$/.test(path) : /^[^@]+$/.test(path);
+  if (!isPath || given.size > 0 || !/^\d{1,9}$/.test(database)) throw new Error("invalid");
   return {
     host: "localhost",
     port: DEFAULT_PORT,
