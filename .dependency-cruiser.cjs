@@ -262,6 +262,7 @@ module.exports = {
         "^src/core/engine/(view|work|key-events)\\.ts$",
         ...OUTSIDE,
       ],
+      toTypes: ["^src/server/config/settings\\.ts$"],
     }),
     ...only({
       name: "http-knows-the-service",

@@ -26,6 +26,14 @@ export function readBytes(text: string): number | undefined {
   return Number.isSafeInteger(bytes) ? bytes : undefined;
 }
 
+/** Reads a size as Redis does: `1k` is 1,000 bytes, and `1kb` is 1,024. */
+export function readRedisBytes(text: string): number | undefined {
+  const [, digits, prefix = "", suffix] = /^(\d+)([kmg]?)(b?)$/.exec(text.toLowerCase()) ?? [];
+  const power = prefix === "" ? 0 : 1 + "kmg".indexOf(prefix);
+  const bytes = Number(digits) * (suffix ? 1024 : 1_000) ** power;
+  return Number.isSafeInteger(bytes) ? bytes : undefined;
+}
+
 /** Formats bytes in the largest binary unit that needs at most two decimals: 1048576 → `1MiB`. */
 export function formatBytes(bytes: number): string {
   for (const [name, size] of [

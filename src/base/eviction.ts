@@ -9,10 +9,14 @@ export const REDIS_POLICIES = {
   expiring: "volatile-ttl",
 };
 
-/** What to use for a `maxmemory-policy` of Redis. Undefined for any other word. */
-export function adviceForPolicy(word: string): string | undefined {
+/** The equivalent of a `maxmemory-policy` of Redis, or the closest. Undefined for other words. */
+export function nearestPolicy(word: string) {
   const closest = word.replace(/-(lfu|lrm|random)$/, "-lru");
-  const own = EVICTION_POLICIES.find((policy) => REDIS_POLICIES[policy] === closest);
-  const relation = closest === word ? "its equivalent" : "the closest one";
+  return EVICTION_POLICIES.find((policy) => REDIS_POLICIES[policy] === closest);
+}
+
+export function adviceForPolicy(word: string): string | undefined {
+  const own = nearestPolicy(word);
+  const relation = own && REDIS_POLICIES[own] === word ? "its equivalent" : "the closest one";
   return own && `that is a policy of Redis; use ${relation}, ${own}`;
 }

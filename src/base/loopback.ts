@@ -10,6 +10,11 @@ export function isLoopback(url: string): boolean {
   return LOOPBACK.test(url);
 }
 
+/** Whether only the local machine has this address, as a client or to listen on. */
+export function isLoopbackHost(host: string): boolean {
+  return /^(localhost|127\.[\d.]+|::1)$/i.test(withoutMapping(host));
+}
+
 /** Whether two URLs have the same host and port. All names for localhost count as one host. */
 export function isSamePlace(one: string, other: string): boolean {
   const [first, second] = [one, other].map((url) =>

@@ -46,6 +46,7 @@ const OF_NODES_AND_WORKERS = [
   "lost_writes.unsaved",
   "replica.rolled_back",
   "call.failed",
+  "redis.ready",
   "redis.failed",
   "redis.files_ignored",
   "storage.slow",

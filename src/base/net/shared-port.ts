@@ -54,8 +54,10 @@ function setOption(port: number, option: number, value: NodeJS.TypedArray): bool
     getsockname(handle, name, Uint32Array.of(name.length)) === 0 &&
     name.readUInt16LE(0) !== AF_UNIX &&
     name.readUInt16BE(2) === port;
-  const handle = attempt(() => readdirSync("/proc/self/fd").map(Number).find(isListener)) ?? -1;
-  return setsockopt(handle, SOL_SOCKET, option, value, value.byteLength) === 0;
+  // A port has a listener for each of its addresses.
+  const handles = attempt(() => readdirSync("/proc/self/fd").map(Number).filter(isListener)) ?? [];
+  const set = (handle: number) => setsockopt(handle, SOL_SOCKET, option, value, value.byteLength);
+  return handles.map(set).includes(0);
 }
 
 function openLibc() {

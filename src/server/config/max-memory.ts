@@ -9,7 +9,7 @@ import { MEMORY_BYTES_MIN, type Parsed, SETTINGS } from "./table.ts";
 
 const MIB = 1024 ** 2;
 /** A process may exceed its limit by a quarter, which must still fit. */
-const DEFAULT_PERCENT = 70;
+export const DEFAULT_PERCENT = 70;
 /** Below this limit, the defaults of the buffers shrink in proportion. */
 const PLENTIFUL_BYTES = 1024 * MIB;
 /** A node holds several copies of a value while it receives and replicates it. */
@@ -35,14 +35,14 @@ export function resolveMemory(parsed: Parsed, available: () => AvailableMemory =
 }
 
 /** A node in a very small container still starts, because nobody asked for this limit. */
-function defaultOf({ bytes, source }: AvailableMemory): { bytes: number; note: string } {
+export function defaultOf({ bytes, source }: AvailableMemory): { bytes: number; note: string } {
   const share = Math.floor((bytes * DEFAULT_PERCENT) / 100 / MIB) * MIB;
   return share >= MEMORY_BYTES_MIN
     ? { bytes: share, note: ` (${DEFAULT_PERCENT}% of ${source})` }
     : { bytes: MEMORY_BYTES_MIN, note: ` (the minimum; ${DEFAULT_PERCENT}% of ${source} is less)` };
 }
 
-interface AvailableMemory {
+export interface AvailableMemory {
   readonly bytes: number;
   readonly source: "the cgroup limit" | "physical memory";
 }

@@ -3,15 +3,18 @@
  * env file, a systemd unit or a Compose file does not. Without these checks, the data would end up
  * in a new directory with an unintended name.
  */
-import { statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { dirname, relative, resolve, sep } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { trimAll, withoutQuotes } from "./clean-value.ts";
 import { type Environment, NotAllowed } from "./setting.ts";
 
-/** Patterns that are almost certainly a mistake in a new directory's name, each with its advice. */
+const COMMENT = /\s#|(^|\s)[#;/]+\s/;
+const REMOVE_COMMENT = "the comment would become part of the path: remove it";
+
+/** Patterns that are almost certainly a mistake in a new name, each with its advice. */
 const SUSPICIOUS: readonly (readonly [RegExp, string])[] = [
-  [/\s#|(^|\s)[#;/]+\s/, "the comment would become part of the path: remove it"],
+  [COMMENT, REMOVE_COMMENT],
   [/["`“”„«»]|^'|'$/u, "it contains a stray quote: write the path without quotes"],
   [/^~/, "the ~ can't be expanded: write the full path"],
   [/\$[\w({]|%\w+%|\{\{/, "it contains a variable that can't be expanded: write the full path"],
@@ -28,7 +31,7 @@ const SUSPICIOUS_ON_POSIX: typeof SUSPICIOUS = [
     /^[a-z]:([\\/]|$)/i,
     "it is a Windows path, but this system is not Windows: use a path such as /data",
   ],
-  [/:\//, "expected a directory path, not a URL or a volume mapping"],
+  [/:\//, "expected a path, not a URL or a volume mapping"],
   [
     /\\/,
     "the backslash would become part of the name: separate names with /, and don't escape spaces",
@@ -50,11 +53,22 @@ export function parseDirectory(text: string, env: Environment): string {
         `${resolve(path)} if you want that directory`,
     );
   }
+  return resolve(refuseStrayText(path));
+}
+
+/** Returns a path that is about to be created. Only its new part is checked. */
+function refuseStrayText(path: string): string {
   const made = partToMake(path);
   const patterns = sep === "/" ? [...SUSPICIOUS_ON_POSIX, ...SUSPICIOUS] : SUSPICIOUS;
   const suspicious = patterns.find(([pattern]) => pattern.test(made));
   if (suspicious !== undefined) throw new NotAllowed(suspicious[1]);
-  return resolve(path);
+  return path;
+}
+
+/** Like `refuseStrayText`, for a path in which other odd characters may be meant. */
+export function refuseComment(path: string): string {
+  if (COMMENT.test(partToMake(path)) && !existsSync(path)) throw new NotAllowed(REMOVE_COMMENT);
+  return path;
 }
 
 /** Removes enclosing quotes, and a comment after them, which can't be part of the name. */
@@ -104,7 +118,7 @@ export function parseFile(text: string, env: Environment): string {
   if (path === "" || /\p{Cc}|-----BEGIN|^LS0tLS1CRUdJT|^kvn_[\w-]{43}$| sha256:/u.test(path)) {
     throw new NotAllowed("expected the path of a file, not its contents");
   }
-  return resolve(path);
+  return resolve(refuseComment(path));
 }
 
 /** The room in a socket's address. The runtime can bind a longer path, but clients can't use it. */
@@ -113,7 +127,10 @@ const SOCKET_PATH_BYTES_MAX = process.platform === "linux" ? 107 : 103;
 /** Returns the absolute path, or undefined for an empty one. */
 export function parseSocketPath(text: string, env: Environment): string | undefined {
   if (unquote(text) === "") return undefined;
-  const path = parseFile(text, env);
+  return checkSocketPath(refuseStrayText(parseFile(text, env)));
+}
+
+export function checkSocketPath(path: string): string {
   if (Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX) return path;
   throw new NotAllowed(
     `a socket's full path has at most ${SOCKET_PATH_BYTES_MAX} bytes: choose a shorter one`,

@@ -23,6 +23,8 @@ export interface SettingSources {
   readonly env: Environment;
   /** Keyed by variable name or alias: `--write-quorum` becomes WRITE_QUORUM. */
   readonly flags?: Environment;
+  /** Values that are already validated. They take precedence over both. */
+  readonly preset?: Parsed;
   /** Whether the log goes to a terminal. This determines the default of LOG_FORMAT. */
   readonly terminal?: boolean;
 }
@@ -50,6 +52,7 @@ export function readSettings(sources: SettingSources): ReadSettings {
     const found = parseOne(name, sources, parsed);
     if (found !== undefined) given.set(name, found);
   }
+  Object.assign(parsed, sources.preset);
   if (parsed.TLS_CERT === undefined) refuseHttps(given);
   const resolved = resolveSettings(parsed, sources.terminal ?? false);
   const { role } = resolved.settings;
@@ -138,7 +141,8 @@ export function servesRedis({ redisPort, redisSocket }: RedisPlaces): boolean {
 export function redisUrlOf(node: CommonSettings & RedisPlaces): string | undefined {
   if (node.redisPort === undefined) return node.redisSocket && `unix://${node.redisSocket}`;
   const place = node.redisAddress ?? `${new URL(node.address).hostname}:${node.redisPort}`;
-  return `${node.security.tls.TLS_CERT === undefined ? "redis" : "rediss"}://${place}`;
+  const tls = node.dropIn ? node.dropIn.places[0]?.tls : node.security.tls.TLS_CERT;
+  return `${tls === undefined ? "redis" : "rediss"}://${place}`;
 }
 
 interface Given {

@@ -2,7 +2,7 @@
 
 import { formatBytes } from "#base/bytes.ts";
 import { formatDuration } from "#base/duration.ts";
-import { parseAddressList } from "./address.ts";
+import { parseAddressList, splitList } from "./address.ts";
 import { parseDirectory, parseFile, parseFileMode, parseSocketPath } from "./paths.ts";
 import {
   type Environment,
@@ -113,6 +113,12 @@ export const OPTIONAL_PORT = {
   ...kind("port", (text) => (/^$|^tcp:\/\//.test(text) ? undefined : parsePort(text) || undefined)),
   emptyAllowed: true,
 };
+
+export const COMMAND_NAMES = { ...kind("list", parseCommandNames), emptyAllowed: true };
+
+function parseCommandNames(text: string): readonly string[] {
+  return [...new Set(splitList(text.toLowerCase()))].sort();
+}
 
 export const DIRECTORY = { ...kind("directory", parseDirectory), asWritten: true };
 export const FILE = { ...kind("file", parseFile), asWritten: true, unquotable: true };

@@ -1,5 +1,6 @@
 /** Validates the TLS, token and peer secret settings, and reports what they leave unprotected. */
 import { readFileSync } from "node:fs";
+import { isLoopbackHost } from "#base/loopback.ts";
 import { parseSecrets } from "./paths.ts";
 import { NotAllowed, SettingError } from "./setting.ts";
 import type { CommonSettings, SecuritySettings } from "./settings.ts";
@@ -58,9 +59,10 @@ function secretsOf({ PEER_SECRET: given, PEER_SECRET_FILE: path }: Parsed) {
 }
 
 /** Returns one warning for each security gap that these settings leave. */
-export function securityWarnings({ host, security }: CommonSettings): string[] {
+export function securityWarnings({ host, security, dropIn }: CommonSettings): string[] {
   const { tls, requiresTls, tokensFile, peerSecrets: secrets } = security;
-  const isReachable = !/^(localhost|127\.[\d.]+|::1)$/i.test(host);
+  // `kvnode redis-server` has other defaults, and its own advice about clients.
+  const isReachable = dropIn === undefined && !isLoopbackHost(host);
   const hasTokens = tokensFile !== undefined;
   const hasTls = tls.TLS_CERT !== undefined;
   const sentences = [

@@ -18,6 +18,39 @@ export interface Computed {
   readonly address: string;
   readonly logFormat: "pretty" | "json";
   readonly security: SecuritySettings;
+  readonly dropIn?: DropIn;
+}
+
+/** What only the configuration of `kvnode redis-server` can say. */
+export interface DropIn {
+  readonly opensHttp: boolean;
+  /** These take the place of HOST and REDIS_PORT for Redis clients. */
+  readonly places: readonly RedisPlace[];
+  /** Whether clients from other hosts are refused. */
+  readonly isProtected: boolean;
+  /** These take the place of TOKENS_FILE. */
+  readonly users: readonly User[] | undefined;
+  /** What CONFIG GET reports beyond or instead of an ordinary node's values, as bytes. */
+  readonly parameters: Readonly<Record<string, string>>;
+  /** Converts the memory of the process to that of its data, which `maxmemory` limits. */
+  dataBytesOf(processBytes: number): number;
+}
+
+export interface RedisPlace {
+  readonly host: string;
+  readonly port: number;
+  /** The oldest version of TLS that it accepts. Without one, it is plain. */
+  readonly tls?: "1.2" | "1.3";
+  /** It is skipped if the machine lacks the address. */
+  readonly isOptional: boolean;
+}
+
+export interface User {
+  readonly name: string;
+  readonly role: "read" | "write" | "admin";
+  readonly prefix: string;
+  /** The SHA-256 of each password. Undefined if any password will do. */
+  readonly hashes: readonly string[] | undefined;
 }
 
 export interface SecuritySettings {

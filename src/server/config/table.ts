@@ -20,6 +20,7 @@ import { ETCD_URLS } from "./controller-store.ts";
 import { parseSecrets } from "./paths.ts";
 import {
   addresses,
+  COMMAND_NAMES,
   choice,
   count,
   DIRECTORY,
@@ -51,12 +52,14 @@ import {
 } from "./setting.ts";
 
 /** Well below the time for which nodes keep a silent link to a peer that reports progress. */
-const SCRIPT_MS_MAX = 60_000;
+export const SCRIPT_MS_MAX = 60_000;
 
 const BY_FIRST_WORKER = "set by the first worker";
 
 const KIB = 1024;
 const MIB = 1024 ** 2;
+
+export const VALUE_BYTES_MAX = 64 * MIB;
 
 /** The lowest MAX_MEMORY: what a busy process needs without data, plus a little room for data. */
 export const MEMORY_BYTES_MIN = 128 * MIB;
@@ -395,7 +398,7 @@ export const SETTINGS = {
     meaning: "The only databases whose keys may be evicted, such as 1,2.",
     roles: REPLICA_ROLES,
   }),
-  MAX_VALUE_BYTES: setting(size(1, 64 * MIB), {
+  MAX_VALUE_BYTES: setting(size(1, VALUE_BYTES_MAX), {
     field: "maxValueBytes",
     default: 16 * MIB,
     defaultText: "16MiB, at most MAX_MEMORY / 32",
@@ -478,6 +481,14 @@ export const SETTINGS = {
     meaning:
       "Which keyspace notifications Redis clients get, such as `Ex` for expired keys. Use the " +
       "same value on all nodes. `CONFIG SET notify-keyspace-events` overrides it permanently.",
+    roles: REPLICA_ROLES,
+  }),
+  DISABLED_COMMANDS: setting(COMMAND_NAMES, {
+    field: "disabledCommands",
+    default: [],
+    meaning:
+      "Redis commands that are answered as unknown, also in scripts, such as FLUSHALL,KEYS. Use " +
+      "the same value on all nodes.",
     roles: REPLICA_ROLES,
   }),
   WARM_UP: setting(timeout(0, 60_000), {

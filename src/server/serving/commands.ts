@@ -12,6 +12,7 @@ import type { Node } from "#core/replication/node/node.ts";
 import { requestTimeoutOf } from "#core/replication/options.ts";
 import type { Mesh } from "#core/routing/peers/mesh.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
+import { disabling } from "../redis/commands/table/disabled.ts";
 import { Libraries } from "../redis/functions/libraries.ts";
 import { createInterpreter } from "../redis/interpreter/interpreter.ts";
 import { Channels } from "../redis/pubsub/channels.ts";
@@ -60,6 +61,8 @@ export function createCommands(options: CommandParts) {
     version,
     durable,
     port: settings.redisPort ?? 0,
+    dropIn: settings.dropIn,
+    isDisabled: disabling(settings.disabledCommands),
     maxConnections: Math.min(settings.maxConnections, Math.floor(REDIS_SHARE * CLIENT_FILES)),
     clients,
     budgets,
@@ -115,6 +118,7 @@ export function redisSetup(settings: CommandParts["settings"]) {
       SCRIPT_TIMEOUT: formatDuration(settings.scriptTimeoutMs),
       SCRIPT_MEMORY: size(settings.scriptMemoryBytes),
       EVICTION: settings.eviction,
+      DISABLED_COMMANDS: settings.disabledCommands.join() || "none",
     },
   };
 }

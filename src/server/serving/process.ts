@@ -35,6 +35,8 @@ export interface ServeInput<S> {
   readonly embedder?: Embedder | undefined;
   /** Supplies link faults, if fault injection is enabled. */
   readonly onLinkRules?: OnLinkRules | undefined;
+  /** Called once it serves clients. */
+  readonly onStarted?: (() => void) | undefined;
 }
 
 /** The ports and the service through which a node can be reached. */
@@ -90,7 +92,7 @@ export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
 /** Serves until the process is asked to stop. Throws CommandError if the port is unusable. */
 export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<void> {
   const { configured, described, logger, embedder, start, whileStarting, ...others } = options;
-  const { host, port, idleTimeoutMs, maxConnections } = configured;
+  const { host, port, idleTimeoutMs, maxConnections, dropIn } = configured;
   // Before the port opens, so that whoever has seen the node can stop it gracefully.
   const stopSignal = embedder?.stops ?? nextStopSignal();
   const connections = new Connections({ connectionsMax: maxConnections, logger });
@@ -98,11 +100,12 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   let answer: Application["fetch"] = (request) =>
     whileStarting?.(request) ?? started.promise.then(() => answer(request));
   const fetch = (request: Request) => answer(request);
-  using security = startupStep(() => startSecurity(configured, logger, (): number => server.port));
+  const boundPort = (): number => server?.port ?? port;
+  using security = startupStep(() => startSecurity(configured, logger, boundPort));
   const { certificates, access } = security;
-  const server = startupStep(() =>
-    listen({ ...others, host, port, idleTimeoutMs, connections, certificates, access, fetch }),
-  );
+  const http = { ...others, host, port, idleTimeoutMs, connections, certificates, access, fetch };
+  const open = () => listen({ ...http, isProtected: dropIn?.isProtected });
+  const server = dropIn?.opensHttp === false ? undefined : startupStep(open);
   const stalls = new StallMonitor({ clock: systemClock, logger });
   using checking = new Owner(systemClock);
   const stores: { close(): void }[] = [];
@@ -111,7 +114,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   void stopSignal.then(() => stopping.abort());
   try {
     const application = await start({
-      port: server.port,
+      port: boundPort(),
       security,
       connections,
       stalls: stalls.read,
@@ -133,9 +136,10 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
       reports?.tick();
       checkMemory();
     });
-    const urls = { url: server.newest.url.href, redis: redisUrlOf(configured) };
+    const urls = { url: server?.newest.url.href, redis: redisUrlOf(configured) };
     logger.info("node.started", { version, ...urls, ...described });
     security.warn();
+    options.onStarted?.();
     const cause = await Promise.race([stopSignal, failure.promise]);
     if (!(cause instanceof Error)) logger.info("node.stopping", { signal: cause });
     await application.end();
@@ -144,7 +148,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     if (!stopping.signal.aborted || error !== stopping.signal.reason) throw error;
     logger.info("node.stopping", { signal: await stopSignal });
   } finally {
-    await endServer(server, connections);
+    if (server !== undefined) await endServer(server, connections);
     for (const store of stores.toReversed()) store.close();
   }
   logger.flush();

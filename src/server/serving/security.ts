@@ -13,6 +13,7 @@ import { Certificates } from "../security/certificates.ts";
 import { isOwnAddress, PeerSessions } from "../security/peer-sessions.ts";
 import { type DialCredentials, SecureDialler } from "../security/secure-dialler.ts";
 import { Tokens } from "../security/tokens.ts";
+import { loginsOf } from "../security/users.ts";
 import { Names } from "../transport/names.ts";
 
 /** The share of MAX_CONNECTIONS that delayed authentication failures may occupy. */
@@ -25,7 +26,8 @@ export function startSecurity(configured: CommonSettings, logger: Logger, port: 
   const { tls, requiresTls, tokensFile, peerSecrets } = configured.security;
   const stack = new DisposableStack();
   const certificates = stack.use(new Certificates(tls, logger));
-  const tokens = tokensFile === undefined ? undefined : stack.use(new Tokens(tokensFile, logger));
+  const users = configured.dropIn?.users;
+  const tokens = tokensFile ? stack.use(new Tokens(tokensFile, logger)) : users && loginsOf(users);
   // With only tokens, nodes must still be distinguished from clients, so they use the empty secret.
   const secrets = peerSecrets ?? (tokens && [""]);
   const material = () => certificates.material;

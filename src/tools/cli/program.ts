@@ -11,10 +11,12 @@ import packageJson from "../../../package.json" with { type: "json" };
 import { GUARD_ARGUMENT } from "./guard/messages.ts";
 import { handleOutputErrors, printNote } from "./io/output.ts";
 import { CALLED, forgetProxies } from "./process.ts";
+import { addRedisServer, REDIS_SERVER, runAsRedis, type ServeAsRedis } from "./redis-server.ts";
 import { addServe, type Serve } from "./serve.ts";
 
 export interface ProgramParts {
   readonly serve: Serve;
+  readonly serveAsRedis: ServeAsRedis;
   loadOtherCommands(program: Command): Promise<void>;
 }
 
@@ -27,8 +29,8 @@ First steps:
   kvnode serve --help           list every node setting
 
 In place of Redis, at redis://127.0.0.1:6379:
-  kvnode --host 127.0.0.1 --redis-port 6379
-      one node; add --data-dir ./data to keep the data
+  kvnode redis-server
+      one node, with the arguments, configuration and data files of Redis
   kvnode cluster --auto-failover --followers 2 --redis-port 6379
       three nodes with failover and Sentinel mode
   docker compose -f deploy/compose/single.yml up -d --build
@@ -44,6 +46,7 @@ export function createProgram(serve: Serve): Command {
     .configureOutput({ outputError: () => {} })
     .addHelpText("after", FIRST_STEPS + EXIT_HELP);
   addServe(program, serve);
+  addRedisServer(program);
   return program;
 }
 
@@ -58,10 +61,14 @@ export async function runProgram(parts: ProgramParts, args: readonly string[]): 
   handleOutputErrors();
   forgetProxies(process.env);
   const program = createProgram(parts.serve);
-  const isServe = /^(serve$|--\w)/.test(args[0] ?? "serve");
+  const isServe = /^(serve$|redis-server$|--\w)/.test(args[0] ?? "serve");
   const wantsHelp = args.includes("--help") || args.includes("-h");
   if (!isServe || wantsHelp) await parts.loadOtherCommands(program);
   try {
+    if (args[0] === REDIS_SERVER) {
+      await runAsRedis(program, args.slice(1), parts.serveAsRedis);
+      return EXIT.ok;
+    }
     refuseLostBytes(args);
     refuseUnknownCommand(program, args[0]);
     await program.parseAsync([...args], { from: "user" });

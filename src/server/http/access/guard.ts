@@ -2,12 +2,13 @@
 
 import { KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
-import type { Access } from "../../security/access.ts";
+import { isLoopbackHost } from "#base/loopback.ts";
+import { FORWARDED_HEADER, PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
+import { type Access, type Logins, PROTECTED_MODE } from "../../security/access.ts";
 import { HANDSHAKE_HEADER, PROOF_HEADER } from "../../security/peer-proof.ts";
 import { notProved } from "../../security/peer-sessions.ts";
 import { beyondPrefix, checkRole } from "../../security/scope.ts";
-import type { Token, Tokens } from "../../security/tokens.ts";
+import type { Token } from "../../security/tokens.ts";
 import type { Connections } from "../connections.ts";
 import { type Fetch, pathOf } from "../request/path.ts";
 import { errorAnswer, NO_STORE } from "../response/answers.ts";
@@ -42,7 +43,7 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
   function admit(request: Request, rule: Rule): void {
     const { headers } = request;
     const header = findToken === undefined ? null : headers.get("authorization");
-    const token = header === null ? undefined : findToken?.(header);
+    let token = header === null ? undefined : findToken?.(header);
     const proof = token === undefined ? headers.get(PROOF_HEADER) : null;
     if (proof !== null) {
       if (!peers.proves(connections.nameOf(request), proof)) throw notProved();
@@ -50,6 +51,7 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
       return;
     }
     if (!trustsMarks && headers.has(FORWARDED_HEADER)) headers.delete(FORWARDED_HEADER);
+    token ??= tokens?.anonymous;
     setCaller(request, token);
     const isForNodes = rule.needs === "node" || (rule.needs === "admin or node" && !tokens);
     if (isForNodes && peers.required) throw notProved();
@@ -99,7 +101,7 @@ function checkRule(token: Token, { needs, withPrefix }: Rule): void {
 const KNOWN_MAX = 1_024;
 
 /** Returns a lookup that caches tokens by header, so that a repeated header is hashed only once. */
-function createTokenFinder(tokens: Tokens): (header: string) => Token | undefined {
+function createTokenFinder(tokens: Logins): (header: string) => Token | undefined {
   const known = new Map<string, Token>();
   return (header) => {
     const before = known.get(header);
@@ -117,6 +119,13 @@ function presentedIn(header: string): string {
   if (scheme.toLowerCase() !== "basic") return word;
   const [, password = ""] = /:(.*)$/s.exec(Buffer.from(word, "base64").toString()) ?? [];
   return password;
+}
+
+/** Protected mode. What claims to come from a node has its proof checked later. */
+export function refuseOtherHost(request: Request, access: Access | undefined, from: string) {
+  const claimsProof = request.headers.has(PROOF_HEADER) || pathOf(request.url) === PEER_PATH;
+  if (isLoopbackHost(from) || (claimsProof && access?.peers.required)) return undefined;
+  return errorAnswer(refusal("forbidden", PROTECTED_MODE));
 }
 
 /** Responds to a handshake step or rejects an unknown peer. Undefined lets the request continue. */

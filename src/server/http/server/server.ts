@@ -7,7 +7,7 @@ import { PEER_PATH, PROGRESS_HEADER } from "#core/contracts/interfaces/forward-p
 import type { Access } from "../../security/access.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import { refuseBrowserLink } from "../access/cross-site.ts";
-import { gatePeer } from "../access/guard.ts";
+import { gatePeer, refuseOtherHost } from "../access/guard.ts";
 import type { Connections } from "../connections.ts";
 import { refuseRewrittenUrl, routesBySegments } from "../request/rewritten-url.ts";
 import { NO_STORE } from "../response/answers.ts";
@@ -31,6 +31,8 @@ export interface ListenOptions<Data> {
   readonly certificates?: Certificates;
   /** Undefined if access control is off. */
   readonly access?: Access | undefined;
+  /** Whether clients from other hosts are refused. */
+  readonly isProtected?: boolean | undefined;
   readonly fetch: (request: Request) => Response | Promise<Response>;
 }
 
@@ -54,6 +56,9 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
 
   function answer(received: Request, server: Server<Data>) {
     const request = withHost(received, connections);
+    const denied =
+      options.isProtected && refuseOtherHost(request, access, connections.addressOf(request));
+    if (denied) return denied;
     // Handle peers first: nodes must be able to connect however many clients there are.
     if (isPath(request.url, PEER_PATH)) {
       const wantsLink = request.headers.has("upgrade");

@@ -1,13 +1,17 @@
 /** The listeners on the node's Redis port and Unix socket. */
 
+import { constants } from "node:crypto";
 import type { Socket, SocketHandler, TCPSocketListener, UnixSocketListener } from "bun";
 import { poll } from "#base/clock.ts";
+import { isLoopbackHost } from "#base/loopback.ts";
 import { Listeners, PortError } from "#base/net/listeners.ts";
 import { FIRST_RESERVED } from "#base/net/open-files.ts";
 import { freezeReceiveBuffer } from "#base/net/shared-port.ts";
 import { listenWithMode } from "#base/net/unix-socket.ts";
 import type { RedisCounts } from "#core/contracts/interfaces/service.ts";
+import type { RedisPlace } from "../../config/settings.ts";
 import type { Excerpt, RedisClient } from "../../contracts/activity.ts";
+import { PROTECTED_MODE } from "../../security/access.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import type { Server } from "../session/client.ts";
 import { serveClientList } from "../session/client-list.ts";
@@ -23,6 +27,8 @@ const KEEP_ALIVE_MS = 60_000;
  * which the budget has no such room keep a small buffer in the OS, which limits each read.
  */
 const FULL_READ_BYTES = 1024 * 1024;
+
+const TLS = { tls: "1.2" } as const;
 
 type Data = Connection | undefined;
 
@@ -42,32 +48,30 @@ export interface RedisListenerOptions extends RedisParts {
 export class RedisListener {
   readonly #options: RedisListenerOptions;
   readonly #server: Server;
-  readonly #listeners: Listeners<TCPSocketListener<Data>> | undefined;
+  readonly #listeners: Listeners<TCPSocketListener<Data>>[] = [];
   readonly #unix: UnixSocketListener<Data> | undefined;
   readonly #connections = new Set<Connection>();
   readonly #turn: Turn = { readers: [], writers: [] };
 
   /** Starts listening. Throws PortError or SocketFileError on failure. */
   constructor(options: RedisListenerOptions) {
-    const { certificates, redisPort, redisSocket } = options;
+    const { certificates, host, port, redisPort, redisSocket, dropIn } = options;
     this.#options = options;
     this.#server = { ...options, monitors: new Set() };
     serveClientList(this.#server);
     if (redisSocket !== undefined) this.#unix = this.#listenAt(redisSocket);
     if (redisPort === undefined) return;
+    const own: RedisPlace = { host, port, isOptional: false, ...(certificates.server && TLS) };
     try {
-      this.#listeners = new Listeners(this.#listen(certificates.server, false));
+      for (const place of dropIn?.places ?? [own]) this.#open(place);
     } catch (error) {
       this.close();
       throw error;
     }
-    certificates.onRenewal((tls) => {
-      this.#listeners?.replace((shared) => this.#listen(tls, shared), DRAIN_MS);
-    });
   }
 
   get port(): number | undefined {
-    return this.#listeners?.port;
+    return this.#listeners[0]?.port;
   }
 
   counts(): RedisCounts {
@@ -101,23 +105,24 @@ export class RedisListener {
   /** Stops accepting commands, and resolves when those in progress have been answered. */
   async drain(): Promise<void> {
     this.#unix?.stop();
-    await this.#listeners?.stop();
+    await Promise.all(this.#listeners.map((each) => each.stop()));
     for (const connection of this.#connections) connection.quit();
     await poll(this.#server.clock, () => !this.#connections.values().some(({ busy }) => busy), {});
   }
 
   close(): void {
     this.#unix?.stop(true);
-    void this.#listeners?.stop(true);
+    for (const each of this.#listeners) void each.stop(true);
   }
 
   #handlers(tls: ServerTls | undefined, path?: string): SocketHandler<Data> {
     const { counts, madeGarbage } = this.#server;
+    const isDenied = (socket: Socket<Data>) => this.#isDenied(socket, path);
     return {
       open: (opened) => this.#accept(opened, tls === undefined, path),
       handshake(opened, succeeded, error) {
         if (!succeeded || (tls?.requestCert && error)) opened.terminate();
-        else if (opened.data === undefined) opened.end(FULL);
+        else if (opened.data === undefined) opened.end(isDenied(opened) ? DENIED : FULL);
         else if (opened.data.client.admitted) opened.timeout(0);
       },
       data({ data: connection }, bytes) {
@@ -139,15 +144,41 @@ export class RedisListener {
     return listenWithMode(path, this.#options.redisSocketMode, () => Bun.listen(options));
   }
 
-  #listen(tls: ServerTls | undefined, reusePort: boolean): TCPSocketListener<Data> {
-    const { host: hostname, port, listen = Bun.listen } = this.#options;
-    const socket = this.#handlers(tls);
+  #open(place: RedisPlace): void {
+    const { certificates } = this.#options;
     try {
-      const options = { allowHalfOpen: true, reusePort, exclusive: !reusePort };
-      return listen({ hostname, port, socket, ...options, ...(tls && { tls }) });
+      const listeners = new Listeners(this.#listen(place, place.tls && certificates.server, false));
+      this.#listeners.push(listeners);
+      if (place.tls === undefined) return;
+      certificates.onRenewal((tls) => {
+        listeners.replace((shared) => this.#listen(place, tls, shared), DRAIN_MS);
+      });
     } catch (error) {
-      throw new PortError({ host: hostname, port, setting: "REDIS_PORT" }, error);
+      const { code } = (error as PortError).cause as NodeJS.ErrnoException;
+      if (!place.isOptional || code === "EADDRINUSE" || code === "EACCES") throw error;
     }
+  }
+
+  #listen(place: RedisPlace, tls: ServerTls | undefined, reusePort: boolean) {
+    const { listen = Bun.listen, dropIn } = this.#options;
+    const { host: hostname, port } = place;
+    const socket = this.#handlers(tls);
+    // In Redis, an IPv6 address never includes IPv4, which has a listener of its own.
+    const ipv6Only = dropIn !== undefined;
+    const options = { allowHalfOpen: true, reusePort, exclusive: !reusePort, ipv6Only };
+    const versions = place.tls === "1.3" && { secureOptions: constants.SSL_OP_NO_TLSv1_2 };
+    try {
+      const secure = tls && { tls: { ...tls, ...versions } };
+      return listen<Data>({ hostname, port, socket, ...options, ...secure });
+    } catch (error) {
+      const setting = dropIn && tls ? "tls-port" : "REDIS_PORT";
+      throw new PortError({ host: hostname, port, setting }, error);
+    }
+  }
+
+  #isDenied(socket: Socket<Data>, socketPath: string | undefined): boolean {
+    if (!this.#server.dropIn?.isProtected || socketPath !== undefined) return false;
+    return !isLoopbackHost(socket.remoteAddress ?? "");
   }
 
   #accept(socket: Socket<Data>, isPlain: boolean, socketPath: string | undefined): void {
@@ -157,10 +188,11 @@ export class RedisListener {
     socket.timeout(Math.ceil(this.#options.idleTimeoutMs / 1_000));
     const handle = "fd" in socket ? Number(socket.fd) : -1;
     const isReserved = handle >= FIRST_RESERVED;
-    if (clients.size >= maxConnections || isReserved) {
+    const isDenied = this.#isDenied(socket, socketPath);
+    if (clients.size >= maxConnections || isReserved || isDenied) {
       counts.refused += 1;
       // With TLS, the error follows the handshake, for which a client could take very long.
-      if (isPlain) socket.end(FULL);
+      if (isPlain) socket.end(isDenied ? DENIED : FULL);
       else if (isReserved) socket.terminate();
       return;
     }
@@ -182,4 +214,5 @@ export class RedisListener {
   }
 }
 
+const DENIED = `-DENIED ${PROTECTED_MODE}\r\n`;
 const FULL = "-ERR max number of clients reached\r\n";

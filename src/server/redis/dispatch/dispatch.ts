@@ -5,7 +5,7 @@
 
 import { isTouchesTooMuch } from "#core/contracts/requests/transaction.ts";
 import { enqueue, QUEUED } from "../commands/clients/multi.ts";
-import { commandOf } from "../commands/table/table.ts";
+import { commandFor, commandOf } from "../commands/table/table.ts";
 import { callOf, type Part, planOfCall, replyTo } from "../commands/toolkit/plans.ts";
 import { errorReply } from "../resp/errors.ts";
 import { type Args, type Parser, ProtocolError } from "../resp/parser.ts";
@@ -40,7 +40,7 @@ export function dispatch(
   client.started = false;
   try {
     if (args instanceof Error) throw args;
-    command = commandOf(args);
+    command = commandFor(args, client);
     client.command = command;
     admit(command, args, client);
     if (client.queue !== undefined && enqueue(client, command, args)) return QUEUED;

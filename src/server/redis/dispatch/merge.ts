@@ -4,7 +4,7 @@
  */
 
 import { partOfTransaction } from "../commands/clients/multi.ts";
-import { commandOf } from "../commands/table/table.ts";
+import { commandFor } from "../commands/table/table.ts";
 import { type Part, planOf } from "../commands/toolkit/plans.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import type { Client, NamedCommand, NodeCommand, Plan, Queue } from "../session/client.ts";
@@ -39,7 +39,7 @@ export function merge(
 function takePart(pipeline: Pipeline, client: Client, following: Parser): Part | undefined {
   const args = pipeline.take();
   if (args === undefined) return undefined;
-  const command = commandOf(args);
+  const command = commandFor(args, client);
   admit(command, args, client);
   if (command.kind === "node") {
     if (command.typed === "MULTI") return takeTransaction(pipeline, client, following);
@@ -57,7 +57,7 @@ function takeTransaction(pipeline: Pipeline, client: Client, following: Parser):
   if (!ALLOWS.mergedMulti(client)) return undefined;
   const commands: Queue["commands"] = [];
   for (let args = pipeline.take(); args !== undefined; args = pipeline.take()) {
-    const command = commandOf(args);
+    const command = commandFor(args, client);
     admit(command, args, client);
     if (command.typed === "EXEC") {
       const isAlone = pipeline.operations.length === 0 && following.peek() === undefined;

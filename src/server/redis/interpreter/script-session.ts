@@ -94,7 +94,7 @@ export class ScriptSession implements InScript, ScriptHost {
 
   permits(args: string[]): boolean | undefined {
     const { token } = this;
-    const command = findCommand(args);
+    const command = this.#find(args);
     if (command === "unknown") return undefined;
     if (token === undefined) return true;
     if (command === "arity") return false;
@@ -153,8 +153,12 @@ export class ScriptSession implements InScript, ScriptHost {
     work.checkMemory();
   }
 
+  #find(args: Args): ReturnType<typeof findCommand> {
+    return this.server.isDisabled?.(args) ? "unknown" : findCommand(args);
+  }
+
   #admit(args: Args): NamedCommand {
-    const command = findCommand(args);
+    const command = this.#find(args);
     if (command === "unknown") fail("Unknown Redis command called from script");
     if (command === "arity") {
       fail("Wrong number of args calling Redis command from script");

@@ -269,6 +269,8 @@ export class Client implements Session {
       terminate: () => peer.terminate(),
     });
     this.keyspace = new Keyspace(server, this);
+    const anonymous = server.access?.tokens?.anonymous;
+    if (anonymous !== undefined) this.useToken(anonymous);
   }
 
   get address(): string {

@@ -7,10 +7,12 @@ import type { ReadStalls } from "#core/contracts/api/status.ts";
 import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import type { KvService, WriteMeter } from "#core/contracts/interfaces/service.ts";
 import type { SlowLog } from "#core/contracts/requests/slow-log.ts";
+import type { DropIn } from "../../config/settings.ts";
 import type { Access } from "../../security/access.ts";
 import type { Libraries } from "../functions/libraries.ts";
 import type { Channels } from "../pubsub/channels.ts";
 import type { Notifier } from "../pubsub/notifier.ts";
+import type { Args } from "../resp/parser.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import type { Discovery } from "../sentinel/discovery.ts";
 import type { Tracking } from "../tracking/tracking.ts";
@@ -37,6 +39,10 @@ export interface LeaderCommandParts {
   /** The executable's version. */
   readonly version: string;
   readonly port: number;
+  /** Set under `kvnode redis-server`. */
+  readonly dropIn: DropIn | undefined;
+  /** Undefined unless DISABLED_COMMANDS is set. */
+  readonly isDisabled: ((args: Args) => boolean) | undefined;
   readonly maxValueBytes: number;
   readonly maxConnections: number;
   readonly budgets: Budgets;

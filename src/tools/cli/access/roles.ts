@@ -14,7 +14,16 @@ export const COMMAND_RULES: readonly CommandRule[] = [
   {
     needs: "nothing",
     withPrefix: true,
-    commands: ["serve", "cluster", "grade", "health", "token", "certificates", "completion"],
+    commands: [
+      "serve",
+      "redis-server",
+      "cluster",
+      "grade",
+      "health",
+      "token",
+      "certificates",
+      "completion",
+    ],
   },
   { needs: "read", withPrefix: true, commands: ["get", "list", "usage", "watch", "export"] },
   { needs: "read", withPrefix: false, commands: ["status", "check", "backup"] },

@@ -158,14 +158,14 @@ async function hello([, version, ...options]: Args, client: Client): Promise<Rep
       : toInteger(version, "ERR Protocol version is not an integer or out of range");
   if (protocol !== 2 && protocol !== 3)
     throw new ReplyError("NOPROTO unsupported protocol version");
-  let [password, name]: (string | undefined)[] = [];
+  let [user, password, name]: (string | undefined)[] = [];
   for (let option = options.shift(); option !== undefined; option = options.shift()) {
-    if (/^auth$/i.test(option) && options.length >= 2) [, password] = options.splice(0, 2);
+    if (/^auth$/i.test(option) && options.length >= 2) [user, password] = options.splice(0, 2);
     else if (/^setname$/i.test(option) && options.length >= 1)
       name = toLabel("name", options.shift());
     else fail(`Syntax error in HELLO option '${option}'`);
   }
-  if (password !== undefined) await logIn(client, password);
+  if (password !== undefined) await logIn(client, password, user);
   if (!client.admitted) {
     throw new ReplyError(
       "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO " +
@@ -188,23 +188,25 @@ async function hello([, version, ...options]: Args, client: Client): Promise<Rep
 
 async function auth(args: Args, client: Client): Promise<Reply> {
   if (args.length > 3) throw syntaxError();
-  if (args.length === 2 && client.server.access?.tokens === undefined) {
+  const tokens = client.server.access?.tokens;
+  if (args.length === 2 && (tokens === undefined || tokens.anonymous !== undefined)) {
     fail(
       "AUTH <password> called without any password configured for the default user. Are you " +
         "sure your configuration is correct?",
     );
   }
-  await logIn(client, args.at(-1) ?? "");
+  await logIn(client, args.at(-1) ?? "", args.length === 3 ? args[1] : undefined);
   return OK;
 }
 
-/** The password is a token. The user name is ignored. */
-async function logIn(client: Client, password: string): Promise<void> {
-  const { access } = client.server;
-  if (access?.tokens === undefined) return;
-  const token = access.tokens.find(password);
+/** The password is a token. The user name counts only under `kvnode redis-server`. */
+async function logIn(client: Client, password: string, user = "default"): Promise<void> {
+  const { access, dropIn } = client.server;
+  if (access?.tokens === undefined && (dropIn === undefined || user === "default")) return;
+  const token = access?.tokens?.find(password, user);
   if (token !== undefined) return client.useToken(token);
-  await access.authFailures.refuse(client.ip, "AUTH was called with an unknown token.");
+  const what = dropIn === undefined ? "an unknown token" : "a wrong user name or password";
+  await access?.authFailures.refuse(client.ip, `AUTH was called with ${what}.`);
   throw new ReplyError("WRONGPASS invalid username-password pair or user is disabled.");
 }
 
@@ -217,7 +219,7 @@ function reset(_: Args, client: Client): Reply {
   client.discard();
   client.subscriber?.clear();
   client.stopTracking();
-  client.useToken(undefined);
+  client.useToken(client.server.access?.tokens?.anonymous);
   client.server.monitors.delete(client);
   client.muted = 0;
   client.protocol = 2;

@@ -1,5 +1,6 @@
 /** CONFIG. Only `notify-keyspace-events` can change, and every partition stores its own copy. */
 
+import { readRedisBytes } from "#base/bytes.ts";
 import { KvError } from "#base/errors.ts";
 import { compileGlob } from "#base/glob.ts";
 import { EVENT_FLAGS, parseEventFlags } from "#core/contracts/requests/event-flags.ts";
@@ -15,9 +16,11 @@ import { bulk, fail, map, OK, type Reply } from "../../resp/reply.ts";
 import type { Client, Session } from "../../session/client.ts";
 import { auditOf } from "../keys/flush.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
-import { policyOf, resetStatistics } from "./info.ts";
+import { policyOf, reportedBytes, resetStatistics } from "./info.ts";
 
 const NOTIFY = "notify-keyspace-events";
+const SIZES = ["maxmemory", "proto-max-bulk-len"];
+const PATHS = /^(dir|unixsocket|.*(file|name))$/;
 /** This partition is written last and answers reads, so an incomplete change never looks done. */
 const FIRST = 0;
 
@@ -58,7 +61,7 @@ function settingsOf({ server, database }: Client): Record<string, string | numbe
     appendfsync: "always",
     databases: DATABASES,
     timeout: 0,
-    maxmemory: memory?.limitBytes ?? 0,
+    maxmemory: reportedBytes(memory?.limitBytes ?? 0, server),
     "maxmemory-policy": policyOf(memory, database),
     maxclients: server.maxConnections,
     "proto-max-bulk-len": server.maxValueBytes,
@@ -67,7 +70,17 @@ function settingsOf({ server, database }: Client): Record<string, string | numbe
     [NOTIFY]: server.notifier.localFlags,
     "slowlog-log-slower-than": Math.round(server.slowLog.thresholdMs * 1_000),
     "slowlog-max-len": SLOW_REQUESTS_KEPT,
+    ...server.dropIn?.parameters,
   };
+}
+
+/** Whether Redis would read `value` as the current one. */
+function isCurrent(name: string, value: string, current: string | number | undefined): boolean {
+  if (current === undefined) return false;
+  if (SIZES.includes(name)) return readRedisBytes(value) === current;
+  if (PATHS.test(name)) return value.replace(/(?<=.)\/$/, "") === current;
+  const words = value.toLowerCase().trim().split(/\s+/);
+  return words.map((word) => word.replace(/^0+(?=\d+$)/, "")).join(" ") === String(current);
 }
 
 async function get(args: Args, client: Client): Promise<Reply> {
@@ -91,7 +104,7 @@ function set(args: Args, client: Client): Reply | Promise<Reply> {
     if (wanted.has(name)) {
       fail(`CONFIG SET failed (possibly related to argument '${args[at]}') - duplicate parameter`);
     }
-    if (name !== NOTIFY && settings.get(name)?.toString() !== value.toLowerCase()) {
+    if (name !== NOTIFY && !isCurrent(name, value, settings.get(name))) {
       fail(`CONFIG SET changes only ${NOTIFY}; use flags for other settings.`);
     }
     wanted.set(name, value);

@@ -103,7 +103,7 @@ function sectionsOf({ server, token, database }: Session): Readonly<Record<strin
       tracking_clients: tracking.trackers.size,
       pubsub_clients: [...clients.values()].filter((one) => one.subscriber?.count).length,
     },
-    Memory: memory(status, database),
+    Memory: memory(status, server, database),
     Persistence: {
       ...ofHandshakes.Persistence,
       // In Redis too, a replica that loads a snapshot this way still serves its old data.
@@ -174,22 +174,27 @@ export function resetStatistics(_: Args, { server }: Session): Reply {
 }
 
 /** As in Redis, `used_memory` is the figure that is compared with `maxmemory`. */
-function memory(node: NodeStatus, database: number): Fields {
+function memory(node: NodeStatus, server: Session["server"], database: number): Fields {
   const { memory: status, tombstones = 0, tombstoneBytes = 0 } = node;
   const resident = residentBytes();
   const used = status?.usedBytes ?? resident;
   const peak = Math.max(used, resident, 1_024 * process.resourceUsage().maxRSS);
   return {
-    ...withHuman("used_memory", used),
+    ...withHuman("used_memory", reportedBytes(used, server)),
     ...withHuman("used_memory_rss", resident),
     ...withHuman("used_memory_peak", peak),
     ...withHuman("total_system_memory", os.totalmem()),
-    ...withHuman("maxmemory", status?.limitBytes ?? 0),
+    ...withHuman("maxmemory", reportedBytes(status?.limitBytes ?? 0, server)),
     maxmemory_policy: policyOf(status, database),
     mem_fragmentation_ratio: (resident / used).toFixed(2),
     kvnode_tombstones: tombstones,
     kvnode_tombstone_bytes: tombstoneBytes,
   };
+}
+
+/** Under `kvnode redis-server`, `maxmemory` and its use count only the data. */
+export function reportedBytes(processBytes: number, { dropIn }: Session["server"]): number {
+  return dropIn?.dataBytesOf(processBytes) ?? processBytes;
 }
 
 function withHuman(name: string, bytes: number): Fields {

@@ -4,7 +4,7 @@ import { invariant } from "#base/invariant.ts";
 import { wrongArity } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, fail, type Reply, ReplyError } from "../../resp/reply.ts";
-import type { Command, Commands, NamedCommand } from "../../session/client.ts";
+import type { Command, Commands, NamedCommand, Session } from "../../session/client.ts";
 import { atNode } from "../toolkit/shapes.ts";
 import { CATALOG } from "./catalog.ts";
 import { commandsAbout, type Parent } from "./command.ts";
@@ -64,6 +64,12 @@ export function commandOf(args: Args): NamedCommand {
   const command = AS_WRITTEN.get(args[0] ?? "") ?? BY_NAME.get(nameOf(args));
   if (command !== undefined && fitsArity(command, args)) return command;
   throw wrongArity(nameOf(args));
+}
+
+/** Like `commandOf`, for what a client has sent. */
+export function commandFor(args: Args, { server }: Session): NamedCommand {
+  if (server.isDisabled?.(args)) throw new ReplyError(unknown(args[0] ?? "", args.slice(1)));
+  return commandOf(args);
 }
 
 /** Like `commandOf`, but returns what is wrong instead of throwing. */

@@ -1,0 +1,82 @@
+/** Runs `kvnode redis-server`: reads the configuration, and serves until it is stopped. */
+
+import { writeSync } from "node:fs";
+import { resolve } from "node:path";
+import { attempt } from "#base/attempt.ts";
+import { CommandError } from "#base/exit-code.ts";
+import { writeLine } from "#base/logging/log-output.ts";
+import { SettingError } from "../config/setting.ts";
+import { serveGroupNode } from "../serving/group-node.ts";
+import { startLog } from "../serving/log.ts";
+import { type RedisConfig, readConfig } from "./config/read.ts";
+import { parseArguments } from "./config/syntax.ts";
+import { type Translation, translate } from "./config/translate.ts";
+import { inOwnTerms, readVariables } from "./config/variables.ts";
+import {
+  IN_BACKGROUND,
+  notifySystemd,
+  openLogFile,
+  runInBackground,
+  STARTED,
+  writePidFile,
+} from "./daemon.ts";
+
+const DAEMON_PID_FILE = "/var/run/redis.pid";
+/** Test libraries and scripts wait for these words in the log of Redis. */
+const READY = "* Ready to accept connections";
+const OPEN = "This node is open to anyone who can reach it: set requirepass, or bind 127.0.0.1.";
+
+/** `self` is the command line that starts this command again, without its arguments. */
+export async function runRedisServer(args: readonly string[], self: readonly string[]) {
+  const { env } = process;
+  const { own } = readVariables(env);
+  const reword = (text: string) => inOwnTerms(text, own);
+  const parsed = parseArguments(args);
+  const input = parsed.readsInput ? Buffer.from(await Bun.stdin.arrayBuffer()) : undefined;
+  const config = readConfig(parsed, input);
+  const { daemonize, logfile, dir } = config.values;
+  let logFile: ((line: string) => void) | undefined;
+  try {
+    const translation = translate(config, env, Boolean(process.stdout.isTTY));
+    if (logfile) logFile = openLogFile(resolve(dir, logfile));
+    if (daemonize && !env[IN_BACKGROUND] && systemdSocket(config) === undefined) {
+      return await runInBackground([...self, ...args], input);
+    }
+    await serve(config, translation, { write: logFile ?? writeLine, reword });
+  } catch (error) {
+    if (error instanceof SettingError || error instanceof CommandError) {
+      error.message = reword(error.message);
+      logFile?.(`kvnode: ${error.message}`);
+    }
+    throw error;
+  }
+}
+
+async function serve(
+  config: RedisConfig,
+  translation: Translation,
+  output: Parameters<typeof startLog>[1],
+): Promise<void> {
+  const { settings, described, isOpen } = translation;
+  const logger = startLog(translation, output);
+  if (isOpen) logger.warn("access.open", { reason: OPEN });
+  if (settings.warmUpMs) {
+    const { warmUp } = await import("../serving/warm-up/warm-up.ts");
+    if (!(await warmUp(settings, logger))) return;
+  }
+  const onStarted = () => {
+    const { dir, daemonize, pidfile = daemonize ? DAEMON_PID_FILE : "" } = config.values;
+    // Not earlier, or a second start would replace the file of the node that has the port.
+    if (pidfile) writePidFile(resolve(dir, pidfile), logger);
+    logger.info("redis.ready", { reason: READY });
+    if (process.env[IN_BACKGROUND]) attempt(() => writeSync(2, STARTED));
+    const socket = systemdSocket(config);
+    if (socket !== undefined) notifySystemd(socket);
+  };
+  await serveGroupNode({ configured: settings, described, logger, onStarted });
+}
+
+function systemdSocket({ values: { supervised } }: RedisConfig): string | undefined {
+  const isWanted = supervised === "systemd" || supervised === "auto";
+  return (isWanted && process.env.NOTIFY_SOCKET) || undefined;
+}

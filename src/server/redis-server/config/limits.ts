@@ -1,0 +1,49 @@
+/** The settings that follow from Redis's limits on memory, sizes and time. */
+
+import { formatBytes, roundBytes } from "#base/bytes.ts";
+import { REDIS_POLICIES } from "#base/eviction.ts";
+import { dataLimitOf, limitFor } from "#core/replication/resources/memory.ts";
+import { type AvailableMemory, DEFAULT_PERCENT, defaultOf } from "../../config/max-memory.ts";
+import { type Parsed, SCRIPT_MS_MAX, VALUE_BYTES_MAX } from "../../config/table.ts";
+import type { Values } from "./read.ts";
+
+const MIB = 1024 ** 2;
+/** Redis's default. It only starts to reply BUSY then, so a lower one must not stop a script. */
+export const SCRIPT_MS = 5_000;
+/** No request takes this long, so the slow log stays empty. */
+const NEVER_SLOW_MS = 3_600_000;
+
+/** Adds a sentence to `notes` for each value that can't be kept exactly. */
+export function limitsOf(values: Values, available: AvailableMemory, notes: string[]): Parsed {
+  const { maxmemory, maxclients, "maxmemory-policy": policy } = values;
+  const { "proto-max-bulk-len": valueBytes, "slowlog-log-slower-than": slowUs } = values;
+  const scriptMs = values["busy-reply-threshold"];
+  const limits: Parsed = {};
+  if (maxmemory) limits.MAX_MEMORY = memoryFor(maxmemory, available, notes);
+  if (maxclients !== undefined) limits.MAX_CONNECTIONS = maxclients;
+  if (slowUs !== undefined) limits.SLOWLOG_THRESHOLD = slowUs < 0 ? NEVER_SLOW_MS : slowUs / 1_000;
+  if (scriptMs !== undefined) {
+    limits.SCRIPT_TIMEOUT = Math.min(SCRIPT_MS_MAX, Math.max(SCRIPT_MS, scriptMs || SCRIPT_MS_MAX));
+  }
+  if (valueBytes) limits.MAX_VALUE_BYTES = Math.min(valueBytes, VALUE_BYTES_MAX);
+  if (valueBytes && valueBytes > VALUE_BYTES_MAX) {
+    notes.push(`proto-max-bulk-len is lowered to the maximum, ${formatBytes(VALUE_BYTES_MAX)}.`);
+  }
+  if (policy !== undefined) limits.EVICTION = policy.nearest;
+  if (policy !== undefined && REDIS_POLICIES[policy.nearest] !== policy.name) {
+    notes.push(`${policy.name} becomes the nearest policy, ${REDIS_POLICIES[policy.nearest]}.`);
+  }
+  return limits;
+}
+
+function memoryFor(dataBytes: number, available: AvailableMemory, notes: string[]): number {
+  const wanted = limitFor(dataBytes);
+  const allowed = defaultOf(available).bytes;
+  if (wanted <= allowed) return wanted;
+  const needed = Math.ceil(wanted / MIB) * MIB * (100 / DEFAULT_PERCENT);
+  notes.push(
+    `maxmemory is lowered to ${roundBytes(dataLimitOf(allowed))}, because ${available.source} is ` +
+      `${roundBytes(available.bytes)}: provide ${roundBytes(needed)} to keep it.`,
+  );
+  return allowed;
+}

@@ -1,0 +1,149 @@
+/** Reads the configuration from a file, standard input and the options, in that order. */
+
+import { globSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { resolve } from "node:path";
+import { attempt } from "#base/attempt.ts";
+import { NotAllowed, SettingError } from "../../config/setting.ts";
+import { ALIASES, HARMLESS, HARMLESS_LISTS, HONORED, UNSAFE } from "./directives.ts";
+import { type Arguments, type Line, linesOfFile, quotePath } from "./syntax.ts";
+import { BYTES } from "./values.ts";
+
+type Honored = typeof HONORED;
+
+/** The values of the directives that were given. */
+export type Values = { [Name in keyof Honored]?: ReturnType<Honored[Name]> };
+
+export interface RedisConfig {
+  /** `dir` is absolute, and the other paths are relative to it. */
+  readonly values: Values & { dir: string };
+  readonly users: Line[];
+  readonly disabledCommands: string[];
+  readonly ignored: Set<string>;
+}
+
+/** A word after one of these may be the rest of a password, so no error repeats it. */
+const SECRET = /^(requirepass|user|rename-command|\w+auth|.*-pass)$/;
+
+/** Throws SettingError. `input` is what standard input holds, if the arguments ask for it. */
+export function readConfig(args: Arguments, input?: Buffer, directory = "."): RedisConfig {
+  const reader = new Reader(resolve(directory));
+  if (args.file !== undefined) reader.addFile(resolve(directory, args.file));
+  if (input !== undefined) reader.add(linesOfFile(input, "standard input"));
+  reader.add(args.options);
+  return reader.finish();
+}
+
+export function readLines(path: string): Line[] {
+  let content: Buffer;
+  try {
+    content = readFileSync(path);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    // Docker creates a directory if the source of a mount is missing.
+    const advice = code === "EISDIR" ? "it is a directory, so check the mount" : "check its path";
+    throw new SettingError(
+      `${quotePath(path)} can't be read (${code}): ${advice} and its permissions.`,
+    );
+  }
+  return linesOfFile(content, path);
+}
+
+/** Turns what `parse` refuses into a sentence that says where it is. */
+export function parseAt<T>(name: string, place: string, parse: () => T): T {
+  try {
+    return parse();
+  } catch (error) {
+    if (!(error instanceof NotAllowed)) throw error;
+    throw new SettingError(`${name} in ${place} is not allowed: ${error.message}.`);
+  }
+}
+
+class Reader {
+  readonly #config: RedisConfig;
+  /** The files that are being read, to find a loop. */
+  readonly #open = new Set<string>();
+  readonly #unsafe = new Map<string, string>();
+  #previous = "";
+
+  constructor(dir: string) {
+    this.#config = { values: { dir }, users: [], disabledCommands: [], ignored: new Set() };
+  }
+
+  addFile(path: string): void {
+    // A pipe, as in `<(…)`, has no real path.
+    const real = attempt(() => realpathSync(path)) ?? path;
+    if (this.#open.has(real)) throw new NotAllowed(`${path} includes itself, so remove this line`);
+    this.#open.add(real);
+    this.add(readLines(path));
+    this.#open.delete(real);
+  }
+
+  add(lines: readonly Line[]): void {
+    for (const line of lines) {
+      const written = line.words[0]?.toLowerCase() ?? "";
+      const name = ALIASES.get(written) ?? written;
+      parseAt(written, line.place, () => this.#apply(name, line));
+      this.#previous = name;
+    }
+  }
+
+  finish(): RedisConfig {
+    const [refusal] = this.#unsafe.values();
+    if (refusal !== undefined) throw new SettingError(refusal);
+    return this.#config;
+  }
+
+  #apply(name: string, line: Line): void {
+    const values = line.words.slice(1);
+    const unsafe = Object.hasOwn(UNSAFE, name) ? UNSAFE[name] : undefined;
+    if (Object.hasOwn(HONORED, name)) {
+      this.#honor({ [name]: HONORED[name as keyof Honored](values) }, line);
+    } else if (unsafe && !(values.length > 0 && unsafe.unless?.test(values.join(" ")))) {
+      this.#unsafe.set(name, `${name} in ${line.place} is not supported: ${unsafe.advice}.`);
+    } else if (unsafe || HARMLESS.has(name)) {
+      if (!unsafe && !HARMLESS_LISTS.has(name)) BYTES(values);
+      // Otherwise a missing value would hide the next option, which may be a password.
+      if (values[0]?.startsWith("--") && !SECRET.test(name))
+        throw new NotAllowed("give it a value");
+      this.#unsafe.delete(name);
+      this.#config.ignored.add(name);
+    } else {
+      throw this.#unknown(name, line.place);
+    }
+  }
+
+  #honor(given: Values, line: Line): void {
+    const { values, users, disabledCommands } = this.#config;
+    const { include, dir, save, user, "rename-command": disabled } = given;
+    if (include !== undefined) this.#include(include);
+    else if (dir !== undefined) values.dir = existingDirectory(dir, values.dir);
+    else if (save?.length) values.save = [...(values.save ?? []), ...save];
+    else if (user !== undefined) users.push(line);
+    else if (disabled !== undefined) disabledCommands.push(disabled);
+    else Object.assign(values, given);
+  }
+
+  /** As in Redis, it is relative to the `dir` so far, and a pattern may match nothing. */
+  #include(pattern: string): void {
+    const cwd = this.#config.values.dir;
+    const names = /[*?[]/.test(pattern) ? globSync(pattern, { cwd }).sort() : [pattern];
+    for (const name of names) this.addFile(resolve(cwd, name));
+  }
+
+  #unknown(name: string, place: string): SettingError {
+    const [, word = "", rest] = /^([a-z][a-z_.-]{0,60}(?==|$))?(=)?/.exec(name) ?? [];
+    const isShown = word !== "" && !SECRET.test(this.#previous);
+    const advice = rest
+      ? "separate the name and its value with a space"
+      : "correct or remove it (kvnode's own settings are variables such as KVNODE_PORT)";
+    return new SettingError(
+      `The directive ${isShown ? `${word} ` : ""}in ${place} is unknown: ${advice}.`,
+    );
+  }
+}
+
+function existingDirectory(path: string, from: string): string {
+  const whole = resolve(from, path);
+  if (path !== "" && attempt(() => statSync(whole).isDirectory())) return whole;
+  throw new NotAllowed(`there is no directory ${quotePath(path)}, so create it first`);
+}

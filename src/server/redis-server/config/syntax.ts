@@ -1,0 +1,103 @@
+/**
+ * The syntax of Redis's configuration: lines, quoted words and arguments. A word is a string of
+ * bytes, because a password may hold any. No error quotes a line, which may have a password.
+ */
+
+import { quoteGiven, SettingError } from "../../config/setting.ts";
+
+export interface Line {
+  readonly words: readonly string[];
+  /** Such as `line 7 of /etc/redis.conf`. */
+  readonly place: string;
+}
+
+/** A bare start, and then at most one quoted part, which ends the word. */
+const WORD = /([^ \t\r\n"']*)(?:"((?:\\.|[^"\\])*)"|'((?:\\'|[^'])*)')?(?:[ \t\r\n]+|$)/sy;
+const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
+const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
+
+export function toBytes(text: string): string {
+  return Buffer.from(text).toString("latin1");
+}
+
+export function toText(bytes: string): string {
+  return Buffer.from(bytes, "latin1").toString();
+}
+
+/** Quotes a path for an error. Wrong quoting in a Compose file can add further options to it. */
+export function quotePath(path: string): string {
+  return quoteGiven(path.replace(/(?<=\s)-*(requirepass|user|\w+auth|-).*/is, "…"));
+}
+
+export function splitWords(line: string, place: string): string[] {
+  const words: string[] = [];
+  const text = line.replace(/^[ \t\r\n]+/, "");
+  for (WORD.lastIndex = 0; WORD.lastIndex < text.length; ) {
+    const [, bare, double = "", single = ""] = WORD.exec(text) ?? [];
+    if (bare === undefined) {
+      throw new SettingError(
+        `The quotes in ${place} are unbalanced: put the whole value in double quotes, and a ` +
+          "backslash before each one inside it.",
+      );
+    }
+    words.push(bare + withoutEscapes(double) + single.replaceAll("\\'", "'"));
+  }
+  return words;
+}
+
+function withoutEscapes(text: string): string {
+  return text.replace(/\\(?:x([\da-fA-F]{2})|(.))/gs, (_, hex, letter) =>
+    hex ? String.fromCharCode(Number.parseInt(hex, 16)) : (ESCAPES[letter] ?? letter),
+  );
+}
+
+/** Leaves out comments and empty lines. */
+export function linesOfFile(content: Buffer, name: string): Line[] {
+  if (content.includes(0)) {
+    throw new SettingError(`${name} is not a text file in UTF-8: save it in that encoding.`);
+  }
+  return content
+    .toString("latin1")
+    .split(/\r*\n|\r/)
+    .flatMap((written, at) => {
+      // Files that were concatenated have a byte order mark in the middle.
+      const line = written.replace(BYTE_ORDER_MARK, "");
+      if (/^[ \t]*(#|$)/.test(line)) return [];
+      const place = `line ${at + 1} of ${name}`;
+      return { words: splitWords(line, place), place };
+    });
+}
+
+export interface Arguments {
+  readonly file: string | undefined;
+  readonly readsInput: boolean;
+  readonly options: readonly Line[];
+}
+
+/** Reads `[FILE] [--name value…]… [-]`. The `-` may also come first. */
+export function parseArguments(args: readonly string[]): Arguments {
+  const file = args[0]?.startsWith("-") ? undefined : args[0];
+  const options: { words: string[]; place: string }[] = [];
+  let readsInput = false;
+  for (const [at, arg] of args.entries()) {
+    if (at === 0 && file !== undefined) continue;
+    const place = `argument ${at + 1}`;
+    const words = options.at(-1)?.words;
+    // Only `--save` may lack a value, so a password may begin with dashes.
+    const isValue = words?.length === 1 && !/^(save|sentinel)$/i.test(words[0] ?? "");
+    if (arg.includes("\ufffd")) {
+      throw new SettingError(`Argument ${at + 1} is not UTF-8: put it in a configuration file.`);
+    }
+    if (arg === "-" && !isValue && (at === 0 || at === args.length - 1)) readsInput = true;
+    else if (arg.startsWith("--") && !isValue) {
+      options.push({ words: splitWords(toBytes(arg.slice(2)), place), place });
+    } else if (words !== undefined) words.push(toBytes(arg));
+    else {
+      throw new SettingError(
+        `Argument ${at + 1} is not an option: name one configuration file first, and then ` +
+          "options such as --port 6379.",
+      );
+    }
+  }
+  return { file, readsInput, options };
+}

@@ -1,0 +1,97 @@
+/** The kinds of values that directives have. Each parser throws NotAllowed, without the value. */
+
+import { readRedisBytes } from "#base/bytes.ts";
+import { refuseComment } from "../../config/paths.ts";
+import { NotAllowed, parseChoice } from "../../config/setting.ts";
+import type { SaveRule } from "../file-settings.ts";
+import { toText } from "./syntax.ts";
+
+export type Parse<T> = (values: readonly string[]) => T;
+
+export function one<T>(parse: (value: string) => T): Parse<T> {
+  return ([value, ...others]) => {
+    if (value === undefined) throw new NotAllowed('give it a value, or "" for none');
+    if (others.length === 0) return parse(value);
+    throw new NotAllowed(
+      others[0]?.startsWith("#")
+        ? "move the comment to a line of its own"
+        : value.startsWith("--")
+          ? 'its value is missing, so it took the next option; give it one, or "" for none'
+          : "it takes one value, so quote a value that contains spaces",
+    );
+  };
+}
+
+/** A list may also be given as one quoted value. */
+export function listOf(values: readonly string[]): string[] {
+  return values.flatMap((value) => value.split(/[ \t]+/)).filter((word) => word !== "");
+}
+
+export function choice<const T extends string>(...words: T[]): Parse<T> {
+  return one(parseChoice(words));
+}
+
+export const BYTES = one(String);
+export const TEXT = one(toText);
+export const YES_OR_NO = one((value) => parseChoice(["yes", "no"])(value) === "yes");
+
+export const SIZE = one((value) => {
+  const bytes = readRedisBytes(value);
+  if (bytes !== undefined) return bytes;
+  throw new NotAllowed("expected a whole number with an optional unit, such as 256mb");
+});
+
+export function integer(least: number, most = Number.MAX_SAFE_INTEGER): Parse<number> {
+  return one((value) => {
+    const number = /^-?\d+$/.test(value) ? Number(value) : Number.NaN;
+    if (number >= least && number <= most) return number;
+    throw new NotAllowed(`expected a whole number from ${least} to ${most}`);
+  });
+}
+
+export const MODE = one((value) => {
+  if (/^0*[0-7]{1,3}$/.test(value)) return Number.parseInt(value, 8);
+  throw new NotAllowed("expected octal digits, as for chmod, such as 770");
+});
+
+/** A file that may be created. It is empty for none. */
+export const NEW_PATH = one((value) => {
+  if (value.includes("\0") || /^--|\s--\w/.test(value)) throw new NotAllowed("expected a path");
+  return refuseComment(toText(value));
+});
+
+export const FILE_NAME: Parse<string> = (values) => {
+  const name = NEW_PATH(values);
+  if (!/[\\/]|^\.{0,2}$/.test(name)) return name;
+  throw new NotAllowed("expected a name without a directory, which belongs in dir");
+};
+
+export function parseSaveRules(values: readonly string[]): SaveRule[] {
+  const numbers = listOf(values).filter((word) => word !== '""');
+  const rules: SaveRule[] = [];
+  for (let at = 0; at < numbers.length; at += 2) {
+    if (!/^0*[1-9]\d* \d+$/.test(`${numbers[at]} ${numbers[at + 1]}`)) {
+      throw new NotAllowed('expected pairs of seconds and changes, such as 60 1, or "" for none');
+    }
+    rules.push({ seconds: Number(numbers[at]), changes: Number(numbers[at + 1]) });
+  }
+  return rules;
+}
+
+export interface BindAddress {
+  readonly host: string;
+  /** It is skipped if the machine lacks it. */
+  readonly isOptional: boolean;
+}
+
+export function parseBind(values: readonly string[]): BindAddress[] {
+  if (values.length === 0) throw new NotAllowed('give it an address, or "" for none');
+  return listOf(values).map((word) => {
+    const name = word.replace(/^-/, "");
+    if (!/^(\*|::\*|[\w:][\w.:%-]*)$/.test(name)) {
+      throw new NotAllowed("expected only addresses, such as 127.0.0.1 -::1, or * for all");
+    }
+    const host = name === "*" ? "0.0.0.0" : name === "::*" ? "::" : name;
+    return { host, isOptional: name !== word };
+  });
+}

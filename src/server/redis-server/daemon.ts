@@ -1,0 +1,75 @@
+/** What service managers expect of Redis: `daemonize`, `pidfile`, `logfile` and `supervised`. */
+
+import { dlopen } from "bun:ffi";
+import { spawn } from "node:child_process";
+import { appendFileSync, rmSync, writeFileSync } from "node:fs";
+import { attempt, succeeds } from "#base/attempt.ts";
+import { CommandEnd, EXIT, UsageError } from "#base/exit-code.ts";
+import type { Logger } from "#base/logging/log.ts";
+
+/** Internal variable. It marks the process that runs in the background. */
+export const IN_BACKGROUND = "KVNODE_IN_BACKGROUND";
+/** That process writes this to its standard error once it serves clients. */
+export const STARTED = "\0";
+
+/** Unlike Redis, this waits for the start, so that a script gets its errors and its exit code. */
+export function runInBackground([program = "", ...args]: readonly string[], input?: Buffer) {
+  const child = spawn(program, args, {
+    argv0: "kvnode",
+    detached: true,
+    stdio: ["pipe", "ignore", "pipe"],
+    env: { ...process.env, [IN_BACKGROUND]: "1" },
+  });
+  child.stdin.on("error", () => {}).end(input);
+  return new Promise<void>((resolve, reject) => {
+    child.on("error", reject).on("close", (code) => reject(new CommandEnd(code ?? EXIT.fault)));
+    child.stderr.on("data", (bytes: Buffer) => {
+      if (!bytes.includes(STARTED)) return void process.stderr.write(bytes);
+      child.stderr.destroy();
+      child.unref();
+      resolve();
+    });
+  });
+}
+
+/** Each line opens the file again, so that it can be rotated without a signal. */
+export function openLogFile(path: string): (line: string) => void {
+  try {
+    appendFileSync(path, "");
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    throw new UsageError(
+      `The logfile ${path} can't be written (${code}): check its directory and permissions, or ` +
+        'set logfile to "".',
+    );
+  }
+  return (line) => attempt(() => appendFileSync(path, `${line}\n`));
+}
+
+/** As in Redis, the node runs without the file if it can't be written. */
+export function writePidFile(path: string, logger: Logger): void {
+  if (succeeds(() => writeFileSync(path, `${process.pid}\n`))) {
+    process.on("exit", () => attempt(() => rmSync(path)));
+    return;
+  }
+  const reason = `The pidfile ${path} can't be written: check its directory and permissions.`;
+  logger.warn("settings.ignored", { reason });
+}
+
+const AF_UNIX = 1;
+const SOCK_DGRAM = 2;
+
+/** See sd_notify(3). The runtime has no Unix datagram sockets, so this calls the C library. */
+export function notifySystemd(socketPath: string): void {
+  const { socket, sendto, close } = dlopen("libc.so.6", {
+    socket: { args: ["i32", "i32", "i32"], returns: "i32" },
+    sendto: { args: ["i32", "ptr", "usize", "i32", "ptr", "u32"], returns: "i64" },
+    close: { args: ["i32"], returns: "i32" },
+  }).symbols;
+  const name = Buffer.from(socketPath.replace(/^@/, "\0"));
+  const address = Buffer.concat([Buffer.from(Uint16Array.of(AF_UNIX).buffer), name]);
+  const message = Buffer.from("READY=1\n");
+  const handle = socket(AF_UNIX, SOCK_DGRAM, 0);
+  sendto(handle, message, message.length, 0, address, address.length);
+  close(handle);
+}

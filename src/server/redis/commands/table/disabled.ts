@@ -1,0 +1,27 @@
+/**
+ * DISABLED_COMMANDS. It applies where a client or a script names a command. A leader still runs
+ * what a follower has admitted, because the node's own calls use the same path.
+ */
+
+import { UsageError } from "#base/exit-code.ts";
+import type { Args } from "../../resp/parser.ts";
+import { adviceFor } from "./refusals.ts";
+import { COMMANDS, PARENTS } from "./table.ts";
+
+/** Returns undefined for no names. A misspelled one would leave its command enabled, so it throws. */
+export function disabling(names: readonly string[]): ((args: Args) => boolean) | undefined {
+  for (const name of names) {
+    if (Object.hasOwn(COMMANDS, name) || PARENTS.has(name) || adviceFor(name)) continue;
+    throw new UsageError(
+      `DISABLED_COMMANDS names ${JSON.stringify(name.slice(0, 40))}, which is not a command: ` +
+        "correct or remove it.",
+    );
+  }
+  if (names.length === 0) return undefined;
+  const disabled = new Set(names);
+  return ([first = "", second = ""]) => {
+    const name = first.toLowerCase();
+    if (disabled.has(name)) return true;
+    return PARENTS.has(name) && disabled.has(`${name}|${second.toLowerCase()}`);
+  };
+}

@@ -1,0 +1,27 @@
+/** The log of a server process. */
+
+import { type CountingLogger, countingLogger } from "#base/logging/log.ts";
+import { createLogger, writeLine } from "#base/logging/log-output.ts";
+import { withHttps } from "#base/loopback.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import { isSettingOfDetail, type ReadSettings } from "../config/read-settings.ts";
+
+interface Output {
+  write?(line: string): void;
+  /** Changes the `reason` of each event. */
+  reword?(reason: string): string;
+}
+
+/** Creates the log, and writes the warnings about the settings to it. */
+export function startLog(read: ReadSettings, output: Output = {}): CountingLogger {
+  const { settings, ignored, misleading } = read;
+  const { write = writeLine, reword } = output;
+  const hasTls = settings.security.tls.TLS_CERT !== undefined;
+  const options = { ...settings, isDetail: isSettingOfDetail, reword };
+  const lines = createLogger(options, (line) => write(hasTls ? withHttps(line) : line));
+  const logger = countingLogger(lines, systemClock);
+  process.on("exit", logger.flush);
+  for (const reason of ignored) logger.warn("settings.ignored", { reason });
+  if (misleading !== undefined) logger.warn("address.misleading", { reason: misleading });
+  return logger;
+}
