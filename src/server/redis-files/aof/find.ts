@@ -41,14 +41,14 @@ function manifestIn(directory: string): string {
   if (names.length === 1) return names[0] as string;
   throw new RedisFileError(
     names.length === 0
-      ? "has no manifest; name Redis's appendonlydir, or a single RDB or append-only file."
-      : `has ${names.length} manifests; name the one to read.`,
+      ? "has no manifest; name Redis's appendonlydir, or a single RDB or append-only file"
+      : `has ${names.length} manifests; name the one to read`,
   );
 }
 
 function listedIn(path: string): AppendOnlyFiles {
   if (statSync(path).size > MANIFEST_BYTES_MAX) {
-    throw new RedisFileError("is too large for a manifest; restore it from a backup.");
+    throw new RedisFileError("is too large for a manifest; restore it from a backup");
   }
   const entries = parseManifest(readFileSync(path));
   const paths = ["base", "incremental"].flatMap((wanted) =>
@@ -57,6 +57,6 @@ function listedIn(path: string): AppendOnlyFiles {
   const missing = paths.find((each) => !existsSync(each));
   if (missing === undefined) return { paths, manifest: { path, entries } };
   throw new RedisFileError(
-    `lists ${basename(missing)}, which is missing; copy the whole directory while Redis is stopped.`,
+    `lists ${basename(missing)}, which is missing; copy the whole directory while Redis is stopped`,
   );
 }

@@ -18,16 +18,18 @@ export class RdbInput extends Cursor {
   readonly stringBytesMax: number;
   /** Why kvnode can't hold the current key. Reading goes on, to find where the next one starts. */
   refusal: string | undefined;
-  readonly #fd: number;
+  /** An open file, or all of the bytes. */
+  readonly #source: number | Buffer;
   readonly #size: number;
-  #window = Buffer.allocUnsafe(WINDOW_BYTES);
+  #window = NOTHING;
   /** Covers the bytes before `origin`. */
   #crc = 0n;
 
-  constructor(fd: number, start: number, stringBytesMax: number) {
-    super(NOTHING, start);
-    this.#fd = fd;
-    this.#size = fstatSync(fd).size;
+  constructor(source: number | Buffer, start: number, stringBytesMax: number) {
+    const isFile = typeof source === "number";
+    super(isFile ? NOTHING : source.subarray(start), start);
+    this.#source = source;
+    this.#size = isFile ? fstatSync(source).size : source.length;
     this.stringBytesMax = stringBytesMax;
   }
 
@@ -46,7 +48,7 @@ export class RdbInput extends Cursor {
 
   /** A second reader of the same file. */
   fork(start: number): RdbInput {
-    return new RdbInput(this.#fd, start, this.stringBytesMax);
+    return new RdbInput(this.#source, start, this.stringBytesMax);
   }
 
   /** Above 2 ** 53, it is rounded. */
@@ -138,9 +140,11 @@ export class RdbInput extends Cursor {
     // The window grows only for one large string.
     const size = Math.max(bytes, WINDOW_BYTES);
     if (this.#window.length !== size) this.#window = Buffer.allocUnsafe(size);
+    // Bytes in memory are all in the buffer, so only a file gets here.
+    const fd = this.#source as number;
     let filled = 0;
     while (filled < bytes) {
-      const read = readSync(this.#fd, this.#window, filled, size - filled, this.origin + filled);
+      const read = readSync(fd, this.#window, filled, size - filled, this.origin + filled);
       if (read === 0) this.#expect(bytes, filled);
       filled += read;
     }

@@ -1,0 +1,126 @@
+/** Parses the commands of an append-only file: arrays of bulk strings, and annotations. */
+import { readSync } from "node:fs";
+import { RedisFileError } from "../records.ts";
+
+const WINDOW_BYTES = 64 * 1024;
+/** Redis's default limit for one argument. Here it is for a whole command. */
+const COMMAND_BYTES_MAX = 512 * 1024 * 1024;
+/** The memory of an argument besides its bytes. */
+const ARGUMENT_BYTES = 32;
+const HEADER_BYTES_MAX = 24;
+const ANNOTATION_BYTES_MAX = 1_024;
+
+export const REPAIR_ADVICE =
+  "restore it from a backup, or drop the rest with `redis-check-aof --fix` on a copy";
+
+/** The bytes of an open file from `start` up to `end`. */
+export interface Section {
+  readonly fd: number;
+  readonly start: number;
+  readonly end: number;
+}
+
+export class CommandReader {
+  /** Where the latest command starts. After the last, it is below the end if the next is torn. */
+  offset: number;
+  readonly #section: Section;
+  /** A byte string with the file's bytes from `#windowStart` on. */
+  #window = "";
+  #windowStart: number;
+  #at = 0;
+
+  constructor(section: Section) {
+    this.#section = section;
+    this.offset = section.start;
+    this.#windowStart = section.start;
+  }
+
+  /** Returns undefined if no whole command is left. The arguments are views of a larger string. */
+  next(): string[] | undefined {
+    while (this.#fill(1) && this.#window[this.#at] === "#") this.#skipAnnotation();
+    this.offset = this.#windowStart + this.#at;
+    const count = this.#header("*");
+    if (count === undefined) return undefined;
+    if (count === 0) throw this.#damaged();
+    const args: string[] = [];
+    let bytes = this.#checkSize(ARGUMENT_BYTES * count);
+    while (args.length < count) {
+      const length = this.#header("$");
+      if (length === undefined) return undefined;
+      bytes = this.#checkSize(bytes + length);
+      if (length > WINDOW_BYTES && !this.#holdsLong(length)) return undefined;
+      if (!this.#fill(length + 2)) return undefined;
+      const end = this.#at + length;
+      if (!this.#window.startsWith("\r\n", end)) throw this.#damaged();
+      args.push(this.#window.slice(this.#at, end));
+      this.#at = end + 2;
+    }
+    return args;
+  }
+
+  /** Reads a line such as `$5`. Returns undefined if the file ends within it. */
+  #header(mark: string): number | undefined {
+    this.#fill(HEADER_BYTES_MAX);
+    const window = this.#window;
+    const start = this.#at;
+    if (start === window.length) return undefined;
+    if (window[start] !== mark) throw this.#damaged();
+    let number = 0;
+    let at = start + 1;
+    for (; at < start + HEADER_BYTES_MAX - 2; at++) {
+      const digit = window.charCodeAt(at) - 0x30;
+      if (!(digit >= 0 && digit <= 9)) break;
+      number = 10 * number + digit;
+    }
+    this.#at = at + 2;
+    if (at > start + 1 && window.startsWith("\r\n", at)) return number;
+    if (this.#at > window.length && "\r".startsWith(window.slice(at))) return undefined;
+    throw this.#damaged();
+  }
+
+  #skipAnnotation(): void {
+    this.offset = this.#windowStart + this.#at;
+    this.#fill(ANNOTATION_BYTES_MAX);
+    const end = this.#window.indexOf("\n", this.#at) + 1 || this.#window.length;
+    if (end - this.#at >= ANNOTATION_BYTES_MAX) throw this.#damaged();
+    this.#at = end;
+  }
+
+  /** Looks at the end of an argument first, so that a wrong length takes no memory. */
+  #holdsLong(length: number): boolean {
+    const after = this.#read(this.#windowStart + this.#at + length, 2);
+    if (after.length === 2 && after !== "\r\n") throw this.#damaged();
+    return after.length === 2;
+  }
+
+  /** Gets this many further bytes into the window. Returns false if the file has fewer. */
+  #fill(length: number): boolean {
+    if (this.#at + length <= this.#window.length) return true;
+    this.#windowStart += this.#at;
+    this.#at = 0;
+    this.#window = this.#read(this.#windowStart, Math.max(length + HEADER_BYTES_MAX, WINDOW_BYTES));
+    return length <= this.#window.length;
+  }
+
+  #read(position: number, length: number): string {
+    const { fd, end } = this.#section;
+    const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, end - position)));
+    for (let done = 0; done < bytes.length; ) {
+      const read = readSync(fd, bytes, done, bytes.length - done, position + done);
+      if (read === 0) throw new RedisFileError("shrank while it was read; stop Redis first");
+      done += read;
+    }
+    return bytes.toString("latin1");
+  }
+
+  #checkSize(bytes: number): number {
+    if (bytes <= COMMAND_BYTES_MAX) return bytes;
+    throw this.#damaged("a command claims to have over 512 MiB");
+  }
+
+  #damaged(problem = "there is no valid command"): RedisFileError {
+    return new RedisFileError(
+      `is damaged at offset ${this.offset}, where ${problem}; ${REPAIR_ADVICE}`,
+    );
+  }
+}

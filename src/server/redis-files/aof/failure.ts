@@ -1,0 +1,37 @@
+/** Why a command could not be replayed, in words that never quote its arguments. */
+import { KvError } from "#base/errors.ts";
+import type { Args } from "../../redis/resp/parser.ts";
+import { ReplyError } from "../../redis/resp/reply.ts";
+import { RedisFileError } from "../records.ts";
+
+const ADVICE = "let Redis rewrite it with BGREWRITEAOF, or use an RDB file";
+
+/** `file` counts the files in the order in which they are loaded. */
+export interface Place {
+  readonly file: number;
+  readonly offset: number;
+}
+
+export class CommandFailure extends RedisFileError {
+  readonly file: number;
+
+  constructor([name = ""]: Args, { file, offset }: Place, problem: string) {
+    const shown = /^[\w.-]{1,40}$/.test(name) ? `the command ${name.toUpperCase()}` : "a command";
+    super(`has ${shown} at offset ${offset}, which ${problem}; ${ADVICE}`);
+    this.file = file;
+  }
+}
+
+/** Other errors are returned as they are. */
+export function asFailure(error: unknown, args: Args, place: Place): unknown {
+  let problem: string;
+  if (error instanceof ReplyError) {
+    const code = /^[A-Z]+/.exec(error.message)?.[0];
+    problem = `kvnode refuses (${code}), perhaps because it lacks one of its options`;
+  } else if (error instanceof KvError) {
+    problem = `exceeds a limit of kvnode (${error.message.replace(/(, so |;|\.$).*/s, "")})`;
+  } else if (error instanceof RedisFileError && !(error instanceof CommandFailure)) {
+    problem = `has a payload that ${error.message.replace(/(;|\.$).*/s, "")}`;
+  } else return error;
+  return new CommandFailure(args, place, problem);
+}

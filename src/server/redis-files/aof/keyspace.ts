@@ -1,0 +1,204 @@
+/**
+ * The keys of a replay, within bounded memory. Each is either in the scratch replica, or in the
+ * spill, as its records and the commands that have been deferred since; see DESIGN.md.
+ */
+import { checkWritable } from "#core/contracts/requests/keys.ts";
+import { ALL_DATABASES } from "#core/entries/keys/databases.ts";
+import { findCommand } from "../../redis/commands/table/table.ts";
+import { toKey } from "../../redis/commands/toolkit/arguments.ts";
+import { keysOf, keysUsedBy } from "../../redis/commands/toolkit/plans.ts";
+import type { Args } from "../../redis/resp/parser.ts";
+import { OK, type Reply, ReplyError } from "../../redis/resp/reply.ts";
+import type { Session } from "../../redis/session/client.ts";
+import { Counts, errorCodeOf } from "../../redis/session/counts.ts";
+import type { RedisRecord, UnsupportedRecord } from "../records.ts";
+import { asFailure, CommandFailure, type Place } from "./failure.ts";
+import { KeyFilter } from "./key-filter.ts";
+import { type Call, Scratch, type ValueRecord } from "./scratch.ts";
+import { Spill } from "./spill.ts";
+
+/** Fetching a smaller key for each command costs little more than the command. */
+const LARGE_BYTES = 64 * 1024;
+
+export interface KeyspaceOptions {
+  /** Where a temporary file may be made, if the keys that commands use exceed `memoryBytes`. */
+  readonly temporaryDirectory: string;
+  readonly memoryBytes: number;
+  /** The limit for the values that commands write. */
+  readonly stringBytesMax: number;
+  /** The time of consumers, and the start of relative TTLs. */
+  readonly nowMs: number;
+}
+
+export interface Command extends Place {
+  readonly db: number;
+  readonly args: Args;
+}
+
+export class Keyspace {
+  readonly #options: KeyspaceOptions;
+  readonly #sessions: readonly Session[];
+  #scratch: Scratch;
+  #spill: Spill<ValueRecord | Command> | undefined;
+  readonly #deferred = new KeyFilter();
+  readonly #unsupported = new Map<string, UnsupportedRecord>();
+  /** The large keys that were fetched, with the memory that each has added to `#bytesMax`. */
+  readonly #fetched = new Map<string, number>();
+  #bytesMax: number;
+
+  constructor(options: KeyspaceOptions) {
+    this.#options = options;
+    this.#scratch = new Scratch(options.nowMs);
+    this.#bytesMax = options.memoryBytes;
+    // Commands on keys use no other part of a node.
+    const server = { maxValueBytes: options.stringBytesMax, counts: new Counts() };
+    const session = { protocol: 2, token: undefined, server: server as Session["server"] } as const;
+    this.#sessions = ALL_DATABASES.map((database) => ({ ...session, database }));
+  }
+
+  /** The key must be absent, or have only the earlier parts. */
+  add(record: ValueRecord | UnsupportedRecord): void {
+    const key = storedKeyOf(record);
+    if (record.kind === "unsupported") {
+      this.#unsupported.set(key, record);
+      return;
+    }
+    checkWritable(key);
+    if (this.#spill === undefined || this.#scratch.has(key)) this.#scratch.load(record);
+    else this.#spill.add(key, record);
+    if (record.kind === "string" || record.isLast) this.#keepBound();
+  }
+
+  /** Only a script gets the true reply, which may be an error. Otherwise that is thrown. */
+  run(command: Command, isInScript = false): Reply {
+    const call = this.#callOf(command);
+    const keys = keysIn(call);
+    if (this.#unsupported.size > 0) this.#dropUnsupported(keys, command);
+    const [key = ""] = keys;
+    if (this.#spill && keys.length === 1 && !isInScript && !this.#scratch.has(key)) {
+      this.#spill.add(key, command);
+      this.#deferred.add(key);
+      return OK;
+    }
+    this.#fetch(keys);
+    const reply = this.#scratch.run(call, this.#fetch);
+    this.#keepBound();
+    return isInScript ? reply : checked(reply);
+  }
+
+  flush(db: number): void {
+    this.#scratch.flush(db);
+    this.#spill?.flush(db);
+    for (const [key, record] of this.#unsupported) {
+      if (record.db === db) this.#unsupported.delete(key);
+    }
+  }
+
+  *records(): Generator<Exclude<RedisRecord, { kind: "library" }>> {
+    yield* this.#unsupported.values();
+    yield* this.#scratch.records();
+    yield* this.spilledRecords();
+  }
+
+  /** Runs the deferred commands, for one key at a time. It changes nothing, so it can be repeated. */
+  *spilledRecords(): Generator<ValueRecord> {
+    const scratch = new Scratch(this.#options.nowMs);
+    let open: string | undefined;
+    for (const { key, item } of this.#spill?.all() ?? []) {
+      if (open !== undefined && open !== key) {
+        yield* scratch.recordsOf(open);
+        scratch.remove(open);
+      }
+      open = this.#deferred.has(key) ? key : undefined;
+      if (open === undefined) yield item as ValueRecord;
+      else this.#apply(item, scratch);
+    }
+    if (open !== undefined) yield* scratch.recordsOf(open);
+  }
+
+  close(): void {
+    this.#spill?.close();
+  }
+
+  #callOf({ args, db, ...place }: Command): Call {
+    const command = findCommand(args);
+    if (command === "arity") throw new CommandFailure(args, place, "has the wrong length");
+    if (command === "unknown") throw new CommandFailure(args, place, "kvnode lacks");
+    if (command.kind !== "plan" && command.kind !== "view") {
+      throw new CommandFailure(args, place, "kvnode can't replay");
+    }
+    return { command, args, session: this.#sessions[db] as Session };
+  }
+
+  /** Any other command would depend on the value that is missing. */
+  #dropUnsupported(keys: readonly string[], command: Command): void {
+    for (const key of keys) {
+      const reason = this.#unsupported.get(key)?.reason;
+      if (reason !== undefined && !/^(del|unlink|set)$/i.test(command.args[0] ?? "")) {
+        throw new CommandFailure(command.args, command, `uses what kvnode can't hold (${reason})`);
+      }
+      this.#unsupported.delete(key);
+    }
+  }
+
+  #apply(item: ValueRecord | Command, scratch: Scratch): void {
+    if ("kind" in item) {
+      scratch.load(item);
+      return;
+    }
+    try {
+      checked(scratch.run(this.#callOf(item)));
+    } catch (error) {
+      throw asFailure(error, item.args, item);
+    }
+  }
+
+  /** Moves the keys from the spill into the scratch replica. Returns whether it had any. */
+  readonly #fetch = (keys: Iterable<string>): boolean => {
+    if (this.#spill === undefined) return false;
+    const scratch = this.#scratch;
+    let isFound = false;
+    for (const key of keys) {
+      if (scratch.has(key)) continue;
+      const bytesBefore = scratch.bytes;
+      for (const item of this.#spill.take(key)) {
+        this.#apply(item, scratch);
+        isFound = true;
+      }
+      this.#makeRoom(key, scratch.bytes - bytesBefore);
+    }
+    return isFound;
+  };
+
+  /** A large key that is fetched again gets room to stay, or each LMOVE could copy all of it. */
+  #makeRoom(key: string, bytes: number): void {
+    if (bytes < LARGE_BYTES) return;
+    const before = this.#fetched.get(key);
+    const room = before === undefined ? 0 : Math.max(before, bytes);
+    this.#bytesMax += room - (before ?? 0);
+    this.#fetched.set(key, room);
+  }
+
+  #keepBound(): void {
+    if (this.#scratch.bytes <= this.#bytesMax) return;
+    this.#spill ??= new Spill(this.#options.temporaryDirectory);
+    for (const record of this.#scratch.records()) this.#spill.add(storedKeyOf(record), record);
+    this.#scratch = new Scratch(this.#options.nowMs);
+  }
+}
+
+function storedKeyOf({ db, key }: ValueRecord | UnsupportedRecord): string {
+  return toKey(key, { database: db });
+}
+
+function keysIn({ command, args, session }: Call): readonly string[] {
+  if (command.kind === "view") return keysUsedBy(command, args, session);
+  return keysOf(command, args).map((name) => toKey(name, session));
+}
+
+/** Redis writes only the commands that have succeeded. */
+function checked(reply: Reply): Reply {
+  const code = errorCodeOf(reply);
+  if (code === undefined) return reply;
+  throw new ReplyError(code);
+}

@@ -1,0 +1,156 @@
+/** Replays append-only files, and gives their final state as RedisRecords; see DESIGN.md. */
+import { SQLiteError } from "bun:sqlite";
+import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import type { StopSignal } from "#base/clock.ts";
+import { KvError } from "#base/errors.ts";
+import { ReplyError } from "../../redis/resp/reply.ts";
+import { type RdbOptions, readRdb, verifyRdb } from "../rdb/read.ts";
+import { type Dialect, RedisFileError, type RedisRecord } from "../records.ts";
+import { CommandReader, REPAIR_ADVICE, type Section } from "./commands.ts";
+import { CommandFailure } from "./failure.ts";
+import { type AppendOnlyFiles, inFile } from "./find.ts";
+import type { KeyspaceOptions } from "./keyspace.ts";
+import { Replay } from "./replay.ts";
+
+const MIB = 1024 * 1024;
+/** The event loop gets a turn after this many commands or records. */
+const STEPS_PER_TURN = 4_096;
+
+export interface AppendOnlyOptions extends Partial<KeyspaceOptions> {
+  readonly temporaryDirectory: string;
+  /** Whether a torn last command or an unfinished MULTI is dropped instead of refused. */
+  readonly loadsTruncated: boolean;
+  readonly signal?: StopSignal | undefined;
+}
+
+/** It keeps files open until it is disposed of. */
+export interface AppendOnlyState extends Disposable {
+  /** Undefined unless the first file starts as an RDB file. */
+  readonly dialect: Dialect | undefined;
+  /** How much of the last file was dropped as torn. */
+  readonly droppedBytes: number;
+  /** Yields each key once, with the databases in any order. It may be called again. */
+  records(): Generator<RedisRecord>;
+}
+
+/** Resolves once everything is verified. Throws RedisFileError, and errors of the file system. */
+export async function readAppendOnly(
+  files: AppendOnlyFiles,
+  options: AppendOnlyOptions,
+): Promise<AppendOnlyState> {
+  const reading = new Reading(files, options);
+  try {
+    let steps = 0;
+    for (const _ of reading.steps()) {
+      if (++steps % STEPS_PER_TURN > 0) continue;
+      await new Promise((resolve) => setImmediate(resolve));
+      options.signal?.throwIfAborted();
+    }
+    return reading;
+  } catch (error) {
+    reading[Symbol.dispose]();
+    throw reading.explain(error);
+  }
+}
+
+class Reading implements AppendOnlyState {
+  dialect: Dialect | undefined;
+  droppedBytes = 0;
+  readonly #files: AppendOnlyFiles;
+  readonly #options: AppendOnlyOptions & KeyspaceOptions;
+  readonly #replay: Replay;
+  readonly #fds: number[] = [];
+  /** The file that is being read. */
+  #file = 0;
+
+  constructor(files: AppendOnlyFiles, options: AppendOnlyOptions) {
+    this.#files = files;
+    const defaults = { memoryBytes: 32 * MIB, stringBytesMax: 64 * MIB, nowMs: Date.now() };
+    this.#options = { ...defaults, ...options };
+    this.#replay = new Replay(this.#options);
+  }
+
+  *steps(): Generator<unknown> {
+    const replay = this.#replay;
+    // A Redis that is running may remove a file, or append to it.
+    for (const path of this.#files.paths) this.#fds.push(openSync(path, "r"));
+    const sections: Section[] = [];
+    for (const [file, fd] of this.#fds.entries()) {
+      this.#file = file;
+      const rdb = file === 0 && isRdb(fd) ? verifyRdb(fd, this.#rdbOptions) : undefined;
+      this.dialect ??= rdb?.dialect;
+      sections.push(yield* this.#scan({ fd, start: rdb?.end ?? 0, end: fstatSync(fd).size }));
+    }
+    this.#file = 0;
+    for (const record of replay.hasCommands ? this.#base() : []) yield replay.offer(record);
+    for (const [file, section] of sections.entries()) {
+      this.#file = file;
+      const reader = new CommandReader(section);
+      for (let args = reader.next(); args !== undefined; args = reader.next()) {
+        yield replay.run(args, { file, offset: reader.offset });
+      }
+    }
+    yield* replay.keyspace.spilledRecords();
+  }
+
+  records(): Generator<RedisRecord> {
+    return this.#replay.records(this.#base());
+  }
+
+  explain(error: unknown): unknown {
+    if (error instanceof SQLiteError) {
+      const needs = `needs a temporary file in ${this.#options.temporaryDirectory}`;
+      return new RedisFileError(`${needs}, which failed (${error.message}); make room there`);
+    }
+    // Only the records of the base file fail outside a command.
+    const isRefusal = error instanceof KvError || error instanceof ReplyError;
+    const cause = isRefusal ? new RedisFileError(`can't be loaded: ${error.message}`) : error;
+    const { paths, manifest } = this.#files;
+    const path = paths[error instanceof CommandFailure ? error.file : this.#file];
+    return manifest && path ? inFile(path, cause) : cause;
+  }
+
+  [Symbol.dispose](): void {
+    for (const fd of this.#fds.splice(0)) closeSync(fd);
+    this.#replay.keyspace.close();
+  }
+
+  get #rdbOptions(): RdbOptions {
+    return { stringBytesMax: this.#options.stringBytesMax, isPreamble: true };
+  }
+
+  #base(): Iterable<RedisRecord> {
+    return this.dialect === undefined ? [] : readRdb(this.#fds[0] as number, this.#rdbOptions);
+  }
+
+  /** Checks the format, and returns the part with whole commands and transactions. */
+  *#scan(section: Section): Generator<undefined, Section> {
+    const reader = new CommandReader(section);
+    let multiOffset: number | undefined;
+    for (let args = reader.next(); args !== undefined; args = reader.next()) {
+      const name = args.length === 1 ? args[0]?.toUpperCase() : "";
+      if (name === "MULTI") multiOffset ??= reader.offset;
+      else if (name === "EXEC") multiOffset = undefined;
+      else if (this.dialect !== undefined) this.#replay.announce(args);
+      yield;
+    }
+    const end = multiOffset ?? reader.offset;
+    if (end === section.end) return section;
+    const isLast = this.#file === this.#fds.length - 1;
+    if (!isLast || !this.#options.loadsTruncated) {
+      const what = multiOffset === undefined ? "command" : "transaction";
+      const advice = isLast
+        ? REPAIR_ADVICE
+        : "later files build on it, so restore it from a backup";
+      throw new RedisFileError(`ends within the ${what} at offset ${end}; ${advice}`);
+    }
+    this.droppedBytes = section.end - end;
+    return { ...section, end };
+  }
+}
+
+function isRdb(fd: number): boolean {
+  const start = Buffer.alloc(6);
+  readSync(fd, start, 0, start.length, 0);
+  return /^(REDIS|VALKEY)/.test(start.toString("latin1"));
+}

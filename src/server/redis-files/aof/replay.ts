@@ -1,0 +1,223 @@
+/** Runs what Redis propagates. Commands on keys go to kvnode's own; the others are handled here. */
+import { refusal } from "#base/errors.ts";
+import { ALL_DATABASES, DATABASES } from "#core/entries/keys/databases.ts";
+import { keyArguments } from "../../redis/commands/table/command.ts";
+import { findCommand } from "../../redis/commands/table/table.ts";
+import { toCount } from "../../redis/commands/toolkit/arguments.ts";
+import { libraryNameOf } from "../../redis/functions/library.ts";
+import { syntaxError } from "../../redis/resp/errors.ts";
+import { type Args, copyOf } from "../../redis/resp/parser.ts";
+import { OK, type Reply, toBytes } from "../../redis/resp/reply.ts";
+import { readDump } from "../rdb/read-dump.ts";
+import type { RedisRecord } from "../records.ts";
+import { asFailure, CommandFailure, type Place } from "./failure.ts";
+import { KeyFilter } from "./key-filter.ts";
+import { Keyspace, type KeyspaceOptions } from "./keyspace.ts";
+import { ReplayedScripts } from "./scripts.ts";
+
+export class Replay {
+  readonly keyspace: Keyspace;
+  /** Whether any command has been announced. */
+  hasCommands = false;
+  readonly #options: KeyspaceOptions;
+  /** Records and the keyspace have the base file's databases. These are their numbers now. */
+  readonly #numbers = [...ALL_DATABASES];
+  readonly #flushed = new Set<number>();
+  readonly #scripts = new ReplayedScripts();
+  /** Their sources by name. Whoever gets the records compiles them. */
+  readonly #libraries = new Map<string, string>();
+  /** The keys that commands use, in any database. */
+  readonly #used = new KeyFilter();
+  #selected = 0;
+  #place: Place = { file: -1, offset: 0 };
+  #isInScript = false;
+
+  constructor(options: KeyspaceOptions) {
+    this.#options = options;
+    this.keyspace = new Keyspace(options);
+  }
+
+  /** Notes which keys of the base file a command will need. */
+  announce(args: Args): void {
+    this.hasCommands = true;
+    const command = findCommand(args);
+    // RESTORE is not in the table.
+    if (typeof command === "string") this.#used.add(args[1] ?? "");
+    else if (command.kind === "script" || findsKeys(command.typed, args)) this.#used.addAll();
+    else for (const key of keyArguments(command, args)) this.#used.add(key);
+  }
+
+  /** Takes a record of the base file, if the commands may need it. */
+  offer(record: RedisRecord): void {
+    if (this.#needs(record)) this.#add(record);
+  }
+
+  run(args: Args, place: Place): void {
+    if (place.file !== this.#place.file) this.#selected = 0;
+    this.#place = place;
+    try {
+      this.#run(args);
+    } catch (error) {
+      throw asFailure(error, args, place);
+    }
+  }
+
+  /** The final state, given the records of the base file again. */
+  *records(base: Iterable<RedisRecord>): Generator<RedisRecord> {
+    for (const source of this.#libraries.values()) yield { kind: "library", source };
+    for (const record of base) {
+      if (this.#needs(record)) continue;
+      if (record.kind === "library" || record.key === undefined) yield record;
+      else if (!this.#flushed.has(record.db)) yield this.#renumbered(record);
+    }
+    for (const record of this.keyspace.records()) yield this.#renumbered(record);
+  }
+
+  #renumbered<Record extends { readonly db: number }>(record: Record): Record {
+    const db = this.#numbers[record.db] ?? record.db;
+    return db === record.db ? record : { ...record, db };
+  }
+
+  /** The database that has the keys of this one, because SWAPDB moves none. */
+  #storedIn(db: number): number {
+    if (db < DATABASES) return this.#numbers.indexOf(db);
+    throw refusal("too_large", `it has only databases 0 to ${DATABASES - 1}`);
+  }
+
+  #needs(record: RedisRecord): boolean {
+    if (!this.hasCommands || record.kind === "library") return this.hasCommands;
+    return record.key !== undefined && record.db < DATABASES && this.#used.has(record.key);
+  }
+
+  #add(record: RedisRecord): void {
+    if (record.kind === "library") this.#libraries.set(libraryNameOf(record.source), record.source);
+    else this.keyspace.add(record);
+  }
+
+  #run(args: Args): Reply {
+    const name = args[0]?.toUpperCase();
+    switch (name) {
+      // An unfinished transaction has been cut off before.
+      case "MULTI":
+      case "EXEC":
+        return OK;
+      // Redis caches the count of a HyperLogLog, which is a write.
+      case "PFCOUNT":
+        return this.#isInScript ? this.#onKeys(args) : OK;
+      case "PUBLISH":
+        return ":0\r\n";
+      case "SELECT":
+        this.#selected = toCount(args[1]);
+        return OK;
+      case "SWAPDB":
+        return this.#swap(toCount(args[1]), toCount(args[2]));
+      case "FLUSHDB":
+        return this.#flush([this.#storedIn(this.#selected)]);
+      case "FLUSHALL":
+        return this.#flush(ALL_DATABASES);
+      case "MOVE":
+      case "COPY":
+        return this.#onKeys(this.#withStoredDatabase(args, name));
+      case "XADD":
+      case "XTRIM":
+        return this.#onKeys(withExactTrim(args));
+      case "RESTORE":
+      case "RESTORE-ASKING":
+        return this.#restore(args);
+      case "FUNCTION":
+        return this.#changeLibraries(args);
+      case "SCRIPT":
+        if (/^load$/i.test(args[1] ?? "")) this.#scripts.add(args[2] ?? "");
+        return OK;
+      case "EVAL":
+      case "EVALSHA":
+        return this.#evaluate(args);
+      default:
+        return this.#onKeys(args);
+    }
+  }
+
+  #onKeys(args: Args): Reply {
+    const { file, offset } = this.#place;
+    const db = this.#storedIn(this.#selected);
+    return this.keyspace.run({ file, offset, db, args }, this.#isInScript);
+  }
+
+  #swap(one: number, other: number): Reply {
+    const [first, second] = [this.#storedIn(one), this.#storedIn(other)];
+    this.#numbers[first] = other;
+    this.#numbers[second] = one;
+    return OK;
+  }
+
+  #flush(databases: readonly number[]): Reply {
+    for (const db of databases) {
+      this.#flushed.add(db);
+      this.keyspace.flush(db);
+    }
+    return OK;
+  }
+
+  #withStoredDatabase(args: Args, name: string): Args {
+    const isDatabase = (at: number) =>
+      name === "MOVE" ? at === 2 : at > 3 && /^db$/i.test(args[at - 1] ?? "");
+    return args.map((arg, at) => (isDatabase(at) ? `${this.#storedIn(toCount(arg))}` : arg));
+  }
+
+  #restore([, key = "", ttl, payload = "", ...options]: Args): Reply {
+    const isAbsolute = options.some((option) => /^absttl$/i.test(option));
+    const ttlMs = toCount(ttl);
+    const expiresAtMs = ttlMs === 0 ? undefined : ttlMs + (isAbsolute ? 0 : this.#options.nowMs);
+    const { stringBytesMax } = this.#options;
+    this.#onKeys(["DEL", key]);
+    const target = { db: this.#storedIn(this.#selected), key, expiresAtMs };
+    for (const record of readDump(payload, stringBytesMax, target)) this.#add(record);
+    return OK;
+  }
+
+  #changeLibraries([, action = "", ...args]: Args): Reply {
+    const [first = "", last = ""] = [args[0], args.at(-1)];
+    const restores = /^restore$/i.test(action);
+    if (/^flush$/i.test(restores ? last : action)) this.#libraries.clear();
+    else if (/^delete$/i.test(action)) this.#libraries.delete(first);
+    else if (/^load$/i.test(action)) this.#add({ kind: "library", source: copyOf(last) });
+    else if (!restores) throw syntaxError();
+    if (restores) for (const record of readDump(first, Infinity)) this.#add(record);
+    return OK;
+  }
+
+  /** A script's SELECT ends with it. */
+  #evaluate(args: Args): Reply {
+    if (this.#isInScript) throw syntaxError();
+    const selected = this.#selected;
+    this.#isInScript = true;
+    const problem = this.#scripts.run(args, (called) => toBytes(this.#run(called)));
+    if (problem !== undefined) throw new CommandFailure(args, this.#place, problem);
+    this.#isInScript = false;
+    this.#selected = selected;
+    return OK;
+  }
+}
+
+function findsKeys(name: string, args: Args): boolean {
+  return name === "SORT" && args.slice(2).some((arg) => arg.includes("*"));
+}
+
+/**
+ * Redis makes an approximate trim exact, but leaves its LIMIT, which it ignores when it loads.
+ * KEEPREF names the default.
+ */
+function withExactTrim(args: Args): Args {
+  const kept = args.slice(0, 2);
+  let at = 2;
+  for (; at < args.length; at++) {
+    const word = args[at]?.toUpperCase();
+    if (word === "LIMIT") at += 1;
+    else if (word === "NOMKSTREAM") kept.push(word);
+    else if (word === "MAXLEN" || word === "MINID") {
+      at += args[at + 1] === "=" || args[at + 1] === "~" ? 2 : 1;
+      kept.push(word, args[at] ?? "");
+    } else if (word !== "KEEPREF") break;
+  }
+  return at === 2 ? args : kept.concat(args.slice(at));
+}

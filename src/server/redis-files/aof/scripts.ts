@@ -1,0 +1,42 @@
+/** Up to version 6, Redis can propagate a script instead of its effects. */
+import { toCount } from "../../redis/commands/toolkit/arguments.ts";
+import { Lua } from "../../redis/lua/lua.ts";
+import { BudgetExceeded, type Script, type ScriptHost } from "../../redis/lua/run.ts";
+import { runningMs } from "../../redis/lua/running-time.ts";
+import type { Args } from "../../redis/resp/parser.ts";
+import { isCompileError, scriptOf } from "../../redis/scripts/cache.ts";
+import { ScriptShelf } from "../../redis/scripts/shelf.ts";
+
+const MIB = 1024 * 1024;
+/** Much more than a client's script gets, because this one has already succeeded. */
+const BUDGET = { memoryBytes: 256 * MIB, timeMs: 60_000 };
+
+export class ReplayedScripts {
+  readonly #lua = new Lua(BUDGET);
+  /** Redis writes an EVALSHA only for one of the last 10,000 scripts that it has written. */
+  readonly #known = new ScriptShelf({ scripts: 20_000, bytes: 64 * MIB });
+
+  add(source: string): Script {
+    const script = scriptOf(source);
+    this.#known.add(script);
+    return script;
+  }
+
+  /**
+   * Runs an EVAL or EVALSHA, and returns the problem, if any. An error reply is none, because Redis
+   * also writes a script that has failed after a write.
+   */
+  run([name = "", text = "", count, ...rest]: Args, call: ScriptHost["call"]): string | undefined {
+    const script = /^eval$/i.test(name) ? this.add(text) : this.#known.get(text.toLowerCase());
+    if (script === undefined) return "names a script that the file lacks";
+    const keys = rest.splice(0, toCount(count));
+    const [deadlineMs, host] = [runningMs() + BUDGET.timeMs, { call, log() {} }];
+    try {
+      const reply = this.#lua.run({ script, keys, args: rest, protocol: 2, deadlineMs, host });
+      return isCompileError(reply) ? "has a script that does not compile" : undefined;
+    } catch (error) {
+      if (error instanceof BudgetExceeded) return `has a script that needs too much ${error.budget}`;
+      throw error;
+    }
+  }
+}

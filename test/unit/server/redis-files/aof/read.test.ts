@@ -1,0 +1,224 @@
+import { describe, expect, test } from "bun:test";
+import { readdirSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import fc from "fast-check";
+import { scriptOf } from "#server/redis/scripts/cache.ts";
+import { formatManifest, parseManifest } from "#server/redis-files/aof/manifest.ts";
+import { RedisFileError } from "#server/redis-files/records.ts";
+import { type Line, times } from "../../../../redis/wire.ts";
+import { forAll } from "../../../../support/runner/for-all.ts";
+import { temporaryDirectories } from "../../../../support/runner/temporary-directory.ts";
+import { cases } from "../../../../support/runner/tier.ts";
+import { fileOf, type Options, replayed, withFiles } from "./replayed.ts";
+
+const newDirectory = temporaryDirectories();
+const NOW_MS = 1_800_000_000_000;
+
+function read(bytes: string, options?: Partial<Options>) {
+  const directory = withFiles(newDirectory(), { aof: bytes });
+  const defaults = { temporaryDirectory: directory, nowMs: NOW_MS };
+  return replayed(join(directory, "aof"), { ...defaults, ...options });
+}
+
+function readDirectory(files: Record<string, string>, options?: Partial<Options>) {
+  const directory = withFiles(newDirectory(), files);
+  return replayed(directory, { temporaryDirectory: directory, ...options });
+}
+
+async function refusalOf(reading: Promise<unknown>): Promise<string> {
+  const error = await reading.catch((thrown) => thrown);
+  expect(error).toBeInstanceOf(RedisFileError);
+  return (error as Error).message;
+}
+
+describe.each([
+  ["in memory", {}],
+  ["with every key in the spill", { memoryBytes: 0 }],
+])("a replay %s", (_, options) => {
+  const keysAfter = async (...lines: Line[]) => (await read(fileOf(...lines), options)).keys;
+
+  test("lets no key or field expire, and keeps their times", async () => {
+    const keys = await keysAfter(
+      ...["SET saved 1 PXAT 5", "INCR saved", "PERSIST saved", "RPUSH old a", "PEXPIREAT old 7"],
+      ...["RPUSH old b", "HSET h a 1 b 1", "HPEXPIREAT h 9 FIELDS 2 a b", "HINCRBY h b 1"],
+      ...["HPERSIST h FIELDS 1 a", "SET relative v EX 5"],
+    );
+    expect(keys).toEqual({
+      "0:saved": ["2"],
+      "0:old": ["=a", "=b", "list until 7"],
+      "0:h": ["a=1", "b=2 until 9", "hash"],
+      "0:relative": [`v until ${NOW_MS + 5_000}`],
+    });
+  });
+
+  test("follows keys through databases", async () => {
+    const keys = await keysAfter(
+      ...["SET gone 1", "FLUSHALL", "SET a 1", "SET b 2", "SWAPDB 0 3", "SET c 3", "MOVE c 3"],
+      ...["SELECT 3", "COPY a db DB 0", "COPY a db", "MOVE b 5", "SELECT 5", "FLUSHDB"],
+    );
+    expect(keys).toEqual({ "3:a": ["1"], "3:c": ["3"], "3:db": ["1"], "0:db": ["1"] });
+  });
+
+  test("gives SORT the keys that it finds while it runs", async () => {
+    const keys = await keysAfter("RPUSH l a b", "MSET wa 2 wb 1", "SORT l BY w* GET w* STORE l");
+    expect(keys["0:l"]).toEqual(["=1", "=2", "list"]);
+  });
+
+  test("runs the scripts of Redis 6, also one that fails after a write", async () => {
+    const source = "redis.call('select', 1) redis.call('set', 'n', redis.call('incr', KEYS[1]))";
+    const keys = await keysAfter(
+      ["SCRIPT", "LOAD", source],
+      ...times(2, () => `EVALSHA ${scriptOf(source).sha} 1 k`),
+      ["EVAL", "redis.call('set', 'a', ARGV[1]) redis.call('lpush', 'a', 1)", "0", "v"],
+    );
+    expect(keys).toEqual({ "1:k": ["2"], "1:n": ["2"], "0:a": ["v"] });
+  });
+
+  test.each([
+    ["JSON.SET k $ secret", /^has the command JSON.SET at offset 27, which kvnode lacks; let/],
+    ["LPUSH a secret", /LPUSH at offset 27, which kvnode refuses \(WRONGTYPE\)/],
+    ["XADD s DELREF 1-1 f secret", /XADD at offset 27, which kvnode refuses \(ERR\)/],
+    ["HSETEX h secret FIELDS 1 a b", /HSETEX at offset 27, which kvnode refuses/],
+    ["SETRANGE b 99999999 secret", /SETRANGE at offset 27, which exceeds a limit.*\d+ bytes/],
+    ["SWAPDB 0 16", /only databases 0 to 15/],
+    ["SET secret", /SET at offset 27, which has the wrong length/],
+    ["CONFIG SET requirepass secret", /CONFIG at offset 27, which kvnode can't replay/],
+    ["RESTORE k 0 secret-payload", /RESTORE at offset 27, which has a payload that has a wrong/],
+    [`EVALSHA ${"0".repeat(40)} 0`, /names a script that the file lacks/],
+    ["EVAL redis.pcall('secret!') 0", /has a command at offset 27, which kvnode lacks/],
+  ])("refuses %s without showing its values", async (line, message) => {
+    const refusal = await refusalOf(keysAfter("SET a 1", line));
+    expect(refusal).toMatch(message);
+    expect(refusal).not.toContain("secret");
+  });
+});
+
+describe("a torn file", () => {
+  const WHOLE = `${fileOf("SET a 1")}#TS:1700000000\r\n`;
+  const LAST = fileOf("MULTI", "SET a 2", "SET b 0123456789", "EXEC");
+
+  test("loses only its last transaction, wherever that is cut off", async () => {
+    for (let length = 1; length < LAST.length; length += 1 + (length % 2)) {
+      const bytes = WHOLE + LAST.slice(0, length);
+      const { keys, droppedBytes } = await read(bytes, { loadsTruncated: true });
+      expect({ keys, droppedBytes }).toEqual({ keys: { "0:a": ["1"] }, droppedBytes: length });
+    }
+  });
+
+  test("is refused unless that is allowed", async () => {
+    const refusal = await refusalOf(read(WHOLE + LAST.slice(0, 30)));
+    expect(refusal).toMatch(/^ends within the transaction at offset 43; .*redis-check-aof/);
+  });
+
+  test("is refused if another file follows", async () => {
+    const manifest = "file a seq 1 type i\nfile b seq 2 type i\n";
+    const files = { "x.manifest": manifest, a: `${WHOLE}*2\r\n`, b: "" };
+    const refusal = await refusalOf(readDirectory(files, { loadsTruncated: true }));
+    expect(refusal).toMatch(/^has a file, a, that ends within the command at offset 43/);
+  });
+});
+
+describe("a damaged file", () => {
+  test.each([
+    "*1\r\n$9000000000\r\n",
+    "*2000000000\r\n",
+    "*0\r\n",
+    "*-1\r\n",
+    "*1\r\n$-1\r\n",
+    "*1\r\n$1\r\nab\r\n",
+    "*1\r\n+OK\r\n",
+    "SET a 1\r\n",
+    "\0\0\0\0",
+    `*${"0".repeat(40)}1\r\n`,
+  ])("is refused at %j, even if it may be torn", async (damage) => {
+    const reading = read(fileOf("SET a 1") + damage, { loadsTruncated: true });
+    expect(await refusalOf(reading)).toStartWith("is damaged at offset 27");
+  });
+
+  test("is refused if a large argument does not end where it claims", async () => {
+    const directory = withFiles(newDirectory(), { aof: "*1\r\n$400000000\r\n" });
+    truncateSync(join(directory, "aof"), 2 ** 29);
+    const reading = replayed(join(directory, "aof"), { temporaryDirectory: directory });
+    expect(await refusalOf(reading)).toStartWith("is damaged at offset 0");
+  });
+
+  test("is read or refused, whatever is changed", async () => {
+    const file = fileOf(
+      ...["SELECT 1", "MULTI", "XADD s MAXLEN = 5 LIMIT 9 1-1 f v", "EXEC", "MOVE s 2"],
+      "SWAPDB 1 2",
+      ...["HSET h f v", "COPY h i DB 3", "FUNCTION DELETE f", "ZADD z 1 a"],
+    );
+    const edit = fc.tuple(fc.nat(file.length), fc.nat(2), fc.constantFrom(..."*$#\r\n-019 \xff"));
+    for (const edits of fc.sample(fc.array(edit, { minLength: 1, maxLength: 2 }), cases(400))) {
+      const bytes = edits.reduce(
+        (text, [at, removed, added]) => text.slice(0, at) + added + text.slice(at + removed),
+        file,
+      );
+      await read(bytes).catch((error) => expect(error, bytes).toBeInstanceOf(RedisFileError));
+    }
+  });
+});
+
+describe("a manifest", () => {
+  test("gives the base first and no history, and each file starts in database 0", async () => {
+    const manifest = [
+      "# a comment",
+      "file old seq 1 type h",
+      "file 'it\\'s' seq 7 type i startoffset 5 endoffset 9",
+      'seq 2 type b file "a\\x20\\"b\\""',
+      "",
+    ].join("\n");
+    const files = { "it's": fileOf("APPEND a 2"), 'a "b"': fileOf("SET a 1", "SELECT 1") };
+    const read = readDirectory({ "x.manifest": manifest, "temp-x.manifest": "", ...files });
+    expect(await read).toEqual({ dialect: undefined, droppedBytes: 0, keys: { "0:a": ["12"] } });
+  });
+
+  test.each([
+    ["", "line 1 is missing"],
+    ["file a seq 1 type b", "line 1 is cut off"],
+    ["file a seq 1 type b\nfile a seq 2 type b\n", "line 2 names a second base"],
+    ["file a seq 2 type i\nfile a seq 2 type i\n", "line 2 is out of order"],
+    ["file ../a seq 1 type b\n", "line 1 does not describe"],
+    ["file a seq 1 type x\n", "line 1 does not describe"],
+    ['file "a seq 1 type b\n', "line 1 does not describe"],
+    ["file a seq 1 type b\nfile b seq 1 type i\n", "lists b, which is missing"],
+  ])("%j is refused", async (manifest, message) => {
+    expect(await refusalOf(readDirectory({ "x.manifest": manifest, a: "" }))).toContain(message);
+  });
+
+  test("keeps any name", () => {
+    const names = fc.string({ unit: "grapheme", minLength: 1, maxLength: 8 });
+    forAll(cases(200), [names.filter((name) => !/[/\\\0]/.test(name))], (name) => {
+      const entries = [{ name, sequence: 3, type: "base" } as const];
+      expect(parseManifest(Buffer.from(formatManifest(entries)))).toEqual(entries);
+    });
+  });
+
+  test("is read or refused, whatever its words are", () => {
+    const word = fc.constantFrom(..."file seq type b i 1 ' \" \\ # \n".split(" "), " ", " ");
+    forAll(cases(1_000), [fc.array(word, { maxLength: 30 })], (words) => {
+      try {
+        parseManifest(Buffer.from(`${words.join("")}\n`));
+      } catch (error) {
+        expect(error).toBeInstanceOf(RedisFileError);
+      }
+    });
+  });
+});
+
+test("large collections pass through the spill, which leaves no file", async () => {
+  const temporaryDirectory = newDirectory();
+  const values = times(2_500, (at) => `${at}`.padEnd(40));
+  const file = fileOf(
+    ["RPUSH", "from", ...values],
+    ["SADD", "set", ...values],
+    ...times(300, () => "RPOPLPUSH from to"),
+  );
+  expect(await read(file, { temporaryDirectory, memoryBytes: 0 })).toEqual(await read(file));
+  expect(readdirSync(temporaryDirectory)).toEqual([]);
+});
+
+test("a signal stops a replay", async () => {
+  const signal = AbortSignal.abort(new Error("stopped"));
+  await expect(read(fileOf("INCR a").repeat(5_000), { signal })).rejects.toThrow("stopped");
+});

@@ -1,0 +1,57 @@
+/** Append-only files from lines, and records in a form that tests can compare. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { findAppendOnly } from "#server/redis-files/aof/find.ts";
+import { type AppendOnlyOptions, readAppendOnly } from "#server/redis-files/aof/read.ts";
+import type { RedisRecord } from "#server/redis-files/records.ts";
+import { encode, type Line } from "../../../../redis/wire.ts";
+
+export function fileOf(...lines: Line[]): string {
+  return lines.map(encode).join("");
+}
+
+/** Writes these byte strings, and returns the directory. */
+export function withFiles(directory: string, files: Record<string, string>): string {
+  for (const [name, bytes] of Object.entries(files)) {
+    writeFileSync(join(directory, name), bytes, "latin1");
+  }
+  return directory;
+}
+
+export type Options = Pick<AppendOnlyOptions, "temporaryDirectory"> & Partial<AppendOnlyOptions>;
+
+export async function replayed(path: string, options: Options) {
+  using state = await readAppendOnly(findAppendOnly(path), { loadsTruncated: false, ...options });
+  const { dialect, droppedBytes } = state;
+  return { dialect, droppedBytes, keys: contentsOf(state.records()) };
+}
+
+/** By `db:key`. It leaves out when a consumer was last seen, which a replay does not keep. */
+export function contentsOf(records: Iterable<RedisRecord>): Record<string, string[]> {
+  const keys: Record<string, string[]> = {};
+  for (const record of records) {
+    const name = record.kind === "library" ? record.source : `${record.db}:${record.key}`;
+    const isFirst = record.kind !== "members" || record.isFirst;
+    if (isFirst === name in keys) throw new Error(`${name} is out of place`);
+    const lines = keys[name] ?? [];
+    keys[name] = lines;
+    if (record.kind === "library") continue;
+    if (record.kind === "unsupported") lines.push(record.reason);
+    else if (record.kind === "string") lines.push(record.value + endOf(record));
+    else {
+      const { type, members, isLast, history } = record;
+      for (const member of members) {
+        const isConsumer = type === "stream" && member.name.startsWith("~c");
+        lines.push(isConsumer ? member.name : `${member.name}=${member.value}${endOf(member)}`);
+      }
+      if (!isLast) continue;
+      if (type !== "list") lines.sort();
+      lines.push(type + endOf(record) + (history ? JSON.stringify(history) : ""));
+    }
+  }
+  return keys;
+}
+
+function endOf({ expiresAtMs }: { expiresAtMs?: number | undefined }): string {
+  return expiresAtMs === undefined ? "" : ` until ${expiresAtMs}`;
+}
