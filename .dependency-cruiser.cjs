@@ -265,6 +265,12 @@ module.exports = {
       toTypes: ["^src/server/config/settings\\.ts$"],
     }),
     ...only({
+      name: "redis-files-need-no-node",
+      comment: "src/server/redis-files serves the CLI too, so it must not import a node's parts",
+      from: { path: inside("server/redis-files") },
+      to: [inside("server/redis-files", "redis", "engine", ...SHARED), ...OUTSIDE],
+    }),
+    ...only({
       name: "http-knows-the-service",
       comment:
         "src/server/http must use the services of src/core/contracts, not their implementations",
@@ -352,6 +358,8 @@ module.exports = {
         "^src/server/redis/commands/table/(table|refusals|command)\\.ts$",
         // Whether a node would load a function library, likewise.
         "^src/server/redis/(functions/library|lua/(lua|running-time))\\.ts$",
+        // Redis's RDB and append-only files, which imports read and exports write.
+        inside("server/redis-files"),
         // The tokens file format, and secure connections to the nodes of `kvnode cluster`.
         "^src/server/security/(tokens-file|certificates|secure-dialler)\\.ts$",
         "^package\\.json$",
