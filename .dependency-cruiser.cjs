@@ -356,6 +356,8 @@ module.exports = {
         "^src/core/entries/(formats/value|collections/(member-[a-z]+|metadata|stream-[a-z]+|group-records))\\.ts$",
         // Which Redis commands a node has, which a dry run reports before any node exists.
         "^src/server/redis/commands/table/(table|refusals|command)\\.ts$",
+        // The readers and writers of Redis's files.
+        inside("redis-files"),
         // Whether a node would load a function library, likewise.
         "^src/server/redis/(functions/library|lua/(lua|running-time))\\.ts$",
         // Redis's RDB and append-only files, which imports read and exports write.

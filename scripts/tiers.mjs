@@ -141,6 +141,7 @@ export const EXTENDED = [
   "test/redis/collections/compare.test.ts",
   "test/redis/collections/searches.test.ts",
   "test/redis/collections/transfer.test.ts",
+  "test/redis/file-transfer.test.ts",
   "test/redis/functions.test.ts",
   "test/redis/notifications.test.ts",
   "test/redis/overload.test.ts",

@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readEntries } from "#tools/cli/import/import-file.ts";
 import type { InputOptions } from "#tools/cli/import/input-file.ts";
+import { openInput } from "#tools/cli/import/open-input.ts";
 import type { StoredEntry } from "#tools/cli/transfer/operations.ts";
 import { FAST_ROOT, temporaryDirectories } from "../runner/temporary-directory.ts";
 
@@ -11,9 +12,11 @@ type Input = [name: string, content: string | Uint8Array, options?: InputOptions
 /** To be called once, outside of a test. */
 export function importFiles() {
   const directory = temporaryDirectories(FAST_ROOT)();
-  const readFile = (...[name, content, options]: Input) => {
+  const readFile = async (...[name, content, options]: Input) => {
     writeFileSync(join(directory, name), content);
-    return readEntries(join(directory, name), options ?? {});
+    const input = await openInput(join(directory, name), options?.format);
+    if ("redis" in input) throw new Error("it is one of Redis's files");
+    return readEntries(join(directory, name), input, options ?? {});
   };
   /** The entries without their line numbers. */
   const read = async (...input: Input): Promise<StoredEntry[]> =>

@@ -1,7 +1,7 @@
 /** `kvnode export`: writes keys and values in formats that other programs can read. */
 
 import { SQLiteError } from "bun:sqlite";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import type { DatabaseList } from "#core/contracts/api/answers.ts";
 import { count, Progress, printJson, printNote } from "../io/output.ts";
@@ -10,50 +10,57 @@ import { asFailure } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { addKeyOptions, type ClientOptions, clientOf } from "../options/client-options.ts";
 import { staleOption } from "../transfer/download.ts";
-import { type FileFormat, formatOfName, formatOption, writeEntries } from "../transfer/formats.ts";
-import { type ReadOptions, readStore } from "../transfer/read-store.ts";
+import { extensionOf, type FileFormat, formatOfName, formatOption, writeEntries } from "../transfer/formats.ts";
+import type { RdbExportOptions } from "../transfer/rdb-export.ts";
+import { readStore } from "../transfer/read-store.ts";
 import { redisCommands } from "../transfer/redis-commands.ts";
 import { encoded, isStandardOutput, saveAs } from "../transfer/save-as.ts";
 import { SortedBackup } from "../transfer/sorted-backup.ts";
 
-interface ExportOptions extends ClientOptions, ReadOptions {
-  readonly format?: FileFormat | "resp";
+interface ExportOptions extends ClientOptions, RdbExportOptions {
+  readonly format?: FileFormat | "resp" | "rdb";
 }
+
+const NOT_FOR_TERMINALS: Readonly<Record<string, string>> = {
+  resp: "RESP is not for a terminal: add | redis-cli --pipe, or name a file.",
+  rdb: "An RDB file is not for a terminal: name a file, such as dump.rdb.",
+};
 
 export function addExport(program: Command): void {
   const command = program
     .command("export")
-    .summary("export keys and values as CSV, TSV, JSON, JSON Lines or Redis commands")
+    .summary("export keys and values as CSV, TSV, JSON, JSON Lines, RDB or Redis commands")
     .description(
       "Writes all keys of a database at one point in time, sorted by key, to a file that kvnode " +
         "import can read. Collections need JSON or JSON Lines. In CSV and TSV, strings that a " +
         "spreadsheet would treat as formulas are prefixed with an apostrophe. The format resp is " +
         "for redis-cli --pipe, and replaces the same keys in Redis 7 or later (7.4 if a " +
-        "hash field has a TTL). Without --prefix, it has the function libraries too.",
+        "hash field has a TTL). The format rdb is a file that Redis and Valkey start from, " +
+        "with all databases unless --db selects one. Without --prefix, both have the function " +
+        "libraries too.",
     )
     .argument("[file]", "the file, or - for standard output", "-")
-    .addOption(formatOption("resp"))
+    .addOption(formatOption("resp", "rdb"))
+    .addOption(
+      new Option("--dialect <server>", "who will load an RDB file (default: redis)").choices([
+        "redis",
+        "valkey",
+      ]),
+    )
     .option("--prefix <text>", "only keys with this prefix", "")
     .addOption(staleOption())
     .action(exportAll);
   addKeyOptions(command, [
     "kvnode export users.csv --prefix user/",
     "kvnode export all.jsonl.gz",
+    "kvnode export dump.rdb",
     "kvnode export --format json | jq length",
     "kvnode export --format resp --db 2 | redis-cli -h new-redis -n 2 --pipe",
   ]);
 }
 
 async function exportAll(file: string, options: ExportOptions): Promise<void> {
-  const form = options.format ?? (isStandardOutput(file) ? "jsonl" : formatOfName(file));
-  if (form === undefined) {
-    throw new UsageError(
-      `The format of ${file} is unknown: use .csv, .tsv, .json or .jsonl, or add --format.`,
-    );
-  }
-  if (form === "resp" && isStandardOutput(file) && process.stdout.isTTY) {
-    throw new UsageError("RESP is not for a terminal: add | redis-cli --pipe, or name a file.");
-  }
+  const form = formOf(file, options);
   const client = clientOf(options);
   let entries = 0;
   const progress = new Progress();
@@ -61,17 +68,36 @@ async function exportAll(file: string, options: ExportOptions): Promise<void> {
     if (++entries % 10_000 === 0) progress.showText(`Exported ${entries} entries so far.`);
   };
   // Runs once the target is open, so that a bad path fails before the store is read.
-  async function* content(format: FileFormat): AsyncGenerator<Uint8Array> {
+  async function* content(): AsyncGenerator<Uint8Array> {
+    if (form === "resp") return yield* redisCommands(client, options, onKey);
+    if (form === "rdb") {
+      const { rdbFile } = await import("../transfer/rdb-export.ts");
+      return yield* rdbFile(client, options, onKey);
+    }
     using backup = new SortedBackup();
-    yield* encoded(writeEntries(format, await readStore(client, options, backup), onKey), "utf8");
+    yield* encoded(writeEntries(form, await readStore(client, options, backup), onKey), "utf8");
   }
-  const bytes = form === "resp" ? redisCommands(client, options, onKey) : content(form);
-  await saveAs(file, explainingFullDisk(bytes)).finally(() => progress.clear());
+  await saveAs(file, explainingFullDisk(content())).finally(() => progress.clear());
   if (options.json && !isStandardOutput(file)) printJson({ file, entries });
   else printNote(`Exported ${count(entries, "entry", "entries")}.`);
+  if (form === "rdb") return;
   await noteOtherDatabases(client, form === "resp").catch((error: unknown) =>
     printNote(`The other databases were not checked for keys. ${asFailure(error).message}`),
   );
+}
+
+function formOf(file: string, { format, dialect }: ExportOptions) {
+  const byName = extensionOf(file) === "rdb" ? "rdb" : formatOfName(file);
+  const form = format ?? (isStandardOutput(file) ? "jsonl" : byName);
+  if (form === undefined) {
+    throw new UsageError(
+      `The format of ${file} is unknown: use .csv, .tsv, .json, .jsonl or .rdb, or add --format.`,
+    );
+  }
+  const refusal = isStandardOutput(file) && process.stdout.isTTY && NOT_FOR_TERMINALS[form];
+  if (refusal) throw new UsageError(refusal);
+  if (dialect && form !== "rdb") throw new UsageError("--dialect needs --format rdb.");
+  return form;
 }
 
 async function* explainingFullDisk(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

@@ -4,6 +4,7 @@ import { type Command, Option } from "commander";
 import { UsageError } from "#base/exit-code.ts";
 import { type FollowOptions, followRedis } from "../import/follow/follow.ts";
 import { type FileImportOptions, importFile } from "../import/import-file.ts";
+import { openInput } from "../import/open-input.ts";
 import { importRedis } from "../import/redis/import-redis.ts";
 import { addKeyOptions, parseCount } from "../options/client-options.ts";
 import { durationOption } from "../options/writes.ts";
@@ -19,16 +20,17 @@ export function addImport(program: Command): void {
     .command("import")
     .summary("import keys from a file or a running Redis")
     .description(
-      "Imports CSV, TSV, JSON or JSON Lines, including the output of kvnode list --json, " +
+      "Imports Redis's RDB and append-only files, whose databases keep their numbers, and " +
+        "CSV, TSV, JSON or JSON Lines, including the output of kvnode list --json, " +
         "etcdctl get -w json and consul kv export. The whole file is checked before anything is " +
         "written. With --from, copies the keys of a running Redis and their TTLs. An " +
         "interrupted import is safe to rerun. With --follow, applications may keep writing to " +
         "Redis: stop them, press Ctrl-C, and start them at kvnode.",
     )
-    .argument("[file]", "the file, compressed or not, or - for standard input")
+    .argument("[file]", "the file, compressed or not, Redis's directory, or - for standard input")
     .option("--dry-run", "show the first entries, let --node check all, and write nothing")
-    .option("--skip-unsupported", "accept that some Redis, etcd or Consul keys are left out");
-  addFileOptions(command);
+    .option("--skip-unsupported", "accept that some keys or function libraries are left out");
+  const fileOptions = addFileOptions(command);
   command
     .option(
       "--from <url>",
@@ -39,24 +41,29 @@ export function addImport(program: Command): void {
     .option("--from-ca <file>", "the CA certificate of a rediss:// server")
     .option("--from-cert <file>", "a client certificate for a rediss:// server")
     .option("--from-key <file>", "the private key of --from-cert")
-    .action((file: string | undefined, options: ImportOptions) =>
-      runImport(file, { ...options, hasNode: command.getOptionValueSource("node") !== "default" }),
-    );
+    .action((file: string | undefined, options: ImportOptions) => {
+      const hasNode = command.getOptionValueSource("node") !== "default";
+      const isForTables = (option: Option) =>
+        ![undefined, "rdb"].includes(command.getOptionValue(option.attributeName()));
+      return runImport(file, { ...options, hasNode }, fileOptions.find(isForTables)?.long);
+    });
   addKeyOptions(command, [
     "kvnode import users.csv --dry-run",
     "kvnode import users.csv --key-column id --value-column email",
     "kvnode import old.csv --encoding windows-1252",
     'etcdctl get "" --prefix -w json | kvnode import -',
+    "kvnode import dump.rdb",
+    "kvnode import /var/lib/redis/appendonlydir",
     "kvnode import --from redis://127.0.0.1:6379/0",
     "kvnode import --from redis://127.0.0.1:6379/3 --db 3",
     "kvnode import --from redis://old-redis:6379 --follow --node db1:5000",
   ]);
 }
 
-function addFileOptions(command: Command): void {
+function addFileOptions(command: Command): Option[] {
   const first = command.options.length;
   command
-    .addOption(formatOption())
+    .addOption(formatOption("rdb"))
     .option("--encoding <name>", "the encoding of a non-Unicode file, such as windows-1252")
     .option("--key-column <name>", "the column or JSON field with the keys (default: key)")
     .option("--value-column <name>", "the column or JSON field with the values (default: value)")
@@ -65,10 +72,11 @@ function addFileOptions(command: Command): void {
     .option("--skip-lines <count>", "ignore this many lines at the top", parseCount(0, 1_000_000))
     .option("--plain-object", "store each member of a JSON object, even if it looks like an export")
     .addOption(durationOption("--lease-ttl <duration>", "the TTL for etcd keys that have a lease"));
-  for (const option of command.options.slice(first)) option.conflicts("from");
+  return command.options.slice(first).map((option) => option.conflicts("from"));
 }
 
-async function runImport(file: string | undefined, options: ImportOptions): Promise<void> {
+/** `tableFlag` is one of the given flags that only tables and JSON have. */
+async function runImport(file: string | undefined, options: ImportOptions, tableFlag?: string) {
   const { from, follow, replace } = options;
   // Caught here because a message about a missing file would repeat the password.
   if (file !== undefined && /^(unix|(redis|valkey)(s|[+-]\w+)?):\/\//i.test(file)) {
@@ -80,8 +88,14 @@ async function runImport(file: string | undefined, options: ImportOptions): Prom
   if (from !== undefined && file === undefined) {
     return follow ? followRedis(from, options) : importRedis(from, options);
   }
-  if (from === undefined && file !== undefined) return importFile(file, options);
-  throw new UsageError(
-    "Specify one source: a file, - for standard input, or --from redis://HOST:PORT.",
-  );
+  if (from !== undefined || file === undefined) {
+    throw new UsageError(
+      "Specify one source: a file, - for standard input, or --from redis://HOST:PORT.",
+    );
+  }
+  const input = await openInput(file, options.format);
+  if ("bytes" in input) return importFile(file, input, options);
+  if (tableFlag) throw new UsageError(`${tableFlag} does not apply to Redis's files; remove it.`);
+  const { importRedisFiles } = await import("../import/redis-files/import-files.ts");
+  return importRedisFiles(file, input.redis, options);
 }

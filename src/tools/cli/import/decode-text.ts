@@ -86,20 +86,13 @@ function firstInvalidLine(bytes: Uint8Array): number {
 
 export const WORKBOOK = "this is a spreadsheet workbook; save the sheet as CSV UTF-8 first.";
 
-const FROM_REDIS =
-  "which kvnode cannot import; load it into Redis and run kvnode import --from redis://HOST:PORT.";
-
 function compressed(format: string, command: string): string {
   return `kvnode cannot decompress ${format}; run ${command} FILE | kvnode import -`;
 }
 
 /** A magic number in hex, or a pattern for the start of the file read as Latin-1. */
 const SIGNATURES: readonly (readonly [magic: string | RegExp, message: string, at?: number])[] = [
-  [/^(REDIS0\d{3}|VALKEY\d{3})/, `this is a Redis RDB file, ${FROM_REDIS}`],
-  [
-    /^(#TS:\d+\r\n)?\*\d+\r\n\$\d+\r\n|^file \S+ seq \d+ type [bhi]/,
-    `this is a Redis append-only file or command stream, ${FROM_REDIS}`,
-  ],
+  [/^file \S+ seq \d+ type [bhi]/, "this is a manifest of Redis's; name its directory instead."],
   [/^\{"kvnode":"backup"/, "this is a kvnode backup; use kvnode restore."],
   [
     "edda0ced",

@@ -1,7 +1,7 @@
 /** Imports a file: checks all of it, then writes it. */
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import { list } from "#base/words.ts";
-import { nameOfInput, readInput } from "../io/input.ts";
+import { nameOfInput } from "../io/input.ts";
 import { Progress, printNote } from "../io/output.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import { type BulkOperation, type BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
@@ -28,13 +28,13 @@ import {
 import { isJsonLines, readJson, readJsonLines } from "./read-json.ts";
 import { readTable } from "./read-table.ts";
 import { printImported, printIncomplete, printPreview } from "./report.ts";
-import { unpack } from "./unpack.ts";
+import type { NamedBytes } from "./unzip.ts";
 import { type WriterOptions, writerFor } from "./writer.ts";
 
 export type FileImportOptions = WriterOptions & InputOptions;
 
-export async function importFile(path: string, options: FileImportOptions): Promise<void> {
-  const { entries, notes, skipped, libraries } = await readEntries(path, options);
+export async function importFile(path: string, content: NamedBytes, options: FileImportOptions) {
+  const { entries, notes, skipped, libraries } = readEntries(path, content, options);
   for (const note of notes) printNote(note);
   const used = [...new Set(entries.map(({ db }) => db ?? selectedDatabase()))];
   if (used.some((db) => db !== 0)) {
@@ -116,11 +116,8 @@ function largestOf(entries: readonly FileEntry[]): Largest | undefined {
 const READERS = { jsonl: readJsonLines, json: readJson, csv: readTable, tsv: readTable };
 
 /** Throws CommandError if any part of the file cannot be imported as it is. */
-export async function readEntries(path: string, options: InputOptions) {
-  const name = nameOfInput(path);
-  const { buffer, byteOffset, length } = await readInput(path);
+export function readEntries(path: string, content: NamedBytes, options: InputOptions) {
   try {
-    const content = unpack(name, Buffer.from(buffer, byteOffset, length));
     refuseWrongFile(content.bytes);
     const text = blankLines(decodeText(content.bytes, options.encoding), options.skipLines);
     const format = options.format ?? formatOfName(content.name) ?? formatOfText(text, options);
@@ -134,7 +131,7 @@ export async function readEntries(path: string, options: InputOptions) {
     checkEntries(entries);
     return { ...file, entries };
   } catch (error) {
-    throw error instanceof WrongFile ? new UsageError(error.in(name)) : error;
+    throw error instanceof WrongFile ? new UsageError(error.in(nameOfInput(path))) : error;
   }
 }
 

@@ -84,10 +84,10 @@ export class SkippedKeys {
   }
 
   /** One sentence for each reason. */
-  describe(): string[] {
+  describe(verb = "Skipped"): string[] {
     return [...this.#reasons].map(([reason, { total, examples }]) => {
       const more = total > examples.length ? ", …" : "";
-      return `Skipped ${count(total, "key")} (${reason}): ${examples.join(", ")}${more}`;
+      return `${verb} ${count(total, "key")} (${reason}): ${examples.join(", ")}${more}`;
     });
   }
 

@@ -27,6 +27,11 @@ export function readInput(file: string): Promise<Uint8Array> {
   return file === "-" ? Bun.stdin.bytes() : readBytes(file);
 }
 
+export function streamOf(file: string): ReadableStream<Uint8Array> {
+  // The standard input may be a socket, which can't be opened by name.
+  return (["-", "/dev/stdin", "/dev/fd/0"].includes(file) ? Bun.stdin : Bun.file(file)).stream();
+}
+
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
   EISDIR: "it is a directory",

@@ -24,6 +24,8 @@ export interface BackupEntry {
   readonly raw?: true;
   /** When the key expires, in ms after the start of the backup. */
   readonly endsMs?: number;
+  /** The same as a Unix time, if the backup has it. */
+  readonly unixMs?: number;
   readonly collection?: BackupCollection;
 }
 
@@ -41,9 +43,10 @@ export interface BackupMember {
   /** The short name of a member, or a part, whose earlier lines no longer count. */
   readonly removed: string | undefined;
   readonly endsMs: number | undefined;
+  readonly unixMs: number | undefined;
 }
 
-type Ending = { readonly endsMs?: number | null | undefined };
+export type Ending = { readonly [Time in "endsMs" | "unixMs"]?: number | null | undefined };
 export type EndingMember = CollectionMember & Ending;
 
 /** This line invalidates all entries before it. */
@@ -59,6 +62,7 @@ export function readBackupEntry(line: string): BackupEntry {
     value: base64 ?? members.get("value"),
     ...(base64 !== undefined && { raw: true }),
     ...(ends !== undefined && { endsMs: endsOf(ends, line) }),
+    ...(members.has("unixMs") && { unixMs: Number(members.get("unixMs")) }),
     ...(members.has("id") && { collection: JSON.parse(line) as BackupCollection }),
   };
 }
@@ -74,6 +78,7 @@ export function readBackupMember(line: string): BackupMember {
   return {
     id,
     endsMs: ends === undefined ? undefined : endsOf(ends, line),
+    unixMs: members.has("unixMs") ? Number(members.get("unixMs")) : undefined,
     member: members.get("member"),
     part: part && AFTER_CHUNK + part,
     removed: removed ? atob(removed.slice(1, -1)) : part && AFTER_CHUNK + part,

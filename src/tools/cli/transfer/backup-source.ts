@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { formatDuration } from "#base/duration.ts";
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import { writeError } from "../io/files.ts";
-import { compressionByMagic, nameOfInput, unreadable, untilSilent } from "../io/input.ts";
+import { compressionByMagic, nameOfInput, streamOf, unreadable, untilSilent } from "../io/input.ts";
 import { writeAll } from "./save-as.ts";
 
 const CHUNK_BYTES = 256 * 1024;
@@ -59,32 +59,29 @@ export class BackupSource {
 
   async *#readStream(): AsyncGenerator<Uint8Array> {
     const timeoutMs = this.#timeoutMs;
-    // The standard input may be a socket, which can't be opened by name.
-    const isStdin = ["-", "/dev/stdin", "/dev/fd/0"].includes(this.#file);
-    const stream = (isStdin ? Bun.stdin : Bun.file(this.#file)).stream();
     const silence = () =>
       new UsageError(
         `${this.name} was silent for ${formatDuration(timeoutMs)}: check the command that ` +
           "writes to it, or raise --timeout.",
       );
-    for await (const bytes of untilSilent(stream, timeoutMs, silence)) {
-      if (this.#twice) await this.#keep(bytes);
+    for await (const bytes of untilSilent(streamOf(this.#file), timeoutMs, silence)) {
+      if (this.#twice) this.#fd = await appendTemporary(this.#fd, bytes);
       yield bytes;
     }
   }
+}
 
-  async #keep(bytes: Uint8Array): Promise<void> {
-    try {
-      if (this.#fd === undefined) {
-        const path = join(tmpdir(), `kvnode-restore-${randomUUID()}`);
-        this.#fd = fs.openSync(path, "wx+", 0o600);
-        // Without a name it disappears with the process, however that ends.
-        fs.unlinkSync(path);
-      }
-      await writeAll(this.#fd, bytes);
-    } catch (error) {
-      throw writeError(`a temporary file in ${tmpdir()} (TMPDIR)`, error);
-    }
+/** Appends to a private temporary file, which it creates if `fd` is undefined. Returns that. */
+export async function appendTemporary(fd: number | undefined, bytes: Uint8Array): Promise<number> {
+  try {
+    const path = join(tmpdir(), `kvnode-input-${randomUUID()}`);
+    const opened = fd ?? fs.openSync(path, "wx+", 0o600);
+    // Without a name it disappears with the process, however that ends.
+    if (fd === undefined) fs.unlinkSync(path);
+    await writeAll(opened, bytes);
+    return opened;
+  } catch (error) {
+    throw writeError(`a temporary file in ${tmpdir()} (TMPDIR)`, error);
   }
 }
 
@@ -101,7 +98,7 @@ async function* chunksOf(fd: number): AsyncGenerator<Uint8Array> {
 const MAGIC_BYTES = 4;
 
 /** The first bytes identify the compression, as a pipe has no name. Plain input passes through. */
-async function* decompressed(
+export async function* decompressed(
   name: string,
   input: AsyncGenerator<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {

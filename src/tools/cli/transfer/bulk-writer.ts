@@ -73,7 +73,7 @@ export class TooLargeError extends CommandError {
   }
 }
 
-type Cluster = WorkerStatus["cluster"] | undefined;
+type Status = WorkerStatus | undefined;
 
 interface WriterOptions {
   /** No key repeats, so batches may be applied in any order. */
@@ -89,7 +89,7 @@ interface WriterOptions {
 
 export class BulkWriter {
   readonly #client: NodeClient;
-  readonly #cluster: Cluster;
+  readonly #cluster: WorkerStatus["cluster"] | undefined;
   readonly #lanes = new Map<string, Lane>();
   readonly #inFlight = new Set<Promise<void>>();
   readonly #laneLimit: number;
@@ -101,10 +101,13 @@ export class BulkWriter {
   #failure: unknown;
   /** The number of keys whose first operation is confirmed. */
   written = 0;
+  /** Whether every node is known to take `expiresAtMs`. */
+  readonly takesUnixTimes: boolean;
 
-  private constructor(client: NodeClient, cluster: Cluster, options: WriterOptions) {
+  private constructor(client: NodeClient, status: Status, options: WriterOptions) {
     this.#client = client;
-    this.#cluster = cluster;
+    this.#cluster = status?.cluster;
+    this.takesUnixTimes = (status?.featureLevel ?? 0) >= 6;
     this.#laneLimit = options.distinct ? LANE_IN_FLIGHT_MAX : 1;
     this.#dryRun = options.dryRun ?? false;
     this.#isSnapshot = options.isSnapshot ?? false;
@@ -113,7 +116,7 @@ export class BulkWriter {
   /** Fetches the node's partitioning, because a batch must stay within one partition. */
   static async at(client: NodeClient, options: WriterOptions): Promise<BulkWriter> {
     const status = await client.status<WorkerStatus>().catch(ignoreForbidden);
-    return new BulkWriter(client, status?.cluster, options);
+    return new BulkWriter(client, status, options);
   }
 
   /** Resolves when there is room for the next operation. */

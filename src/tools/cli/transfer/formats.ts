@@ -12,9 +12,13 @@ const OTHER_EXTENSIONS: Record<string, FileFormat> = { ndjson: "jsonl", txt: "cs
 
 export const COMPRESSED_NAME = /\.(gz|gzip|zst|zstd|br)$/i;
 
+/** In lowercase, and before that of a compression. */
+export function extensionOf(name: string): string {
+  return /\.([a-z]+)$/.exec(name.replace(COMPRESSED_NAME, "").toLowerCase())?.[1] ?? "";
+}
+
 export function formatOfName(name: string): FileFormat | undefined {
-  const plain = name.replace(COMPRESSED_NAME, "").toLowerCase();
-  const extension = /\.([a-z]+)$/.exec(plain)?.[1] ?? "";
+  const extension = extensionOf(name);
   return FILE_FORMATS.find((format) => format === extension) ?? OTHER_EXTENSIONS[extension];
 }
 

@@ -20,13 +20,16 @@ export interface StoredEntry {
   readonly raw?: true;
   /** In the API's format, such as `30s`. */
   readonly ttl?: string | undefined;
+  /** Replaces `ttl`, for nodes that take Unix times. */
+  readonly expiresAtMs?: number | undefined;
   /** Set for a collection, whose `value` is `null`. */
   readonly collection?: Contents;
 }
 
 export function putOperation(entry: StoredEntry & Pick<CollectionKey, "db">): BulkOperation {
-  const { db, key, ttl } = entry;
-  const lasting = `{"put":${JSON.stringify(key)},${fieldsOf({ ...entry, ttl: undefined })}}`;
+  const { db, key, value, raw, ttl, expiresAtMs } = entry;
+  const time = expiresAtMs === undefined ? "" : `,"expiresAtMs":${expiresAtMs}`;
+  const lasting = `{"put":${JSON.stringify(key)},"${raw ? "base64" : "value"}":${value}${time}}`;
   if (ttl === undefined) return { db, key, text: lasting };
   const text = (ageMs: number) => withTtl(lasting, ttlLeft(ttl, ageMs));
   const expiring = { createdMs: performance.now(), text, correction: text };
@@ -66,15 +69,16 @@ export interface Chunk extends HistoryJson {
   readonly isFirst: boolean;
   /** Like the history, it belongs in the last chunk, so that the key does not expire earlier. */
   readonly ttl?: string | undefined;
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** In a `load`, the user's data is in strings, whose quotes are escaped and so cannot match. */
 const TTL_IN_LOAD = /(?<=[,{]"ttl":")[^"]+/g;
 
 export function loadOperation({ db, key, type }: CollectionKey, chunk: Chunk): BulkOperation {
-  const { members, isFirst, ttl } = chunk;
+  const { members, isFirst, ttl, expiresAtMs } = chunk;
   const textOf = (members: readonly string[], replace?: true) => {
-    const head = JSON.stringify({ load: key, type, replace, ...historyIn(chunk), ttl });
+    const head = JSON.stringify({ load: key, type, replace, ...historyIn(chunk), ttl, expiresAtMs });
     return `${head.slice(0, -1)},"members":[${members.join(",")}]}`;
   };
   const text = textOf(members, isFirst || undefined);

@@ -10,7 +10,7 @@ import { historyIn } from "#core/entries/collections/stream-history.ts";
 import type { Query } from "../../client/keys.ts";
 import { linesOf } from "../io/input.ts";
 import { printNote } from "../io/output.ts";
-import { ignoreForbidden } from "../nodes/errors.ts";
+import { ForbiddenError, ignoreForbidden } from "../nodes/errors.ts";
 import { keyPath, listPages, type NodeClient, requestKeys } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
 import { refusal } from "../nodes/replies.ts";
@@ -45,7 +45,7 @@ export async function readStore(client: NodeClient, options: ReadOptions, backup
   return { [Symbol.iterator]: entries };
 }
 
-/** Fills `backup` with the entries at one moment. Returns it, and the libraries at that time. */
+/** Fills `backup` with the entries at one moment. With a prefix, it returns no libraries. */
 export async function downloadSorted(
   client: NodeClient,
   options: ReadOptions,
@@ -55,7 +55,16 @@ export async function downloadSorted(
   const check = new BackupCheck(`The response of ${client.url}`);
   const lines = linesOf(downloadBackup(client, check, options));
   for await (const line of lines) backup.add(line, options.prefix);
-  return { momentMs: check.end().moment, libraries: check.libraries };
+  const libraries = options.prefix === "" ? [...check.libraries.values()] : [];
+  return { momentMs: check.end().moment, madeMs: Date.parse(check.head?.made ?? ""), libraries };
+}
+
+/** For the formats that can't be read page by page. */
+export function explainPrefixToken(error: unknown): never {
+  if (!(error instanceof ForbiddenError)) throw error;
+  throw new ForbiddenError(
+    "A token with a prefix can't export as RESP or RDB: use a token without one, and add --prefix.",
+  );
 }
 
 function* backedUpEntries(backup: SortedBackup, momentMs: number): Generator<StoredEntry> {

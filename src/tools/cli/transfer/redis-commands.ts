@@ -8,11 +8,10 @@ import { formatId, idOfName, splitFields } from "#core/entries/collections/strea
 import type { HistoryJson } from "#core/entries/collections/stream-history.ts";
 import { bytesOf, fromJson } from "#core/entries/formats/value.ts";
 import { printNote } from "../io/output.ts";
-import { ForbiddenError } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { membersAt, ttlAt } from "./backup-format.ts";
 import { CHUNK_MAX } from "./operations.ts";
-import { downloadSorted, type ReadOptions } from "./read-store.ts";
+import { downloadSorted, explainPrefixToken, type ReadOptions } from "./read-store.ts";
 import { encoded } from "./save-as.ts";
 import { SortedBackup } from "./sorted-backup.ts";
 
@@ -31,14 +30,8 @@ const ADDERS = {
 /** Yields only once the backup is complete, so a failed download leaves Redis unchanged. */
 export async function* redisCommands(client: NodeClient, options: ReadOptions, onKey: () => void) {
   using backup = new SortedBackup();
-  const read = await downloadSorted(client, options, backup).catch((error: unknown) => {
-    if (!(error instanceof ForbiddenError)) throw error;
-    throw new ForbiddenError(
-      "A token with a prefix can't export as RESP: use a token without one, and add --prefix.",
-    );
-  });
-  const sources = options.prefix === "" ? [...read.libraries.values()] : [];
-  const loads = sources.map((source) => ["FUNCTION", "LOAD", "REPLACE", source.toString("latin1")]);
+  const read = await downloadSorted(client, options, backup).catch(explainPrefixToken);
+  const loads = read.libraries.map((it) => ["FUNCTION", "LOAD", "REPLACE", it.toString("latin1")]);
   yield* encoded(inResp(loads), "latin1");
   yield* encoded(inResp(commandsOf(backup, read.momentMs, onKey)), "latin1");
 }

@@ -22,39 +22,54 @@ import {
 const SCHEMA = `
   PRAGMA temp_store = FILE;
   PRAGMA temp.journal_mode = OFF;
-  CREATE TEMP TABLE keys (key PRIMARY KEY, line);
-  CREATE TEMP TABLE members (id, slot, parent, rank, name, value, endsMs, UNIQUE (id, slot, name));
+  CREATE TEMP TABLE keys (db, key, isCollection, line, PRIMARY KEY (db, key));
+  CREATE TEMP TABLE members (
+    id, slot, parent, rank, name, value, endsMs, unixMs, UNIQUE (id, slot, name));
   CREATE INDEX children ON members (id, parent) WHERE parent IS NOT NULL;
   BEGIN`;
 
 export class SortedBackup {
   readonly #db = new Database(":memory:");
+  readonly #database: number | "all";
 
-  constructor() {
+  constructor(database: number | "all" = selectedDatabase()) {
+    this.#database = database;
     this.#db.run(SCHEMA);
   }
 
-  /** Keeps only the keys of the selected database that have the prefix. */
+  /** Keeps only the keys of its database that have the prefix. */
   add(line: string, prefix: string): void {
     if (line === RESET) this.#db.run("DELETE FROM keys; DELETE FROM members");
     else if (isMemberLine(line)) this.#addMember(line);
     else if (isEntryLine(line)) {
-      const { db, key } = readBackupEntry(line);
-      if (db !== selectedDatabase() || !key.startsWith(prefix)) return;
-      this.#db.query("REPLACE INTO keys VALUES (?, ?)").run(bytesOfKey(key), line);
+      const { db, key, collection } = readBackupEntry(line);
+      if ((this.#database !== "all" && db !== this.#database) || !key.startsWith(prefix)) return;
+      const insert = this.#db.query("REPLACE INTO keys VALUES (?, ?, ?, ?)");
+      insert.run(db, bytesOfKey(key), collection !== undefined, line);
     }
   }
 
   /** The last line of each key, which may be a delete. */
-  *entries() {
-    const rows = this.#db.query<{ line: string }, []>("SELECT line FROM keys ORDER BY key");
+  *entries(only?: "collections") {
+    const sql = `SELECT line FROM keys ${only ? "WHERE isCollection" : ""} ORDER BY db, key`;
+    const rows = this.#db.query<{ line: string }, []>(sql);
     for (const { line } of rows.iterate()) yield readBackupEntry(line);
+  }
+
+  /** Counts the members that had not expired at `momentMs`, without group records. */
+  count(id: string, momentMs: number) {
+    type Counts = { size: number; expiring: number };
+    const sql =
+      "SELECT count(*) AS size, count(endsMs) AS expiring FROM members " +
+      "WHERE id = ? AND rank IS NULL AND (endsMs IS NULL OR endsMs > ?)";
+    return this.#db.query<Counts, [string, number]>(sql).get(id, momentMs) as Counts;
   }
 
   /** A stream has its groups first, then its consumers, and each pending entry after its entry. */
   members(id: string): Iterable<EndingMember> {
     const sql =
-      "SELECT name, value, endsMs FROM members WHERE id = ? ORDER BY coalesce(rank, name), name";
+      "SELECT name, value, endsMs, unixMs FROM members WHERE id = ? " +
+      "ORDER BY coalesce(rank, name), name";
     return this.#db.query<EndingMember, [string]>(sql).iterate(id);
   }
 
@@ -63,7 +78,7 @@ export class SortedBackup {
   }
 
   #addMember(line: string): void {
-    const { id, member: text, part, removed = "", endsMs } = readBackupMember(line);
+    const { id, member: text, part, removed = "", endsMs, unixMs } = readBackupMember(line);
     const type = typeOfBackupId(id);
     const member = text && memberFromJson(type, JSON.parse(text));
     if (!member) {
@@ -74,8 +89,8 @@ export class SortedBackup {
     const { name, value } = member;
     const [parent, rank] = isRecord(type, member) ? [parentOf(member), rankOf(member)] : [];
     const [slot, parentSlot] = [part ?? shortName(name), parent ? shortName(parent) : null];
-    const insert = this.#db.query("REPLACE INTO members VALUES (?, ?, ?, ?, ?, ?, ?)");
-    insert.run(id, slot, parentSlot, rank ?? null, name, value, endsMs ?? null);
+    const insert = this.#db.query("REPLACE INTO members VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
+    insert.run(id, slot, parentSlot, rank ?? null, name, value, endsMs ?? null, unixMs ?? null);
   }
 }
 

@@ -23,6 +23,8 @@ import { type ScannedCollection, type ScannedKey, VALUE_TOO_LARGE } from "./scan
 /** The writer fills a batch for each partition. Flushing them bounds their memory and delay. */
 const FLUSH = { everyMs: 1_000, bytes: 32 * 1024 * 1024 };
 
+export const MEMBER_TOO_LARGE = "a member is larger than MAX_VALUE_BYTES";
+
 export class EntrySink {
   readonly #writer: BulkWriter;
   /** The node does not publish MAX_VALUE_BYTES, so it is narrowed down from both sides. */
@@ -35,22 +37,27 @@ export class EntrySink {
     this.#writer = writer;
   }
 
+  get takesUnixTimes(): boolean {
+    return this.#writer.takesUnixTimes;
+  }
+
   /** False if the value is too large for the node. */
   add(entry: StoredEntry): Promise<boolean> {
-    return this.#write(putOperation(entry), valueBytesOf(entry));
+    return this.write(putOperation(entry), valueBytesOf(entry));
   }
 
   /** Like `add`. Unless the chunk is the whole collection, it is written before this resolves. */
   addChunk(target: CollectionKey, chunk: Chunk, isWhole: boolean): Promise<boolean> {
     const { bytes } = largestMemberOf({ type: target.type, members: chunk.members });
-    return this.#write(loadOperation(target, chunk), bytes, isWhole);
+    return this.write(loadOperation(target, chunk), bytes, isWhole);
   }
 
-  async remove(key: string): Promise<void> {
-    await this.#writer.add({ ...deleteOperation({ key }), continues: true });
+  async remove(key: string, db?: number): Promise<void> {
+    await this.#writer.add({ ...deleteOperation({ db, key }), continues: true });
   }
 
-  async #write(operation: BulkOperation, bytes: number, mayWait = true): Promise<boolean> {
+  /** `bytes` is the size of its largest value. */
+  async write(operation: BulkOperation, bytes: number, mayWait = true): Promise<boolean> {
     if (bytes > this.#limitBytes) return false;
     if (mayWait && bytes <= this.#acceptedBytes) {
       await this.#writer.add(operation);
@@ -129,7 +136,7 @@ async function copyCollection(
       ttl = left;
       const chunk = { members, isFirst, ...(isLast && { ttl, ...history }) };
       const isWritten = (await sink?.addChunk({ key, type }, chunk, isFirst && isLast)) ?? true;
-      if (!isWritten) return giveUp({ skipped: "a member is larger than MAX_VALUE_BYTES" });
+      if (!isWritten) return giveUp({ skipped: MEMBER_TOO_LARGE });
       isFirst = false;
     }
   } catch (error) {

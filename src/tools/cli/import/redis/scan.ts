@@ -21,7 +21,7 @@ const SCAN_COUNT = "1000";
 /** Values are fetched in groups of about this size. */
 const FETCH_BYTES = 4 * 1024 * 1024;
 /** The highest MAX_VALUE_BYTES that a node can have; larger values are not even fetched. */
-const VALUE_BYTES_MAX = 64 * 1024 * 1024;
+export const VALUE_BYTES_MAX = 64 * 1024 * 1024;
 const RECENT_KEYS = 20_000;
 const PTTL = { missing: -2, persistent: -1 };
 

@@ -75,9 +75,7 @@ test.if(has("zip"))("the archives of zip(1) are read or explained", async () => 
 });
 
 test.each<[string, string | Uint8Array]>([
-  ["Redis RDB file", Buffer.from("REDIS0010\xfa\tredis-ver", "latin1")],
-  ["Redis RDB file", gzipSync("REDIS0011")],
-  ["Redis append-only file", "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n"],
+  ["manifest of Redis", "file appendonly.aof.1.base.rdb seq 1 type b\n"],
   ["use kvnode restore", '{"kvnode":"backup","format":1}\n{"key":"a","value":1}\n'],
   ["etcd snapshot", Buffer.from(`${"00".repeat(16)}edda0ced02000000`, "hex")],
   ["tar archive", gzipSync(`${"a.csv".padEnd(257, "\0")}${"ustar".padEnd(255, "\0")}${TABLE}`)],

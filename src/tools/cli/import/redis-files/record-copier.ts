@@ -1,0 +1,117 @@
+/** Writes the records of Redis's files. */
+import { hasIds } from "#base/collection-types.ts";
+import { valueFromBytes } from "#base/value-bytes.ts";
+import { keyOfBytes } from "#core/contracts/requests/keys.ts";
+import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
+import { memberToJson, partsOf } from "#core/entries/collections/member-json.ts";
+import { formatId, idOfName } from "#core/entries/collections/stream-entry.ts";
+import type { HistoryJson, LoadedHistory } from "#core/entries/collections/stream-history.ts";
+import type {
+  LibraryRecord,
+  MembersRecord,
+  RedisRecord,
+  StringRecord,
+} from "#server/redis-files/records.ts";
+import { printNote } from "../../io/output.ts";
+import { loadOperation, putOperation } from "../../transfer/operations.ts";
+import { type Copied, type EntrySink, MEMBER_TOO_LARGE } from "../redis/entry-sink.ts";
+import { VALUE_TOO_LARGE } from "../redis/scan.ts";
+
+export class RecordCopier {
+  readonly #sink: EntrySink | undefined;
+  readonly #db: number | undefined;
+  /** The members of the current collection so far, and its result if that is already known. */
+  #current: { size: number; failure?: Copied } = { size: 0 };
+  #hasWarned = false;
+
+  /** Without a sink, it only reads. Without `db`, each key keeps its database. */
+  constructor(sink: EntrySink | undefined, db: number | undefined) {
+    this.#sink = sink;
+    this.#db = db;
+  }
+
+  /** Returns a key's result after its last record. */
+  add(record: Exclude<RedisRecord, LibraryRecord>): Copied | Promise<Copied | undefined> {
+    if (record.kind === "unsupported") return { skipped: record.reason };
+    return record.kind === "string" ? this.#addString(record) : this.#addPart(record);
+  }
+
+  async #addString(record: StringRecord): Promise<Copied> {
+    if (hasExpired(record)) return "gone";
+    const entry = {
+      ...this.#placeOf(record),
+      ...valueFromBytes(Buffer.from(record.value, "latin1")),
+    };
+    const operation = putOperation({ ...entry, ...this.#expiryOf(record) });
+    const isWritten = (await this.#sink?.write(operation, record.value.length)) ?? true;
+    return isWritten ? { ...entry, ...ttlOf(record) } : { skipped: VALUE_TOO_LARGE };
+  }
+
+  /** A collection is never left in part. */
+  async #addPart(record: MembersRecord): Promise<Copied | undefined> {
+    const { type, isFirst, isLast } = record;
+    if (isFirst) this.#current = hasExpired(record) ? { size: 0, failure: "gone" } : { size: 0 };
+    const current = this.#current;
+    const place = this.#placeOf(record);
+    if (current.failure === undefined) {
+      const members = record.members.filter((member) => !hasExpired(member));
+      current.size += members.length;
+      if (isLast && current.size === 0 && !hasIds(type)) return "gone";
+      if (!(await this.#write({ ...record, members }))) {
+        current.failure = { skipped: MEMBER_TOO_LARGE };
+        if (!isFirst) await this.#sink?.remove(place.key, place.db);
+      }
+    }
+    if (!isLast) return undefined;
+    const shown = { value: "null", collection: { type, members: [] }, size: current.size };
+    return current.failure ?? { ...place, ...shown, ...ttlOf(record) };
+  }
+
+  async #write(record: MembersRecord): Promise<boolean> {
+    if (this.#sink === undefined) return true;
+    const { type, isFirst, isLast, history } = record;
+    let bytes = 0;
+    const members = record.members.map((member) => {
+      for (const { length } of partsOf(type, member)) bytes = Math.max(bytes, length);
+      return JSON.stringify(Object.assign(memberToJson(type, member), this.#expiryOf(member)));
+    });
+    const last = isLast && { ...this.#expiryOf(record), ...(history && historyJson(history)) };
+    const target = { ...this.#placeOf(record), type };
+    const operation = loadOperation(target, { members, isFirst, ...last });
+    return this.#sink.write(operation, bytes, isFirst && isLast);
+  }
+
+  #placeOf({ db, key }: StringRecord | MembersRecord) {
+    return { db: this.#db ?? db, key: keyOfBytes(key) };
+  }
+
+  #expiryOf({ expiresAtMs }: Expiring) {
+    if (expiresAtMs === undefined || this.#sink === undefined) return undefined;
+    if (this.#sink.takesUnixTimes) return { expiresAtMs };
+    if (!this.#hasWarned) {
+      printNote(
+        "Expiry times may shift by up to a second. Exact ones need a completed upgrade to 0.8, " +
+          "and a token without a prefix.",
+      );
+    }
+    this.#hasWarned = true;
+    return ttlOf({ expiresAtMs });
+  }
+}
+
+type Expiring = { readonly expiresAtMs?: number | undefined };
+
+function hasExpired({ expiresAtMs }: Expiring): boolean {
+  return expiresAtMs !== undefined && expiresAtMs <= Date.now();
+}
+
+/** A time that has passed meanwhile becomes the shortest TTL. */
+function ttlOf({ expiresAtMs }: Expiring) {
+  if (expiresAtMs === undefined) return undefined;
+  return { ttl: `${Math.min(Math.max(1, expiresAtMs - Date.now()), TTL_MS_MAX)}ms` };
+}
+
+function historyJson({ lastId, entriesAdded, maxDeletedId }: LoadedHistory): HistoryJson {
+  const text = (name: string | undefined) => name && formatId(idOfName(name));
+  return { lastId: text(lastId), entriesAdded, maxDeletedId: text(maxDeletedId) };
+}

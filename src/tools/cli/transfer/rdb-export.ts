@@ -1,0 +1,98 @@
+/** An export as an RDB file. */
+import { bytesOfKey } from "#base/binary-keys.ts";
+import { hasIds } from "#base/collection-types.ts";
+import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
+import { historyFromJson } from "#core/entries/collections/stream-history.ts";
+import { bytesOf, fromJson } from "#core/entries/formats/value.ts";
+import { RdbWriter, versionFor } from "#server/redis-files/rdb/write.ts";
+import type { Dialect } from "#server/redis-files/records.ts";
+import { printNote } from "../io/output.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
+import { type BackupCollection, type Ending, ttlAt } from "./backup-format.ts";
+import { CHUNK_MAX } from "./operations.ts";
+import { downloadSorted, explainPrefixToken, type ReadOptions } from "./read-store.ts";
+import { SortedBackup } from "./sorted-backup.ts";
+
+export interface RdbExportOptions extends ReadOptions {
+  /** By default, all. */
+  readonly db?: number;
+  readonly dialect?: Dialect;
+}
+
+type Times = { readonly momentMs: number; readonly madeMs: number };
+
+const FIELD_TTLS_NOTES = {
+  redis: "Fields have TTLs, so the file needs Redis 7.4; for Valkey 9, add --dialect valkey.",
+  valkey: "Fields have TTLs, so the file needs Valkey 9.",
+};
+
+export async function* rdbFile(client: NodeClient, options: RdbExportOptions, onKey: () => void) {
+  const { db = "all", dialect = "redis" } = options;
+  using backup = new SortedBackup(db);
+  const read = await downloadSorted(client, options, backup).catch(explainPrefixToken);
+  // The version comes first, and a pipe can't take a correction.
+  const data = { hasFieldTtls: false, hasStreamsOrLibraries: read.libraries.length > 0 };
+  for (const { collection, ...entry } of backup.entries("collections")) {
+    if (collection === undefined || ttlAt(read.momentMs, entry) === null) continue;
+    data.hasStreamsOrLibraries ||= hasIds(collection.type);
+    data.hasFieldTtls ||=
+      collection.type === "hash" && backup.count(collection.id, read.momentMs).expiring > 0;
+  }
+  if (data.hasFieldTtls) printNote(FIELD_TTLS_NOTES[dialect]);
+  const chunks: Buffer[] = [];
+  const write = (chunk: Buffer) => chunks.push(chunk);
+  const writer = new RdbWriter({ dialect, version: versionFor(dialect, data), write });
+  for (const it of read.libraries) writer.add({ kind: "library", source: it.toString("latin1") });
+  for (const [record, shape] of recordsOf(backup, read, onKey)) {
+    writer.add(record, shape);
+    if (chunks.length > 0) yield* chunks.splice(0);
+  }
+  writer.end();
+  yield* chunks;
+}
+
+function* recordsOf(
+  backup: SortedBackup,
+  times: Times,
+  onKey: () => void,
+): Generator<Parameters<RdbWriter["add"]>> {
+  for (const entry of backup.entries()) {
+    const { db, value, collection } = entry;
+    if (ttlAt(times.momentMs, entry) === null) continue;
+    const place = { db, key: bytesOfKey(entry.key), expiresAtMs: expiryOf(entry, times) };
+    if (collection !== undefined) {
+      const { type, id } = collection;
+      const { size, expiring } = backup.count(id, times.momentMs);
+      // A hash whose fields have all expired may not have been removed yet.
+      if (size === 0 && !hasIds(type)) continue;
+      const shape = { size, hasFieldTtls: expiring > 0 };
+      for (const part of partsOf(backup, collection, times)) {
+        yield [{ kind: "members", ...place, type, ...part }, shape];
+      }
+    } else if (value !== undefined) {
+      yield [{ kind: "string", ...place, value: bytesOf(fromJson({ ...entry, value })) }];
+    } else continue;
+    onKey();
+  }
+}
+
+function* partsOf(backup: SortedBackup, collection: BackupCollection, times: Times) {
+  let [members, bytes, isFirst] = [[] as CollectionMember[], 0, true];
+  for (const member of backup.members(collection.id)) {
+    if (ttlAt(times.momentMs, member) === null) continue;
+    if (members.length === CHUNK_MAX.members || bytes >= CHUNK_MAX.units) {
+      yield { members, isFirst, isLast: false };
+      [members, bytes, isFirst] = [[], 0, false];
+    }
+    const { name, value } = member;
+    members.push({ name, value, expiresAtMs: expiryOf(member, times) });
+    bytes += name.length + value.length;
+  }
+  const history = historyFromJson(collection.type, collection) ?? undefined;
+  yield { members, isFirst, isLast: true, history };
+}
+
+/** Without a leader, or from a node of 0.7, a backup has only the times after its start. */
+function expiryOf({ endsMs, unixMs }: Ending, { madeMs }: Times): number | undefined {
+  return typeof endsMs === "number" ? (unixMs ?? madeMs + endsMs) : undefined;
+}
