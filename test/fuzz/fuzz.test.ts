@@ -12,6 +12,7 @@ const SHORT = {
   requests: 1_500,
   frames: 6_000,
   settings: 500,
+  files: 500,
   minutes: 4 / 60,
   laps: 1,
   shrinkMsMax: 15_000,

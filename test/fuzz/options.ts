@@ -7,6 +7,8 @@ export interface FuzzOptions {
   readonly frames: number;
   /** How many sets of settings to try. */
   readonly settings: number;
+  /** How many damaged RDB files to read. */
+  readonly files: number;
   readonly seed: number;
   readonly minutes: number;
 }
@@ -15,12 +17,14 @@ export interface FuzzOptions {
 export function readOptions(args: readonly string[]): FuzzOptions | undefined {
   const command = new Command("bun run fuzz")
     .description(
-      "Sends invalid input to real nodes: requests, frames at both ends of a link, and " +
-        "settings. On a finding, it prints the seed and the shrunk case and exits with 1.",
+      "Sends invalid input to real nodes: requests, frames at both ends of a link, " +
+        "settings and RDB files. On a finding, it prints the seed and the shrunk case and exits " +
+        "with 1.",
     )
     .option("--requests <count>", "requests to send", integerBetween(0, 1e8), 50_000)
     .option("--frames <count>", "frames to send", integerBetween(0, 1e8), 50_000)
     .option("--settings <count>", "settings to read", integerBetween(0, 1e8), 50_000)
+    .option("--files <count>", "RDB files to read", integerBetween(0, 1e8), 50_000)
     .option("--seed <number>", "the random seed", integerBetween(0, 2 ** 31 - 1), randomSeed())
     .option(
       "--minutes <count>",

@@ -3,11 +3,13 @@
  * with the second.
  */
 import fc from "fast-check";
+import { ScratchRdb } from "../support/data/rdb-files.ts";
 import { Arena } from "./arena.ts";
 import { type Campaign, type Failure, runCampaign, Tally } from "./campaign.ts";
 import { hostileFollowers, insiders, strangers } from "./frame-campaign.ts";
 import { hasGrown, MemoryRecord, type MemoryTrend } from "./memory-trend.ts";
 import type { FuzzOptions } from "./options.ts";
+import { arbitraryRdb } from "./rdb-property.ts";
 import { requests } from "./request-campaign.ts";
 import { arbitrarySettings, refusalOf } from "./settings-property.ts";
 
@@ -23,6 +25,7 @@ export interface FuzzResult {
   readonly requests: number;
   readonly frames: number;
   readonly settings: number;
+  readonly files: number;
   readonly outcomes: ReadonlyMap<string, number>;
   readonly memory: readonly MemoryTrend[];
 }
@@ -59,6 +62,7 @@ class FuzzRun {
   readonly #failures: Failure[] = [];
   #campaign = "";
   #settings = 0;
+  #files = 0;
 
   constructor(options: RunOptions, events: FuzzEvents) {
     this.#options = options;
@@ -67,6 +71,7 @@ class FuzzRun {
 
   async toEnd(): Promise<FuzzResult> {
     this.#readSettings();
+    this.#readFiles();
     const arena = await Arena.start();
     this.#deadlineMs = performance.now() + this.#options.minutes * 60_000;
     try {
@@ -137,15 +142,30 @@ class FuzzRun {
 
   #readSettings(): void {
     this.#campaign = "settings";
-    const { settings, seed } = this.#options;
     const property = fc.property(arbitrarySettings, (given) => {
       this.#settings += 1;
       this.#tally.ended(refusalOf(given) === undefined ? "setting accepted" : "setting refused");
     });
-    const result = fc.check(property, { numRuns: settings, seed });
+    this.#check(property, this.#options.settings);
+  }
+
+  #readFiles(): void {
+    this.#campaign = "RDB files";
+    using scratch = new ScratchRdb();
+    const property = fc.property(arbitraryRdb, (file) => {
+      this.#files += 1;
+      this.#tally.ended(scratch.refusalOf(file) === undefined ? "file accepted" : "file refused");
+    });
+    this.#check(property, this.#options.files);
+  }
+
+  /** For a campaign that needs no nodes. */
+  #check<Case>(property: fc.IProperty<Case>, numRuns: number): void {
+    const { seed } = this.#options;
+    const result = fc.check(property, { numRuns, seed });
     if (!result.failed) return;
     this.#failures.push({
-      campaign: "settings",
+      campaign: this.#campaign,
       seed,
       path: result.counterexamplePath ?? "",
       message: String(result.errorInstance),
@@ -174,6 +194,7 @@ class FuzzRun {
       requests: this.#tally.requests,
       frames: this.#tally.frames,
       settings: this.#settings,
+      files: this.#files,
       outcomes: this.#tally.outcomes,
       memory,
     };

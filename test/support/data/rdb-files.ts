@@ -1,22 +1,36 @@
 /** RDB files as records, and records as files. */
-import { closeSync, openSync } from "node:fs";
+import {
+  closeSync,
+  ftruncateSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { type RdbOptions, readRdb } from "#server/redis-files/rdb/read.ts";
 import { RdbWriter, type RdbWriterOptions } from "#server/redis-files/rdb/write.ts";
 import { isEntry } from "#server/redis-files/rdb/write-stream.ts";
-import type { RedisRecord } from "#server/redis-files/records.ts";
+import { RedisFileError, type RedisRecord } from "#server/redis-files/records.ts";
 
 export function readRdbFile(path: string, options?: RdbOptions) {
   const fd = openSync(path, "r");
   try {
-    const records: RedisRecord[] = [];
-    const reader = readRdb(fd, options);
-    for (;;) {
-      const { done, value } = reader.next();
-      if (done) return { ...value, records };
-      records.push(value);
-    }
+    return readAll(fd, options);
   } finally {
     closeSync(fd);
+  }
+}
+
+function readAll(fd: number, options?: RdbOptions) {
+  const records: RedisRecord[] = [];
+  const reader = readRdb(fd, options);
+  for (;;) {
+    const { done, value } = reader.next();
+    if (done) return { ...value, records };
+    records.push(value);
   }
 }
 
@@ -44,4 +58,44 @@ function shapeOf(records: readonly RedisRecord[]) {
     .slice(0, parts.findIndex(({ isLast }) => isLast) + 1)
     .flatMap(({ type, members }) => (type === "stream" ? members.filter(isEntry) : members));
   return { size: members.length, hasFieldTtls: members.some((it) => it.expiresAtMs !== undefined) };
+}
+
+/** Small files that these servers saved, with the same keys as far as they have their types. */
+export const SAMPLES = ["redis-6", "redis-8.8", "valkey-9.1"] as const;
+
+export function sampleFile(name: (typeof SAMPLES)[number]): Buffer {
+  return readFileSync(join(import.meta.dir, "rdb", `${name}.rdb`));
+}
+
+/** A copy as if it were saved with `rdbchecksum no`, so that only its structure shows damage. */
+export function withoutChecksum(file: Buffer): Buffer {
+  return Buffer.concat([file.subarray(0, -8), Buffer.alloc(8)]);
+}
+
+/** Reads bytes as a file. */
+export class ScratchRdb implements Disposable {
+  readonly #directory = mkdtempSync(join(tmpdir(), "kvnode-rdb-"));
+  readonly fd = openSync(join(this.#directory, "dump.rdb"), "w+");
+
+  read(file: Buffer, options?: RdbOptions) {
+    writeSync(this.fd, file, 0, file.length, 0);
+    ftruncateSync(this.fd, file.length);
+    return readAll(this.fd, options);
+  }
+
+  /** Returns the message of a RedisFileError. Any other exception is a bug, and passes through. */
+  refusalOf(file: Buffer): string | undefined {
+    try {
+      this.read(file);
+      return undefined;
+    } catch (error) {
+      if (error instanceof RedisFileError) return error.message;
+      throw error;
+    }
+  }
+
+  [Symbol.dispose](): void {
+    closeSync(this.fd);
+    rmSync(this.#directory, { recursive: true });
+  }
 }

@@ -1,3 +1,4 @@
+import type { TextBytes } from "#base/utf8.ts";
 import { RedisFileError } from "../records.ts";
 
 export function fileError(problem: string): RedisFileError {
@@ -65,7 +66,7 @@ export class Cursor {
   /** A byte string. */
   text(bytes: number): string {
     const at = this.advance(bytes);
-    return this.buffer.toString("latin1", at, at + bytes);
+    return (this.buffer as TextBytes).latin1Slice(at, at + bytes);
   }
 
   /** The result is valid until the next read. */

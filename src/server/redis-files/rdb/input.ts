@@ -9,6 +9,8 @@ import { decompress, LZF_RATIO_MAX } from "./lzf.ts";
 const WINDOW_BYTES = 64 * 1024;
 /** How much larger than its largest allowed element a packed value may be. Usually it has 8 KiB. */
 const PACK_BYTES_MAX = 64 * 1024 * 1024;
+/** A packed integer grows at most this much as a field of a stream's entry. */
+const UNPACKED_RATIO_MAX = 3;
 /** From this first byte on, a string is an integer of 1, 2 or 4 bytes. */
 const INTEGER = 0xc0;
 const COMPRESSED = 0xc3;
@@ -18,6 +20,8 @@ export class RdbInput extends Cursor {
   readonly stringBytesMax: number;
   /** Why kvnode can't hold the current key. Reading goes on, to find where the next one starts. */
   refusal: string | undefined;
+  /** It only looks for a refusal, and so passes over the packs that are too small for one. */
+  isSkimming = false;
   /** An open file, or all of the bytes. */
   readonly #source: number | Buffer;
   readonly #size: number;
@@ -47,8 +51,10 @@ export class RdbInput extends Cursor {
   }
 
   /** A second reader of the same file. */
-  fork(start: number): RdbInput {
-    return new RdbInput(this.#source, start, this.stringBytesMax);
+  skimFrom(start: number): RdbInput {
+    const input = new RdbInput(this.#source, start, this.stringBytesMax);
+    input.isSkimming = true;
+    return input;
   }
 
   /** Above 2 ** 53, it is rounded. */
@@ -87,6 +93,7 @@ export class RdbInput extends Cursor {
     const { offset } = this;
     const bytes = this.#bytes(this.byte(), this.stringBytesMax + PACK_BYTES_MAX);
     if (bytes === undefined) this.refuseSize("a value", this.stringBytesMax);
+    else if (this.isSkimming && bytes.length * UNPACKED_RATIO_MAX < this.stringBytesMax) return;
     return bytes && new Cursor(bytes, offset);
   }
 

@@ -38,7 +38,7 @@ export function* readParts(
     const isFull = bytes + size > PART_BYTES_MAX;
     if (members.length === PART_MEMBERS_MAX || (members.length > 0 && isFull)) {
       // A part can't be taken back, so look ahead for a reason to refuse the key.
-      if (isFirst) input.refusal ??= findRefusal(input.fork(start), [type, read]);
+      if (isFirst) input.refusal ??= findRefusal(input.skimFrom(start), [type, read]);
       if (input.refusal === undefined) yield part(false);
       [members, bytes, isFirst] = [[], 0, false];
     }

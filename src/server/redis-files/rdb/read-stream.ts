@@ -34,7 +34,7 @@ export function* readStream(
       yield entry;
     }
   }
-  if (input.length() !== size && input.refusal === undefined) {
+  if (input.length() !== size && input.refusal === undefined && !input.isSkimming) {
     throw input.damaged("a stream has the wrong number of entries");
   }
   let history: LoadedHistory = { lastId: nameOfId(readId(input)) };

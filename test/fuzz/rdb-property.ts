@@ -1,0 +1,29 @@
+/** Damaged RDB files. Their checksum is zero, so that the parser itself must notice. */
+import fc from "fast-check";
+import { SAMPLES, sampleFile, withoutChecksum } from "../support/data/rdb-files.ts";
+
+const FILES = SAMPLES.map((name) => withoutChecksum(sampleFile(name)));
+
+/** Lengths of gigabytes and more, and a compressed string that claims them. */
+const CLAIMS = ["80ffffffff", "807fffffff", "81ffffffffffffffff", "c301807fffffff00", "f0ffffff7f"];
+
+const arbitraryEdit = fc.record({
+  at: fc.noBias(fc.nat(Math.max(...FILES.map(({ length }) => length)))),
+  removed: fc.constantFrom("as many", 0, 1, 4, 16),
+  inserted: fc.oneof(
+    fc.uint8Array({ maxLength: 4 }),
+    // The types of keys.
+    fc.nat(30).map((type) => Uint8Array.of(type)),
+    fc.constantFrom(...CLAIMS).map((hex) => Buffer.from(hex, "hex")),
+  ),
+});
+
+export const arbitraryRdb = fc
+  .tuple(fc.constantFrom(...FILES), fc.array(arbitraryEdit, { minLength: 1, maxLength: 3 }))
+  .map(([sample, edits]) =>
+    edits.reduce((file, { at, removed, inserted }) => {
+      const start = at % file.length;
+      const end = start + (removed === "as many" ? inserted.length : removed);
+      return Buffer.concat([file.subarray(0, start), inserted, file.subarray(end)]);
+    }, sample),
+  );
