@@ -209,7 +209,7 @@ describe("damage", () => {
 
   test.each([...SAMPLES])("every cut and flipped bit in the file of %s is found", (name) => {
     const file = sampleFile(name);
-    for (let at = 0; at < file.length; at++) {
+    for (let at = 0; at < file.length; at += byTier({ quick: 7, all: 1 })) {
       expect(scratch.refusalOf(file.subarray(0, at))).toContain("cut off");
       for (const bit of byTier({ quick: [at % 8], all: [0, 1, 2, 3, 4, 5, 6, 7] })) {
         const flipped = Buffer.from(file);
