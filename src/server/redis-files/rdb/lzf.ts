@@ -1,4 +1,4 @@
-/** LZF, which Redis compresses strings with: runs of literal bytes, and copies of earlier output. */
+/** LZF, which Redis compresses strings with: literal bytes, and copies of earlier output. */
 
 /** Three bytes can stand for a copy of 264. */
 export const LZF_RATIO_MAX = 88;
