@@ -9,7 +9,8 @@ const CLAIMS = ["80ffffffff", "807fffffff", "81ffffffffffffffff", "c301807ffffff
 
 const arbitraryEdit = fc.record({
   at: fc.noBias(fc.nat(Math.max(...FILES.map(({ length }) => length)))),
-  removed: fc.constantFrom("as many", 0, 1, 4, 16),
+  /** By default, as many as are inserted. */
+  removed: fc.constantFrom(undefined, 0, 1, 4, 16),
   inserted: fc.oneof(
     fc.uint8Array({ maxLength: 4 }),
     // The types of keys.
@@ -23,7 +24,7 @@ export const arbitraryRdb = fc
   .map(([sample, edits]) =>
     edits.reduce((file, { at, removed, inserted }) => {
       const start = at % file.length;
-      const end = start + (removed === "as many" ? inserted.length : removed);
+      const end = start + (removed ?? inserted.length);
       return Buffer.concat([file.subarray(0, start), inserted, file.subarray(end)]);
     }, sample),
   );
