@@ -312,6 +312,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     this.#parts.waiters.written(view.writes.items);
     this.#parts.events.written(view.writes, view.events);
     this.#parts.receipts.written(view.writes.items);
+    if (!request.isUpkeep) this.#parts.interpreter.wrote?.(view.writes.items);
     if (this.#writes === undefined) {
       this.#writes = view.writes;
       this.client = view.client;

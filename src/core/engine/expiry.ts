@@ -133,6 +133,7 @@ export class Expiry {
     this.#waiting.add(key);
     this.#submit({
       timing: undefined,
+      isUpkeep: true,
       mayJoin: true,
       versioned: false,
       keys: () => [key],

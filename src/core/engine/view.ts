@@ -93,6 +93,8 @@ export interface Interpreter {
   isFlooded?(operations: readonly Operation[], sinceMs: number): boolean;
   /** Reports how long such a request has taken. */
   ran?(operations: readonly Operation[], spentMs: number): void;
+  /** Called with the writes of each client's request, before they are stored. */
+  wrote?: ((writes: readonly Write[]) => void) | undefined;
   /** Called when a leadership ends. A forced election may then lose even its committed writes. */
   ended?(): void;
 }

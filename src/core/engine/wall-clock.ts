@@ -11,6 +11,11 @@ export function readWallClock(source: ReadSource): number {
   return timeOfDayMs;
 }
 
+/** Continues with the origin of an earlier run, unless the clocks have moved apart since. */
+export function inheritClockOrigin(source: ReadSource, originMs: number): void {
+  ORIGINS.set(source, originMs);
+}
+
 /**
  * The Unix time at which the group clock read 0. Both clocks are rounded, so it ignores small
  * changes. Otherwise a time that a client has set would come back different.

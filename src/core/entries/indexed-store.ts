@@ -5,7 +5,7 @@ import type { Entry } from "./formats/entry.ts";
 import type { ImageReader, ImageWriter } from "./formats/image.ts";
 import type { Piece } from "./formats/json-string.ts";
 import { unpacked } from "./formats/packed-entry.ts";
-import type { DigestWalk } from "./indexes/digest.ts";
+import type { ChangeListener } from "./indexes/digest.ts";
 import type { KeyUsage } from "./indexes/key-usage.ts";
 import { LiveKeys } from "./indexes/live-keys.ts";
 import type { Recent } from "./indexes/recent.ts";
@@ -34,7 +34,8 @@ export class IndexedStore {
   readonly tombstones = new VersionIndex();
   readonly live = new LiveKeys(this.store);
   readonly collections = new CollectionIndex(this.store, this.live.fieldExpiries);
-  readonly digests = new Set<DigestWalk>();
+  /** The digests and frozen replicas that are being read. */
+  readonly walks = new Set<ChangeListener>();
   /** Those of the large JSON strings that were read in part, by record number. */
   readonly pieces = new Map<number, readonly Piece[]>();
   /** Set while watchers need the recent history. */
@@ -139,8 +140,8 @@ export class IndexedStore {
     }
     const number = this.store.put(entry, current);
     if (!keepsPlace) this.collections.add(number);
-    if (this.digests.size > 0) {
-      for (const walk of this.digests) {
+    if (this.walks.size > 0) {
+      for (const walk of this.walks) {
         walk.changed(number, entry, "add");
       }
     }
@@ -181,12 +182,12 @@ export class IndexedStore {
     this.usage?.written(number);
   }
 
-  /** Removes a record's entry from the indexes and digests before it leaves the store. */
+  /** Removes a record's entry from the indexes and walks before it leaves the store. */
   #takeOut(number: number): void {
     if (this.pieces.size > 0) this.pieces.delete(number);
-    if (this.digests.size > 0) {
+    if (this.walks.size > 0) {
       const entry = this.records.entry(number);
-      for (const walk of this.digests) {
+      for (const walk of this.walks) {
         walk.changed(number, entry, "remove");
       }
     }

@@ -20,7 +20,7 @@ import type { Piece } from "./formats/json-string.ts";
 import { weightOf } from "./formats/packed-entry.ts";
 import type { IndexedStore } from "./indexed-store.ts";
 import type { DatabaseStats } from "./indexes/database-counts.ts";
-import { type Digest, type DigestFollower, digesting } from "./indexes/digest.ts";
+import { type ChangeListener, type Digest, type DigestFollower, digesting } from "./indexes/digest.ts";
 import { KeyUsage } from "./indexes/key-usage.ts";
 import type { Recent } from "./indexes/recent.ts";
 import { RemovalHistory } from "./indexes/removals.ts";
@@ -28,7 +28,7 @@ import { KeyRanks } from "./key-ranks.ts";
 import { type KeyRange, walkAll, walkRange } from "./key-walk.ts";
 import { ALL_DATABASES, type EvictionScope } from "./keys/databases.ts";
 import type { CollectionIndex } from "./store/collection-index.ts";
-import type { LoadOrder, RunStart } from "./store/entry-store.ts";
+import type { EntryStore, LoadOrder, RunStart } from "./store/entry-store.ts";
 import { ExpiryIndex } from "./store/expiry-index.ts";
 import type { KeyRun } from "./store/key-run.ts";
 import { NO_RECORD } from "./store/places.ts";
@@ -432,8 +432,16 @@ export class Replica {
 
   /** Hashes all live entries, in short steps. The result is as of the last step. */
   *digesting(follower?: DigestFollower): Generator<number, Digest> {
-    const { store, digests } = this.#data;
-    return yield* digesting(store, digests, follower);
+    const { store, walks } = this.#data;
+    return yield* digesting(store, walks, follower);
+  }
+
+  /** Reports every change to `listener`, and keeps all record numbers, until `end` is called. */
+  listen(listener: ChangeListener): { readonly store: EntryStore; end(): void } {
+    const { store, walks } = this.#data;
+    const release = store.keepNumbers();
+    walks.add(listener);
+    return { store, end: () => walks.delete(listener) && release() };
   }
 
   /**

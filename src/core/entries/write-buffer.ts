@@ -25,9 +25,9 @@ export class WriteBuffer {
     return this.#data;
   }
 
-  /** Whether a watcher or a digest must see each entry as it arrives. */
+  /** Whether a watcher or a walk must see each entry as it arrives. */
   get isObserved(): boolean {
-    return this.#data.recent !== undefined || this.#data.digests.size > 0;
+    return this.#data.recent !== undefined || this.#data.walks.size > 0;
   }
 
   add(entry: Entry): void {

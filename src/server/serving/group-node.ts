@@ -7,7 +7,7 @@ import { createForwardingService, createRedirectingService } from "#core/routing
 import { groupDirectory } from "#core/routing/peers/directory.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
 import { createForward } from "./forward.ts";
-import { DRAIN_MS, servePeerNode } from "./peer-node.ts";
+import { DRAIN_MS, type Extension, servePeerNode } from "./peer-node.ts";
 import type { ServeInput } from "./process.ts";
 
 /** How long a stopping leader waits for its handover to complete. */
@@ -16,11 +16,12 @@ const HAND_OVER_MS = 2_000;
 const OWN_WRITES_MS = 200;
 
 /** Throws CommandError if the port, the directory or a setting is unusable. */
-export function serveGroupNode(options: ServeInput<GroupNodeSettings>): Promise<void> {
+export function serveGroupNode(options: ServeInput<GroupNodeSettings>, extension?: Extension): Promise<void> {
   const { configured } = options;
   const autoFailover = configured.failoverMs !== undefined;
   return servePeerNode({
     ...options,
+    extension,
     create: (parts) => {
       const node = new Node(parts);
       const { clock } = node;

@@ -20,6 +20,7 @@ import { FORWARD_MARGIN_MS } from "#core/contracts/interfaces/forward-port.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { SlowLog } from "#core/contracts/requests/slow-log.ts";
 import { createEngine } from "#core/engine/engine.ts";
+import type { Interpreter } from "#core/engine/view.ts";
 import type { AcceptLink } from "#core/links/network.ts";
 import type { Node, NodeParts } from "#core/replication/node/node.ts";
 import { ReleaseCheck } from "#core/replication/node/release-check.ts";
@@ -28,6 +29,7 @@ import { Callee } from "#core/routing/calls/callee.ts";
 import { PacedCalls } from "#core/routing/calls/paced-calls.ts";
 import type { PeerDirectory } from "#core/routing/peers/directory.ts";
 import { Mesh } from "#core/routing/peers/mesh.ts";
+import { removeMarks } from "#core/storage/data-directory.ts";
 import { filesIn } from "#core/storage/draft-file.ts";
 import { version } from "../../../package.json";
 import { servesRedis, withListeningPort } from "../config/read-settings.ts";
@@ -38,6 +40,7 @@ import { Metrics } from "../http/metrics/metrics.ts";
 import { SMALL_BODY_BYTES } from "../http/request/body-memory.ts";
 import { answerWhileLoading } from "../http/server/loading.ts";
 import { RedisListener, type RedisListenerOptions } from "../redis/connection/listener.ts";
+import type { RedisParts } from "../redis/session/parts.ts";
 import { injectFaults } from "../transport/detour.ts";
 import type { LinkFaults } from "../transport/link-faults.ts";
 import {
@@ -49,7 +52,7 @@ import { buildId } from "./build-id.ts";
 import { createCommands, redisSetup, watchGroup } from "./commands.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { libraryService } from "./library-service.ts";
-import { loadStorage } from "./load-storage.ts";
+import { loadStorage, type NodeStorage } from "./load-storage.ts";
 import { type Application, type ProcessParts, type ServeInput, serveProcess } from "./process.ts";
 import type { Recipient } from "./progress/thread.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
@@ -84,7 +87,23 @@ export interface Served {
   end(): Promise<void>;
 }
 
+/** What `kvnode redis-server` adds to a node. */
+export interface Extension extends Pick<Interpreter, "wrote">, Pick<RedisParts, "persistence"> {
+  wrap?(storage: NodeStorage): NodeStorage;
+  /** Called once the node has started. No client is served before it resolves. */
+  start?(parts: ExtensionParts): Promise<void>;
+  /** Called after the last write, and before the storage is closed. */
+  end?(): Promise<void>;
+}
+
+export interface ExtensionParts extends Pick<ProcessParts, "stopping" | "stop"> {
+  readonly node: Node;
+  readonly server: Pick<RedisParts, "service" | "libraries" | "maxValueBytes">;
+  readonly garbage: YoungGarbage;
+}
+
 export interface PeerNodeOptions<S> extends ServeInput<S> {
+  readonly extension?: Extension | undefined;
   create(parts: Omit<NodeParts, "settings"> & { readonly settings: S }): Served;
 }
 
@@ -126,27 +145,27 @@ interface Host {
   /** The progress of the load, as a phrase. */
   progress: string;
   /** Undefined while the node loads. It accepts no links then, so the others consider it down. */
-  accept?: AcceptLink;
+  accept?: AcceptLink | undefined;
 }
 
 async function startNode<S extends PeerSettings>(
-  { configured, logger, embedder, create }: PeerNodeOptions<S>,
+  options: PeerNodeOptions<S>,
   host: Host,
-  { port, connections, security, stalls, stopping: signal, closeLast, fail }: ProcessParts,
+  process: ProcessParts,
 ): Promise<Application> {
+  const { configured, logger, embedder, create, extension } = options;
+  const { port, connections, security, stalls, stopping: signal, closeLast, fail } = process;
   const { metrics, garbage, meter, faults } = host;
   const { redisSocket, dataDirectory: directory } = configured;
   const slowLog = new SlowLog(configured.slowlogThresholdMs, systemClock);
-  const report = (phrase: string) => (host.progress = phrase);
-  const loading = { ...configured, directory, logger, garbage, signal, report };
-  const storage = await loadStorage(loading).catch(failStartup);
+  const storage = await openStorage(options, host, signal).catch(failStartup);
   let started: Node | undefined;
   // Only a node that has started leaves an image, which an old release would not remove.
   closeLast({ close: () => storage.close(started?.storedReplicas) });
   const settings = withListeningPort(configured, port);
   const network = createWebSocketNetwork(meter, faults);
   // The interpreter needs the node, which needs an engine only once it has started.
-  const engine: CreateEngine = (leader) => createEngine(leader, interpreter);
+  const engine: CreateEngine = (leader) => createEngine(leader, { ...interpreter, wrote: extension?.wrote });
   const files = { storage: metrics.storage.measure(storage), createFile: filesIn(directory) };
   const build = { id: String(buildId()), crc32 };
   const parts = { ...SYSTEM, ...files, build, settings, network, logger, createEngine: engine };
@@ -187,15 +206,22 @@ async function startNode<S extends PeerSettings>(
   const redisParts = { ...shared, ...security, ...server, meter: metrics, madeGarbage };
   await unlessAborted(signal, served.prepare(releases)).catch(failStartup);
   if (redisSocket !== undefined) await freeSocketPath(redisSocket).catch(failStartup);
-  const redis = openRedis(redisParts);
+  if (extension?.start !== undefined) {
+    const { accept } = host;
+    [host.accept, host.progress] = [undefined, "Redis's files"];
+    startServing(served, true);
+    await extension.start({ ...process, node, server, garbage });
+    host.accept = accept;
+  }
+  const redis = openRedis({ ...redisParts, persistence: extension?.persistence });
   if (redis !== undefined) {
     closeLast(redis);
     watchGroup(node, server);
     metrics.addRedis(() => redis.counts());
   }
-  startServing(served, redis !== undefined);
+  if (extension?.start === undefined) startServing(served, redis !== undefined);
   started = node;
-  warnOfRedisFiles(settings, served, logger);
+  if (extension === undefined) warnOfRedisFiles(settings, served, logger);
   closeLast(new Housekeeping({ node, storage, garbage, clock, logger }));
   embedder?.started({ service: anyKey, port, redisPort: redis?.port });
   return {
@@ -205,9 +231,24 @@ async function startNode<S extends PeerSettings>(
       server.discovery.stop();
       const drained = redis?.drain() ?? Promise.resolve();
       await end();
+      await extension?.end?.();
       await Promise.all([callee.stop(LAST_REPLIES_MS), atMost(clock, LAST_REPLIES_MS, drained)]);
     },
   };
+}
+
+async function openStorage<S extends PeerSettings>(
+  { configured, logger, extension }: PeerNodeOptions<S>,
+  host: Host,
+  signal: AbortSignal,
+): Promise<NodeStorage> {
+  const { dataDirectory: directory } = configured;
+  const report = (phrase: string) => (host.progress = phrase);
+  const { garbage } = host;
+  const storage = await loadStorage({ ...configured, directory, logger, garbage, signal, report });
+  if (extension?.wrap !== undefined) return extension.wrap(storage);
+  if (directory !== undefined) removeMarks(directory);
+  return storage;
 }
 
 function startServing(served: Served, hasRedisPort: boolean): void {

@@ -33,6 +33,8 @@ export interface ServeInput<S> {
   readonly logger: CountingLogger;
   /** Set if the node is one of several in this process. It then ignores signals. */
   readonly embedder?: Embedder | undefined;
+  /** Set by a caller that handles the stop signals itself. */
+  readonly stops?: Promise<unknown>;
   /** Supplies link faults, if fault injection is enabled. */
   readonly onLinkRules?: OnLinkRules | undefined;
   /** Called once it serves clients. */
@@ -76,6 +78,8 @@ export interface ProcessParts {
   closeLast(store: { close(): void }): void;
   /** Shuts the process down after its start, as if that had failed with this error. */
   fail(error: Error): void;
+  /** Shuts it down after its start, as a signal would. The log names the cause. */
+  stop(cause: string): void;
 }
 
 export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
@@ -94,7 +98,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   const { configured, described, logger, embedder, start, whileStarting, ...others } = options;
   const { host, port, idleTimeoutMs, maxConnections, dropIn } = configured;
   // Before the port opens, so that whoever has seen the node can stop it gracefully.
-  const stopSignal = embedder?.stops ?? nextStopSignal();
+  const stopSignal = options.stops ?? embedder?.stops ?? nextStopSignal();
   const connections = new Connections({ connectionsMax: maxConnections, logger });
   const started = Promise.withResolvers<void>();
   let answer: Application["fetch"] = (request) =>
@@ -110,7 +114,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   using checking = new Owner(systemClock);
   const stores: { close(): void }[] = [];
   const stopping = new AbortController();
-  const failure = Promise.withResolvers<Error>();
+  const failure = Promise.withResolvers<Error | string>();
   void stopSignal.then(() => stopping.abort());
   try {
     const application = await start({
@@ -121,6 +125,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
       stopping: stopping.signal,
       closeLast: (store) => stores.push(store),
       fail: failure.resolve,
+      stop: failure.resolve,
     });
     answer = (request) => application.fetch(request);
     started.resolve();

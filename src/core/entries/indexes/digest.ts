@@ -85,6 +85,11 @@ export class Digest {
   }
 }
 
+/** Learns of each entry before it leaves the record with this number, and after it has arrived. */
+export interface ChangeListener {
+  changed(number: number, entry: Entry, how: "add" | "remove"): void;
+}
+
 /** Gets a complete digest again after each write, until `signal` aborts. */
 export interface DigestFollower {
   readonly signal: AbortSignal;
@@ -96,7 +101,7 @@ export interface DigestFollower {
  * record that the walk has passed updates the digest, and the others are picked up when it reaches
  * them. So the result describes the moment when the walk ends.
  */
-export class DigestWalk {
+export class DigestWalk implements ChangeListener {
   readonly digest = new Digest();
   /** The number of the last record visited. */
   #number = 0;
@@ -129,7 +134,7 @@ export class DigestWalk {
  */
 export function* digesting(
   store: EntryStore,
-  digests: Set<DigestWalk>,
+  digests: Set<ChangeListener>,
   follower?: DigestFollower,
 ): Generator<number, Digest> {
   const walk = new DigestWalk();

@@ -47,6 +47,8 @@ export interface LeaderCommandParts {
   readonly maxConnections: number;
   readonly budgets: Budgets;
   readonly durable: boolean;
+  /** The fields of INFO that describe Redis's files, if the node writes those. */
+  readonly persistence?: (() => Readonly<Record<string, string | number>>) | undefined;
   /** How long a command may wait for the group to become ready. */
   readonly requestTimeoutMs: number;
 }

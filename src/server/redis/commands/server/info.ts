@@ -110,6 +110,7 @@ function sectionsOf({ server, token, database }: Session): Readonly<Record<strin
       async_loading: Number(status.rebuilding ?? false),
       rdb_bgsave_in_progress: 0,
       aof_rewrite_in_progress: 0,
+      ...server.persistence?.(),
       ...(status.storageFailed !== undefined && {
         aof_last_write_status: status.storageFailed ? "err" : "ok",
       }),

@@ -1,0 +1,35 @@
+/**
+ * Every change that this folder makes to the disk. The calls run on other threads, so no client
+ * waits for them. They are in an object so that tests can observe each step.
+ */
+import { constants, readdirSync, writeFileSync } from "node:fs";
+import { copyFile, mkdir, open, rename, rm, writeFile } from "node:fs/promises";
+import { attempt } from "#base/attempt.ts";
+
+export const disk = {
+  create: (path: string) => open(path, "w"),
+  write: (path: string, text: string) => writeFile(path, text),
+  /** It is synchronous, so that a client's write can't get between a check and its mark. */
+  mark: (path: string) => writeFileSync(path, ""),
+  /** A link would not do, because Redis appends to its files, and `cp` overwrites them in place. */
+  copy: (from: string, to: string) => copyFile(from, to, constants.COPYFILE_FICLONE),
+  makeDirectory: (path: string) => mkdir(path, { recursive: true }),
+  rename: (from: string, to: string) => rename(from, to),
+  remove: (path: string) => rm(path, { recursive: true, force: true }),
+  /** For a file or directory. Windows syncs neither through a handle for reading. */
+  async sync(path: string): Promise<void> {
+    if (process.platform === "win32") return;
+    await using handle = await open(path, "r");
+    await handle.sync();
+  },
+};
+
+/** The names in a directory. A missing one has none. */
+export function namesIn(directory: string): string[] {
+  return attempt(() => readdirSync(directory)) ?? [];
+}
+
+/** A name that ends with the present time. */
+export function stamped(prefix: string): string {
+  return prefix + new Date().toISOString().replace(/[-:]/g, "");
+}

@@ -1,0 +1,33 @@
+/** The sentence for each way in which Redis's files can't be read or written. */
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
+import type { FileSettings } from "../file-settings.ts";
+
+/** A save has ended for another reason than the disk. */
+export class SaveError extends Error {}
+
+const FULL = "the disk is full, so free some space";
+const ADVICE: Readonly<Record<string, string>> = {
+  ENOSPC: FULL,
+  EDQUOT: FULL,
+  EROFS: "it is mounted read-only, so mount it read-write",
+  EBUSY: "it is a mount point, which can't be replaced, so mount only its parent directory",
+  EISDIR: "it is a directory, so move it away",
+};
+
+/** Throws any error that is a bug. */
+export function explain(error: unknown, { directory }: FileSettings): string {
+  if (error instanceof SaveError) return error.message;
+  if (error instanceof StorageError) return error.message.replaceAll("DATA_DIR", "`dir`");
+  const { code, syscall, dest, path = directory } = error as NodeJS.ErrnoException & Renaming;
+  if (code === undefined || syscall === undefined) throw error;
+  const user = process.getuid?.();
+  const advice = /^(EACCES|EPERM)$/.test(code)
+    ? `kvnode runs as user ${user}, so grant that user access (chown -R ${user} ${directory}; ` +
+      `chmod -R u+rwX ${directory})`
+    : (ADVICE[code] ?? "check the path and its disk");
+  return `${dest ?? path} can't be used (${syscall}: ${code}); ${advice}.`;
+}
+
+interface Renaming {
+  readonly dest?: string;
+}

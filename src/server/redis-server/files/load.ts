@@ -1,0 +1,152 @@
+/** Writes all that Redis's files hold to a node that has just started empty, or fails. */
+import { closeSync, openSync } from "node:fs";
+import { join } from "node:path";
+import { KvError } from "#base/errors.ts";
+import { UsageError } from "#base/exit-code.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { size } from "#base/words.ts";
+import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import { View } from "#core/engine/view.ts";
+import type { Write } from "#core/entries/formats/entry.ts";
+import { ReplyError } from "../../redis/resp/reply.ts";
+import { findAppendOnly } from "../../redis-files/aof/find.ts";
+import { readAppendOnly } from "../../redis-files/aof/read.ts";
+import { readRdb } from "../../redis-files/rdb/read.ts";
+import { operationsOf } from "../../redis-files/record-operations.ts";
+import { RedisFileError, type RedisRecord } from "../../redis-files/records.ts";
+import type { ExtensionParts } from "../../serving/peer-node.ts";
+import { DATA_FOLDER, type FileSettings } from "../file-settings.ts";
+import { type Found, manifestOf } from "./found.ts";
+import type { Contents } from "./ledger.ts";
+import type { StagingStorage } from "./staging-storage.ts";
+
+/** A batch ends at this weight, which counts each key and member as `ITEM_BYTES` more. */
+const BATCH_BYTES = 1024 * 1024;
+const ITEM_BYTES = { string: 128, member: 512 };
+/** The newest format that Redis 6 reads. */
+const REDIS_6_VERSION = 9;
+const NO_ROOM = "its data does not fit in memory; raise `maxmemory`, or the container's limit.";
+
+export interface LoadParts extends ExtensionParts {
+  readonly files: FileSettings;
+  readonly found: Found;
+  readonly leader: Proposer;
+  readonly staging: StagingStorage;
+  readonly logger: Logger;
+}
+
+type Origin = Partial<Pick<Contents, "dialect" | "loadedVersion">>;
+
+/** Resolves once the data is durable. Throws UsageError, and the errors of the disk. */
+export async function load(parts: LoadParts): Promise<Origin> {
+  const { found, leader, node, staging, logger } = parts;
+  const startedMs = performance.now();
+  try {
+    staging.begin(leader.replica);
+    // Batches and TTLs rest on a stored clock.
+    node.group.leader?.engine.storeClock();
+    const origin = await (found.format === "rdb" ? loadRdb(parts) : loadAppendOnly(parts));
+    staging.adopt();
+    const elapsedMs = Math.round(performance.now() - startedMs);
+    logger.info("redis.files_loaded", { path: found.path, keys: leader.replica.keys, elapsedMs });
+    return origin;
+  } catch (error) {
+    if (error instanceof RedisFileError) {
+      throw new UsageError(`${found.path} ${error.message.replace(/\.?$/, ".")}`);
+    }
+    if (!(error instanceof KvError || error instanceof ReplyError)) throw error;
+    const isFull = error instanceof KvError && error.code === "out_of_memory";
+    const reason = node.journal.failure?.message ?? (isFull ? NO_ROOM : error.message);
+    throw new UsageError(`${found.path} can't be loaded: ${reason}`);
+  }
+}
+
+async function loadRdb(parts: LoadParts): Promise<Origin> {
+  const { path } = parts.found;
+  // kvnode's own files have a low version whenever their data allows that.
+  const head = await Bun.file(path).slice(0, 32).text();
+  const fd = openSync(path, "r");
+  try {
+    const records = readRdb(fd, { stringBytesMax: parts.server.maxValueBytes });
+    const { dialect, version } = await writeRecords(records, parts);
+    return { dialect, ...(head.includes("redis-ver") && { loadedVersion: version }) };
+  } finally {
+    closeSync(fd);
+  }
+}
+
+async function loadAppendOnly(parts: LoadParts): Promise<Origin> {
+  const { files, found, server, stopping, logger } = parts;
+  const isSingle = found.path !== manifestOf(files);
+  const listed = isSingle ? { ...found, manifest: undefined } : findAppendOnly(found.path);
+  using state = await readAppendOnly(listed, {
+    temporaryDirectory: join(files.directory, DATA_FOLDER),
+    loadsTruncated: files.loadsTruncated,
+    stringBytesMax: server.maxValueBytes,
+    signal: stopping,
+  });
+  const { dialect, droppedBytes } = state;
+  await writeRecords(state.records(), parts);
+  if (droppedBytes > 0) logger.warn("redis.files_truncated", { path: found.path, droppedBytes });
+  return { ...(dialect && { dialect }), ...(isSingle && { loadedVersion: REDIS_6_VERSION }) };
+}
+
+/** Strings go past the engine, which would double their time. No client is there to be ordered. */
+async function writeRecords<Result>(records: Generator<RedisRecord, Result>, parts: LoadParts) {
+  const { leader, server, node, garbage, stopping } = parts;
+  const nowMs = Date.now();
+  const clock = new View(leader);
+  let [strings, operations, bytes] = [[] as Write[], [] as Operation[], 0];
+  async function flush(): Promise<void> {
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    if (operations.length > 0) await server.service.execute({ ...UNWATCHED, operations });
+    if (leader.refusal !== undefined) throw leader.refusal;
+    // A batch waits for a turn of the event loop, even if all of its keys have expired.
+    if (strings.length === 0) node.clock.endOfTurn(() => resolve(undefined));
+    else leader.propose(strings, { committed: resolve, indeterminate: reject });
+    await promise;
+    garbage.made(4 * bytes);
+    [strings, operations, bytes] = [[], [], 0];
+    stopping.throwIfAborted();
+    const { evictedKeys, roomBytes } = node.memory;
+    if (evictedKeys > 0 || roomBytes < 0) throw new RedisFileError(`can't be loaded: ${NO_ROOM}`);
+  }
+  for (let next = records.next(); ; next = records.next()) {
+    if (next.done) return flush().then(() => next.value as Result);
+    const record = next.value;
+    if (record.kind === "unsupported") throw unsupported(record, server.maxValueBytes);
+    if (record.kind === "library") {
+      await server.libraries.change({ do: "load", text: record.source });
+      continue;
+    }
+    bytes += weightOf(record);
+    for (const operation of (record.expiresAtMs ?? nowMs) < nowMs ? [] : operationsOf(record)) {
+      if (operation.do !== "put") operations.push(operation);
+      else {
+        const { key, value, type, ttlMs } = operation;
+        strings.push({ key, value, type, expiresAtMs: clock.expiryOf(ttlMs) });
+      }
+    }
+    if (bytes >= BATCH_BYTES) await flush();
+  }
+}
+
+const UNWATCHED = { conditions: [], unversioned: true, silent: true } as const;
+
+function weightOf(record: Extract<RedisRecord, { kind: "string" | "members" }>): number {
+  if (record.kind === "string") return ITEM_BYTES.string + record.key.length + record.value.length;
+  const add = (sum: number, { name, value }: (typeof record.members)[number]) =>
+    sum + ITEM_BYTES.member + name.length + value.length;
+  return record.members.reduce(add, ITEM_BYTES.member + record.key.length);
+}
+
+function unsupported(record: Extract<RedisRecord, { kind: "unsupported" }>, valueBytesMax: number) {
+  const { db, key, reason } = record;
+  const what = key === undefined ? "data" : `the key ${JSON.stringify(key)} in database ${db}`;
+  const advice =
+    key !== undefined && reason.includes("is larger than")
+      ? `raise KVNODE_MAX_VALUE_BYTES above ${size(valueBytesMax)}, or remove it with Redis`
+      : "remove it with Redis first";
+  return new RedisFileError(`has ${what} that kvnode can't hold (${reason}); ${advice}.`);
+}

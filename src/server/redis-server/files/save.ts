@@ -1,0 +1,138 @@
+/** One save: the order of its writes, syncs and renames. ../DESIGN.md has each crash point. */
+import { existsSync } from "node:fs";
+import { basename, dirname, join, relative } from "node:path";
+import type { Logger } from "#base/logging/log.ts";
+import { clockOriginOf } from "#core/engine/wall-clock.ts";
+import { formatManifest } from "../../redis-files/aof/manifest.ts";
+import { type FileSettings, persists } from "../file-settings.ts";
+import { disk, namesIn } from "./disk.ts";
+import {
+  checksumOf,
+  type Format,
+  find,
+  listedIn,
+  locate,
+  manifestOf,
+  ORIGINALS_DRAFT,
+  preserve,
+} from "./found.ts";
+import type { Ledger } from "./ledger.ts";
+import { Snapshot } from "./snapshot.ts";
+import { type WritingParts, writeSnapshot } from "./write-snapshot.ts";
+
+export interface SaveParts extends WritingParts {
+  readonly files: FileSettings;
+  readonly ledger: Ledger;
+  readonly logger: Logger;
+  readonly formats: readonly Format[];
+}
+
+/** The files of one format, in the order of their renames. */
+interface Target {
+  readonly format: Format;
+  /** The file with the data. */
+  readonly path: string;
+  /** An empty incremental file and the manifest, with their contents. */
+  readonly texts: ReadonlyMap<string, string>;
+}
+
+/** Saves the data as of this call, and resolves to the size of one copy. */
+export async function save(parts: SaveParts): Promise<number> {
+  const { files, ledger, leader, formats, signal } = parts;
+  signal.throwIfAborted();
+  const originMs = clockOriginOf(leader);
+  using snapshot = new Snapshot(leader.replica, originMs);
+  const draftOf = (path: string) => join(dirname(path), draftPrefix(files) + basename(path));
+  const pathsOf = ({ path, texts }: Target) => [path, ...texts.keys()];
+  await settle(files, ledger);
+  try {
+    const targets = formats.map((format) => targetOf(files, format));
+    for (const { path, texts } of targets) {
+      if (texts.size > 0) await disk.makeDirectory(dirname(path));
+      for (const [to, text] of texts) await disk.write(draftOf(to), text);
+    }
+    const drafts = targets.map(({ path }) => draftOf(path));
+    const bytes = await writeSnapshot(snapshot, drafts, { ...parts, ...ledger.contents });
+    const own = [...ledger.contents.own];
+    for (const target of targets) {
+      for (const path of pathsOf(target)) await disk.sync(draftOf(path));
+      own.push(await checksumOf(target.format, pathsOf(target).map(draftOf)));
+    }
+    const preserved = await preserveForeign(parts);
+    const manifest = manifestOf(files);
+    const next = targets.find(({ texts }) => texts.size > 0);
+    const paths = next ? [...(listedIn(manifest) ?? []), ...pathsOf(next).slice(0, -1)] : [];
+    const inside = (path: string) => relative(files.directory, path);
+    const saving = { formats, manifest: inside(manifest), paths: paths.map(inside) };
+    await ledger.update({ own, preserved, saving, originMs });
+    for (const path of targets.flatMap(pathsOf)) {
+      if (path === manifest) await disk.sync(dirname(manifest));
+      await disk.rename(draftOf(path), path);
+    }
+    await settle(files, ledger);
+    return bytes;
+  } catch (error) {
+    // The drafts may have filled the disk. The next save or start repeats the rest.
+    await settle(files, ledger).catch(() => {});
+    throw error;
+  }
+}
+
+/** Ends a save, however far it has come: it removes what is unused, and records what is in place. */
+export async function settle(files: FileSettings, ledger: Ledger): Promise<void> {
+  const { directory } = files;
+  const prefixes = [draftPrefix(files), ...(persists(files) ? [ORIGINALS_DRAFT] : [])];
+  for (const folder of [directory, dirname(manifestOf(files))]) {
+    const drafts = namesIn(folder).filter((name) => prefixes.some((it) => name.startsWith(it)));
+    for (const name of drafts) await disk.remove(join(folder, name));
+  }
+  const { saving, own } = ledger.contents;
+  if (saving === undefined) return;
+  const manifest = join(directory, saving.manifest);
+  // A power failure must not bring back the files that are dropped below.
+  if (existsSync(dirname(manifest))) await disk.sync(dirname(manifest));
+  await disk.sync(directory);
+  const listed = saving.paths.length > 0 ? listedIn(manifest) : undefined;
+  for (const path of saving.paths.map((each) => join(directory, each))) {
+    if (listed?.includes(path) === false) await disk.remove(path);
+  }
+  // The earlier files are backups now, and must be loaded if someone puts them back.
+  const found = await Promise.all(saving.formats.map((format) => find(files, format)));
+  const isReplaced = (checksum: string) =>
+    saving.formats.some((it, at) => checksum.startsWith(it) && checksum !== found[at]?.checksum);
+  await ledger.update({ own: own.filter((it) => !isReplaced(it)), saving: undefined });
+}
+
+/** A node in memory has no lock, so it must not touch the drafts of another. */
+function draftPrefix(files: FileSettings): string {
+  return persists(files) ? "temp-kvnode-draft-" : `temp-kvnode-${process.pid}-`;
+}
+
+function targetOf(files: FileSettings, format: Format): Target {
+  const { directory, dbFilename, appendFilename } = files;
+  if (format === "rdb") return { format, path: join(directory, dbFilename), texts: new Map() };
+  const manifest = manifestOf(files);
+  const found = locate(files, format) ?? manifest;
+  if (found !== manifest) return { format, path: found, texts: new Map() };
+  const folder = dirname(manifest);
+  const used = namesIn(folder).map((name) => /\.(\d+)\.(base|incr)\.\w+$/.exec(name)?.[1] ?? 0);
+  const sequence = 1 + Math.max(0, ...used.map(Number));
+  const base = `${appendFilename}.${sequence}.base.rdb`;
+  const incremental = `${appendFilename}.${sequence}.incr.aof`;
+  const text = formatManifest([
+    { name: base, sequence, type: "base" },
+    { name: incremental, sequence, type: "incremental" },
+  ]);
+  const texts = new Map([[join(folder, incremental), ""]]).set(manifest, text);
+  return { format, path: join(folder, base), texts };
+}
+
+/** Returns the ledger's new `preserved`. Someone may have put files here since the start. */
+async function preserveForeign({ files, ledger, formats, logger }: SaveParts) {
+  const { preserved } = ledger.contents;
+  const foreign = (await Promise.all(formats.map((format) => find(files, format))))
+    .filter((found) => found !== undefined)
+    .filter((found) => !ledger.owns(found) && !preserved.includes(found.checksum));
+  await preserve(files, foreign, logger);
+  return foreign.length > 0 ? foreign.map(({ checksum }) => checksum) : preserved;
+}

@@ -1,0 +1,154 @@
+/** Runs a node beside Redis's files: it loads them if they are newer, and writes them again. */
+import { accessSync, constants } from "node:fs";
+import { poll, unlessAborted } from "#base/clock.ts";
+import { CommandError, UsageError } from "#base/exit-code.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { stopSignals } from "#base/stop-signals.ts";
+import { shellWord } from "#base/words.ts";
+import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
+import { clockOriginOf, inheritClockOrigin } from "#core/engine/wall-clock.ts";
+import { lockDirectory } from "#core/storage/directory-lock.ts";
+import type { GroupNodeSettings } from "../../config/settings.ts";
+import { addCommands } from "../../redis/commands/table/table.ts";
+import { serveGroupNode } from "../../serving/group-node.ts";
+import type { Extension, ExtensionParts } from "../../serving/peer-node.ts";
+import type { ServeInput } from "../../serving/process.ts";
+import { type FileSettings, persists } from "../file-settings.ts";
+import { commandsFor } from "./commands.ts";
+import { explain } from "./errors.ts";
+import { formatOf, locate } from "./found.ts";
+import { load } from "./load.ts";
+import { Saves } from "./saves.ts";
+import { StagingStorage } from "./staging-storage.ts";
+import { completeLoad, prepareStart, recover, type Start, wasUsed } from "./start.ts";
+
+/** Throws CommandError if the node can't start, or if the files lack writes when it has stopped. */
+export async function serveWithFiles(
+  input: ServeInput<GroupNodeSettings>,
+  files: FileSettings,
+  { isMember }: { readonly isMember: boolean },
+): Promise<void> {
+  const { configured, logger } = input;
+  const refuse = (error: unknown): never => {
+    throw error instanceof CommandError ? error : new UsageError(explain(error, files));
+  };
+  using stack = new DisposableStack();
+  const stops = input.embedder?.stops ?? catchSignals(stack);
+  const isLocking = (persists(files) && !isMember) || wasUsed(files);
+  if (isLocking) {
+    stack.defer(await Promise.try(lock, files, configured.nodeId).catch(refuse));
+    await recover(files, logger).catch(refuse);
+  }
+  if (isMember) {
+    await Promise.try(adviseImport, files, input).catch(refuse);
+    return serveGroupNode({ ...input, stops }, {});
+  }
+  const start = await prepareStart(files).catch(refuse);
+  const node = new NodeWithFiles({ files, start, logger, stack, refuse });
+  try {
+    await serveGroupNode({ ...input, stops }, node);
+  } finally {
+    // The next start repeats it.
+    if (isLocking) await recover(files, logger).catch(() => {});
+  }
+  const { failure } = node;
+  if (failure !== undefined) throw new CommandError(`Redis's files lack writes. ${failure}`);
+}
+
+/** Resolves at the first signal. Later ones must not end the last save. */
+function catchSignals(stack: DisposableStack): Promise<string> {
+  return new Promise((resolve) => {
+    for (const signal of stopSignals()) {
+      process.on(signal, resolve);
+      stack.defer(() => void process.off(signal, resolve));
+    }
+  });
+}
+
+/** The lock of the data directory would come too late, and move with that directory. */
+function lock({ directory }: FileSettings, nodeId: string): () => void {
+  accessSync(directory, constants.R_OK | constants.W_OK | constants.X_OK);
+  return lockDirectory(directory, nodeId, () => {}).release;
+}
+
+function adviseImport(files: FileSettings, { configured, logger }: ServeInput<GroupNodeSettings>) {
+  const path = locate(files, formatOf(files)) ?? locate(files, "rdb");
+  if (path === undefined) return;
+  const reason =
+    `A member of a group neither loads nor updates ${path}. If the group lacks its data, run ` +
+    `\`kvnode import ${shellWord(path)} --node ${shellWord(configured.address)}\`.`;
+  logger.warn("redis.files_unused", { reason });
+}
+
+interface Parts {
+  readonly files: FileSettings;
+  readonly start: Start;
+  readonly logger: Logger;
+  readonly stack: DisposableStack;
+  refuse(error: unknown): never;
+}
+
+class NodeWithFiles implements Extension {
+  readonly #parts: Parts;
+  readonly #staging = new StagingStorage();
+  /** Undefined until clients are served. */
+  #saves: Saves | undefined;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** Why the files may lack writes, once the node has stopped. */
+  get failure(): string | undefined {
+    if (this.#saves !== undefined) return this.#saves.failure;
+    const { files, start } = this.#parts;
+    const isSaved = start.loads || (start.found && start.ledger.covers(formatOf(files)));
+    return isSaved ? undefined : "kvnode was stopped during its start; start and stop it again.";
+  }
+
+  readonly wrote: Extension["wrote"] = (writes) => this.#saves?.wrote(writes);
+  readonly persistence = () => this.#saves?.info ?? {};
+
+  readonly wrap: NonNullable<Extension["wrap"]> = (storage) => {
+    const { ledger } = this.#parts.start;
+    this.#staging.target = storage;
+    const commit = (changes: readonly GroupChange[]) => {
+      if (this.#saves?.hasJoinedGroup) ledger.uncover();
+      ledger.removeFalseMarks();
+      this.#staging.commit(changes);
+    };
+    return { ...storage, commit };
+  };
+
+  async start(parts: ExtensionParts): Promise<void> {
+    const { files, start, logger, stack, refuse } = this.#parts;
+    const { ledger, found } = start;
+    const leader = await unlessAborted(parts.stopping, leaderOf(parts));
+    if (start.loads) {
+      const loading = { ...parts, files, leader, logger, staging: this.#staging };
+      try {
+        const origin = found && (await load({ ...loading, found }));
+        ledger.contents = { ...ledger.contents, ...origin, originMs: clockOriginOf(leader) };
+        await completeLoad(files, start, logger);
+      } catch (error) {
+        if (error === parts.stopping.reason) throw error;
+        refuse(error);
+      }
+    } else inheritClockOrigin(leader, ledger.contents.originMs ?? 0);
+    this.#saves = new Saves({ ...parts, files, ledger, logger, leader });
+    stack.defer(addCommands(commandsFor(this.#saves)));
+  }
+
+  async end(): Promise<void> {
+    await this.#saves?.end();
+  }
+}
+
+async function leaderOf({ node }: ExtensionParts) {
+  const { group } = node;
+  const isMember = () => group.roster.members.length > 1;
+  await poll(node.clock, () => isMember() || group.leader !== undefined, { everyMs: 1 });
+  if (group.leader !== undefined && !isMember()) return group.leader.proposer;
+  const members = group.roster.members.map(({ address }) => address).join();
+  throw new UsageError(`This node is a member of a group; set KVNODE_MEMBERS=${members}.`);
+}

@@ -1,0 +1,81 @@
+/** Writes a snapshot as RDB files, in steps between which clients are served. */
+import type { FileHandle } from "node:fs/promises";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
+import { RdbWriter, type RdbWriterOptions } from "../../redis-files/rdb/write.ts";
+import type { ExtensionParts } from "../../serving/peer-node.ts";
+import { disk } from "./disk.ts";
+import { SaveError } from "./errors.ts";
+import type { Snapshot } from "./snapshot.ts";
+
+const WRITE_BYTES = 1024 * 1024;
+/** One sync of a large file at the end could delay the syncs of the clients' writes. */
+const SYNC_BYTES = 4 * 1024 * 1024;
+/** The garbage from encoding one byte. */
+const GARBAGE = 6;
+/** As the replaced entries reach these shares of MAX_MEMORY, a save stops resting, and gives up. */
+const KEPT_SHARE = { hurrying: 1 / 32, most: 1 / 4 };
+
+export interface WritingParts extends Pick<ExtensionParts, "node" | "garbage"> {
+  readonly leader: Proposer;
+  readonly signal: AbortSignal;
+  /** Whether a supervisor is waiting, so that the save takes no rests. */
+  readonly isUrgent: boolean;
+}
+
+/** Resolves to the size of each file. They are not synced yet. */
+export async function writeSnapshot(
+  snapshot: Snapshot,
+  paths: readonly string[],
+  options: WritingParts & Pick<RdbWriterOptions, "dialect" | "loadedVersion">,
+): Promise<number> {
+  const { node, garbage, signal, isUrgent, dialect, loadedVersion } = options;
+  await using stack = new AsyncDisposableStack();
+  const files: FileHandle[] = [];
+  for (const path of paths) files.push(stack.use(await disk.create(path)));
+  const chunks: Buffer[] = [];
+  let [encoded, written, synced] = [0, 0, 0];
+  const write = (chunk: Buffer) => {
+    chunks.push(chunk);
+    encoded += chunk.length;
+    garbage.made(GARBAGE * chunk.length);
+  };
+  async function flush(): Promise<void> {
+    await writeAll(files, chunks.splice(0), written);
+    written = encoded;
+    if (isUrgent || written < synced + SYNC_BYTES) return;
+    for (const file of files) await file.datasync();
+    synced = written;
+  }
+  const writer = new RdbWriter({ dialect, loadedVersion, write });
+  const { scheduler } = systemClock;
+  const hurried = scheduler.slice(signal);
+  let slice = isUrgent ? hurried : scheduler.pacer.slice(signal);
+  for (const record of snapshot.records()) {
+    if (record !== undefined) writer.add(record, snapshot.shape);
+    if (!slice.over) continue;
+    if (encoded >= written + WRITE_BYTES) await flush();
+    const keptShare = snapshot.keptBytes / node.memory.limitBytes;
+    if (keptShare > KEPT_SHARE.hurrying) slice = hurried;
+    if (keptShare > KEPT_SHARE.most) throw new SaveError(TOO_MANY_CHANGES);
+    await slice.next();
+  }
+  const { header } = writer.end();
+  await flush();
+  if (header !== undefined) await writeAll(files, [header], 0);
+  return written;
+}
+
+const TOO_MANY_CHANGES =
+  "So much data changed during the save that its earlier values do not fit in memory; save again, " +
+  "or raise `maxmemory`.";
+
+async function writeAll(files: readonly FileHandle[], chunks: Buffer[], position: number) {
+  const bytes = Buffer.concat(chunks);
+  for (const file of files) {
+    // A nearly full disk takes a part, and reports the error on the next call.
+    for (let at = 0; at < bytes.length; ) {
+      at += (await file.write(bytes, at, bytes.length - at, position + at)).bytesWritten;
+    }
+  }
+}
