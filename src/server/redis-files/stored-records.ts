@@ -16,7 +16,12 @@ import type { MembersRecord, StringRecord } from "./records.ts";
 
 const PART_MAX = { members: 2_000, bytes: 256 * 1024 };
 
-type Source = Pick<Replica, "get" | "collections">;
+/** A replica, or a snapshot of one. Undefined among its members asks for the end of a part. */
+type Source =
+  | Pick<Replica, "get" | "collections">
+  | (Pick<Replica, "get"> & {
+      membersBetween(from: string, to: string): Iterable<CollectionMember | undefined>;
+    });
 
 /**
  * `entry` is that of a client's key, with its value, as `Replica.walk` yields it. `originMs` is the
@@ -45,12 +50,13 @@ export function* storedRecords(
     return { kind: "members", db, key, expiresAtMs, type, members, isFirst, isLast, history };
   };
   for (const stored of membersOf(replica, metadata, hasIds(type))) {
-    const { name, value } = stored;
+    const { name = "", value = "" } = stored ?? {};
     const isFull = bytes + name.length + value.length > PART_MAX.bytes && members.length > 0;
-    if (isFull || members.length === PART_MAX.members) {
+    if (isFull || stored === undefined || members.length === PART_MAX.members) {
       yield part(false);
       [members, bytes, isFirst] = [[], 0, false];
     }
+    if (stored === undefined) continue;
     bytes += name.length + value.length;
     if (stored.expiresAtMs === undefined) members.push(isNamed ? stored : { name: "", value });
     else members.push({ name, value, expiresAtMs: unixMsOf(stored, originMs) });
@@ -72,23 +78,29 @@ function membersOf(replica: Source, metadata: Metadata, isStream: boolean) {
 }
 
 function* unpacked(replica: Source, { id, ends }: Metadata, isStream: boolean) {
-  const within = (start: string, end = AFTER_ALL) => entriesOf(replica, prefixOf(id) + start, end);
+  const within = (start: string, end = AFTER_ALL) =>
+    "membersBetween" in replica
+      ? replica.membersBetween(prefixOf(id) + start, prefixOf(id) + start + end)
+      : entriesOf(replica, prefixOf(id) + start, end);
   yield* chunkOf(ends?.head).all();
-  for (const entry of within("", isStream ? GROUP_MARK : AFTER_ALL)) yield* membersIn(entry);
+  for (const entry of within("", isStream ? GROUP_MARK : AFTER_ALL)) {
+    yield* entry ? membersIn(entry) : [undefined];
+  }
   yield* chunkOf(ends?.tail).all();
   for (const record of isStream ? within(RECORDS.groups) : []) {
     yield record;
+    if (record === undefined) continue;
     const group = record.name.slice(RECORDS.groups.length);
     // A load has no mark for a consumer that was never active.
-    for (const { name, value } of within(RECORDS.consumers(group))) {
-      yield { name, value: String(Number(value)) };
+    for (const consumer of within(RECORDS.consumers(group))) {
+      yield consumer && { name: consumer.name, value: String(Number(consumer.value)) };
     }
     yield* within(RECORDS.pending(group));
   }
 }
 
 /** Each page finds its ranks again, because a change of another collection shifts them. */
-function* entriesOf(replica: Source, prefix: string, end: string): Generator<CollectionMember> {
+function* entriesOf(replica: Pick<Replica, "collections">, prefix: string, end: string) {
   for (let done = 0, hasMore = true; hasMore; ) {
     const { collections } = replica;
     const page: CollectionMember[] = [];

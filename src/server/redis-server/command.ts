@@ -6,7 +6,6 @@ import { attempt } from "#base/attempt.ts";
 import { CommandError } from "#base/exit-code.ts";
 import { writeLine } from "#base/logging/log-output.ts";
 import { SettingError } from "../config/setting.ts";
-import { serveGroupNode } from "../serving/group-node.ts";
 import { startLog } from "../serving/log.ts";
 import { type RedisConfig, readConfig } from "./config/read.ts";
 import { parseArguments } from "./config/syntax.ts";
@@ -20,6 +19,7 @@ import {
   STARTED,
   writePidFile,
 } from "./daemon.ts";
+import { serveWithFiles } from "./files/serve.ts";
 
 const DAEMON_PID_FILE = "/var/run/redis.pid";
 /** Test libraries and scripts wait for these words in the log of Redis. */
@@ -73,7 +73,8 @@ async function serve(
     const socket = systemdSocket(config);
     if (socket !== undefined) notifySystemd(socket);
   };
-  await serveGroupNode({ configured: settings, described, logger, onStarted });
+  const input = { configured: settings, described, logger, onStarted };
+  await serveWithFiles(input, translation.files, translation);
 }
 
 function systemdSocket({ values: { supervised } }: RedisConfig): string | undefined {

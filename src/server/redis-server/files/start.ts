@@ -63,13 +63,15 @@ export async function completeLoad(files: FileSettings, start: Start, logger: Lo
     return ledger.update({ preserved: hasOriginals(files) ? own : [] });
   }
   const formats = files.appendOnly ? FORMATS : [formatOf(files)];
-  const all = await Promise.all(formats.map((it) => (it === found?.format ? found : find(files, it))));
+  const all = await Promise.all(
+    formats.map((it) => (it === found?.format ? found : find(files, it))),
+  );
   const originals = all.filter((it) => it !== undefined);
   await preserve(files, originals, logger);
   if (found === undefined && originals[0] !== undefined) {
     const reason =
-      `With \`appendonly yes\`, Redis and kvnode do not load ${originals[0].path}; to load it, ` +
-      "run `kvnode import` on its copy in the folder of originals.";
+      `With \`appendonly yes\`, Redis and kvnode do not load ${originals[0].path}. To use it, ` +
+      "start once with `appendonly no` in a directory that has only its preserved copy.";
     logger.warn("redis.files_unused", { reason });
   }
   // They may have just been copied here, and are about to count as a save.
@@ -86,7 +88,8 @@ export async function completeLoad(files: FileSettings, start: Start, logger: Lo
 export async function recover({ directory }: FileSettings, logger: Logger): Promise<void> {
   const [data, replaced] = [join(directory, DATA_FOLDER), join(directory, REPLACED_FOLDER)];
   if (existsSync(join(data, MARKS.loading))) {
-    for (const name of namesIn(data)) if (name !== MARKS.loading) await disk.remove(join(data, name));
+    for (const name of namesIn(data))
+      if (name !== MARKS.loading) await disk.remove(join(data, name));
     await disk.sync(data);
     await disk.remove(join(data, MARKS.loading));
   }

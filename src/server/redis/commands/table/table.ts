@@ -54,6 +54,14 @@ function add(name: string, row: Commands[string]): void {
   if ("kind" in row) BY_NAME.set(name, { typed: asTyped(name), ...DEFAULTS, ...row });
 }
 
+/** Adds commands that only this process has, until the result is called. */
+export function addCommands(rows: Commands): () => void {
+  for (const [name, row] of Object.entries(rows)) add(name, row);
+  return () => {
+    for (const name of Object.keys(rows)) for (const all of [BY_NAME, NAMES]) all.delete(name);
+  };
+}
+
 function helpOf(name: string, { helpSince, group, level, categories }: Parent): Commands[string] {
   const summary = `Lists the subcommands of ${asTyped(name)}.`;
   return { summary, since: helpSince, group, level, categories, ...atNode(2, help) };

@@ -1,0 +1,205 @@
+/** Each order in which Redis and `kvnode redis-server` can use one directory. */
+import { describe, expect, test } from "bun:test";
+import { appendFileSync, copyFileSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { toRdb } from "../../support/data/rdb-files.ts";
+import { dumpServer, fillServer } from "../../support/data/redis-dataset.ts";
+import { canMount, mountReadOnly, type SmallDisk } from "../../support/faults/small-disk.ts";
+import {
+  foldersIn,
+  launch,
+  redisFilesIn,
+  start,
+  visit,
+} from "../../support/processes/beside-files.ts";
+import { freePorts, HOST } from "../../support/processes/free-port.ts";
+import { startNode, waitUntilReady } from "../../support/processes/kvnode-process.ts";
+import { hasReference, REFERENCES } from "../../support/processes/references.ts";
+import { has } from "../../support/runner/needs.ts";
+import { SEED } from "../../support/runner/seed.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
+import { LONG_SUITE } from "../../support/runner/tier.ts";
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+const REDIS = { program: "redis-server" };
+const CRASH = { signal: "SIGKILL" } as const;
+const APPEND_ONLY = ["--appendonly", "yes"];
+const IN_MEMORY = ["--save", ""];
+const MGET = "MGET a b c";
+
+function withStrings(count: number, value: string): string {
+  const directory = newDirectory();
+  const common = { kind: "string", db: 0, expiresAtMs: undefined, value } as const;
+  const records = Array.from({ length: count }, (_, at) => ({ ...common, key: `key${at}` }));
+  writeFileSync(join(directory, "dump.rdb"), toRdb(records));
+  return directory;
+}
+
+async function refusalOf(directory: string, flags: string[] = [], env = {}): Promise<string> {
+  const before = redisFilesIn(directory);
+  const { code, stderr } = await launch(directory, flags, { env }).finished;
+  expect([code, redisFilesIn(directory)]).toEqual([2, before]);
+  return stderr;
+}
+
+const SERVERS = [
+  { name: "the system's Redis", ...REDIS, isPresent: has("redis-server"), fieldTtls: false },
+  ...(["Redis 7.4", "Redis 8", "Valkey"] as const).map((name) => {
+    return { name, ...REFERENCES[name], isPresent: hasReference(name), fieldTtls: true };
+  }),
+];
+
+for (const [at, { name, program, isPresent, fieldTtls }] of SERVERS.entries()) {
+  for (const [turn, flags] of [[], APPEND_ONLY].entries()) {
+    const format = turn === 0 ? "an RDB file" : "append-only files";
+    const isRun = isPresent && (LONG_SUITE || at % 2 !== turn);
+    test.if(isRun)(`all data goes from ${name} to kvnode and back as ${format}`, async () => {
+      const directory = newDirectory();
+      await using before = await start(directory, flags, { program });
+      await fillServer(before.port, { seed: SEED, fieldTtls });
+      const dump = await dumpServer(before.port);
+      await before.stop();
+      const originals = redisFilesIn(directory);
+      await using node = await start(directory, flags);
+      expect(await dumpServer(node.port)).toEqual(dump);
+      await node.stop("SIGKILL");
+      await using again = await start(directory, flags);
+      await again.ask("SET changed 1");
+      await again.ask("DEL changed");
+      expect((await again.stop()).code).toBe(0);
+      expect(redisFilesIn(directory)).not.toEqual(originals);
+      expect(foldersIn(directory, "kvnode-originals").map(redisFilesIn)).toEqual([originals]);
+      await using after = await start(directory, flags, { program });
+      expect(await dumpServer(after.port)).toEqual(dump);
+    });
+  }
+}
+
+describe.if(has("redis-server"))("one directory", () => {
+  for (const flags of [[], APPEND_ONLY]) {
+    test(`neither side's writes are dropped in silence (${flags.join(" ")})`, async () => {
+      const directory = newDirectory();
+      const redis = { ...REDIS, flags };
+      await visit(directory, ["SET a 1"], { flags });
+      expect(await visit(directory, ["GET a", "SET b 2"], redis)).toEqual(["1", "OK"]);
+      await visit(directory, ["SET c 3"], { flags, ...CRASH });
+      expect(foldersIn(directory, "kvnode-data-")).toHaveLength(1);
+      expect(await visit(directory, [MGET, "DEL a"], redis)).toEqual([["1", "2", null], 1]);
+      const refusal = await refusalOf(directory, flags);
+      const [, theirs = ""] = /To keep kvnode's data, move (\S+) away; to load/.exec(refusal) ?? [];
+      renameSync(theirs, `${theirs}.moved`);
+      expect(await visit(directory, [MGET], { flags })).toEqual([["1", "2", "3"]]);
+      expect(await visit(directory, [MGET], redis)).toEqual([["1", "2", "3"]]);
+    });
+  }
+
+  test("expiry is no change, so a crash after a save lets Redis go on", async () => {
+    const directory = newDirectory();
+    await using node = await start(directory);
+    const commands = ["SET a 1", "HSET h f 1 g 2", "HPEXPIRE h 300 FIELDS 1 f", "SET b 2 PX 300"];
+    for (const command of [...commands, "SAVE"]) await node.ask(command);
+    await node.until(async () => (await node.ask("DBSIZE")) === 2);
+    await node.until(async () => (await node.ask("HLEN h")) === 1);
+    expect(await node.info("rdb_changes_since_last_save")).toBe("0");
+    await node.stop("SIGKILL");
+    await visit(directory, ["SET c 3"], { ...REDIS, program: REFERENCES["Redis 7.4"].program });
+    expect(await visit(directory, [MGET])).toEqual([["1", null, "3"]]);
+  });
+
+  test("an earlier save is loaded when it is put back, and a damaged one changes nothing", async () => {
+    const directory = newDirectory();
+    const [path, backup] = [join(directory, "dump.rdb"), join(newDirectory(), "backup")];
+    await using node = await start(directory);
+    for (const command of ["SET a 1", "SAVE", "SET b 2"]) await node.ask(command);
+    copyFileSync(path, backup);
+    await node.stop();
+    writeFileSync(path, readFileSync(backup).subarray(0, -3));
+    expect(await refusalOf(directory)).toContain(path);
+    renameSync(path, `${path}.damaged`);
+    expect(await visit(directory, [MGET])).toEqual([["1", "2", null]]);
+    copyFileSync(backup, path);
+    expect(await visit(directory, [MGET])).toEqual([["1", null, null]]);
+  });
+
+  test("appendonly ignores an RDB file as Redis does, and preserves it once", async () => {
+    const directory = withStrings(1, "old");
+    const originals = redisFilesIn(directory);
+    await using node = await start(directory, APPEND_ONLY);
+    expect(await node.ask("DBSIZE")).toBe(0);
+    const { stdout } = await node.stop();
+    expect(stdout).toContain("redis.files_unused");
+    expect(stdout).not.toContain("redis.files_ignored");
+    expect(foldersIn(directory, "kvnode-originals").map(redisFilesIn)).toEqual([originals]);
+  });
+
+  test("the single file of Redis 6 keeps its layout, and may be torn if that is allowed", async () => {
+    const directory = newDirectory();
+    const path = join(directory, "appendonly.aof");
+    writeFileSync(path, "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n");
+    appendFileSync(path, "*3\r\n$3\r\nSET\r\n$1\r\nb");
+    const strict = [...APPEND_ONLY, "--aof-load-truncated", "no"];
+    expect(await refusalOf(directory, strict)).toContain("ends within the command");
+    await visit(directory, ["SET c 3", "XADD s * f v"], { flags: APPEND_ONLY });
+    expect(Object.keys(redisFilesIn(directory)).sort()).toEqual(["appendonly.aof", "dump.rdb"]);
+    expect(readFileSync(path, "latin1")).toStartWith("REDIS0009");
+    const replies = await visit(directory, [MGET], { ...REDIS, flags: APPEND_ONLY });
+    expect(replies).toEqual([["1", null, "3"]]);
+  });
+});
+
+test("without persistence, each start loads the file, unless that lacks writes", async () => {
+  const directory = withStrings(2, "value");
+  const replies = await visit(directory, ["DEL key0", "SAVE", "DEL key1"], { flags: IN_MEMORY });
+  expect([replies, foldersIn(directory, "kvnode-data")]).toEqual([[1, "OK", 1], []]);
+  expect(await visit(directory, ["DBSIZE", "SAVE"], { flags: IN_MEMORY })).toEqual([1, "OK"]);
+  expect(foldersIn(directory, "kvnode-originals")).toHaveLength(1);
+  await visit(directory, ["SET a 1"], CRASH);
+  expect(await refusalOf(directory, IN_MEMORY)).toContain("has writes that");
+});
+
+test("a second process leaves the directory of a running one alone", async () => {
+  const directory = withStrings(1, "value");
+  await using node = await start(directory);
+  for (const flags of [[], IN_MEMORY]) expect(await refusalOf(directory, flags)).toContain("in use");
+  expect([await node.ask("SAVE"), await node.ask("DBSIZE")]).toEqual(["OK", 1]);
+});
+
+test("the writes of an ordinary node in the same data directory count as unsaved", async () => {
+  const directory = withStrings(1, "value");
+  await visit(directory, []);
+  const node = startNode({ DATA_DIR: join(directory, "kvnode-data"), PORT: `${freePorts(1)[0]}` });
+  await waitUntilReady(node);
+  await node.stop();
+  expect(await refusalOf(directory, IN_MEMORY)).toContain("has writes that");
+});
+
+test("data that does not fit stops the start, even if keys may be evicted", async () => {
+  const directory = withStrings(3_000, "x".repeat(4_000));
+  const flags = ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru"];
+  expect(await refusalOf(directory, flags)).toContain("raise `maxmemory`");
+  const env = { KVNODE_MAX_VALUE_BYTES: "2048" };
+  expect(await refusalOf(directory, [], env)).toContain("raise KVNODE_MAX_VALUE_BYTES");
+  expect(foldersIn(directory, "kvnode-originals")).toEqual([]);
+});
+
+test.if(canMount())("a read-only directory is refused in one sentence", async () => {
+  const disk = mountReadOnly() as SmallDisk;
+  try {
+    expect(await refusalOf(disk.path)).toMatch(/^kvnode: .*mounted read-only.*\n$/);
+  } finally {
+    disk.unmount();
+  }
+});
+
+test("a member neither loads nor writes the files", async () => {
+  const directory = withStrings(1, "value");
+  const before = redisFilesIn(directory);
+  const [port] = freePorts(1);
+  const env = { KVNODE_PORT: `${port}`, KVNODE_MEMBERS: `${HOST}:${port}` };
+  await using node = await start(directory, [], { env });
+  expect([await node.ask("SET a 1"), await node.ask("DBSIZE")]).toEqual(["OK", 1]);
+  await expect(node.ask("SAVE")).rejects.toThrow("unknown command");
+  expect((await node.stop()).stdout).toContain("kvnode import");
+  expect(redisFilesIn(directory)).toEqual(before);
+  expect(await refusalOf(directory)).toContain("another program");
+});

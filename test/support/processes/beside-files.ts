@@ -1,0 +1,69 @@
+/** `kvnode redis-server` on a directory that real Redis servers use too. */
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { runCommands } from "../data/redis-dataset.ts";
+import { freePort, HOST } from "./free-port.ts";
+import { type KvnodeProcess, type Launch, startKvnode } from "./kvnode-process.ts";
+
+export interface Server extends KvnodeProcess, AsyncDisposable {
+  readonly port: number;
+  /** Splits the command at spaces. Rejects for an error reply. */
+  ask(command: string): Promise<unknown>;
+  /** A field of INFO persistence. */
+  info(field: string): Promise<string | undefined>;
+}
+
+export interface ServerOptions extends Pick<Launch, "env"> {
+  /** A real server. By default, it is kvnode. */
+  readonly program?: string;
+}
+
+/** It has Redis's default `save` rules, and is killed when it is disposed of. */
+export function launch(directory: string, flags: string[] = [], options: ServerOptions = {}): Server {
+  const { program, env = {} } = options;
+  const port = freePort();
+  const args = ["--bind", HOST, "--port", `${port}`, "--dir", directory, ...flags];
+  const server = program
+    ? startKvnode([], { command: [program, ...args] })
+    : startKvnode(["redis-server", ...args], { env });
+  const ask = async (command: string) => (await runCommands(port, [command.split(" ")]))[0];
+  return {
+    ...server,
+    port,
+    ask,
+    info: async (field) => `${await ask("INFO persistence")}`.match(`${field}:(.*)\r`)?.[1],
+    [Symbol.asyncDispose]: async () => void (await server.stop("SIGKILL")),
+  };
+}
+
+export async function start(...args: Parameters<typeof launch>): Promise<Server> {
+  const server = launch(...args);
+  await server.until(() => server.stdout().includes("Ready to accept"));
+  return server;
+}
+
+/** Starts a server, runs the commands, and ends it. Resolves to the replies. */
+export async function visit(
+  directory: string,
+  commands: readonly string[],
+  options: ServerOptions & { readonly flags?: string[]; readonly signal?: NodeJS.Signals } = {},
+) {
+  await using server = await start(directory, options.flags, options);
+  const replies = [];
+  for (const command of commands) replies.push(await server.ask(command));
+  const { code, stderr } = await server.stop(options.signal);
+  if (options.signal === undefined && code !== 0) throw new Error(`exit ${code}: ${stderr}`);
+  return replies;
+}
+
+/** The contents of all files by their relative paths, except those whose name starts with kvnode. */
+export function redisFilesIn(directory: string): Record<string, string> {
+  const paths = readdirSync(directory, { recursive: true, encoding: "utf8" }).filter(
+    (path) => !path.startsWith("kvnode") && statSync(join(directory, path)).isFile(),
+  );
+  return Object.fromEntries(paths.map((it) => [it, readFileSync(join(directory, it), "latin1")]));
+}
+
+export function foldersIn(directory: string, prefix: string): string[] {
+  return readdirSync(directory).flatMap((it) => (it.startsWith(prefix) ? join(directory, it) : []));
+}
