@@ -20,7 +20,12 @@ import type { Piece } from "./formats/json-string.ts";
 import { weightOf } from "./formats/packed-entry.ts";
 import type { IndexedStore } from "./indexed-store.ts";
 import type { DatabaseStats } from "./indexes/database-counts.ts";
-import { type ChangeListener, type Digest, type DigestFollower, digesting } from "./indexes/digest.ts";
+import {
+  type ChangeListener,
+  type Digest,
+  type DigestFollower,
+  digesting,
+} from "./indexes/digest.ts";
 import { KeyUsage } from "./indexes/key-usage.ts";
 import type { Recent } from "./indexes/recent.ts";
 import { RemovalHistory } from "./indexes/removals.ts";

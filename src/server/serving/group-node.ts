@@ -16,7 +16,10 @@ const HAND_OVER_MS = 2_000;
 const OWN_WRITES_MS = 200;
 
 /** Throws CommandError if the port, the directory or a setting is unusable. */
-export function serveGroupNode(options: ServeInput<GroupNodeSettings>, extension?: Extension): Promise<void> {
+export function serveGroupNode(
+  options: ServeInput<GroupNodeSettings>,
+  extension?: Extension,
+): Promise<void> {
   const { configured } = options;
   const autoFailover = configured.failoverMs !== undefined;
   return servePeerNode({

@@ -165,7 +165,8 @@ async function startNode<S extends PeerSettings>(
   const settings = withListeningPort(configured, port);
   const network = createWebSocketNetwork(meter, faults);
   // The interpreter needs the node, which needs an engine only once it has started.
-  const engine: CreateEngine = (leader) => createEngine(leader, { ...interpreter, wrote: extension?.wrote });
+  const engine: CreateEngine = (leader) =>
+    createEngine(leader, { ...interpreter, wrote: extension?.wrote });
   const files = { storage: metrics.storage.measure(storage), createFile: filesIn(directory) };
   const build = { id: String(buildId()), crc32 };
   const parts = { ...SYSTEM, ...files, build, settings, network, logger, createEngine: engine };

@@ -25,6 +25,7 @@ const REDIS = { program: "redis-server" };
 const CRASH = { signal: "SIGKILL" } as const;
 const APPEND_ONLY = ["--appendonly", "yes"];
 const IN_MEMORY = ["--save", ""];
+const SIZES = LONG_SUITE ? {} : { keysPerType: 1, largeSize: 150 };
 const MGET = "MGET a b c";
 
 function withStrings(count: number, value: string): string {
@@ -52,11 +53,14 @@ const SERVERS = [
 for (const [at, { name, program, isPresent, fieldTtls }] of SERVERS.entries()) {
   for (const [turn, flags] of [[], APPEND_ONLY].entries()) {
     const format = turn === 0 ? "an RDB file" : "append-only files";
-    const isRun = isPresent && (LONG_SUITE || at % 2 !== turn);
+    const isRun = isPresent && (LONG_SUITE || at === (turn === 0 ? 3 : 1));
     test.if(isRun)(`all data goes from ${name} to kvnode and back as ${format}`, async () => {
       const directory = newDirectory();
+      await using source = await start(directory, flags, { program });
+      await fillServer(source.port, { seed: SEED, fieldTtls, ...SIZES });
+      await source.stop();
+      // Redis itself does not restore every counter of a stream.
       await using before = await start(directory, flags, { program });
-      await fillServer(before.port, { seed: SEED, fieldTtls });
       const dump = await dumpServer(before.port);
       await before.stop();
       const originals = redisFilesIn(directory);
@@ -160,7 +164,8 @@ test("without persistence, each start loads the file, unless that lacks writes",
 test("a second process leaves the directory of a running one alone", async () => {
   const directory = withStrings(1, "value");
   await using node = await start(directory);
-  for (const flags of [[], IN_MEMORY]) expect(await refusalOf(directory, flags)).toContain("in use");
+  for (const flags of [[], IN_MEMORY])
+    expect(await refusalOf(directory, flags)).toContain("in use");
   expect([await node.ask("SAVE"), await node.ask("DBSIZE")]).toEqual(["OK", 1]);
 });
 

@@ -19,7 +19,11 @@ export interface ServerOptions extends Pick<Launch, "env"> {
 }
 
 /** It has Redis's default `save` rules, and is killed when it is disposed of. */
-export function launch(directory: string, flags: string[] = [], options: ServerOptions = {}): Server {
+export function launch(
+  directory: string,
+  flags: string[] = [],
+  options: ServerOptions = {},
+): Server {
   const { program, env = {} } = options;
   const port = freePort();
   const args = ["--bind", HOST, "--port", `${port}`, "--dir", directory, ...flags];

@@ -140,7 +140,9 @@ export class Saves {
 
   /** Even NOSAVE leaves every write in the append-only files of Redis. */
   #formats(writesRdb: boolean): readonly Format[] {
-    return FORMATS.filter((format) => (format === "rdb" ? writesRdb : this.#parts.files.appendOnly));
+    return FORMATS.filter((format) =>
+      format === "rdb" ? writesRdb : this.#parts.files.appendOnly,
+    );
   }
 
   #checkRules(): void {
@@ -160,7 +162,8 @@ export class Saves {
     this.#beganAtMs = Date.now();
     try {
       if (kind === "last" && (await this.#areCurrent(formats))) return undefined;
-      if (this.hasJoinedGroup) throw new SaveError("A member writes no files; use `kvnode export`.");
+      if (this.hasJoinedGroup)
+        throw new SaveError("A member writes no files; use `kvnode export`.");
       const changes = this.#changes;
       const bytes = await save({ ...this.#parts, formats, signal, isUrgent: kind === "last" });
       if (changes === this.#changes && !this.hasJoinedGroup) await ledger.cover(formats);
