@@ -44,20 +44,20 @@ async function refusalOf(directory: string, flags: string[] = [], env = {}): Pro
 }
 
 const SERVERS = [
-  { name: "the system's Redis", ...REDIS, isPresent: has("redis-server"), fieldTtls: false },
+  { name: "the system's Redis", ...REDIS, isPresent: has("redis-server"), hasFieldTtls: false },
   ...(["Redis 7.4", "Redis 8", "Valkey"] as const).map((name) => {
-    return { name, ...REFERENCES[name], isPresent: hasReference(name), fieldTtls: true };
+    return { name, ...REFERENCES[name], isPresent: hasReference(name), hasFieldTtls: true };
   }),
 ];
 
-for (const [at, { name, program, isPresent, fieldTtls }] of SERVERS.entries()) {
+for (const [at, { name, program, isPresent, hasFieldTtls }] of SERVERS.entries()) {
   for (const [turn, flags] of [[], APPEND_ONLY].entries()) {
     const format = turn === 0 ? "an RDB file" : "append-only files";
     const isRun = isPresent && (LONG_SUITE || at === (turn === 0 ? 3 : 1));
     test.if(isRun)(`all data goes from ${name} to kvnode and back as ${format}`, async () => {
       const directory = newDirectory();
       await using source = await start(directory, flags, { program });
-      await fillServer(source.port, { seed: SEED, fieldTtls, ...SIZES });
+      await fillServer(source.port, { seed: SEED, hasFieldTtls, ...SIZES });
       await source.stop();
       // Redis itself does not restore every counter of a stream.
       await using before = await start(directory, flags, { program });
