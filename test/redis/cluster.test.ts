@@ -109,7 +109,7 @@ test("a node warns of Redis's files only while it is empty", async () => {
     const node = startKvnode([`--host=${host}`, `--port=${port}`, `--data-dir=${cwd}`]);
     await using _ = { [Symbol.asyncDispose]: async () => void (await node.stop()) };
     await node.untilPrinted("node.started");
-    expect(/dump.rdb.*redis-server.*kvnode import/.test(node.stdout())).toBe(isEmpty);
+    expect(/kvnode import \S*dump.rdb.*redis-server/.test(node.stdout())).toBe(isEmpty);
     await fetch(`http://${host}:${port}/kv/a?db=3`, { method: "PUT", body: '{"value":1}' });
   }
 });

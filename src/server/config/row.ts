@@ -2,11 +2,12 @@
 
 import { formatBytes } from "#base/bytes.ts";
 import { formatDuration } from "#base/duration.ts";
-import { parseAddressList, splitList } from "./address.ts";
+import { parseAddressList } from "./address.ts";
 import { parseDirectory, parseFile, parseFileMode, parseSocketPath } from "./paths.ts";
 import {
   type Environment,
   parseChoice,
+  parseCommandNames,
   parseDelay,
   parsePort,
   parseRate,
@@ -115,11 +116,6 @@ export const OPTIONAL_PORT = {
 };
 
 export const COMMAND_NAMES = { ...kind("list", parseCommandNames), emptyAllowed: true };
-
-function parseCommandNames(text: string): readonly string[] {
-  return [...new Set(splitList(text.toLowerCase()))].sort();
-}
-
 export const DIRECTORY = { ...kind("directory", parseDirectory), asWritten: true };
 export const FILE = { ...kind("file", parseFile), asWritten: true, unquotable: true };
 export const SOCKET = { ...kind("file", parseSocketPath), asWritten: true, emptyAllowed: true };

@@ -90,6 +90,15 @@ export function parseDatabases(text: string): readonly number[] {
   throw new NotAllowed(`expected database numbers from 0 to ${LAST_DATABASE}, such as 1 or 1,2`);
 }
 
+/** `KEYS, CONFIG SET` → `config|set` and `keys`. The node checks that they exist. */
+export function parseCommandNames(text: string): readonly string[] {
+  const names = text.split(",").map((name) => name.trim().toLowerCase().replace(/ +/, "|"));
+  if (names.every((name) => /^([a-z_-]+(\|[a-z_-]+)?)?$/.test(name))) {
+    return [...new Set(names)].filter((name) => name !== "").sort();
+  }
+  throw new NotAllowed("expected commands, separated by commas, such as FLUSHALL,CONFIG SET");
+}
+
 export function parseEvents(text: string): string {
   const flags = parseEventFlags(text);
   if (flags !== undefined) return flags;

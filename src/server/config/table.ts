@@ -487,8 +487,8 @@ export const SETTINGS = {
     field: "disabledCommands",
     default: [],
     meaning:
-      "Redis commands that are answered as unknown, also in scripts, such as FLUSHALL,KEYS. Use " +
-      "the same value on all nodes.",
+      "Redis commands that are answered as unknown, also in scripts, such as " +
+      "FLUSHALL,CONFIG SET. Use the same value on all nodes.",
     roles: REPLICA_ROLES,
   }),
   WARM_UP: setting(timeout(0, 60_000), {

@@ -6,6 +6,7 @@
 import { LAST_DATABASE } from "#base/databases.ts";
 import { nearestPolicy } from "#base/eviction.ts";
 import { NotAllowed, parseEvents } from "../../config/setting.ts";
+import { toText } from "./syntax.ts";
 import {
   BYTES,
   choice,
@@ -45,7 +46,7 @@ export const HONORED = {
   "tls-auth-clients": choice("yes", "no", "optional"),
   "tls-protocols": parseProtocols,
 
-  dir: TEXT,
+  dir: one(parseDirectory),
   dbfilename: FILE_NAME,
   save: parseSaveRules,
   appendonly: YES_OR_NO,
@@ -148,7 +149,8 @@ export const HARMLESS = namesIn(`
   appendfsync no-appendfsync-on-rewrite auto-aof-rewrite-{min-size,percentage} rdbchecksum
   aof-{disable-auto-gc,rewrite-incremental-fsync,timestamp-enabled,use-rdb-preamble} rdbcompression
   aof-load-corrupt-tail-max-size rdb-{del-sync-files,key-save-delay,save-incremental-fsync}
-  rdb-version-check stop-writes-on-bgsave-error key-load-delay loading-process-events-interval-bytes
+  aof-load-broken{,-max-size} rdb-version-check stop-writes-on-bgsave-error key-load-delay
+  loading-process-events-interval-bytes
 
   {master,primary}{auth,user} min-{replicas,slaves}-max-lag propagation-error-behavior
   repl-{backlog-size,backlog-ttl,disable-tcp-nodelay,mptcp,rdb-channel,timeout}
@@ -193,6 +195,11 @@ function parseRenaming([command, name, ...others]: readonly string[]): string {
   }
   if (/^(""|''|)$/.test(name)) return command.toLowerCase();
   throw new NotAllowed('commands have no other names here, so disable it with "" or remove this');
+}
+
+function parseDirectory(value: string): string {
+  if (value === "") throw new NotAllowed("give it a directory, such as /data");
+  return toText(value);
 }
 
 function parsePolicy(value: string) {

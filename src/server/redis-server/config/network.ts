@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import { isLoopback, isLoopbackHost } from "#base/loopback.ts";
 import { checkSocketPath } from "../../config/paths.ts";
 import { SettingError } from "../../config/setting.ts";
-import type { GroupNodeSettings, RedisPlace } from "../../config/settings.ts";
+import type { GroupNodeSettings, RedisPlace, User } from "../../config/settings.ts";
 import type { Parsed } from "../../config/table.ts";
 import { parseAt, type RedisConfig, type Values } from "./read.ts";
 import { type BindAddress, parseBind } from "./values.ts";
@@ -47,7 +47,9 @@ function tlsOf(values: RedisConfig["values"], isMember: boolean): Parsed {
 }
 
 export function bindOf({ bind }: Values, own: Variables, host: string): readonly BindAddress[] {
-  return bind ?? (own.HOST === undefined ? EVERYWHERE : [{ host, isOptional: false }]);
+  return (
+    bind ?? (own.HOST === undefined ? EVERYWHERE : [{ written: host, host, isOptional: false }])
+  );
 }
 
 export function placesOf(values: Values, bind: readonly BindAddress[], port = 0): RedisPlace[] {
@@ -56,30 +58,56 @@ export function placesOf(values: Values, bind: readonly BindAddress[], port = 0)
     throw new SettingError("port and tls-port are the same: set port to 0 to serve only TLS.");
   }
   const tls = allowsTls12 ? "1.2" : "1.3";
-  return bind.flatMap((address): RedisPlace[] => [
-    ...(port === 0 ? [] : [{ ...address, port }]),
-    ...(tlsPort === 0 ? [] : [{ ...address, port: tlsPort, tls } as const]),
+  return bind.flatMap(({ host, isOptional }): RedisPlace[] => [
+    ...(port === 0 ? [] : [{ host, isOptional, port }]),
+    ...(tlsPort === 0 ? [] : [{ host, isOptional, port: tlsPort, tls } as const]),
   ]);
 }
 
 interface Exposure {
-  readonly hasPassword: boolean;
-  readonly isProtected: boolean;
+  readonly users: readonly User[] | undefined;
+  /** The value of `protected-mode`. */
+  readonly protects: boolean;
   readonly isMember: boolean;
+  /** The Redis ports, and the HTTP port if there is one. */
+  readonly ports: readonly Pick<RedisPlace, "host" | "tls">[];
+}
+
+export function accessOf(node: GroupNodeSettings, { users, protects, isMember, ports }: Exposure) {
+  const { tokensFile, tls } = node.security;
+  if (users !== undefined && tokensFile !== undefined) {
+    throw new SettingError("TOKENS_FILE is set beside requirepass or users: keep only one kind.");
+  }
+  const admitsAll = users?.some(({ name, hashes }) => name === "default" && !hashes) ?? !tokensFile;
+  const isProtected = protects && admitsAll;
+  const isExposed = (port: Exposure["ports"][number]) =>
+    !isLoopbackHost(port.host) && !(port.tls && tls.TLS_CLIENT_CA);
+  const hasPassword = (users ?? tokensFile) !== undefined;
+  return {
+    isProtected,
+    isOpen: admitsAll && !protects && ports.some(isExposed),
+    peerSecrets: peerSecretsOf(node, { hasPassword, isProtected, isMember }),
+  };
 }
 
 /** Anyone who may pose as a node can read and write everything. */
-export function peerSecretsOf(settings: GroupNodeSettings, exposure: Exposure) {
-  const { peerSecrets } = settings.security;
-  const { hasPassword, isProtected, isMember } = exposure;
+function peerSecretsOf(
+  { security: { peerSecrets }, members = [], followers }: GroupNodeSettings,
+  {
+    hasPassword,
+    isProtected,
+    isMember,
+  }: Record<"hasPassword" | "isProtected" | "isMember", boolean>,
+) {
   if (peerSecrets !== undefined && !peerSecrets.includes("")) return peerSecrets;
-  const spansHosts = ![...(settings.members ?? []), ...settings.followers].every(isLoopback);
+  const spansHosts = ![...members, ...followers].every(isLoopback);
   if (isMember && (hasPassword || (isProtected && spansHosts))) {
     throw new SettingError(
       `A member ${hasPassword ? "with a password" : "in protected mode"} must be able to tell ` +
-        "other nodes from clients: set the same KVNODE_PEER_SECRET, without a trailing comma, on " +
-        "all of them.",
+        "other nodes from clients: set the same PEER_SECRET, without a trailing comma, on all of " +
+        "them.",
     );
   }
+  // Nobody knows this secret, so it closes the endpoints for peers.
   return hasPassword ? [randomBytes(32).toString("hex")] : peerSecrets;
 }

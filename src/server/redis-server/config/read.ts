@@ -90,7 +90,11 @@ class Reader {
   finish(): RedisConfig {
     const [refusal] = this.#unsafe.values();
     if (refusal !== undefined) throw new SettingError(refusal);
-    return this.#config;
+    const { dir } = this.#config.values;
+    if (attempt(() => statSync(dir).isDirectory())) return this.#config;
+    throw new SettingError(
+      `dir is not allowed: there is no directory ${quotePath(dir)}; create it.`,
+    );
   }
 
   #apply(name: string, line: Line): void {
@@ -116,7 +120,7 @@ class Reader {
     const { values, users, disabledCommands } = this.#config;
     const { include, dir, save, user, "rename-command": disabled } = given;
     if (include !== undefined) this.#include(include);
-    else if (dir !== undefined) values.dir = existingDirectory(dir, values.dir);
+    else if (dir !== undefined) values.dir = resolve(values.dir, dir);
     else if (save?.length) values.save = [...(values.save ?? []), ...save];
     else if (user !== undefined) users.push(line);
     else if (disabled !== undefined) disabledCommands.push(disabled);
@@ -140,10 +144,4 @@ class Reader {
       `The directive ${isShown ? `${word} ` : ""}in ${place} is unknown: ${advice}.`,
     );
   }
-}
-
-function existingDirectory(path: string, from: string): string {
-  const whole = resolve(from, path);
-  if (path !== "" && attempt(() => statSync(whole).isDirectory())) return whole;
-  throw new NotAllowed(`there is no directory ${quotePath(path)}, so create it first`);
 }

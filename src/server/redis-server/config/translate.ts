@@ -1,7 +1,6 @@
 /** Turns Redis's configuration and the KVNODE_ variables into the settings of an ordinary node. */
 
-import { join, resolve } from "node:path";
-import { isLoopbackHost } from "#base/loopback.ts";
+import { join } from "node:path";
 import { dataLimitOf } from "#core/replication/resources/memory.ts";
 import { availableMemory } from "../../config/max-memory.ts";
 import { type ReadSettings, readSettings } from "../../config/read-settings.ts";
@@ -10,11 +9,11 @@ import type { DropIn, GroupNodeSettings } from "../../config/settings.ts";
 import type { Parsed, SettingName } from "../../config/table.ts";
 import { DATA_FOLDER, type FileSettings, persists } from "../file-settings.ts";
 import { limitsOf, SCRIPT_MS } from "./limits.ts";
-import { bindOf, DEFAULT_PORT, networkOf, peerSecretsOf, placesOf } from "./network.ts";
+import { accessOf, bindOf, DEFAULT_PORT, networkOf, placesOf } from "./network.ts";
+import { parametersOf } from "./parameters.ts";
 import type { RedisConfig } from "./read.ts";
-import { toBytes } from "./syntax.ts";
 import { usersOf } from "./users.ts";
-import { type BindAddress, parseSaveRules } from "./values.ts";
+import { parseSaveRules } from "./values.ts";
 import { DIRECTIVE_OF, isProtectedByDefault, readVariables, type Variables } from "./variables.ts";
 
 const DEFAULT_SAVE_RULES = parseSaveRules(["3600 1 300 100 60 10000"]);
@@ -41,7 +40,8 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
   const isMember = Boolean(own.MEMBERS ?? own.FOLLOWERS) || /follower/i.test(own.ROLE ?? "");
   const opensHttp = isMember || own.PORT !== undefined;
   const files = filesOf(values);
-  const notes = notesOn(config);
+  const ignored = [...config.ignored].join(", ");
+  const notes = ignored === "" ? [] : [`These directives have no effect: ${ignored}.`];
   const preset = {
     ...networkOf(values, own, isMember),
     ...limitsOf(values, availableMemory(), notes),
@@ -61,39 +61,31 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
   if (places.length === 0 && node.redisSocket === undefined) {
     throw new SettingError("No client could connect: set port, tls-port or unixsocket.");
   }
-  const users = usersOf(config);
-  const hasTokensFile = node.security.tokensFile !== undefined;
-  if (users !== undefined && hasTokensFile) {
-    throw new SettingError("TOKENS_FILE is set beside requirepass or users: keep only one kind.");
-  }
-  const admitsAll = users?.some(({ name, hashes }) => name === "default" && !hashes);
-  const needsNoPassword = admitsAll ?? !hasTokensFile;
+  const users = usersOf(config, notes);
   const protects = values["protected-mode"] ?? isProtectedByDefault(env);
-  const isProtected = protects && needsNoPassword;
-  const hasPassword = users !== undefined || hasTokensFile;
-  const peerSecrets = peerSecretsOf(node, { hasPassword, isProtected, isMember });
-  const parameters = {
-    ...fileParameters(files, isMember),
-    ...otherParameters(values, node, { bind, protects }),
-  };
-  const needsCertificate = node.security.tls.TLS_CLIENT_CA !== undefined;
-  const exposed = places.filter(
-    ({ host, tls }) => !isLoopbackHost(host) && !(tls && needsCertificate),
-  );
+  const http = { host: node.host, ...(node.security.tls.TLS_CERT && ({ tls: "1.2" } as const)) };
+  const ports = opensHttp ? [...places, http] : places;
+  const { isProtected, isOpen, peerSecrets } = accessOf(node, { users, protects, isMember, ports });
+  const effective = { node, files: isMember ? undefined : files, bind, protects };
+  const parameters = parametersOf(config, effective);
+  const disabledCommands = [...new Set([...node.disabledCommands, ...config.disabledCommands])];
   return {
     ...read,
     settings: {
       ...node,
       redisPort: places[0]?.port,
-      disabledCommands: [...node.disabledCommands, ...config.disabledCommands],
+      disabledCommands: disabledCommands.sort(),
       security: { ...node.security, peerSecrets },
       dropIn: { opensHttp, places, isProtected, users, parameters, dataBytesOf: dataLimitOf },
     },
-    described: opensHttp ? read.described : withoutHttp(read.described),
+    described: {
+      ...(opensHttp ? read.described : withoutHttp(read.described)),
+      DISABLED_COMMANDS: disabledCommands.join() || "none",
+    },
     ignored: [...notes, ...read.ignored, ...misspelled],
     files,
     isMember,
-    isOpen: needsNoPassword && !isProtected && exposed.length > 0,
+    isOpen,
   };
 }
 
@@ -107,15 +99,6 @@ function filesOf(values: RedisConfig["values"]): FileSettings {
     appendFilename: values.appendfilename ?? "appendonly.aof",
     loadsTruncated: values["aof-load-truncated"] ?? true,
   };
-}
-
-function notesOn({ ignored, values, users }: RedisConfig): string[] {
-  const notes = [];
-  if (ignored.size > 0) notes.push(`These directives have no effect: ${[...ignored].join(", ")}.`);
-  if (values.requirepass && users.some(({ words }) => words[1] === "default")) {
-    notes.push("requirepass has no effect, because a line defines the default user: remove it.");
-  }
-  return notes;
 }
 
 /** Redis's defaults, where kvnode's differ. */
@@ -151,42 +134,4 @@ function othersOf(
 
 function withoutHttp({ HOST, PORT, ADDRESS, ...others }: ReadSettings["described"]) {
   return others;
-}
-
-/** A member writes none of Redis's files, so it reports what an ordinary node does. */
-function fileParameters(files: FileSettings, isMember: boolean): Record<string, string> {
-  if (isMember) return { dir: toBytes(files.directory) };
-  return {
-    dir: toBytes(files.directory),
-    dbfilename: toBytes(files.dbFilename),
-    save: files.saveRules.map(({ seconds, changes }) => `${seconds} ${changes}`).join(" "),
-    appendonly: yesOrNo(files.appendOnly),
-    appenddirname: toBytes(files.appendDirname),
-    appendfilename: toBytes(files.appendFilename),
-    "aof-load-truncated": yesOrNo(files.loadsTruncated),
-  };
-}
-
-function otherParameters(
-  values: RedisConfig["values"],
-  node: GroupNodeSettings,
-  { bind, protects }: { readonly bind: readonly BindAddress[]; readonly protects: boolean },
-): Record<string, string> {
-  const path = (name = "") => name && toBytes(resolve(values.dir, name));
-  return {
-    port: String(node.redisPort ?? 0),
-    "tls-port": String(values["tls-port"] ?? 0),
-    bind: bind.map(({ host, isOptional }) => (isOptional ? `-${host}` : host)).join(" "),
-    unixsocket: path(node.redisSocket),
-    "protected-mode": yesOrNo(protects),
-    "busy-reply-threshold": String(node.scriptTimeoutMs),
-    loglevel: values.loglevel ?? "notice",
-    logfile: path(values.logfile),
-    pidfile: path(values.pidfile),
-    daemonize: yesOrNo(values.daemonize ?? false),
-  };
-}
-
-function yesOrNo(is: boolean): string {
-  return is ? "yes" : "no";
 }

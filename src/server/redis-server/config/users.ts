@@ -27,7 +27,10 @@ interface Rules {
 }
 
 /** Undefined if everyone may do everything. It lacks those who can't log in. */
-export function usersOf({ values, users: lines }: RedisConfig): User[] | undefined {
+export function usersOf(
+  { values, users: lines }: RedisConfig,
+  notes: string[],
+): User[] | undefined {
   const { aclfile, requirepass, dir } = values;
   const channels = values["acl-pubsub-default"] === "allchannels" ? ["*"] : [];
   const users = new Map<string, User | undefined>();
@@ -45,6 +48,8 @@ export function usersOf({ values, users: lines }: RedisConfig): User[] | undefin
   if (!users.has("default")) {
     const hashes = requirepass ? [hashOf(requirepass)] : undefined;
     users.set("default", { name: "default", role: "admin", prefix: "", hashes });
+  } else if (requirepass) {
+    notes.push("requirepass has no effect, because a line defines the default user: remove it.");
   }
   const able = [...users.values()].filter((user) => user !== undefined);
   const isOpen = ({ role, prefix, hashes }: User) => role === "admin" && !prefix && !hashes;

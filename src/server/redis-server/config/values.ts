@@ -79,6 +79,7 @@ export function parseSaveRules(values: readonly string[]): SaveRule[] {
 }
 
 export interface BindAddress {
+  readonly written: string;
   readonly host: string;
   /** It is skipped if the machine lacks it. */
   readonly isOptional: boolean;
@@ -92,6 +93,6 @@ export function parseBind(values: readonly string[]): BindAddress[] {
       throw new NotAllowed("expected only addresses, such as 127.0.0.1 -::1, or * for all");
     }
     const host = name === "*" ? "0.0.0.0" : name === "::*" ? "::" : name;
-    return { host, isOptional: name !== word };
+    return { written: word, host, isOptional: name !== word };
   });
 }

@@ -84,6 +84,10 @@ function checkTarget(file: string): void {
   if (stats?.isDirectory() || file.endsWith("/")) {
     throw Object.assign(new Error("is a directory"), { code: "EISDIR" });
   }
+  // Unlike a setting, a file may well be named `backup #2`.
+  if (stats === undefined && /\s#\s/.test(basename(file))) {
+    throw new UsageError("The comment would become part of the file name: remove it.");
+  }
   if (stats !== undefined) fs.accessSync(file, fs.constants.W_OK);
   if (isReplaced(file)) fs.accessSync(dirname(resolveLinks(file)), fs.constants.W_OK);
 }

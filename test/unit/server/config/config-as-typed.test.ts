@@ -137,8 +137,8 @@ describe("DATA_DIR as users type it", () => {
     ["</data>", "a stray character"],
     ["/my\\ disk", "the backslash would become part of the name"],
     ["C:\\data", "it is a Windows path"],
-    ["file:///data", "a directory path, not a URL"],
-    ["./data:/data", "a directory path, not a URL"],
+    ["file:///data", "a path, not a URL"],
+    ["./data:/data", "a path, not a URL"],
     ["none", "leave it unset"],
     ["/caf\ufffd", "it is not valid UTF-8"],
   ])("%p is refused: %s", (text, sentence) => {
@@ -173,11 +173,7 @@ describe("a variable that is not a setting", () => {
   test.each([
     ["REDIS_PASSWORD", "hunter2", "REDIS_PASSWORD does not protect this node: set TOKENS_FILE"],
     ["REDIS_ARGS", "--requirepass hunter2", "REDIS_ARGS does not protect this node"],
-    ["REDIS_EXTRA_FLAGS", "--save 60 1 --appendonly yes", "has no effect: set DATA_DIR"],
-    ["REDIS_ARGS", "--hz 20", "kvnode serve --help"],
-    ["VALKEY_PORT_NUMBER", "6380", "set REDIS_PORT"],
-    ["REDISEARCH_ARGS", "TIMEOUT 1", "no modules"],
-    ["ALLOW_EMPTY_PASSWORD", "yes", "needs no password"],
+    ["VALKEY_EXTRA_FLAGS", "--save 60 1", "has no effect: kvnode redis-server takes"],
     ["PORT", "6379", "use --redis-port 6379"],
   ])("%s=%s, meant for Redis, gets one warning", (variable, text, advice) => {
     expect(ignored({ [variable]: text })).toEqual([expect.stringContaining(advice)]);
@@ -195,8 +191,16 @@ describe("a variable that is not a setting", () => {
     };
     expect(ignored({ ...shell, KVNODE_PORT: "tcp://10.0.0.1:5000" })).toEqual([]);
     expect(ignored({ port: "1", PORT: "2" })).toEqual([]);
-    expect(ignored({ REDIS_PORT_NUMBER: "1", REDIS_PORT: "1", REDIS_PASSWORD: "" })).toEqual([]);
+    expect(ignored({ REDIS_QUEUE_NAME: "a", REDIS_PASSWORD: "" })).toEqual([]);
   });
+});
+
+test.each(["DATA_DIR", "REDIS_SOCKET", "TOKENS_FILE"])("a comment is no part of %s", (name) => {
+  for (const comment of ["  # for the shop", " #shop", " ; shop", " // shop"]) {
+    expect(() => readSettings({ env: { [name]: `/new/a${comment}` } })).toThrow("the comment");
+  }
+  const { described } = readSettings({ env: { [name]: '"/new/a" # for the shop' } });
+  expect(described).toMatchObject({ [name]: "/new/a" });
 });
 
 describe("an ADDRESS that other nodes can't use", () => {

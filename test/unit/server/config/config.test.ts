@@ -209,6 +209,7 @@ describe("the settings", () => {
       tombstoneMaxBytes: undefined,
       slowlogThresholdMs: 10,
       scriptTimeoutMs: 500,
+      disabledCommands: [],
       redisSocketMode: 0o660,
       sentinelName: "mymaster",
       scriptMemoryBytes: 64 * 1024 * 1024,

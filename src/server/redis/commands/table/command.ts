@@ -15,7 +15,7 @@ import {
   type Reply,
   set,
 } from "../../resp/reply.ts";
-import type { Commands, NamedCommand, NodeCommand } from "../../session/client.ts";
+import type { Client, Commands, NamedCommand, NodeCommand } from "../../session/client.ts";
 import type { CommandGroup, KeyFlags, ParentFacts } from "../../session/command-facts.ts";
 import { keysOf } from "../toolkit/plans.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
@@ -37,8 +37,10 @@ const NO_KEYS = "-ERR The command has no key arguments\r\n";
 
 /** `table` is filled later, as it includes these commands. */
 export function commandsAbout(table: Table): Commands {
-  const info: Run = (args, { protocol }) => describeAll(args, table, protocol);
-  const getKeys: Run = (args, { protocol }) => keysIn(args, table, protocol);
+  const shownTo = ({ server: { isDisabled } }: Client) =>
+    isDisabled ? without(isDisabled, table) : table;
+  const info: Run = (args, client) => describeAll(args, shownTo(client), client.protocol);
+  const getKeys: Run = (args, client) => keysIn(args, shownTo(client), client.protocol);
   return inGroup("server", {
     command: {
       summary: "Returns the arity, flags and key positions of every command.",
@@ -62,7 +64,7 @@ export function commandsAbout(table: Table): Commands {
       since: "7.0.0",
       level: 5,
       categories: ["connection"],
-      ...atNode(-2, (args, { protocol }) => documentAll(args, table, protocol)),
+      ...atNode(-2, (args, client) => documentAll(args, shownTo(client), client.protocol)),
     },
     "command|getkeys": {
       summary: "Tells which arguments of a command are keys.",
@@ -85,7 +87,7 @@ export function commandsAbout(table: Table): Commands {
       since: "2.8.13",
       level: 5,
       categories: ["connection"],
-      ...atNode(2, () => integer(table.names.size)),
+      ...atNode(2, (_, client) => integer(shownTo(client).names.size)),
     },
     "command|list": {
       summary: "Names the supported commands and subcommands.",
@@ -93,9 +95,19 @@ export function commandsAbout(table: Table): Commands {
       since: "7.0.0",
       level: 5,
       categories: ["connection"],
-      ...atNode(-2, (args) => list(args, table)),
+      ...atNode(-2, (args, client) => list(args, shownTo(client))),
     },
   });
+}
+
+function without(isDisabled: (args: Args) => boolean, table: Table): Table {
+  const isShown = (name: string) => !isDisabled(name.split("|"));
+  return {
+    commands: new Map(table.commands.entries().filter(([name]) => isShown(name))),
+    parents: new Map(table.parents.entries().filter(([name]) => isShown(name))),
+    names: new Set(table.names.values().filter(isShown)),
+    find: (args) => (isDisabled(args) ? "unknown" : table.find(args)),
+  };
 }
 
 /** The names after the subcommand, or else all. */

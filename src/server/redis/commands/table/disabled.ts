@@ -14,7 +14,7 @@ export function disabling(names: readonly string[]): ((args: Args) => boolean) |
     if (Object.hasOwn(COMMANDS, name) || PARENTS.has(name) || adviceFor(name)) continue;
     throw new UsageError(
       `DISABLED_COMMANDS names ${JSON.stringify(name.slice(0, 40))}, which is not a command: ` +
-        "correct or remove it.",
+        "correct or remove it, and separate commands with commas.",
     );
   }
   if (names.length === 0) return undefined;

@@ -1,0 +1,325 @@
+/** `kvnode redis-server` as services start it, on real processes. */
+import { afterEach, expect, test } from "bun:test";
+import * as fs from "node:fs";
+import { connect } from "node:net";
+import { networkInterfaces } from "node:os";
+import { dirname, join } from "node:path";
+import { text } from "node:stream/consumers";
+import { attempt } from "#base/attempt.ts";
+import { ALIASES, HARMLESS, HONORED, UNSAFE } from "#server/redis-server/config/directives.ts";
+import { freePort } from "../../support/processes/free-port.ts";
+import {
+  isGone,
+  KVNODE_COMMAND,
+  type KvnodeProcess,
+  type Launch,
+  runKvnode,
+  startKvnode,
+} from "../../support/processes/kvnode-process.ts";
+import { hasReference, REFERENCES, type Reference } from "../../support/processes/references.ts";
+import { KVNODE_IN_SHELL, runShell } from "../../support/processes/shell.ts";
+import { has } from "../../support/runner/needs.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
+import { redisNodes } from "../nodes.ts";
+import { bulk, OK, Wire } from "../wire.ts";
+
+const { nodes, directory } = redisNodes();
+const PASSWORD = "plum";
+const PONG = "+PONG\r\n";
+const started: KvnodeProcess[] = [];
+
+afterEach(async () => {
+  for (const node of started.splice(0)) {
+    const { stdout, stderr } = await node.stop("SIGKILL");
+    expect(stdout + stderr).not.toContain(PASSWORD);
+  }
+});
+
+/** `line` is what follows the command in a shell. `$PORT` is the default of `port`. */
+async function start(
+  line: string,
+  launch: Launch = {},
+  program = `${KVNODE_IN_SHELL} redis-server`,
+) {
+  const [port, cwd] = [freePort(), launch.cwd ?? directory()];
+  const own = { KVNODE_HOST: "127.0.0.1", KVNODE_REDIS_PORT: `${port}`, PORT: `${port}` };
+  const env = { ...own, ...launch.env };
+  const node = startKvnode([`exec ${program} ${line}`], {
+    ...launch,
+    command: ["sh", "-c"],
+    cwd,
+    env,
+  });
+  started.push(node);
+  await node.until(() => node.stdout().includes("Ready to accept connections"));
+  return { ...node, port, cwd };
+}
+
+async function ask(to: number | string, ...lines: string[]): Promise<string[]> {
+  using wire = new Wire(to);
+  return await wire.oneByOne(lines);
+}
+
+const codesOf = (replies: string[]) => replies.map((reply) => /^\S+/.exec(reply)?.[0]).join(" ");
+
+/** The TCP ports on which the process listens. */
+function listeningPorts(pid: number): number[] {
+  const files = fs.readdirSync(`/proc/${pid}/fd`);
+  const links = files.map((fd) => attempt(() => fs.readlinkSync(`/proc/${pid}/fd/${fd}`)));
+  const tables = ["tcp", "tcp6"].map((name) => attempt(() => fs.readFileSync(`/proc/net/${name}`)));
+  const rows = `${tables.join("")}`.split("\n").map((row) => row.trim().split(/\s+/));
+  const own = rows.filter((row) => row[3] === "0A" && links.includes(`socket:[${row[9]}]`));
+  return [...new Set(own.map((row) => Number.parseInt(row[1]?.split(":")[1] ?? "", 16)))];
+}
+
+for (const reference of Object.keys(REFERENCES) as Reference[]) {
+  test.if(hasReference(reference))(`each directive of ${reference} is in a list`, async () => {
+    const [reply = ""] = await ask(await nodes.reference(reference), "CONFIG GET *");
+    const names = reply.split("\r\n").filter((_, at) => at % 4 === 2);
+    const known = [...Object.keys({ ...HONORED, ...UNSAFE }), ...ALIASES.keys(), ...HARMLESS];
+    expect(names.length).toBeGreaterThan(150);
+    expect(names.filter((name) => !known.includes(name))).toEqual([]);
+  });
+}
+
+const STOCK_FILES = [
+  "/etc/redis/redis.conf",
+  ...Object.values(REFERENCES).map(({ program }) => join(dirname(program), "../etc/redis.conf")),
+].filter((path) => attempt(() => fs.readFileSync(path)));
+
+test.each([...new Set(STOCK_FILES)])("the stock file %s starts a node", async (path) => {
+  const line = `${path} --port $PORT --dir "$PWD" --daemonize no --logfile "" --pidfile ""`;
+  const node = await start(line);
+  expect(await ask(node.port, "PING")).toEqual([PONG]);
+  expect(node.stdout().match(/These directives have no effect/g)).toHaveLength(1);
+});
+
+test.if(has("redis-cli"))(
+  "by default, it passes the usual health checks and opens one port",
+  async () => {
+    const env = {
+      KVNODE_HOST: "",
+      KVNODE_PORT: "tcp://10.0.0.1:5000",
+      REDIS_PORT: "1",
+      HOST: "app",
+    };
+    const node = await start("", { env });
+    const hasIpv6 = Object.values(networkInterfaces())
+      .flat()
+      .some((one) => one?.address === "::1");
+    const checks = `cli="redis-cli -p ${node.port}"
+    $cli ping | grep PONG; [ "$($cli -h localhost ping)" = PONG ]; $cli --raw incr ping
+    $cli -h ${hasIpv6 ? "::1" : "127.0.0.1"} ping; : < /dev/tcp/127.0.0.1/${node.port}
+    $cli --pass "" ping 2> /dev/null`;
+    expect(await runShell(checks)).toMatchObject({ code: 0, stdout: "PONG\n1\nPONG\nPONG\n" });
+    expect(listeningPorts(node.pid)).toEqual([node.port]);
+    expect(node.stdout()).not.toContain('"severity":"warn"');
+    const replies = await ask(
+      node.port,
+      "AUTH x",
+      "AUTH default x",
+      "AUTH other x",
+      "CONFIG GET dir",
+    );
+    expect(codesOf(replies)).toBe("-ERR +OK -WRONGPASS *2");
+    expect(replies.at(-1)).toEndWith(bulk(node.cwd));
+    const [refused] = await ask(node.port, "CONFIG SET appendonly yes");
+    expect(refused).toStartWith("-ERR");
+    expect((await node.stop()).code).toBe(0);
+
+    const again = await start("", { cwd: node.cwd, env: { KVNODE_PORT: `${freePort()}` } });
+    expect(await ask(again.port, "INCR ping")).toEqual([":2\r\n"]);
+  },
+);
+
+test.if(has("redis-cli")).each([
+  [`--requirepass ${PASSWORD} --appendonly yes --appendfsync everysec --save 60 1`, PASSWORD],
+  [`'--requirepass ${PASSWORD}' --save '' --appendonly no --loglevel verbose`, PASSWORD],
+  [`- --save ''`, `a ${PASSWORD} é`],
+])("%s asks for the password", async (line, password) => {
+  const node = await start(line, { stdin: `requirepass "${password}"\r\n` });
+  const checks = `cli="redis-cli -p ${node.port}"
+    $cli ping; $cli -a '${password}' ping; $cli --pass '${password}' --raw incr ping
+    REDISCLI_AUTH='${password}' $cli ping; $cli --user default -a '${password}' -3 ping`;
+  const stdout = "NOAUTH Authentication required.\n\nPONG\n1\nPONG\nPONG\n";
+  expect(await runShell(checks)).toMatchObject({ code: 0, stdout });
+  const replies = await ask(node.port, `AUTH ${PASSWORD}s`, `HELLO 2 AUTH other ${PASSWORD}`);
+  expect(codesOf(replies)).toBe("-WRONGPASS -WRONGPASS");
+});
+
+test.if(KVNODE_COMMAND.length === 1)("it runs under the names of Redis and Valkey", async () => {
+  const bin = directory();
+  for (const name of ["redis-server", "valkey-server"]) {
+    fs.symlinkSync(KVNODE_COMMAND[0] ?? "", join(bin, name));
+    const { stdout } = await runKvnode(["--version"], { command: [join(bin, name)] });
+    expect(stdout).toMatch(/^Redis server v=7\.4\.\d+ .*kvnode/);
+  }
+  const env = { PATH: `${bin}:${process.env.PATH}` };
+  const node = await start("--save '' --requirepass ''", { env }, "valkey-server");
+  expect(await ask(node.port, "PING")).toEqual([PONG]);
+});
+
+test("a wrong configuration exits with 2 and one sentence in Redis's terms", async () => {
+  const { port } = await start("--save ''");
+  const cases = [
+    [`--port ${port} --bind 127.0.0.1`, "choose another port."],
+    [`--port ${port} --bind 127.0.0.1 --daemonize yes`, "choose another port."],
+    ["--port 0 --unixsocket s --rename-command FLUSHAL ''", 'rename-command names "flushal"'],
+    ["--logfile none/log", "can't be written"],
+  ];
+  for (const [line, advice = ""] of cases) {
+    const script = `kvnode redis-server --save '' --requirepass ${PASSWORD} ${line}`;
+    const { code, stderr } = await runShell(script, { cwd: directory() });
+    expect({ code, stderr }).toEqual({
+      code: 2,
+      stderr: expect.stringMatching(/^kvnode: .*\.\n$/),
+    });
+    expect(stderr).toContain(advice);
+  }
+});
+
+test("a socket alone, with users beside an open default one", async () => {
+  const users = `--user default on nopass '~*' '&*' +@read --user app on '>${PASSWORD}' '~a:*' +@all`;
+  const node = await start(`--port 0 --unixsocket r.sock --unixsocketperm 770 --save '' ${users}`);
+  const path = join(node.cwd, "r.sock");
+  expect([fs.statSync(path).mode & 0o777, listeningPorts(node.pid)]).toEqual([0o770, []]);
+  const lines = ["SET a:1 1", `AUTH app ${PASSWORD}`, "SET a:1 1", "GET b", "RESET", "GET b"];
+  expect(codesOf(await ask(path, ...lines))).toBe("-NOPERM +OK +OK -NOPERM +RESET $-1");
+});
+
+test("tls-port asks for a certificate beside a plain port, and renews its own", async () => {
+  const { credentials } = nodes;
+  const { TLS_CERT, TLS_KEY, TLS_CA } = credentials.tls;
+  const tlsPort = freePort();
+  const files = `--tls-cert-file ${TLS_CERT} --tls-key-file ${TLS_KEY} --tls-ca-cert-file ${TLS_CA}`;
+  const bind = "--bind 127.0.0.2 127.0.0.1 -::1";
+  const node = await start(`--tls-port ${tlsPort} ${files} ${bind} --tls-protocols TLSv1.3`);
+  const ping = async (options: object) => {
+    using wire = new Wire(tlsPort, { ca: credentials.authority.cert, ...options });
+    return await wire.ask("PING");
+  };
+  const own = credentials.issue();
+  expect(await ask(node.port, "PING")).toEqual([PONG]);
+  const replies = [await ping(own), await ping({}), await ping({ ...own, maxVersion: "TLSv1.2" })];
+  expect(replies).toEqual([PONG, "", ""]);
+  credentials.renew({ hosts: ["renewed.test"] });
+  await node.untilPrinted("certificate.renewed");
+  for (const host of ["127.0.0.1", "127.0.0.2"]) {
+    expect(await ping({ ...own, host, servername: "renewed.test" })).toBe(PONG);
+  }
+});
+
+const OTHER_IP = Object.values(networkInterfaces())
+  .flat()
+  .find((one) => one?.family === "IPv4" && !one.internal)?.address;
+
+/** It connects to the loopback address, but from this machine's other one. */
+function sendAsOtherHost(port: number, request: string): Promise<string> {
+  const socket = connect({ host: "127.0.0.1", port, localAddress: OTHER_IP });
+  socket.write(request);
+  return text(socket);
+}
+
+test.if(OTHER_IP !== undefined)("protected mode refuses other hosts on every port", async () => {
+  const http = freePort();
+  const env = { KVNODE_PORT: `${http}`, KVNODE_PROTECTED_MODE: "no" };
+  const node = await start("--protected-mode yes --save ''", { env });
+  expect(await sendAsOtherHost(node.port, "")).toStartWith("-DENIED Redis is running in protected");
+  for (const path of ["/kv/a", "/peer"]) {
+    const request = `GET ${path} HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n`;
+    expect(await sendAsOtherHost(http, request)).toStartWith("HTTP/1.1 403");
+  }
+  expect((await fetch(`http://127.0.0.1:${http}/kv/a`)).status).toBe(404);
+  const open = await start("--save ''", { env: { KVNODE_PROTECTED_MODE: "no" } });
+  expect(await sendAsOtherHost(open.port, "PING\r\nQUIT\r\n")).toBe(PONG + OK);
+});
+
+test("an HTTP port needs the password, and is closed to peers", async () => {
+  const http = freePort();
+  await start(`--requirepass ${PASSWORD} --save ''`, { env: { KVNODE_PORT: `${http}` } });
+  const status = async (path: string, headers = {}) =>
+    (await fetch(`http://127.0.0.1:${http}${path}`, { headers })).status;
+  const authorization = `Bearer ${PASSWORD}`;
+  const statuses = [status("/kv/a"), status("/peer"), status("/kv/a", { authorization })];
+  expect(await Promise.all(statuses)).toEqual([401, 401, 404]);
+});
+
+test("with KVNODE_MEMBERS it is a member, which Sentinel clients find", async () => {
+  const ports = [freePort(), freePort(), freePort()];
+  const group = {
+    KVNODE_MEMBERS: ports.map((port) => `127.0.0.1:${port}`).join(),
+    KVNODE_FAILOVER_TIMEOUT: "30s",
+    KVNODE_PEER_SECRET: crypto.randomUUID(),
+  };
+  const line = `--requirepass ${PASSWORD} --appendonly yes`;
+  const members = await Promise.all(
+    ports.map((port) => start(line, { env: { ...group, KVNODE_PORT: `${port}` } })),
+  );
+  const lines = [`AUTH ${PASSWORD}`, "SET a 1", "SENTINEL get-master-addr-by-name mymaster"];
+  const masters = members.map(
+    ({ port }) => `${OK}${OK}*2\r\n${bulk("127.0.0.1")}${bulk(`${port}`)}`,
+  );
+  const last = members[2] as (typeof members)[number];
+  await last.until(async () => masters.includes((await ask(last.port, ...lines)).join("")));
+});
+
+test("maxmemory holds about as many values as in Redis, and INFO shows its use", async () => {
+  const node = await start(
+    "--maxmemory 2mb --maxmemory-policy allkeys-lfu --maxclients 9 --save ''",
+  );
+  using wire = new Wire(node.port);
+  const writes = Array.from({ length: 4_000 }, (_, at) => `SET key:${at} ${"x".repeat(1024)}`);
+  expect(new Set(await wire.pipelined(writes))).toEqual(new Set([OK]));
+  const info = await wire.ask("INFO");
+  const field = (name: string) => Number(new RegExp(`\\b${name}[:=](\\d+)`).exec(info)?.[1]);
+  expect([field("maxmemory"), field("maxclients")]).toEqual([2 * 1024 ** 2, 9]);
+  expect(field("keys")).toBeWithin(1_500, 2_048);
+  expect(field("used_memory") / field("maxmemory")).toBeWithin(0.8, 1.1);
+  expect(await wire.ask("CONFIG SET maxmemory 2MB maxmemory-policy allkeys-LRU")).toBe(OK);
+  expect(await wire.ask("CONFIG SET maxmemory 2m")).toStartWith("-ERR");
+  expect(node.stdout()).toContain("allkeys-lfu becomes the nearest policy, allkeys-lru");
+});
+
+test("a daemon has started when the command returns, and keeps its pidfile and logfile", async () => {
+  const [port, cwd] = [freePort(), directory()];
+  const stdin = `daemonize yes\nbind 127.0.0.1\nport ${port}\npidfile pid\nlogfile log`;
+  const result = await runKvnode(["redis-server", "-"], { cwd, stdin });
+  const pid = Number(fs.readFileSync(join(cwd, "pid")));
+  try {
+    expect(result).toEqual({ code: 0, stdout: "", stderr: "" });
+    expect(await ask(port, "INFO server")).toEqual([expect.stringContaining(`process_id:${pid}`)]);
+    fs.renameSync(join(cwd, "log"), join(cwd, "log.1"));
+  } finally {
+    process.kill(pid, "SIGTERM");
+    await waitUntil(() => isGone(pid), { what: "the daemon to stop" });
+  }
+  expect(fs.readFileSync(join(cwd, "log"), "utf8")).toContain("node.stopped");
+  expect(fs.existsSync(join(cwd, "pid"))).toBe(false);
+});
+
+test.if(has("python3"))("supervised tells systemd when it is ready", async () => {
+  const path = join(directory(), "notify");
+  const script = `import socket; s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+s.bind("${path}"); print("bound", flush=True); print(s.recv(99).decode(), end="")`;
+  const systemd = startKvnode(["-c", script], { command: ["python3"] });
+  await systemd.untilPrinted("bound");
+  const line = "--supervised systemd --daemonize yes --pidfile '' --save ''";
+  await start(line, { env: { NOTIFY_SOCKET: path } });
+  expect((await systemd.finished).stdout).toBe("bound\nREADY=1\n");
+});
+
+test("a disabled command is unknown to clients and scripts, but still forwarded", async () => {
+  const { leader, follower } = await nodes.pair({ DISABLED_COMMANDS: "incr, Config Get,debug" });
+  for (const node of [leader, follower]) {
+    using wire = new Wire(Number(node.env.REDIS_PORT));
+    const lines = ["SET a 1", "Incr a", "SET b 1", "INCR", "CONFIG get *", "SET c 1", "MULTI"];
+    const replies = await wire.pipelined([...lines, "incr a", "EXEC", "COMMAND INFO incr"]);
+    expect(codesOf(replies)).toBe("+OK -ERR +OK -ERR -ERR +OK +OK -ERR -EXECABORT *1");
+    for (const at of [1, 3, 4, 7]) expect(replies[at]).toStartWith("-ERR unknown command");
+    expect(replies.at(-1)).toBe("*1\r\n$-1\r\n");
+    const script = await wire.ask(["EVAL", "return redis.call('INCR', 'a')", "0"]);
+    expect(script).toContain("Unknown Redis command");
+    const others = await wire.oneByOne(["CONFIG SET notify-keyspace-events E", "INCRBY a 0"]);
+    expect(others).toEqual([OK, ":1\r\n"]);
+  }
+});

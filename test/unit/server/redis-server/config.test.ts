@@ -1,0 +1,240 @@
+/** From Redis's arguments and files to a node's settings. Redis 7.4 gives the same results. */
+import { describe, expect, test } from "bun:test";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { dataLimitOf } from "#core/replication/resources/memory.ts";
+import { type Environment, SettingError } from "#server/config/setting.ts";
+import { ALIASES, HARMLESS, HONORED, UNSAFE } from "#server/redis-server/config/directives.ts";
+import { limitsOf } from "#server/redis-server/config/limits.ts";
+import { readConfig } from "#server/redis-server/config/read.ts";
+import { parseArguments, splitWords } from "#server/redis-server/config/syntax.ts";
+import { translate } from "#server/redis-server/config/translate.ts";
+import { inOwnTerms } from "#server/redis-server/config/variables.ts";
+import { loginsOf } from "#server/security/users.ts";
+import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
+
+const dir = temporaryDirectories()();
+const MIB = 1024 ** 2;
+
+/** In a string, spaces separate the arguments. */
+type Args = string | readonly string[];
+
+function run(args: Args, env: Environment = {}, input = "") {
+  const parsed = parseArguments(typeof args === "string" ? (args.match(/\S+/g) ?? []) : args);
+  return translate(readConfig(parsed, Buffer.from(input), dir), env);
+}
+
+function refusal(args: Args, env: Environment = {}, input = ""): string {
+  try {
+    run(args, env, input);
+  } catch (error) {
+    if (error instanceof SettingError) return inOwnTerms(error.message, {});
+    throw error;
+  }
+  return "accepted";
+}
+
+const shown = (args: Args, input = "") => run(args, {}, input).settings.dropIn.parameters;
+const logins = (args: Args, input = "") =>
+  loginsOf(run(args, {}, input).settings.dropIn.users ?? []);
+
+function file(name: string, content: string | Buffer): string {
+  writeFileSync(join(dir, name), content);
+  return name;
+}
+
+describe("the syntax", () => {
+  test.each([
+    [`  a\t"b c"  'd e' ""`, ["a", "b c", "d e", ""]],
+    [String.raw`"\x41\xff\n\"\\\q\xZ" 'a\'b\n'`, ['A\xff\n"\\qxZ', "a'b\\n"]],
+    [`>"a b" a#b a\\b \xc3\xa0`, [">a b", "a#b", "a\\b", "\xc3\xa0"]],
+  ])("splits %s", (line, words) => expect(splitWords(line, "")).toEqual(words));
+
+  test.each([
+    ["", "3600 1 300 100 60 10000"],
+    ["--save 60 1 --SAVE 30 2", "60 1 30 2"],
+    [["--save", "60 1"], "60 1"],
+    [["--save 60 1"], "60 1"],
+    ["--save", ""],
+    ["--save --port 1", ""],
+    ['--save ""', ""],
+    [["--save", "60", "1", "--save", ""], ""],
+    [["--save", "", "--save", "5", "5"], "5 5"],
+  ])("%p saves at %p", (args, save) => {
+    expect(shown(args).save).toBe(save);
+    expect(run(args).settings.dataDirectory).toBe(save ? join(dir, "kvnode-data") : undefined);
+  });
+
+  test.each([
+    [["--requirepass plum"], "plum"],
+    [["--requirepass", "two plums"], "two plums"],
+    [['--requirepass "two plums"'], "two plums"],
+    [["--requirepass", "--plum"], "--plum"],
+    [["--requirepass", "-"], "-"],
+    [["--requirepass", `p"l'u\\m#`], `p"l'u\\m#`],
+    [["--requirepass", "old", "--requirepass", "é"], "\xc3\xa9"],
+  ])("%p sets the password", (args, password) => {
+    expect(logins(args).find(password, "default")?.role).toBe("admin");
+    expect(logins(args).find("old", "default")).toBeUndefined();
+    expect(logins(args).find(password, "other")).toBeUndefined();
+  });
+
+  test.each([[["--requirepass", "a", "--requirepass", ""]], [['--requirepass ""']]])(
+    "%p sets none",
+    (args) =>
+      expect(run(args).settings.dropIn).toMatchObject({ users: undefined, isProtected: true }),
+  );
+
+  test("options follow standard input, which follows the file", () => {
+    const name = file("saved.conf", "\ufeff# a\r\n\r\n  PORT 1\r\ndbfilename a\r\ntls-port 0\r\n");
+    const parameters = shown(`${name} --appendfilename c -`, "dbfilename b\nappendfilename b");
+    expect(parameters).toMatchObject({ port: "1", dbfilename: "b", appendfilename: "c" });
+  });
+
+  test("include takes patterns, relative to the dir so far, and a file more than once", () => {
+    mkdirSync(join(dir, "d"));
+    file("d/2.conf", "port 2");
+    file("d/1.conf", "port 1\nsave 1 1");
+    const parameters = shown("--include d/1.conf --dir d --include *.conf --include no/*");
+    expect(parameters).toMatchObject({ port: "2", save: "1 1 1 1", dir: join(dir, "d") });
+    expect(shown(["--include", join(dir, "d/[1].conf")]).port).toBe("1");
+  });
+
+  test("an include that loops is refused, also through a link", () => {
+    symlinkSync(file("loop.conf", "hz 1\ninclude link.conf"), join(dir, "link.conf"));
+    expect(refusal("loop.conf")).toMatch(/^include in line 2 of .* includes itself/);
+  });
+});
+
+test("no directive is in two lists", () => {
+  const names = [...Object.keys(HONORED), ...Object.keys(UNSAFE), ...ALIASES.keys(), ...HARMLESS];
+  expect(names).toHaveLength(new Set(names).size);
+});
+
+test("one line names what is ignored, and the last value decides what is unsafe", () => {
+  const { ignored } = run(
+    "--hz 5 --cluster-enabled yes --cluster-enabled no --slaveof NO ONE --databases 4 --hz 6 " +
+      "--min-slaves-to-write 0 --masterauth --plum",
+  );
+  const names = "hz, cluster-enabled, replicaof, databases, min-replicas-to-write, masterauth";
+  expect(ignored).toEqual([`These directives have no effect: ${names}.`]);
+});
+
+test.each<[Args, string, string?]>([
+  ["--replicaof db 6379", "kvnode import --follow"],
+  ["--sentinel", "KVNODE_MEMBERS"],
+  ["--cluster-enabled yes", "not in cluster mode"],
+  ["--loadmodule a.so plum", "not supported"],
+  ["--min-replicas-to-write 1", "quorum"],
+  ["--databases 17", "0 to 15"],
+  ["--tls-key-file-pass plum", "passphrase"],
+  ["--rename-command CONFIG plum", 'disable it with ""'],
+  ["--maxmemori 1", "The directive maxmemori in argument 1 is unknown"],
+  ["--constructor 1", "is unknown"],
+  ["--requirepass=plum", "with a space"],
+  ["--requirepass a --plum", "The directive in argument 3 is unknown"],
+  ["--requirepass two plums", "quote a value"],
+  [["--requirepass two plums"], "quote a value"],
+  ["--requirepass", "give it a value"],
+  ["--requirepass --appendonly yes", "took the next option"],
+  ["--appendfsync --requirepass plum", "took the next option"],
+  [["--hz", "--requirepass plum"], "give it a value"],
+  ["--shutdown-on-sigint --requirepass plum", "give it a value"],
+  [["--requirepass", "plum\ufffd"], "not UTF-8"],
+  [["a.conf --requirepass plum"], "ENOENT"],
+  [["--dir", "/data --requirepass plum"], "no directory"],
+  ["-a plum", "Argument 1 is not an option"],
+  ["-", "line 2 of standard input are unbalanced", 'hz 1\nrequirepass "plum'],
+  ["-", "unbalanced", 'requirepass "a"plum'],
+  ["-", "a line of its own", "requirepass plum # secret"],
+  ["-", "UTF-8", "p\0o\0r\0t\0"],
+  [".", "check the mount"],
+  ["--include none.conf", "ENOENT"],
+  ["--save 60", "pairs"],
+  ["--maxmemory 1.5gb", "whole number"],
+  ["--maxmemory-policy lru", "allkeys-lru"],
+  ["--port 65536", "0 to 65535"],
+  ["--port 0", "No client could connect"],
+  ["--dbfilename a/b", "without a directory"],
+  [["--unixsocket", "r.sock  # shop"], "the comment"],
+  [["--logfile", "r.log # shop"], "the comment"],
+  ["--tls-port 1", "needs tls-cert-file"],
+  ["--tls-port 1 --tls-cert-file a --tls-key-file b", "or set tls-auth-clients to no"],
+  ["--user a on >plum ~* &* +get", "its commands"],
+  ["--user a on >plum ~* &* +@all -@dangerous", "its commands"],
+  ["--user a on >plum ~* &* +@read +set", "its commands"],
+  ["--user a on >plum ~a* ~b* +@all", "single prefix"],
+  ["--user a on >plum ~a?* +@all", "single prefix"],
+  ["--user a on >plum %R~* +@all", "too fine"],
+  ["--user a on plum ~* +@all", "unknown"],
+  ["--user a on >plum ~* +@read", "add &*"],
+  ["--user a off --user a off", "twice"],
+])("%p is refused without its secret: %s", (args, advice, input = "") => {
+  expect(refusal(args, {}, input)).toContain(advice);
+  expect(refusal(args, {}, input)).not.toContain("plum");
+});
+
+test("users keep their names and passwords, and get a role and a prefix", () => {
+  const acl = [
+    "user default off",
+    "user root on >a >b <a allkeys allcommands",
+    "user app on >b ~app:* &app:* -@all +@read +@write +@connection",
+    `user watcher on #${Bun.SHA256.hash("c", "hex")} ~* &* +@read +ping`,
+    "user guest on nopass ~* &* +@all -@admin",
+    "user former off >d +psync",
+  ];
+  const { find, anonymous } = logins(["--aclfile", file("users.acl", acl.join("\n"))]);
+  const asked = ["b root", "b app", "c watcher", "x guest", "a root", "b default", "d former"];
+  const found = asked.map((pair) => find(...(pair.split(" ") as [string, string])));
+  const roles = found.map((token) => token && token.role + token.prefix);
+  expect(roles).toEqual(["admin", "writeapp:", "read", "write", undefined, undefined, undefined]);
+  expect([anonymous, find("x"), find("c")?.name]).toEqual([undefined, undefined, "watcher"]);
+});
+
+describe("the environment", () => {
+  test("counts only with the prefix, and without what others put there", () => {
+    const { settings, ignored } = run("", {
+      ...{ PORT: "80", REDIS_PORT: "1", HOST: "app", REDIS_PASSWORD: "a", DATA_DIR: "/a" },
+      ...{ KVNODE_PORT: "tcp://10.0.0.1:5000", KVNODE_SERVICE_HOST: "10.0.0.1" },
+      ...{ KVNODE_URL: "a", KVNODE_TOKEN_FILE: "a", KVNODE_MEMBERS: "", KVNODE_ID: "db" },
+    });
+    expect(ignored).toEqual([]);
+    expect(settings).toMatchObject({ redisPort: 6379, nodeId: "db", dropIn: { opensHttp: false } });
+  });
+
+  test("only changes the defaults of directives", () => {
+    const env = { KVNODE_PROTECTED_MODE: "no", KVNODE_REDIS_PORT: "1", KVNODE_MEMBER: "a:1" };
+    expect(run("", env)).toMatchObject({ isOpen: true, settings: { redisPort: 1 } });
+    const { settings, ignored } = run("--protected-mode yes --port 2", env);
+    expect(settings).toMatchObject({ redisPort: 2, dropIn: { isProtected: true } });
+    expect(ignored.map((note) => inOwnTerms(note, {}))).toEqual([
+      "KVNODE_REDIS_PORT has no effect, because port is set: remove one of them.",
+      "KVNODE_MEMBER is not a setting: did you mean KVNODE_MEMBERS?",
+    ]);
+  });
+
+  const GROUP = { KVNODE_MEMBERS: "a:1,b:1", KVNODE_ADDRESS: "a:1", KVNODE_FAILOVER_TIMEOUT: "2" };
+
+  test.each([
+    ["--requirepass a", GROUP, "with a password"],
+    ["--requirepass a", { ...GROUP, KVNODE_PEER_SECRET: "new," }, "the same KVNODE_PEER_SECRET"],
+    ["", GROUP, "in protected mode"],
+    ["--protected-mode no", GROUP, "accepted"],
+    ["--requirepass a", { KVNODE_TOKENS_FILE: "a" }, "KVNODE_TOKENS_FILE is set beside"],
+    ["", { KVNODE_DATA_DIR: "a" }, "use dir"],
+    ["", { KVNODE_CONTROLLER: "a:1" }, "can't run a worker"],
+    ["", { KVNODE_PORT: "x" }, 'KVNODE_PORT="x" is not allowed'],
+    ["", { KVNODE_PROTECTED_MODE: "off" }, "yes or no"],
+  ])("%p with %p: %s", (args, env, advice) => expect(refusal(args, env)).toContain(advice));
+});
+
+test("maxmemory is the room for data, unless the container is too small", () => {
+  const roomIn = (bytes: number, notes: string[] = []) => {
+    const available = { bytes, source: "the cgroup limit" } as const;
+    return dataLimitOf(limitsOf({ maxmemory: 200 * MIB }, available, notes).MAX_MEMORY ?? 0);
+  };
+  const notes: string[] = [];
+  expect(roomIn(256 * MIB, notes)).toBeLessThan(50 * MIB);
+  expect(notes).toEqual([expect.stringMatching(/cgroup limit is 256MiB: provide 549MiB/)]);
+  expect(roomIn(549 * MIB)).toBe(200 * MIB);
+});
