@@ -179,7 +179,8 @@ test("a wrong configuration exits with 2 and one sentence in Redis's terms", asy
 });
 
 test("a socket alone, with users beside an open default one", async () => {
-  const users = `--user default on nopass '~*' '&*' +@read --user app on '>${PASSWORD}' '~a:*' +@all`;
+  const users =
+    "--user default on nopass '~*' '&*' +@read " + `--user app on '>${PASSWORD}' '~a:*' +@all`;
   const node = await start(`--port 0 --unixsocket r.sock --unixsocketperm 770 --save '' ${users}`);
   const path = join(node.cwd, "r.sock");
   expect([fs.statSync(path).mode & 0o777, listeningPorts(node.pid)]).toEqual([0o770, []]);
@@ -191,7 +192,8 @@ test("tls-port asks for a certificate beside a plain port, and renews its own", 
   const { credentials } = nodes;
   const { TLS_CERT, TLS_KEY, TLS_CA } = credentials.tls;
   const tlsPort = freePort();
-  const files = `--tls-cert-file ${TLS_CERT} --tls-key-file ${TLS_KEY} --tls-ca-cert-file ${TLS_CA}`;
+  const files =
+    `--tls-cert-file ${TLS_CERT} --tls-key-file ${TLS_KEY} ` + `--tls-ca-cert-file ${TLS_CA}`;
   const bind = "--bind 127.0.0.2 127.0.0.1 -::1";
   const node = await start(`--tls-port ${tlsPort} ${files} ${bind} --tls-protocols TLSv1.3`);
   const ping = async (options: object) => {
@@ -280,7 +282,7 @@ test("maxmemory holds about as many values as in Redis, and INFO shows its use",
   expect(node.stdout()).toContain("allkeys-lfu becomes the nearest policy, allkeys-lru");
 });
 
-test("a daemon has started when the command returns, and keeps its pidfile and logfile", async () => {
+test("a daemon serves when the command returns, and has a pidfile and a logfile", async () => {
   const [port, cwd] = [freePort(), directory()];
   const stdin = `daemonize yes\nbind 127.0.0.1\nport ${port}\npidfile pid\nlogfile log`;
   const result = await runKvnode(["redis-server", "-"], { cwd, stdin });

@@ -8,7 +8,7 @@ import type { Args } from "../../resp/parser.ts";
 import { adviceFor } from "./refusals.ts";
 import { COMMANDS, PARENTS } from "./table.ts";
 
-/** Returns undefined for no names. A misspelled one would leave its command enabled, so it throws. */
+/** Undefined for no names. Throws for a misspelled one, which would leave its command enabled. */
 export function disabling(names: readonly string[]): ((args: Args) => boolean) | undefined {
   for (const name of names) {
     if (Object.hasOwn(COMMANDS, name) || PARENTS.has(name) || adviceFor(name)) continue;
