@@ -1,5 +1,5 @@
 /** The function libraries in a file of lost writes. */
-import { CommandError } from "#base/exit-code.ts";
+import { CommandError, UsageError } from "#base/exit-code.ts";
 import { printNote } from "../io/output.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { clientOf } from "../options/client-options.ts";
@@ -43,6 +43,9 @@ export async function importLibraries(libraries: FileLibraries, options: WriterO
       check(name, await deleteLibrary(client, name));
     }
     await load(client, sources);
+  } else {
+    const { tryLibraries } = await import("../transfer/try-libraries.ts");
+    for (const [name, { message }] of tryLibraries(sources)) check(name, new UsageError(message));
   }
   const [deletes, loads] = options.dryRun ? ["Would delete", "Would load"] : ["Deleted", "Loaded"];
   if (deleted.length > 0) printNote(`${deletes} ${showLibraries(deleted)}.`);

@@ -15,7 +15,7 @@ import { infoOf } from "./group-pages.ts";
 export async function previewLibraries(sources: Sources): Promise<number> {
   if (sources.size === 0) return 0;
   // Loaded on demand, so that other commands start without the server's code.
-  const { refusedCalls, tryLibraries } = await import("./try-libraries.ts");
+  const { refusedCalls, tryLibraries } = await import("../../transfer/try-libraries.ts");
   const failures = tryLibraries(sources);
   const names = report(sources, failures, "the import would not load");
   if (names.length > 0) printNote(`The import would load ${showLibraries(names)}.`);

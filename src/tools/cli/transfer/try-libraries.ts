@@ -12,7 +12,7 @@ import {
 } from "#server/redis/functions/library.ts";
 import { Lua } from "#server/redis/lua/lua.ts";
 import { runningMs } from "#server/redis/lua/running-time.ts";
-import type { Sources } from "../../transfer/libraries.ts";
+import type { Sources } from "./libraries.ts";
 
 const HOST = { call: () => "-ERR A library can't run commands while it loads\r\n", log() {} };
 
