@@ -10,7 +10,13 @@ import { asFailure } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { addKeyOptions, type ClientOptions, clientOf } from "../options/client-options.ts";
 import { staleOption } from "../transfer/download.ts";
-import { extensionOf, type FileFormat, formatOfName, formatOption, writeEntries } from "../transfer/formats.ts";
+import {
+  extensionOf,
+  type FileFormat,
+  formatOfName,
+  formatOption,
+  writeEntries,
+} from "../transfer/formats.ts";
 import type { RdbExportOptions } from "../transfer/rdb-export.ts";
 import { readStore } from "../transfer/read-store.ts";
 import { redisCommands } from "../transfer/redis-commands.ts";

@@ -78,7 +78,14 @@ const TTL_IN_LOAD = /(?<=[,{]"ttl":")[^"]+/g;
 export function loadOperation({ db, key, type }: CollectionKey, chunk: Chunk): BulkOperation {
   const { members, isFirst, ttl, expiresAtMs } = chunk;
   const textOf = (members: readonly string[], replace?: true) => {
-    const head = JSON.stringify({ load: key, type, replace, ...historyIn(chunk), ttl, expiresAtMs });
+    const head = JSON.stringify({
+      load: key,
+      type,
+      replace,
+      ...historyIn(chunk),
+      ttl,
+      expiresAtMs,
+    });
     return `${head.slice(0, -1)},"members":[${members.join(",")}]}`;
   };
   const text = textOf(members, isFirst || undefined);
