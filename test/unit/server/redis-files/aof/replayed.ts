@@ -46,7 +46,7 @@ export function contentsOf(records: Iterable<RedisRecord>): Record<string, strin
       }
       if (!isLast) continue;
       if (type !== "list") lines.sort();
-      lines.push(type + endOf(record) + (history ? JSON.stringify(history) : ""));
+      lines.push(type + endOf(record) + (history ? ` ${Object.entries(history).sort()}` : ""));
     }
   }
   return keys;
