@@ -52,8 +52,9 @@ const GENERIC = fc.oneof(
   line(of("COPY"), key, key, of("DB 2 REPLACE")),
 );
 
-/** Two conditions, and a field's time after the year 4199. Redis and kvnode refuse both. */
-const ONLY_IN_VALKEY = /HEXPIREAT.* (NX|XX|GT|LT) (NX|XX|GT|LT) |(EXAT|HEXPIREAT \S+) 9{11} /i;
+/** Two conditions, a field's time after the year 4199, and a typo. Redis refuses them too. */
+const ONLY_IN_VALKEY =
+  /HEXPIREAT.* (NX|XX|GT|LT) (NX|XX|GT|LT) |(EXAT|HEXPIREAT \S+) 9{11} | FIELD /i;
 
 /** Each corpus has keys of its own, which the next phase uses again. */
 function randomLines(seed: number): string[] {

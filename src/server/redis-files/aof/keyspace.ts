@@ -2,7 +2,6 @@
  * The keys of a replay, within bounded memory. Each is either in the scratch replica, or in the
  * spill, as its records and the commands that have been deferred since; see DESIGN.md.
  */
-import { checkWritable } from "#core/contracts/requests/keys.ts";
 import { ALL_DATABASES } from "#core/entries/keys/databases.ts";
 import { findCommand } from "../../redis/commands/table/table.ts";
 import { toKey } from "../../redis/commands/toolkit/arguments.ts";
@@ -11,9 +10,8 @@ import type { Args } from "../../redis/resp/parser.ts";
 import { OK, type Reply, ReplyError } from "../../redis/resp/reply.ts";
 import type { Session } from "../../redis/session/client.ts";
 import { Counts, errorCodeOf } from "../../redis/session/counts.ts";
-import type { RedisRecord, UnsupportedRecord } from "../records.ts";
+import type { UnsupportedRecord } from "../records.ts";
 import { asFailure, CommandFailure, type Place } from "./failure.ts";
-import { KeyFilter } from "./key-filter.ts";
 import { type Call, Scratch, type ValueRecord } from "./scratch.ts";
 import { Spill } from "./spill.ts";
 
@@ -40,7 +38,6 @@ export class Keyspace {
   readonly #sessions: readonly Session[];
   #scratch: Scratch;
   #spill: Spill<ValueRecord | Command> | undefined;
-  readonly #deferred = new KeyFilter();
   readonly #unsupported = new Map<string, UnsupportedRecord>();
   /** The large keys that were fetched, with the memory that each has added to `#bytesMax`. */
   readonly #fetched = new Map<string, number>();
@@ -56,16 +53,15 @@ export class Keyspace {
     this.#sessions = ALL_DATABASES.map((database) => ({ ...session, database }));
   }
 
-  /** The key must be absent, or have only the earlier parts. */
+  /** The key must have been deleted, or have only the earlier parts. */
   add(record: ValueRecord | UnsupportedRecord): void {
     const key = storedKeyOf(record);
     if (record.kind === "unsupported") {
       this.#unsupported.set(key, record);
       return;
     }
-    checkWritable(key);
-    if (this.#spill === undefined || this.#scratch.has(key)) this.#scratch.load(record);
-    else this.#spill.add(key, record);
+    this.#take(key);
+    this.#scratch.load(record);
     if (record.kind === "string" || record.isLast) this.#keepBound();
   }
 
@@ -75,9 +71,8 @@ export class Keyspace {
     const keys = keysIn(call);
     if (this.#unsupported.size > 0) this.#dropUnsupported(keys, command);
     const [key = ""] = keys;
-    if (this.#spill && keys.length === 1 && !isInScript && !this.#scratch.has(key)) {
-      this.#spill.add(key, command);
-      this.#deferred.add(key);
+    if (keys.length === 1 && !isInScript && this.#mayBeSpilled(key)) {
+      this.#spill?.add(key, command, true);
       return OK;
     }
     this.#fetch(keys);
@@ -94,33 +89,28 @@ export class Keyspace {
     }
   }
 
-  *records(): Generator<Exclude<RedisRecord, { kind: "library" }>> {
-    yield* this.#unsupported.values();
-    yield* this.#scratch.records();
-    yield* this.spilledRecords();
+  /** Runs the commands that are still deferred, for one key in each step. */
+  *finish(): Generator<undefined> {
+    for (const key of this.#spill?.deferredKeys() ?? []) {
+      this.#take(key);
+      this.#keepBound();
+      yield;
+    }
   }
 
-  /** Runs the deferred commands, for one key at a time. It changes nothing, so it can be repeated. */
-  *spilledRecords(): Generator<ValueRecord> {
-    const scratch = new Scratch(this.#options.nowMs);
-    let open: string | undefined;
-    for (const { key, item } of this.#spill?.all() ?? []) {
-      if (open !== undefined && open !== key) {
-        yield* scratch.recordsOf(open);
-        scratch.remove(open);
-      }
-      open = this.#deferred.has(key) ? key : undefined;
-      if (open === undefined) yield item as ValueRecord;
-      else this.#apply(item, scratch);
-    }
-    if (open !== undefined) yield* scratch.recordsOf(open);
+  /** Only after `finish`. */
+  *records(): Generator<ValueRecord | UnsupportedRecord> {
+    yield* this.#unsupported.values();
+    yield* this.#scratch.records();
+    yield* (this.#spill?.items() ?? []) as Iterable<ValueRecord>;
   }
 
   close(): void {
     this.#spill?.close();
   }
 
-  #callOf({ args, db, ...place }: Command): Call {
+  #callOf(place: Command): Call {
+    const { args, db } = place;
     const command = findCommand(args);
     if (command === "arity") throw new CommandFailure(args, place, "has the wrong length");
     if (command === "unknown") throw new CommandFailure(args, place, "kvnode lacks");
@@ -141,31 +131,36 @@ export class Keyspace {
     }
   }
 
-  #apply(item: ValueRecord | Command, scratch: Scratch): void {
-    if ("kind" in item) {
-      scratch.load(item);
-      return;
+  #mayBeSpilled(key: string): boolean {
+    return this.#spill?.mayHave(key) === true && !this.#scratch.has(key);
+  }
+
+  /** Moves the key from the spill into the scratch replica. Returns whether it was there. */
+  #take(key: string): boolean {
+    let isFound = false;
+    for (const item of (this.#mayBeSpilled(key) && this.#spill?.take(key)) || []) {
+      isFound = true;
+      if ("kind" in item) this.#scratch.load(item);
+      else this.#runDeferred(item);
     }
+    return isFound;
+  }
+
+  #runDeferred(command: Command): void {
     try {
-      checked(scratch.run(this.#callOf(item)));
+      checked(this.#scratch.run(this.#callOf(command)));
     } catch (error) {
-      throw asFailure(error, item.args, item);
+      throw asFailure(error, command.args, command);
     }
   }
 
-  /** Moves the keys from the spill into the scratch replica. Returns whether it had any. */
+  /** Takes the keys that a command needs now. Returns whether any was in the spill. */
   readonly #fetch = (keys: Iterable<string>): boolean => {
-    if (this.#spill === undefined) return false;
-    const scratch = this.#scratch;
     let isFound = false;
-    for (const key of keys) {
-      if (scratch.has(key)) continue;
-      const bytesBefore = scratch.bytes;
-      for (const item of this.#spill.take(key)) {
-        this.#apply(item, scratch);
-        isFound = true;
-      }
-      this.#makeRoom(key, scratch.bytes - bytesBefore);
+    for (const key of this.#spill === undefined ? [] : keys) {
+      const bytesBefore = this.#scratch.bytes;
+      if (this.#take(key)) isFound = true;
+      this.#makeRoom(key, this.#scratch.bytes - bytesBefore);
     }
     return isFound;
   };

@@ -4,7 +4,7 @@ import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import type { StopSignal } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
 import { ReplyError } from "../../redis/resp/reply.ts";
-import { type RdbOptions, readRdb, verifyRdb } from "../rdb/read.ts";
+import { type RdbOptions, type RdbSummary, readRdb, verifyRdb } from "../rdb/read.ts";
 import { type Dialect, RedisFileError, type RedisRecord } from "../records.ts";
 import { CommandReader, REPAIR_ADVICE, type Section } from "./commands.ts";
 import { CommandFailure } from "./failure.ts";
@@ -60,6 +60,7 @@ class Reading implements AppendOnlyState {
   readonly #options: AppendOnlyOptions & KeyspaceOptions;
   readonly #replay: Replay;
   readonly #fds: number[] = [];
+  #hasBase = false;
   /** The file that is being read. */
   #file = 0;
 
@@ -74,23 +75,29 @@ class Reading implements AppendOnlyState {
     const replay = this.#replay;
     // A Redis that is running may remove a file, or append to it.
     for (const path of this.#files.paths) this.#fds.push(openSync(path, "r"));
-    const sections: Section[] = [];
+    const [first] = this.#fds;
+    this.#hasBase = first !== undefined && isRdb(first);
+    const sections = new Map<number, Section>();
     for (const [file, fd] of this.#fds.entries()) {
       this.#file = file;
-      const rdb = file === 0 && isRdb(fd) ? verifyRdb(fd, this.#rdbOptions) : undefined;
-      this.dialect ??= rdb?.dialect;
-      sections.push(yield* this.#scan({ fd, start: rdb?.end ?? 0, end: fstatSync(fd).size }));
+      const isBase = file === 0 && this.#hasBase;
+      if (isBase && !this.#rdbOptions.isPreamble) continue;
+      const start = isBase ? verifyRdb(fd, this.#rdbOptions).end : 0;
+      sections.set(file, yield* this.#scan({ fd, start, end: fstatSync(fd).size }));
     }
     this.#file = 0;
-    for (const record of replay.hasCommands ? this.#base() : []) yield replay.offer(record);
-    for (const [file, section] of sections.entries()) {
+    const base = this.#base();
+    let next = base.next();
+    for (; !next.done; next = base.next()) yield replay.offer(next.value);
+    this.dialect = next.value?.dialect;
+    for (const [file, section] of sections) {
       this.#file = file;
       const reader = new CommandReader(section);
       for (let args = reader.next(); args !== undefined; args = reader.next()) {
         yield replay.run(args, { file, offset: reader.offset });
       }
     }
-    yield* replay.keyspace.spilledRecords();
+    yield* replay.keyspace.finish();
   }
 
   records(): Generator<RedisRecord> {
@@ -115,12 +122,15 @@ class Reading implements AppendOnlyState {
     this.#replay.keyspace.close();
   }
 
+  /** Redis gives this ending to a base that no commands follow, which saves a pass over it. */
   get #rdbOptions(): RdbOptions {
-    return { stringBytesMax: this.#options.stringBytesMax, isPreamble: true };
+    const { manifest, paths } = this.#files;
+    const isPreamble = manifest === undefined || paths[0]?.endsWith(".rdb") === false;
+    return { stringBytesMax: this.#options.stringBytesMax, isPreamble };
   }
 
-  #base(): Iterable<RedisRecord> {
-    return this.dialect === undefined ? [] : readRdb(this.#fds[0] as number, this.#rdbOptions);
+  #base(): IteratorObject<RedisRecord, RdbSummary | undefined> {
+    return this.#hasBase ? readRdb(this.#fds[0] as number, this.#rdbOptions) : [].values();
   }
 
   /** Checks the format, and returns the part with whole commands and transactions. */
@@ -131,7 +141,7 @@ class Reading implements AppendOnlyState {
       const name = args.length === 1 ? args[0]?.toUpperCase() : "";
       if (name === "MULTI") multiOffset ??= reader.offset;
       else if (name === "EXEC") multiOffset = undefined;
-      else if (this.dialect !== undefined) this.#replay.announce(args);
+      else if (this.#hasBase) this.#replay.announce(args);
       yield;
     }
     const end = multiOffset ?? reader.offset;

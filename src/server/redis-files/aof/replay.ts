@@ -17,8 +17,6 @@ import { ReplayedScripts } from "./scripts.ts";
 
 export class Replay {
   readonly keyspace: Keyspace;
-  /** Whether any command has been announced. */
-  hasCommands = false;
   readonly #options: KeyspaceOptions;
   /** Records and the keyspace have the base file's databases. These are their numbers now. */
   readonly #numbers = [...ALL_DATABASES];
@@ -28,6 +26,7 @@ export class Replay {
   readonly #libraries = new Map<string, string>();
   /** The keys that commands use, in any database. */
   readonly #used = new KeyFilter();
+  #hasCommands = false;
   #selected = 0;
   #place: Place = { file: -1, offset: 0 };
   #isInScript = false;
@@ -39,7 +38,7 @@ export class Replay {
 
   /** Notes which keys of the base file a command will need. */
   announce(args: Args): void {
-    this.hasCommands = true;
+    this.#hasCommands = true;
     const command = findCommand(args);
     // RESTORE is not in the table.
     if (typeof command === "string") this.#used.add(args[1] ?? "");
@@ -85,7 +84,7 @@ export class Replay {
   }
 
   #needs(record: RedisRecord): boolean {
-    if (!this.hasCommands || record.kind === "library") return this.hasCommands;
+    if (!this.#hasCommands || record.kind === "library") return this.#hasCommands;
     return record.key !== undefined && record.db < DATABASES && this.#used.has(record.key);
   }
 

@@ -91,19 +91,10 @@ export class Scratch {
     return reply;
   }
 
-  remove(key: string): void {
-    this.#replica.forget(key);
-    this.#removeOrphans();
-  }
-
   flush(database: number): void {
     const range = { prefix: storedKey(database, ""), after: null, values: false };
-    for (const { key } of this.#replica.walk(range)) this.remove(key);
-  }
-
-  recordsOf(key: string): Iterable<ValueRecord> {
-    const entry = this.#replica.get(key);
-    return entry === undefined ? [] : storedRecords(this.#replica, entry, 0);
+    for (const { key } of this.#replica.walk(range)) this.#replica.forget(key);
+    this.#removeOrphans();
   }
 
   *records(): Generator<ValueRecord> {

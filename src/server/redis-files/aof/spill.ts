@@ -1,26 +1,37 @@
-/** A list of items for each key, in a temporary SQLite file that disappears with the process. */
+/**
+ * The records and deferred commands of each key, in order. They are in a temporary SQLite file,
+ * which disappears with the process.
+ */
 import { Database } from "bun:sqlite";
 import { randomUUID } from "node:crypto";
 import { closeSync, openSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { databaseOf } from "#core/entries/keys/databases.ts";
+import { KeyFilter } from "./key-filter.ts";
 
-/** Keys and items are JSON, which can hold any string. The index keeps each key's items in order. */
+/** Keys and items are JSON, which can hold any string. */
 const SCHEMA = `
   PRAGMA journal_mode = OFF;
   PRAGMA synchronous = OFF;
   PRAGMA locking_mode = EXCLUSIVE;
   PRAGMA cache_size = -16384;
-  CREATE TABLE items (db, key, item);
-  CREATE INDEX by_key ON items (db, key);
+  CREATE TABLE items (db, key, deferred, item);
+  CREATE INDEX by_key ON items (key);
   BEGIN`;
 
 /** Windows can't remove a file while it is open. */
 const REMOVES_OPEN_FILES = process.platform !== "win32";
 
+interface Row {
+  readonly rowid: number;
+  readonly key: string;
+  readonly item: string;
+}
+
 export class Spill<Item> {
   readonly #path: string;
   readonly #db: Database;
+  readonly #keys = new KeyFilter();
 
   constructor(directory: string) {
     this.#path = join(directory, `kvnode-replay-${randomUUID()}`);
@@ -33,33 +44,44 @@ export class Spill<Item> {
     }
   }
 
-  add(key: string, item: Item): void {
-    const insert = this.#db.query("INSERT INTO items VALUES (?, ?, ?)");
-    insert.run(databaseOf(key), JSON.stringify(key), JSON.stringify(item));
+  mayHave(key: string): boolean {
+    return this.#keys.has(key);
+  }
+
+  add(key: string, item: Item, isDeferred = false): void {
+    this.#keys.add(key);
+    const insert = this.#db.query("INSERT INTO items VALUES (?, ?, ?, ?)");
+    insert.run(databaseOf(key), JSON.stringify(key), isDeferred, JSON.stringify(item));
   }
 
   /** Yields the key's items, and then removes them. */
   *take(key: string): Generator<Item> {
-    const where = [databaseOf(key), JSON.stringify(key)];
-    const select = "SELECT item FROM items WHERE db = ? AND key = ? ORDER BY rowid";
-    let isFound = false;
-    for (const { item } of this.#db.query<{ item: string }, typeof where>(select).iterate(...where)) {
-      isFound = true;
+    const select = "SELECT item FROM items WHERE key = ? ORDER BY rowid";
+    const text = JSON.stringify(key);
+    for (const { item } of this.#db.query<Row, [string]>(select).iterate(text)) {
       yield JSON.parse(item);
     }
-    if (isFound) this.#db.query("DELETE FROM items WHERE db = ? AND key = ?").run(...where);
+    this.#db.query("DELETE FROM items WHERE key = ?").run(text);
+  }
+
+  /** The caller takes each key, and may add items that are not deferred. */
+  *deferredKeys(): Generator<string> {
+    const select =
+      "SELECT rowid, key FROM items WHERE deferred AND rowid > ? ORDER BY rowid LIMIT 1";
+    const after = this.#db.query<Row, [number]>(select);
+    for (let row = after.get(0); row !== null; row = after.get(row.rowid)) {
+      yield JSON.parse(row.key);
+    }
   }
 
   flush(database: number): void {
     this.#db.query("DELETE FROM items WHERE db = ?").run(database);
   }
 
-  *all(): Generator<{ readonly key: string; readonly item: Item }> {
-    const select = "SELECT key, item FROM items ORDER BY db, key, rowid";
-    using rows = this.#db.prepare<{ key: string; item: string }, []>(select);
-    for (const { key, item } of rows.iterate()) {
-      yield { key: JSON.parse(key), item: JSON.parse(item) };
-    }
+  /** In the order in which they were added. */
+  *items(): Generator<Item> {
+    using rows = this.#db.prepare<Row, []>("SELECT item FROM items ORDER BY rowid");
+    for (const { item } of rows.iterate()) yield JSON.parse(item);
   }
 
   close(): void {

@@ -4,8 +4,9 @@ import { join } from "node:path";
 import fc from "fast-check";
 import { scriptOf } from "#server/redis/scripts/cache.ts";
 import { formatManifest, parseManifest } from "#server/redis-files/aof/manifest.ts";
-import { RedisFileError } from "#server/redis-files/records.ts";
+import { RedisFileError, type RedisRecord } from "#server/redis-files/records.ts";
 import { type Line, times } from "../../../../redis/wire.ts";
+import { toRdb } from "../../../../support/data/rdb-files.ts";
 import { forAll } from "../../../../support/runner/for-all.ts";
 import { temporaryDirectories } from "../../../../support/runner/temporary-directory.ts";
 import { cases } from "../../../../support/runner/tier.ts";
@@ -90,6 +91,48 @@ describe.each([
     const refusal = await refusalOf(keysAfter("SET a 1", line));
     expect(refusal).toMatch(message);
     expect(refusal).not.toContain("secret");
+  });
+});
+
+describe("an RDB base", () => {
+  const string = (key: string, db = 0): RedisRecord => {
+    return { kind: "string", db, key, value: "1", expiresAtMs: key === "old" ? 5 : undefined };
+  };
+  const library = (name: string) => `#!lua name=${name}\nreturn`;
+  const BASE = toRdb([
+    ...["a", "b"].map((name) => ({ kind: "library", source: library(name) }) as const),
+    ...[string("old"), string("kept"), string("flushed", 1), string("swapped", 2)],
+    string("beyond", 20),
+  ]).toString("latin1");
+  const COMMANDS = fileOf(
+    ...["PERSIST old", "INCR old", "FUNCTION DELETE a", "SWAPDB 2 1", "SELECT 2", "FLUSHDB"],
+  );
+  const KEYS = {
+    [library("b")]: [],
+    "0:old": ["2"],
+    "0:kept": ["1"],
+    "1:swapped": ["1"],
+    "20:beyond": [expect.stringContaining("only databases")],
+  };
+
+  test("may precede the commands of one file, as in Redis 6", async () => {
+    expect(await read(BASE + COMMANDS)).toEqual({ dialect: "redis", droppedBytes: 0, keys: KEYS });
+  });
+
+  test("is verified before the first record", async () => {
+    const manifest = "file base.rdb seq 1 type b\nfile more seq 1 type i\n";
+    const files = { "x.manifest": manifest, "base.rdb": BASE, more: COMMANDS };
+    expect((await readDirectory(files)).keys).toEqual(KEYS);
+    const damaged = { ...files, "base.rdb": BASE.replace("kept", "kepu") };
+    expect(await refusalOf(readDirectory(damaged))).toMatch(/^has a file, base.rdb, .*checksum/);
+  });
+
+  test("may have a key that kvnode can't hold, if that is deleted and not used", async () => {
+    const options = { stringBytesMax: 4 };
+    const large = toRdb([{ ...string("k"), value: "large" } as RedisRecord]).toString("latin1");
+    expect((await read(large + fileOf("DEL k"), options)).keys).toEqual({});
+    const refusal = await refusalOf(read(large + fileOf("APPEND k x"), options));
+    expect(refusal).toContain("uses what kvnode can't hold");
   });
 });
 
