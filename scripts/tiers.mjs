@@ -142,6 +142,7 @@ export const EXTENDED = [
   "test/redis/collections/searches.test.ts",
   "test/redis/collections/transfer.test.ts",
   "test/redis/file-transfer.test.ts",
+  "test/redis/files/aof.test.ts",
   "test/redis/functions.test.ts",
   "test/redis/notifications.test.ts",
   "test/redis/overload.test.ts",

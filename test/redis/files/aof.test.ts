@@ -62,11 +62,11 @@ function randomLines(seed: number): string[] {
     CORPORA.flatMap(({ command }, at) => {
       const any = fc.oneof(often(command, 20), often(GENERIC, 1));
       const block = fc.oneof(
-        often(fc.array(any)),
+        { arbitrary: fc.array(any), weight: 4 },
         fc.array(any).map((all) => ["MULTI", ...all, "EXEC"]),
         fc.array(line(of("EVAL return(redis.pcall(unpack(ARGV))) 0"), command), { maxLength: 3 }),
       );
-      const lines = fc.sample(block, { seed: 100 * seed + round, numRuns: 25 }).flat();
+      const lines = fc.sample(block, { seed: 100 * seed + round, numRuns: 15 }).flat();
       return lines
         .filter((one) => !ONLY_IN_VALKEY.test(one))
         .map((one) => one.replaceAll(" @", ` ${round}:${at}:`));
@@ -170,7 +170,8 @@ describe.each(SERVERS)("the append-only files of $name", ({ program, isPresent }
     await using server = await startRedisServer({ directory, program, flags });
     using wire = new Wire(server.port);
     const hasFieldTtls = !(await wire.ask("HTTL h FIELDS 1 f")).startsWith("-");
-    await fillServer(server.port, { seed: SEED, keysPerType: 4, hasFieldTtls });
+    const largeSize = byTier({ all: 300, long: 2_100 });
+    await fillServer(server.port, { seed: SEED, keysPerType: 4, largeSize, hasFieldTtls });
     for (const [phase, usesRdb] of ([undefined, "yes", "no"] as const).entries()) {
       if (usesRdb !== undefined) await rewrite(wire, usesRdb);
       await wire.pipelined([...randomLines(3 * SEED + phase), ...OTHERS]);

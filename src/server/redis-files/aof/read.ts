@@ -1,5 +1,4 @@
 /** Replays append-only files, and gives their final state as RedisRecords; see DESIGN.md. */
-import { SQLiteError } from "bun:sqlite";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import type { StopSignal } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
@@ -11,6 +10,7 @@ import { CommandFailure } from "./failure.ts";
 import { type AppendOnlyFiles, inFile } from "./find.ts";
 import type { KeyspaceOptions } from "./keyspace.ts";
 import { Replay } from "./replay.ts";
+import { isSpillError } from "./spill.ts";
 
 const MIB = 1024 * 1024;
 /** The event loop gets a turn after this many commands or records. */
@@ -105,9 +105,10 @@ class Reading implements AppendOnlyState {
   }
 
   explain(error: unknown): unknown {
-    if (error instanceof SQLiteError) {
+    if (isSpillError(error)) {
       const needs = `needs a temporary file in ${this.#options.temporaryDirectory}`;
-      return new RedisFileError(`${needs}, which failed (${error.message}); make room there`);
+      const advice = "make sure that this directory is writable and has room";
+      return new RedisFileError(`${needs}, which failed (${error.message}); ${advice}`);
     }
     // Only the records of the base file fail outside a command.
     const isRefusal = error instanceof KvError || error instanceof ReplyError;

@@ -35,8 +35,8 @@ export class ReplayedScripts {
       const reply = this.#lua.run({ script, keys, args: rest, protocol: 2, deadlineMs, host });
       return isCompileError(reply) ? "has a script that does not compile" : undefined;
     } catch (error) {
-      if (error instanceof BudgetExceeded) return `has a script that needs too much ${error.budget}`;
-      throw error;
+      if (!(error instanceof BudgetExceeded)) throw error;
+      return `has a script that needs too much ${error.budget}`;
     }
   }
 }

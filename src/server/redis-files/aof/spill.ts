@@ -2,7 +2,7 @@
  * The records and deferred commands of each key, in order. They are in a temporary SQLite file,
  * which disappears with the process.
  */
-import { Database } from "bun:sqlite";
+import { Database, SQLiteError } from "bun:sqlite";
 import { randomUUID } from "node:crypto";
 import { closeSync, openSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -16,9 +16,10 @@ const SCHEMA = `
   PRAGMA locking_mode = EXCLUSIVE;
   PRAGMA cache_size = -16384;
   CREATE TABLE items (db, key, deferred, item);
-  CREATE INDEX by_key ON items (key);
+  CREATE INDEX by_key ON items (db, key);
   BEGIN`;
 
+const NAME_PREFIX = "kvnode-replay-";
 /** Windows can't remove a file while it is open. */
 const REMOVES_OPEN_FILES = process.platform !== "win32";
 
@@ -28,13 +29,18 @@ interface Row {
   readonly item: string;
 }
 
+export function isSpillError(error: unknown): error is Error {
+  if (error instanceof SQLiteError) return true;
+  return error instanceof Error && "path" in error && String(error.path).includes(NAME_PREFIX);
+}
+
 export class Spill<Item> {
   readonly #path: string;
   readonly #db: Database;
   readonly #keys = new KeyFilter();
 
   constructor(directory: string) {
-    this.#path = join(directory, `kvnode-replay-${randomUUID()}`);
+    this.#path = join(directory, NAME_PREFIX + randomUUID());
     closeSync(openSync(this.#path, "wx", 0o600));
     try {
       this.#db = new Database(this.#path);
@@ -56,12 +62,12 @@ export class Spill<Item> {
 
   /** Yields the key's items, and then removes them. */
   *take(key: string): Generator<Item> {
-    const select = "SELECT item FROM items WHERE key = ? ORDER BY rowid";
-    const text = JSON.stringify(key);
-    for (const { item } of this.#db.query<Row, [string]>(select).iterate(text)) {
+    const select = "SELECT item FROM items WHERE db = ? AND key = ? ORDER BY rowid";
+    const where = [databaseOf(key), JSON.stringify(key)];
+    for (const { item } of this.#db.query<Row, typeof where>(select).iterate(...where)) {
       yield JSON.parse(item);
     }
-    this.#db.query("DELETE FROM items WHERE key = ?").run(text);
+    this.#db.query("DELETE FROM items WHERE db = ? AND key = ?").run(...where);
   }
 
   /** The caller takes each key, and may add items that are not deferred. */

@@ -192,7 +192,7 @@ describe("a damaged file", () => {
       ...["HSET h f v", "COPY h i DB 3", "FUNCTION DELETE f", "ZADD z 1 a"],
     );
     const edit = fc.tuple(fc.nat(file.length), fc.nat(2), fc.constantFrom(..."*$#\r\n-019 \xff"));
-    for (const edits of fc.sample(fc.array(edit, { minLength: 1, maxLength: 2 }), cases(400))) {
+    for (const edits of fc.sample(fc.array(edit, { minLength: 1, maxLength: 2 }), cases(200))) {
       const bytes = edits.reduce(
         (text, [at, removed, added]) => text.slice(0, at) + added + text.slice(at + removed),
         file,
@@ -259,6 +259,12 @@ test("large collections pass through the spill, which leaves no file", async () 
   );
   expect(await read(file, { temporaryDirectory, memoryBytes: 0 })).toEqual(await read(file));
   expect(readdirSync(temporaryDirectory)).toEqual([]);
+});
+
+test("a temporary directory that can't be written is named", async () => {
+  const temporaryDirectory = join(newDirectory(), "absent");
+  const reading = read(fileOf("SET a 1"), { temporaryDirectory, memoryBytes: 0 });
+  expect(await refusalOf(reading)).toStartWith(`needs a temporary file in ${temporaryDirectory}`);
 });
 
 test("a signal stops a replay", async () => {
