@@ -270,10 +270,10 @@ export class Replica {
 
   /**
    * Starts a load of many entries, mostly in this order, and stops updating the indexes that have
-   * another order. Only writes and `bytes` may be used until `indexing` has ended.
+   * another order. Nothing may read those, or list keys, until `indexing` has ended.
    */
   deferIndexes(order: LoadOrder): void {
-    invariant(order === "version" || this.bytes === 0, "a load in key order starts empty");
+    invariant(order !== "key" || this.bytes === 0, "a load in key order starts empty");
     this.flush();
     this.#data.store.loadOrder = order;
   }

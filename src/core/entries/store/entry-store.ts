@@ -50,8 +50,8 @@ const FREE_MIN = 16;
 const COMPACTED_AT_ONCE = 128;
 const REHASHED_AT_ONCE = 512;
 
-/** The order in which most entries of a load arrive. */
-export type LoadOrder = "key" | "version";
+/** The order in which most entries of a load arrive. `random` defers only the key index. */
+export type LoadOrder = "key" | "version" | "random";
 
 export interface RunStart {
   readonly prefix: string;
@@ -264,15 +264,19 @@ export class EntryStore {
     return number;
   }
 
+  get #defersIndex(): boolean {
+    return this.loadOrder !== undefined && this.loadOrder !== "key";
+  }
+
   #addToIndex(number: number): void {
-    if (this.loadOrder === "version" || !this.isInKeyIndex(number)) return;
+    if (this.#defersIndex || !this.isInKeyIndex(number)) return;
     // A load in key order only appends, as long as no key waits.
     if (this.loadOrder === "key") this.#index.ordered().add(number);
     else this.#index.add(number);
   }
 
   #unindex(number: number): void {
-    if (this.loadOrder !== "version" && this.isInKeyIndex(number)) this.#index.remove(number);
+    if (!this.#defersIndex && this.isInKeyIndex(number)) this.#index.remove(number);
   }
 
   /** Removes the record, whose number `find` must have just returned. */

@@ -4,26 +4,24 @@ import { join } from "node:path";
 import { KvError } from "#base/errors.ts";
 import { UsageError } from "#base/exit-code.ts";
 import type { Logger } from "#base/logging/log.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { size } from "#base/words.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
-import type { Operation } from "#core/contracts/requests/operations.ts";
-import { View } from "#core/engine/view.ts";
-import type { Write } from "#core/entries/formats/entry.ts";
 import { ReplyError } from "../../redis/resp/reply.ts";
 import { findAppendOnly } from "../../redis-files/aof/find.ts";
 import { readAppendOnly } from "../../redis-files/aof/read.ts";
 import { readRdb } from "../../redis-files/rdb/read.ts";
-import { operationsOf } from "../../redis-files/record-operations.ts";
 import { RedisFileError, type RedisRecord } from "../../redis-files/records.ts";
 import type { ExtensionParts } from "../../serving/peer-node.ts";
 import { DATA_FOLDER, type FileSettings } from "../file-settings.ts";
 import { type Found, manifestOf } from "./found.ts";
 import type { Contents } from "./ledger.ts";
+import { LoadBatch } from "./load-batch.ts";
 import type { StagingStorage } from "./staging-storage.ts";
 
-/** A batch ends at this weight, which counts each key and member as `ITEM_BYTES` more. */
 const BATCH_BYTES = 1024 * 1024;
-const ITEM_BYTES = { string: 128, member: 512 };
+/** The garbage from each of a batch's bytes. */
+const GARBAGE = 4;
 /** The newest format that Redis 6 reads. */
 const REDIS_6_VERSION = 9;
 const NO_ROOM = "its data does not fit in memory; raise `maxmemory`, or the container's limit.";
@@ -44,9 +42,13 @@ export async function load(parts: LoadParts): Promise<Origin> {
   const startedMs = performance.now();
   try {
     staging.begin(leader.replica);
+    // This also keeps every key from being evicted.
+    leader.replica.deferIndexes("random");
     // Batches and TTLs rest on a stored clock.
     node.group.leader?.engine.storeClock();
     const origin = await (found.format === "rdb" ? loadRdb(parts) : loadAppendOnly(parts));
+    // Between steps, the engine would not see its own writes.
+    runAtOnce(leader.replica.indexing());
     staging.adopt();
     const elapsedMs = Math.round(performance.now() - startedMs);
     logger.info("redis.files_loaded", { path: found.path, keys: leader.replica.keys, elapsedMs });
@@ -92,53 +94,23 @@ async function loadAppendOnly(parts: LoadParts): Promise<Origin> {
   return { ...(dialect && { dialect }), ...(isSingle && { loadedVersion: REDIS_6_VERSION }) };
 }
 
-/** Strings go past the engine, which would double their time. No client is there to be ordered. */
 async function writeRecords<Result>(records: Generator<RedisRecord, Result>, parts: LoadParts) {
   const { leader, server, node, garbage, stopping } = parts;
-  const nowMs = Date.now();
-  const clock = new View(leader);
-  let [strings, operations, bytes] = [[] as Write[], [] as Operation[], 0];
-  async function flush(): Promise<void> {
-    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
-    if (operations.length > 0) await server.service.execute({ ...UNWATCHED, operations });
-    if (leader.refusal !== undefined) throw leader.refusal;
-    // A batch waits for a turn of the event loop, even if all of its keys have expired.
-    if (strings.length === 0) node.clock.endOfTurn(() => resolve(undefined));
-    else leader.propose(strings, { committed: resolve, indeterminate: reject });
-    await promise;
-    garbage.made(4 * bytes);
-    [strings, operations, bytes] = [[], [], 0];
-    stopping.throwIfAborted();
-    const { evictedKeys, roomBytes } = node.memory;
-    if (evictedKeys > 0 || roomBytes < 0) throw new RedisFileError(`can't be loaded: ${NO_ROOM}`);
-  }
-  for (let next = records.next(); ; next = records.next()) {
-    if (next.done) return flush().then(() => next.value as Result);
-    const record = next.value;
+  let batch = new LoadBatch(leader);
+  for (;;) {
+    const { done, value: record } = records.next();
+    if (done || batch.bytes >= BATCH_BYTES) {
+      await batch.write(server.service);
+      garbage.made(GARBAGE * batch.bytes);
+      batch = new LoadBatch(leader);
+      stopping.throwIfAborted();
+      if (node.memory.roomBytes < 0) throw new RedisFileError(`can't be loaded: ${NO_ROOM}`);
+    }
+    if (done) return record as Result;
     if (record.kind === "unsupported") throw unsupported(record, server.maxValueBytes);
-    if (record.kind === "library") {
-      await server.libraries.change({ do: "load", text: record.source });
-      continue;
-    }
-    bytes += weightOf(record);
-    for (const operation of (record.expiresAtMs ?? nowMs) < nowMs ? [] : operationsOf(record)) {
-      if (operation.do !== "put") operations.push(operation);
-      else {
-        const { key, value, type, ttlMs } = operation;
-        strings.push({ key, value, type, expiresAtMs: clock.expiryOf(ttlMs) });
-      }
-    }
-    if (bytes >= BATCH_BYTES) await flush();
+    if (record.kind !== "library") batch.add(record);
+    else await server.libraries.change({ do: "load", text: record.source });
   }
-}
-
-const UNWATCHED = { conditions: [], unversioned: true, silent: true } as const;
-
-function weightOf(record: Extract<RedisRecord, { kind: "string" | "members" }>): number {
-  if (record.kind === "string") return ITEM_BYTES.string + record.key.length + record.value.length;
-  const add = (sum: number, { name, value }: (typeof record.members)[number]) =>
-    sum + ITEM_BYTES.member + name.length + value.length;
-  return record.members.reduce(add, ITEM_BYTES.member + record.key.length);
 }
 
 function unsupported(record: Extract<RedisRecord, { kind: "unsupported" }>, valueBytesMax: number) {

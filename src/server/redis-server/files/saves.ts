@@ -14,6 +14,8 @@ const CHECK_EVERY_MS = 100;
 /** The pause after a failure doubles, because each attempt may fill the disk for a moment. */
 const RETRY_MS = { first: 5_000, most: 60_000 };
 
+const AOF: readonly Format[] = ["aof"];
+
 /** SAVE, BGSAVE or a rule, BGREWRITEAOF, and the save of a node that is stopping. */
 type Kind = "foreground" | "background" | "rewrite" | "last";
 
@@ -156,12 +158,13 @@ export class Saves {
     if (isDue && !this.hasJoinedGroup) void this.save("background");
   }
 
-  async #run(kind: Kind, formats: readonly Format[], signal: AbortSignal) {
+  async #run(kind: Kind, wanted: readonly Format[], signal: AbortSignal) {
     const { logger, ledger, files } = this.#parts;
-    const histories = formats.map((format) => this.#history[format]);
+    const histories = wanted.map((format) => this.#history[format]);
     this.#beganAtMs = Date.now();
     try {
-      if (kind === "last" && (await this.#areCurrent(formats))) return undefined;
+      const formats = kind === "last" ? await this.#outdated(wanted) : wanted;
+      if (formats.length === 0) return undefined;
       if (this.hasJoinedGroup)
         throw new SaveError("A member writes no files; use `kvnode export`.");
       const changes = this.#changes;
@@ -188,13 +191,9 @@ export class Saves {
     }
   }
 
-  async #areCurrent(formats: readonly Format[]): Promise<boolean> {
+  async #outdated(formats: readonly Format[]): Promise<Format[]> {
     const { files, ledger } = this.#parts;
-    for (const format of formats) {
-      if (!ledger.covers(format) || !ledger.owns(await find(files, format))) return false;
-    }
-    return true;
+    const found = await Promise.all(formats.map((format) => find(files, format)));
+    return formats.filter((format, at) => !ledger.covers(format) || !ledger.owns(found[at]));
   }
 }
-
-const AOF: readonly Format[] = ["aof"];

@@ -1,0 +1,96 @@
+/** The commands and rules by which `kvnode redis-server` writes Redis's files. */
+import { expect, test } from "bun:test";
+import { existsSync, mkdirSync, rmSync, statfsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { readRdbFile } from "../../support/data/rdb-files.ts";
+import { runCommands } from "../../support/data/redis-dataset.ts";
+import { canMount, mountSmallDisk, type SmallDisk } from "../../support/faults/small-disk.ts";
+import { foldersIn, redisFilesIn, start } from "../../support/processes/beside-files.ts";
+import { freePort, HOST } from "../../support/processes/free-port.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+const keysIn = (...path: string[]) => readRdbFile(join(...path)).records.length;
+/** The client would reconnect, and send the command again. */
+const shutDown = (port: number, ...options: string[]) =>
+  Bun.connect({
+    hostname: HOST,
+    port,
+    socket: { open: (socket) => void socket.write(`SHUTDOWN ${options.join(" ")}\r\n`), data() {} },
+  });
+
+test("a rule counts the writes of both ports, and INFO describes its save", async () => {
+  const [directory, port] = [newDirectory(), freePort()];
+  await using node = await start(directory, ["--save", "1 2"], { env: { KVNODE_PORT: `${port}` } });
+  const startedAt = (await node.ask("LASTSAVE")) as number;
+  await node.ask("SET a 1");
+  await node.ask("DEL absent");
+  expect(await node.info("rdb_changes_since_last_save")).toBe("1");
+  await fetch(`http://${HOST}:${port}/kv/b?raw`, { method: "PUT", body: "2" });
+  await node.until(async () => (await node.info("rdb_saves")) === "1");
+  expect(keysIn(directory, "dump.rdb")).toBe(2);
+  expect(await node.ask("LASTSAVE")).toBeGreaterThan(startedAt);
+  expect(await node.info("rdb_changes_since_last_save")).toBe("0");
+  expect(await node.info("aof_enabled")).toBe("0");
+  expect((await node.stop()).stdout.match(/redis.files_saved/g)).toHaveLength(1);
+});
+
+test("SHUTDOWN NOSAVE writes only the append-only files, which Redis would have too", async () => {
+  const directory = newDirectory();
+  await using node = await start(directory, ["--appendonly", "yes"]);
+  await node.ask("SET a 1");
+  for (const wrong of ["SHUTDOWN SAVE NOSAVE", "SHUTDOWN LATER", "BGSAVE NOW"]) {
+    await expect(node.ask(wrong)).rejects.toThrow("syntax error");
+  }
+  await expect(runCommands(node.port, [["MULTI"], ["SAVE"]])).rejects.toThrow("transaction");
+  await expect(runCommands(node.port, [["EVAL", "redis.call('SAVE')", 0]])).rejects.toThrow("script");
+  await shutDown(node.port, "NOSAVE");
+  expect((await node.finished).code).toBe(0);
+  expect(existsSync(join(directory, "dump.rdb"))).toBeFalse();
+  expect(keysIn(directory, "appendonlydir", "appendonly.aof.1.base.rdb")).toBe(1);
+});
+
+test("a file that appears while the node runs is preserved, and more signals do no harm", async () => {
+  const directory = newDirectory();
+  await using node = await start(directory);
+  await node.ask("SET a 1");
+  writeFileSync(join(directory, "dump.rdb"), "a backup");
+  node.kill("SIGTERM");
+  node.kill("SIGINT");
+  expect((await node.finished).code).toBe(0);
+  expect(keysIn(directory, "dump.rdb")).toBe(1);
+  const originals = foldersIn(directory, "kvnode-originals").map(redisFilesIn);
+  expect(originals).toEqual([{ "dump.rdb": "a backup" }]);
+});
+
+test("a failed save leaves SHUTDOWN undone, and fails the exit code of a stop", async () => {
+  const directory = newDirectory();
+  await using node = await start(directory);
+  await node.ask("SET a 1");
+  mkdirSync(join(directory, "dump.rdb"));
+  await expect(node.ask("SHUTDOWN")).rejects.toThrow("Errors trying to SHUTDOWN");
+  expect(await node.ask("GET a")).toBe("1");
+  const { code, stderr } = await node.stop();
+  expect([code, stderr]).toEqual([1, expect.stringContaining("Redis's files lack writes")]);
+});
+
+test.if(canMount())("a full disk during a save leaves the old files and a working node", async () => {
+  const disk = mountSmallDisk(64 * 1024) as SmallDisk;
+  try {
+    await using node = await start(disk.path, ["--appendonly", "yes"]);
+    for (const command of ["SET a 1", "SAVE", "SETRANGE large 2000000 x"]) await node.ask(command);
+    const before = redisFilesIn(disk.path);
+    const { bavail, bsize } = statfsSync(disk.path);
+    const filler = join(disk.path, "kvnode-filler");
+    writeFileSync(filler, Buffer.alloc(bavail * bsize - 1_000_000));
+    await expect(node.ask("SAVE")).rejects.toThrow("the disk is full");
+    expect(await node.info("rdb_last_bgsave_status")).toBe("err");
+    expect(redisFilesIn(disk.path)).toEqual(before);
+    rmSync(filler);
+    expect(await node.ask("SET b 2")).toBe("OK");
+    expect((await node.stop()).code).toBe(0);
+    expect(keysIn(disk.path, "dump.rdb")).toBe(3);
+  } finally {
+    disk.unmount();
+  }
+});

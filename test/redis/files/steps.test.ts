@@ -1,0 +1,224 @@
+/** Loads and saves of a node in this process, so that a test can act between any two steps. */
+import { afterEach, expect, mock, spyOn, test } from "bun:test";
+import { cpSync, readdirSync, writeFileSync } from "node:fs";
+import { basename, join, relative } from "node:path";
+import { countingLogger, silentLogger } from "#base/logging/log.ts";
+import { randomBelow } from "#base/random.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import type { TimeSlice } from "#base/scheduling/time-slice.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
+import { findAppendOnly } from "#server/redis-files/aof/find.ts";
+import { parseArguments, readConfig } from "#server/redis-server/config/read.ts";
+import { translate } from "#server/redis-server/config/translate.ts";
+import { disk } from "#server/redis-server/files/disk.ts";
+import { LoadBatch } from "#server/redis-server/files/load-batch.ts";
+import { serveWithFiles } from "#server/redis-server/files/serve.ts";
+import { readRdbFile, toRdb } from "../../support/data/rdb-files.ts";
+import { dumpServer, runCommands } from "../../support/data/redis-dataset.ts";
+import { foldersIn, redisFilesIn } from "../../support/processes/beside-files.ts";
+import { freePort, HOST } from "../../support/processes/free-port.ts";
+import { SEED } from "../../support/runner/seed.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+const APPEND_ONLY = ["--appendonly", "yes"];
+
+afterEach(() => void mock.restore());
+
+function launch(directory: string, flags: string[] = []) {
+  const port = freePort();
+  const args = ["--bind", HOST, "--port", `${port}`, "--dir", directory, ...flags];
+  const translation = translate(readConfig(parseArguments(args), undefined), {});
+  const [started, stops] = [Promise.withResolvers<unknown>(), Promise.withResolvers<void>()];
+  const embedder = { started: started.resolve, stops: stops.promise };
+  const logger = countingLogger(silentLogger, systemClock);
+  const input = { ...translation, configured: translation.settings, logger, embedder };
+  const ended = serveWithFiles(input, translation.files, translation);
+  const stop = () => Promise.try(stops.resolve).then(() => ended);
+  const ask = async (command: string) => (await runCommands(port, [command.split(" ")]))[0];
+  const ready = Promise.race([started.promise, ended]);
+  return { port, ask, stop, ready, [Symbol.asyncDispose]: stop };
+}
+
+async function start(directory: string, flags?: string[]) {
+  const node = launch(directory, flags);
+  await node.ready;
+  return node;
+}
+
+/** Records the steps from now on, and what a crash before each change would leave. */
+function observe(directory: string) {
+  const [steps, crashes] = [[] as string[], [] as string[]];
+  for (const name of Object.keys(disk) as (keyof typeof disk)[]) {
+    const run = disk[name] as (...args: string[]) => never;
+    spyOn(disk, name).mockImplementation((...args: string[]) => {
+      const path = (name === "rename" ? args[1] : args[0]) as string;
+      steps.push(`${name} ${relative(directory, path).replace("temp-kvnode-draft-", "~") || "."}`);
+      if (name !== "sync") crashes.push(copyOf(directory));
+      return run(...args);
+    });
+  }
+  return { steps, crashes };
+}
+
+function copyOf(directory: string): string {
+  const copy = newDirectory();
+  cpSync(directory, copy, { recursive: true });
+  return copy;
+}
+
+function putRdb(directory: string, keys: readonly string[]): void {
+  const common = { kind: "string", db: 0, expiresAtMs: undefined, value: "1" } as const;
+  writeFileSync(join(directory, "dump.rdb"), toRdb(keys.map((key) => ({ ...common, key }))));
+}
+
+const keysIn = (path: string) => readRdbFile(path).records.length;
+
+test("a load that is killed at any step begins again, and keeps the data that it replaces", async () => {
+  const directory = newDirectory();
+  await using earlier = await start(directory);
+  await earlier.ask("SET earlier 1");
+  await earlier.stop();
+  putRdb(directory, ["a", "b"]);
+  const originals = redisFilesIn(directory);
+  const { crashes } = observe(directory);
+  await (await start(directory)).stop();
+  mock.restore();
+  expect(crashes.length).toBeGreaterThan(10);
+  for (const crash of crashes) {
+    await using node = await start(crash);
+    expect(await node.ask("KEYS *")).toEqual(["a", "b"]);
+    expect(redisFilesIn(crash)).toEqual(originals);
+    expect(foldersIn(crash, "kvnode-originals").map(redisFilesIn)).toContainEqual(originals);
+    expect(foldersIn(crash, "kvnode-data-").map((it) => readdirSync(it))).toEqual([
+      expect.arrayContaining(["kvnode.db", "kvnode.in-rdb"]),
+    ]);
+  }
+});
+
+test("a save that is killed at any step leaves whole files, and loses no write", async () => {
+  const directory = newDirectory();
+  await using node = await start(directory, APPEND_ONLY);
+  for (const command of ["SET a 1", "SAVE", "SET b 2"]) await node.ask(command);
+  const { steps, crashes } = observe(directory);
+  await node.stop();
+  mock.restore();
+  const ledger = ["sync kvnode.ledger.new", "rename kvnode.ledger", "sync kvnode-data"];
+  const ordered = steps.filter((step) => /^(sync|rename|remove|mark)/.test(step));
+  expect(ordered.map((step) => step.replace(/ .*\/|\bappendonly\.aof\./g, (it) => it[0] === " " ? " " : ""))).toEqual([
+    ...["sync ~dump.rdb", "sync ~2.base.rdb", "sync ~2.incr.aof", "sync ~manifest"],
+    ...ledger,
+    ...["rename dump.rdb", "rename 2.base.rdb", "rename 2.incr.aof", "sync appendonlydir"],
+    ...["rename manifest", "sync appendonlydir", "sync .", "remove 1.base.rdb", "remove 1.incr.aof"],
+    ...ledger,
+    ...["mark kvnode.in-rdb", "mark kvnode.in-aof", "sync kvnode-data"],
+  ]);
+  for (const crash of crashes) {
+    const [base = ""] = findAppendOnly(join(crash, "appendonlydir")).paths;
+    for (const path of [base, join(crash, "dump.rdb")]) expect(keysIn(path)).toBeOneOf([1, 2]);
+    await using again = await start(crash, APPEND_ONLY);
+    expect(await again.ask("DBSIZE")).toBe(2);
+    await again.stop();
+    const { paths, manifest } = findAppendOnly(join(crash, "appendonlydir"));
+    const names = [...paths, manifest?.path ?? "", "dump.rdb"].map((path) => basename(path));
+    expect(Object.keys(redisFilesIn(crash)).map((it) => basename(it))).toContainAllValues(names);
+    expect([keysIn(paths[0] ?? ""), keysIn(join(crash, "dump.rdb"))]).toEqual([2, 2]);
+    expect(foldersIn(crash, "kvnode-originals")).toEqual([]);
+  }
+});
+
+test("a stop during the load leaves Redis's files as they were", async () => {
+  const directory = newDirectory();
+  putRdb(directory, ["a"]);
+  const originals = redisFilesIn(directory);
+  const { write } = LoadBatch.prototype;
+  spyOn(LoadBatch.prototype, "write").mockImplementation(async function (this: LoadBatch, service) {
+    await expect(Bun.connect({ hostname: HOST, port: node.port, socket: { data() {} } })).rejects.toThrow();
+    void node.stop();
+    return write.call(this, service);
+  });
+  const node = launch(directory);
+  expect(await node.ready).toBeUndefined();
+  expect([redisFilesIn(directory), readdirSync(join(directory, "kvnode-data"))]).toEqual([originals, []]);
+});
+
+test("a stop before a crashed node has started says that the files lack writes", async () => {
+  const directory = newDirectory();
+  await using node = await start(directory);
+  await node.ask("SET a 1");
+  await expect(launch(copyOf(directory)).stop()).rejects.toThrow("start and stop it again");
+});
+
+/** Makes a background save call `pause` after each of its records. */
+function betweenRecords(pause: () => Promise<unknown>): void {
+  spyOn(systemClock.scheduler.pacer, "slice").mockImplementation((signal) => {
+    const next = () => pause().then(() => signal.throwIfAborted());
+    return { over: true, next } as TimeSlice;
+  });
+}
+
+test("a stop during BGSAVE cancels it, and saves the later writes too", async () => {
+  const directory = newDirectory();
+  await using node = await start(directory);
+  await node.ask("MSET a 1 b 2");
+  const paused = Promise.withResolvers<void>();
+  betweenRecords(() => Promise.try(paused.resolve).then(() => Bun.sleep(200)));
+  await node.ask("BGSAVE");
+  await paused.promise;
+  await expect(node.ask("BGSAVE")).rejects.toThrow("already in progress");
+  await expect(node.ask("SAVE")).rejects.toThrow("already in progress");
+  expect(await node.ask("BGREWRITEAOF")).toContain("scheduled");
+  await node.ask("SET c 3");
+  await node.stop();
+  expect(Object.keys(redisFilesIn(directory))).toEqual(["dump.rdb"]);
+  expect(keysIn(join(directory, "dump.rdb"))).toBe(3);
+});
+
+test("a save is one point in time, whatever clients write during it", async () => {
+  const random = createSeededRandom(SEED);
+  const below = (limit: number) => randomBelow(random, limit);
+  const long = (at = below(400)) => `${at}`.padEnd(3_000, "\xe9");
+  let id = 0;
+  const adding = (name: string) => [
+    ["LPUSH", `list${name}`, long(), "short"],
+    ["RPUSH", `list${name}`, long()],
+    ["ZADD", `zset${name}`, below(50), long()],
+    ["HSET", `hash${name}`, below(400), long()],
+    ["SADD", `set${name}`, long()],
+    ["XADD", `stream${name}`, `${++id}-0`, "field", long()],
+    ["SETRANGE", `string${name}`, below(50_000), "changed"],
+    ["SET", `key${below(30)}`, id],
+  ];
+  const removing = (name: string) => [
+    ["RPOP", `list${name}`, 20],
+    ["ZPOPMAX", `zset${name}`, 5],
+    ["SPOP", `set${name}`, 5],
+    ["HDEL", `hash${name}`, below(400), below(400)],
+    ["XTRIM", `stream${name}`, "MINID", id / 2 >> 0],
+    ["DEL", `key${below(30)}`],
+  ];
+  const directory = newDirectory();
+  await using node = await start(directory);
+  const filling = Array.from({ length: 400 }, (_, at) => adding(at % 2 ? "a" : "b")).flat();
+  const library = "#!lua name=lib\nredis.register_function('f', function() end)";
+  await runCommands(node.port, [...filling, ["FUNCTION", "LOAD", library]]);
+  const dump = await dumpServer(node.port);
+  let pauses = 0;
+  betweenRecords(async () => {
+    // Most records are members, which the walk only passes.
+    if (++pauses > 60 && pauses % 200 > 0) return;
+    const name = below(2) ? "a" : "b";
+    const type = ["list", "zset", "hash", "set", "stream", "string"][below(6)];
+    const move = ["EVAL", "redis.pcall('RENAME', KEYS[1], KEYS[2])", 2, `${type}a`, `${type}b`];
+    const rare = [move, ["DEL", `${type}b`], ["FUNCTION", "FLUSH"]].slice(below(20)).slice(0, 1);
+    await runCommands(node.port, [...adding(name), ...removing(name), ...rare]);
+  });
+  await node.ask("BGSAVE");
+  await waitUntil(async () => `${await node.ask("INFO persistence")}`.includes("rdb_saves:1"));
+  const copy = newDirectory();
+  cpSync(join(directory, "dump.rdb"), join(copy, "dump.rdb"));
+  await node.stop();
+  await using loaded = await start(copy, ["--save", ""]);
+  expect(Bun.deepEquals(await dumpServer(loaded.port), dump)).toBeTrue();
+});
