@@ -43,7 +43,9 @@ test("SHUTDOWN NOSAVE writes only the append-only files, which Redis would have 
     await expect(node.ask(wrong)).rejects.toThrow("syntax error");
   }
   await expect(runCommands(node.port, [["MULTI"], ["SAVE"]])).rejects.toThrow("transaction");
-  await expect(runCommands(node.port, [["EVAL", "redis.call('SAVE')", 0]])).rejects.toThrow("script");
+  await expect(runCommands(node.port, [["EVAL", "redis.call('SAVE')", 0]])).rejects.toThrow(
+    "script",
+  );
   await shutDown(node.port, "NOSAVE");
   expect((await node.finished).code).toBe(0);
   expect(existsSync(join(directory, "dump.rdb"))).toBeFalse();
@@ -74,23 +76,27 @@ test("a failed save leaves SHUTDOWN undone, and fails the exit code of a stop", 
   expect([code, stderr]).toEqual([1, expect.stringContaining("Redis's files lack writes")]);
 });
 
-test.if(canMount())("a full disk during a save leaves the old files and a working node", async () => {
-  const disk = mountSmallDisk(64 * 1024) as SmallDisk;
-  try {
-    await using node = await start(disk.path, ["--appendonly", "yes"]);
-    for (const command of ["SET a 1", "SAVE", "SETRANGE large 2000000 x"]) await node.ask(command);
-    const before = redisFilesIn(disk.path);
-    const { bavail, bsize } = statfsSync(disk.path);
-    const filler = join(disk.path, "kvnode-filler");
-    writeFileSync(filler, Buffer.alloc(bavail * bsize - 1_000_000));
-    await expect(node.ask("SAVE")).rejects.toThrow("the disk is full");
-    expect(await node.info("rdb_last_bgsave_status")).toBe("err");
-    expect(redisFilesIn(disk.path)).toEqual(before);
-    rmSync(filler);
-    expect(await node.ask("SET b 2")).toBe("OK");
-    expect((await node.stop()).code).toBe(0);
-    expect(keysIn(disk.path, "dump.rdb")).toBe(3);
-  } finally {
-    disk.unmount();
-  }
-});
+test.if(canMount())(
+  "a full disk during a save leaves the old files and a working node",
+  async () => {
+    const disk = mountSmallDisk(64 * 1024) as SmallDisk;
+    try {
+      await using node = await start(disk.path, ["--appendonly", "yes"]);
+      for (const command of ["SET a 1", "SAVE", "SETRANGE large 2000000 x"])
+        await node.ask(command);
+      const before = redisFilesIn(disk.path);
+      const { bavail, bsize } = statfsSync(disk.path);
+      const filler = join(disk.path, "kvnode-filler");
+      writeFileSync(filler, Buffer.alloc(bavail * bsize - 1_000_000));
+      await expect(node.ask("SAVE")).rejects.toThrow("the disk is full");
+      expect(await node.info("rdb_last_bgsave_status")).toBe("err");
+      expect(redisFilesIn(disk.path)).toEqual(before);
+      rmSync(filler);
+      expect(await node.ask("SET b 2")).toBe("OK");
+      expect((await node.stop()).code).toBe(0);
+      expect(keysIn(disk.path, "dump.rdb")).toBe(3);
+    } finally {
+      disk.unmount();
+    }
+  },
+);

@@ -8,7 +8,8 @@ import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { findAppendOnly } from "#server/redis-files/aof/find.ts";
-import { parseArguments, readConfig } from "#server/redis-server/config/read.ts";
+import { readConfig } from "#server/redis-server/config/read.ts";
+import { parseArguments } from "#server/redis-server/config/syntax.ts";
 import { translate } from "#server/redis-server/config/translate.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
 import { LoadBatch } from "#server/redis-server/files/load-batch.ts";
@@ -106,11 +107,21 @@ test("a save that is killed at any step leaves whole files, and loses no write",
   mock.restore();
   const ledger = ["sync kvnode.ledger.new", "rename kvnode.ledger", "sync kvnode-data"];
   const ordered = steps.filter((step) => /^(sync|rename|remove|mark)/.test(step));
-  expect(ordered.map((step) => step.replace(/ .*\/|\bappendonly\.aof\./g, (it) => it[0] === " " ? " " : ""))).toEqual([
+  expect(
+    ordered.map((step) =>
+      step.replace(/ .*\/|\bappendonly\.aof\./g, (it) => (it[0] === " " ? " " : "")),
+    ),
+  ).toEqual([
     ...["sync ~dump.rdb", "sync ~2.base.rdb", "sync ~2.incr.aof", "sync ~manifest"],
     ...ledger,
     ...["rename dump.rdb", "rename 2.base.rdb", "rename 2.incr.aof", "sync appendonlydir"],
-    ...["rename manifest", "sync appendonlydir", "sync .", "remove 1.base.rdb", "remove 1.incr.aof"],
+    ...[
+      "rename manifest",
+      "sync appendonlydir",
+      "sync .",
+      "remove 1.base.rdb",
+      "remove 1.incr.aof",
+    ],
     ...ledger,
     ...["mark kvnode.in-rdb", "mark kvnode.in-aof", "sync kvnode-data"],
   ]);
@@ -134,20 +145,29 @@ test("a stop during the load leaves Redis's files as they were", async () => {
   const originals = redisFilesIn(directory);
   const { write } = LoadBatch.prototype;
   spyOn(LoadBatch.prototype, "write").mockImplementation(async function (this: LoadBatch, service) {
-    await expect(Bun.connect({ hostname: HOST, port: node.port, socket: { data() {} } })).rejects.toThrow();
+    await expect(
+      Bun.connect({ hostname: HOST, port: node.port, socket: { data() {} } }),
+    ).rejects.toThrow();
     void node.stop();
     return write.call(this, service);
   });
   const node = launch(directory);
   expect(await node.ready).toBeUndefined();
-  expect([redisFilesIn(directory), readdirSync(join(directory, "kvnode-data"))]).toEqual([originals, []]);
+  expect([redisFilesIn(directory), readdirSync(join(directory, "kvnode-data"))]).toEqual([
+    originals,
+    [],
+  ]);
 });
 
 test("a stop before a crashed node has started says that the files lack writes", async () => {
   const directory = newDirectory();
   await using node = await start(directory);
   await node.ask("SET a 1");
-  await expect(launch(copyOf(directory)).stop()).rejects.toThrow("start and stop it again");
+  const crash = copyOf(directory);
+  await node.stop();
+  const again = launch(crash);
+  void again.stop().catch(() => {});
+  await expect(again.ready).rejects.toThrow("start and stop it again");
 });
 
 /** Makes a background save call `pause` after each of its records. */
@@ -195,7 +215,7 @@ test("a save is one point in time, whatever clients write during it", async () =
     ["ZPOPMAX", `zset${name}`, 5],
     ["SPOP", `set${name}`, 5],
     ["HDEL", `hash${name}`, below(400), below(400)],
-    ["XTRIM", `stream${name}`, "MINID", id / 2 >> 0],
+    ["XTRIM", `stream${name}`, "MINID", (id / 2) >> 0],
     ["DEL", `key${below(30)}`],
   ];
   const directory = newDirectory();
