@@ -41,7 +41,7 @@ const TASKS = {
   // These files have no `.test.` in their names, so `bun test` skips them: they need Docker.
   async "test:compose"() {
     const parts = [];
-    for (const name of ["compose", "partitioned", "etcd", "machines", "grade"]) {
+    for (const name of ["compose", "partitioned", "etcd", "machines", "redis-image", "grade"]) {
       parts.push(await runTests({ name: `docker-${name}`, args: [`./test/compose/${name}.ts`] }));
     }
     return printTotals(parts);

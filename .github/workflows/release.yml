@@ -63,13 +63,50 @@ jobs:
           docker run --rm --volume "$PWD:/kvnode" --workdir /kvnode node:20-alpine
           node scripts/try-executable.mjs dist/release/${{ matrix.file }}
 
-  publish:
+  images:
     needs: try
     permissions:
+      contents: read
+      packages: write
+    strategy:
+      matrix:
+        include:
+          - { processor: amd64, runner: ubuntu-latest }
+          - { processor: arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v7
+      - run: echo "$GH_TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
+        env:
+          GH_TOKEN: ${{ github.token }}
+      - name: Build, start and push both images
+        run: |
+          name="ghcr.io/${GITHUB_REPOSITORY,,}" tag="${GITHUB_REF_NAME#v}-${{ matrix.processor }}"
+          docker build --tag "$name:$tag" .
+          docker build --tag "$name-redis:$tag" --file deploy/redis.Dockerfile .
+          for image in "$name:$tag" "$name-redis:$tag"; do
+            docker run --rm "$image" --version
+            docker push "$image"
+          done
+
+  publish:
+    needs: images
+    permissions:
       contents: write
+      packages: write
     runs-on: ubuntu-latest
     timeout-minutes: 15
     steps:
+      - name: Give each image one tag for both processors
+        run: |
+          echo "$GH_TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
+          for name in "ghcr.io/${GITHUB_REPOSITORY,,}"{,-redis}; do
+            image="$name:${GITHUB_REF_NAME#v}"
+            docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
+          done
+        env:
+          GH_TOKEN: ${{ github.token }}
       - uses: actions/download-artifact@v7
         with:
           name: release

@@ -147,14 +147,16 @@ describe("project conventions", () => {
     expect(linesWhere(others, (line) => unexplained.test(line))).toEqual([]);
   });
 
-  test("the image is built with the Bun version that package.json pins", () => {
+  const IMAGES = ["Dockerfile", "deploy/redis.Dockerfile"];
+
+  test.each(IMAGES)("%s builds with the Bun version that package.json pins", (file) => {
     const { devDependencies } = JSON.parse(read("package.json"));
-    expect(read("Dockerfile")).toContain(`FROM oven/bun:${devDependencies.bun} `);
+    expect(read(file)).toContain(`FROM oven/bun:${devDependencies.bun} `);
   });
 
-  test("the image sets the runtime's environment variables", () => {
+  test.each(IMAGES)("%s sets the runtime's environment variables", (file) => {
     for (const [name, text] of Object.entries(RUNTIME_ENVIRONMENT)) {
-      expect(read("Dockerfile")).toContain(`\nENV ${name}=${text}\n`);
+      expect(read(file)).toContain(`\nENV ${name}=${text}\n`);
     }
   });
 
