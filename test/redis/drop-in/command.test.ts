@@ -129,6 +129,7 @@ test.if(has("redis-cli"))(
 
     const again = await start("", { cwd: node.cwd, env: { KVNODE_PORT: `${freePort()}` } });
     expect(await ask(again.port, "INCR ping")).toEqual([":2\r\n"]);
+    expect(again.stdout()).not.toContain('"severity":"warn"');
   },
 );
 
