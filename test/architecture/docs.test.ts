@@ -163,7 +163,7 @@ describe("the docs", () => {
 
   test("have a row for each command of the executable, and no other", () => {
     const table = read("docs/reference/cli.md");
-    const rows = [...table.matchAll(/^\| `kvnode(?:` or `kvnode)? ([a-z]+)/gm)];
+    const rows = [...table.matchAll(/^\| `kvnode(?:` or `kvnode)? ([a-z-]+)/gm)];
     const program = commandLine();
     expect(rows.map(([, name]) => name)).toEqual(program.commands.map((each) => each.name()));
   });

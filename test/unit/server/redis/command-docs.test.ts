@@ -43,7 +43,7 @@ test("choices, tokens and repetitions are parsed", () => {
 test("RESP3 has maps and sets where RESP2 has arrays", () => {
   const { run } = COMMANDS["command|docs"] as NodeCommand;
   const [two, three] = ([2, 3] as const).map((protocol) => {
-    const reply = run(["COMMAND", "DOCS", "slowlog"], { protocol } as Client);
+    const reply = run(["COMMAND", "DOCS", "slowlog"], { protocol, server: {} } as Client);
     return String(reply).replace(/(\$\d+)?\r\n/g, " ");
   });
   expect(two).toMatch(/^\*2 +slowlog \*8 .* subcommands \*8 +slowlog\|get \*8 .* flags \*1 \+opt/);
