@@ -17,6 +17,7 @@ import { Spill } from "./spill.ts";
 
 /** Fetching a smaller key for each command costs little more than the command. */
 const LARGE_BYTES = 64 * 1024;
+const COLLECTED_ABOVE_BYTES = 8 * 1024 * 1024;
 
 export interface KeyspaceOptions {
   /** Where a temporary file may be made, if the keys that commands use exceed `memoryBytes`. */
@@ -175,10 +176,13 @@ export class Keyspace {
   }
 
   #keepBound(): void {
-    if (this.#scratch.bytes <= this.#bytesMax) return;
+    const { bytes } = this.#scratch;
+    if (bytes <= this.#bytesMax) return;
     this.#spill ??= new Spill(this.#options.temporaryDirectory);
     for (const record of this.#scratch.records()) this.#spill.add(storedKeyOf(record), record);
     this.#scratch = new Scratch(this.#options.nowMs);
+    // Otherwise the runtime lets several old replicas pile up.
+    if (bytes > COLLECTED_ABOVE_BYTES) Bun.gc(true);
   }
 }
 

@@ -19,6 +19,8 @@ const SCHEMA = `
   CREATE INDEX by_key ON items (db, key);
   BEGIN`;
 
+/** Left to itself, the runtime keeps the strings of a million rows. */
+const GARBAGE_BYTES_MAX = 16 * 1024 * 1024;
 const NAME_PREFIX = "kvnode-replay-";
 /** Windows can't remove a file while it is open. */
 const REMOVES_OPEN_FILES = process.platform !== "win32";
@@ -87,7 +89,14 @@ export class Spill<Item> {
   /** In the order in which they were added. */
   *items(): Generator<Item> {
     using rows = this.#db.prepare<Row, []>("SELECT item FROM items ORDER BY rowid");
-    for (const { item } of rows.iterate()) yield JSON.parse(item);
+    let garbageBytes = 0;
+    for (const { item } of rows.iterate()) {
+      yield JSON.parse(item);
+      garbageBytes += item.length;
+      if (garbageBytes < GARBAGE_BYTES_MAX) continue;
+      garbageBytes = 0;
+      Bun.gc(true);
+    }
   }
 
   close(): void {

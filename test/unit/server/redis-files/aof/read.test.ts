@@ -257,7 +257,7 @@ test("large collections pass through the spill, which leaves no file", async () 
     ["SADD", "set", ...values],
     ...times(300, () => "RPOPLPUSH from to"),
   );
-  expect(await read(file, { temporaryDirectory, memoryBytes: 0 })).toEqual(await read(file));
+  expect(await read(file, { temporaryDirectory, memoryBytes: 65_536 })).toEqual(await read(file));
   expect(readdirSync(temporaryDirectory)).toEqual([]);
 });
 
