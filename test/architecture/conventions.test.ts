@@ -23,6 +23,8 @@ const UNOWNED_TIMERS_IN = [
   "src/server/serving/progress/thread.ts",
   // The interpreter has no clock, and only waits once for the end of the turn.
   "src/server/redis/lua/lua.ts",
+  // A replay also runs without a node. It awaits each turn, and stops at its signal.
+  "src/server/redis-files/aof/read.ts",
 ];
 
 /** Where the clock of the process may be used. Other code gets that of its node or group. */

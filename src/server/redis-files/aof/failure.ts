@@ -1,7 +1,9 @@
 /** Why a command could not be replayed, in words that never quote its arguments. */
 import { KvError } from "#base/errors.ts";
+import { errorReply } from "../../redis/resp/errors.ts";
 import type { Args } from "../../redis/resp/parser.ts";
 import { ReplyError } from "../../redis/resp/reply.ts";
+import { errorCodeOf } from "../../redis/session/counts.ts";
 import { RedisFileError } from "../records.ts";
 
 const ADVICE = "let Redis rewrite it with BGREWRITEAOF, or use an RDB file";
@@ -26,7 +28,7 @@ export class CommandFailure extends RedisFileError {
 export function asFailure(error: unknown, args: Args, place: Place): unknown {
   let problem: string;
   if (error instanceof ReplyError) {
-    const code = /^[A-Z]+/.exec(error.message)?.[0];
+    const code = errorCodeOf(errorReply(error));
     problem = `kvnode refuses (${code}), perhaps because it lacks one of its options`;
   } else if (error instanceof KvError) {
     problem = `exceeds a limit of kvnode (${error.message.replace(/(, so |;|\.$).*/s, "")})`;

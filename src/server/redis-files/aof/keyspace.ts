@@ -199,5 +199,5 @@ function keysIn({ command, args, session }: Call): readonly string[] {
 function checked(reply: Reply): Reply {
   const code = errorCodeOf(reply);
   if (code === undefined) return reply;
-  throw new ReplyError(code);
+  throw new ReplyError(`${code} The command has failed.`);
 }
