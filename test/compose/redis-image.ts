@@ -44,11 +44,17 @@ function serviceOf(
   const compose = (...args: string[]) => run(...program, "-f", file, "-p", project, ...args);
   const container = () => compose("ps", "-q", "redis");
   cleanUps.push(() => compose("down", "--volumes", "--timeout", "1"));
-  async function up(image: string): Promise<string> {
+  /** `variants` has the name and the variables of each copy of the service. */
+  async function up(image: string, variants: Record<string, object> = {}): Promise<string> {
     const healthcheck = { test: check, interval: "200ms", retries: 300 };
     const usual = { ports: [`127.0.0.1:${port}:6379`], volumes: ["data:/data"], healthcheck };
     const redis = { ...usual, ...definition, image };
-    writeFileSync(file, JSON.stringify({ services: { redis }, volumes: { data: {} } }));
+    const stack = { services: { redis } as Record<string, object>, volumes: { data: {} } };
+    for (const [name, environment] of Object.entries(variants)) {
+      const own = name === "redis" ? {} : { ports: [], volumes: ["/data"] };
+      stack.services[name] = { ...redis, ...own, environment };
+    }
+    writeFileSync(file, JSON.stringify(stack));
     await compose("up", "--detach");
     const id = await container();
     await untilHealthy([id]).catch(async (cause) => {
@@ -114,6 +120,41 @@ test.each<[string, Definition]>([
     await up(KVNODE);
     expect(await work("again", 60)).toMatchObject({ waiting: 0, delayed: 4, completed: 120 });
     expect(done).toEqual(added);
+  },
+  5 * MINUTES,
+);
+
+test(
+  "a service grows into a group of three, as the guide says",
+  async () => {
+    const environment = { REDISCLI_AUTH: PASSWORD };
+    const { up, compose } = serviceOf({ command: `--requirepass ${PASSWORD}`, environment });
+    const all = "redis:5000,redis2:5000,redis3:5000";
+    const member = (name: string, KVNODE_MEMBERS = all) => ({
+      ...environment,
+      KVNODE_ADDRESS: `${name}:5000`,
+      KVNODE_MEMBERS,
+      KVNODE_FAILOVER_TIMEOUT: "2s",
+      KVNODE_PEER_SECRET: "0123456789abcdef0123456789abcdef",
+    });
+    await inside(await up(REDIS), "redis-cli set greeting hello");
+    await inside(await up(KVNODE), "redis-cli append greeting !");
+    await up(KVNODE, { redis: member("redis", "redis:5000") });
+    const copies = { redis2: member("redis2"), redis3: member("redis3") };
+    await up(KVNODE, { redis: member("redis", "redis:5000"), ...copies });
+    const exec = ["exec", "-T", "-e", `KVNODE_TOKEN=${PASSWORD}`];
+    for (const name of Object.keys(copies)) {
+      await untilHealthy([await compose("ps", "-q", name)]);
+      await compose(...exec, "redis", "kvnode", "member", "add", `${name}:5000`);
+    }
+    await up(KVNODE, { redis: member("redis"), ...copies });
+    await compose(...exec, "redis", "kvnode", "check", "--wait", "30s");
+    await compose("kill", "redis");
+    const cli = (...words: string[]) => compose(...exec, "redis3", "redis-cli", ...words);
+    expect(await cli("append", "greeting", "?")).toBe("7");
+    expect(await cli("sentinel", "get-master-addr-by-name", "mymaster")).toMatch(
+      /^redis[23]\n6379$/,
+    );
   },
   5 * MINUTES,
 );
