@@ -143,6 +143,7 @@ export const EXTENDED = [
   "test/redis/collections/transfer.test.ts",
   "test/redis/file-transfer.test.ts",
   "test/redis/files/aof.test.ts",
+  "test/redis/files/switching.test.ts",
   "test/redis/functions.test.ts",
   "test/redis/notifications.test.ts",
   "test/redis/overload.test.ts",

@@ -76,7 +76,7 @@ function putRdb(directory: string, keys: readonly string[]): void {
 
 const keysIn = (path: string) => readRdbFile(path).records.length;
 
-test("a load that is killed at any step begins again, and keeps the data that it replaces", async () => {
+test("a killed load begins again, and keeps the data that it replaces", async () => {
   const directory = newDirectory();
   await using earlier = await start(directory);
   await earlier.ask("SET earlier 1");

@@ -13,19 +13,19 @@ import {
   visit,
 } from "../../support/processes/beside-files.ts";
 import { freePorts, HOST } from "../../support/processes/free-port.ts";
-import { startNode, waitUntilReady } from "../../support/processes/kvnode-process.ts";
+import { runKvnode, startNode, waitUntilReady } from "../../support/processes/kvnode-process.ts";
 import { hasReference, REFERENCES } from "../../support/processes/references.ts";
 import { has } from "../../support/runner/needs.ts";
 import { SEED } from "../../support/runner/seed.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
-import { LONG_SUITE } from "../../support/runner/tier.ts";
+import { byTier } from "../../support/runner/tier.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const REDIS = { program: "redis-server" };
 const CRASH = { signal: "SIGKILL" } as const;
 const APPEND_ONLY = ["--appendonly", "yes"];
 const IN_MEMORY = ["--save", ""];
-const SIZES = LONG_SUITE ? {} : { keysPerType: 1, largeSize: 150 };
+const SIZES = byTier({ all: { keysPerType: 1, largeSize: 150 }, long: {} });
 const MGET = "MGET a b c";
 
 function withStrings(count: number, value: string): string {
@@ -50,33 +50,37 @@ const SERVERS = [
   }),
 ];
 
-for (const [at, { name, program, isPresent, hasFieldTtls }] of SERVERS.entries()) {
-  for (const [turn, flags] of [[], APPEND_ONLY].entries()) {
-    const format = turn === 0 ? "an RDB file" : "append-only files";
-    const isRun = isPresent && (LONG_SUITE || at === (turn === 0 ? 3 : 1));
-    test.if(isRun)(`all data goes from ${name} to kvnode and back as ${format}`, async () => {
-      const directory = newDirectory();
-      await using source = await start(directory, flags, { program });
-      await fillServer(source.port, { seed: SEED, hasFieldTtls, ...SIZES });
-      await source.stop();
-      // Redis itself does not restore every counter of a stream.
-      await using before = await start(directory, flags, { program });
-      const dump = await dumpServer(before.port);
-      await before.stop();
-      const originals = redisFilesIn(directory);
-      await using node = await start(directory, flags);
-      expect(await dumpServer(node.port)).toEqual(dump);
-      await node.stop("SIGKILL");
-      await using again = await start(directory, flags);
-      await again.ask("SET changed 1");
-      await again.ask("DEL changed");
-      expect((await again.stop()).code).toBe(0);
-      expect(redisFilesIn(directory)).not.toEqual(originals);
-      expect(foldersIn(directory, "kvnode-originals").map(redisFilesIn)).toEqual([originals]);
-      await using after = await start(directory, flags, { program });
-      expect(await dumpServer(after.port)).toEqual(dump);
-    });
-  }
+const ROUND_TRIPS = SERVERS.flatMap((server) => [
+  { ...server, format: "an RDB file", flags: [] },
+  { ...server, format: "append-only files", flags: APPEND_ONLY },
+]);
+/** Redis 7.4 with append-only files, and Valkey with an RDB file. */
+const SOME_TRIPS = ROUND_TRIPS.filter((_, at) => at === 3 || at === 6);
+
+for (const trip of byTier({ all: SOME_TRIPS, long: ROUND_TRIPS })) {
+  const { name, program, isPresent, hasFieldTtls, format, flags } = trip;
+  test.if(isPresent)(`all data goes from ${name} to kvnode and back as ${format}`, async () => {
+    const directory = newDirectory();
+    await using source = await start(directory, flags, { program });
+    await fillServer(source.port, { seed: SEED, hasFieldTtls, ...SIZES });
+    await source.stop();
+    // Redis itself does not restore every counter of a stream.
+    await using before = await start(directory, flags, { program });
+    const dump = await dumpServer(before.port);
+    await before.stop();
+    const originals = redisFilesIn(directory);
+    await using node = await start(directory, flags);
+    expect(await dumpServer(node.port)).toEqual(dump);
+    await node.stop("SIGKILL");
+    await using again = await start(directory, flags);
+    await again.ask("SET changed 1");
+    await again.ask("DEL changed");
+    expect((await again.stop()).code).toBe(0);
+    expect(redisFilesIn(directory)).not.toEqual(originals);
+    expect(foldersIn(directory, "kvnode-originals").map(redisFilesIn)).toEqual([originals]);
+    await using after = await start(directory, flags, { program });
+    expect(await dumpServer(after.port)).toEqual(dump);
+  });
 }
 
 describe.if(has("redis-server"))("one directory", () => {
@@ -207,4 +211,25 @@ test("a member neither loads nor writes the files", async () => {
   expect((await node.stop()).stdout).toContain("kvnode import");
   expect(redisFilesIn(directory)).toEqual(before);
   expect(await refusalOf(directory)).toContain("another program");
+});
+
+test("a single node grows into a group that survives it", async () => {
+  const directory = withStrings(1, "value");
+  await visit(directory, ["SET a 1"]);
+  const ports = freePorts(3);
+  const members = ports.map((port) => `${HOST}:${port}`);
+  const startMember = (at: number) => {
+    const own = { KVNODE_PORT: `${ports[at]}`, KVNODE_ADDRESS: `${members[at]}` };
+    const env = { ...own, KVNODE_MEMBERS: members.join(), KVNODE_FAILOVER_TIMEOUT: "2s" };
+    return start(at === 0 ? directory : newDirectory(), [], { env });
+  };
+  await using first = await startMember(0);
+  await using second = await startMember(1);
+  await using third = await startMember(2);
+  for (const member of members.slice(1)) {
+    expect((await runKvnode(["member", "add", member, "--node", `${members[0]}`])).code).toBe(0);
+  }
+  expect((await first.stop()).stdout).toContain("already has its data");
+  expect([await second.ask("SET b 2"), await third.ask("DBSIZE")]).toEqual(["OK", 3]);
+  expect(await refusalOf(directory)).toContain("set KVNODE_MEMBERS");
 });

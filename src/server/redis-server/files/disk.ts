@@ -2,9 +2,8 @@
  * Every change that this folder makes to the disk. The calls run on other threads, so no client
  * waits for them. They are in an object so that tests can observe each step.
  */
-import { constants, readdirSync, writeFileSync } from "node:fs";
+import { constants, readdirSync, statSync, writeFileSync } from "node:fs";
 import { copyFile, mkdir, open, rename, rm, writeFile } from "node:fs/promises";
-import { attempt } from "#base/attempt.ts";
 
 export const disk = {
   create: (path: string) => open(path, "w"),
@@ -26,7 +25,9 @@ export const disk = {
 
 /** The names in a directory. A missing one has none. */
 export function namesIn(directory: string): string[] {
-  return attempt(() => readdirSync(directory)) ?? [];
+  return statSync(directory, { throwIfNoEntry: false })?.isDirectory()
+    ? readdirSync(directory)
+    : [];
 }
 
 /** A name that ends with the present time. */

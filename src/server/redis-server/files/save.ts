@@ -81,11 +81,7 @@ export async function save(parts: SaveParts): Promise<number> {
 /** Ends a save, however far it has come: it removes what is unused, and records what is in place. */
 export async function settle(files: FileSettings, ledger: Ledger): Promise<void> {
   const { directory } = files;
-  const prefixes = [draftPrefix(files), ...(persists(files) ? [ORIGINALS_DRAFT] : [])];
-  for (const folder of [directory, dirname(manifestOf(files))]) {
-    const drafts = namesIn(folder).filter((name) => prefixes.some((it) => name.startsWith(it)));
-    for (const name of drafts) await disk.remove(join(folder, name));
-  }
+  for (const draft of draftsIn(files)) await disk.remove(draft);
   const { saving, own } = ledger.contents;
   if (saving === undefined) return;
   const manifest = join(directory, saving.manifest);
@@ -101,6 +97,15 @@ export async function settle(files: FileSettings, ledger: Ledger): Promise<void>
   const isReplaced = (checksum: string) =>
     saving.formats.some((it, at) => checksum.startsWith(it) && checksum !== found[at]?.checksum);
   await ledger.update({ own: own.filter((it) => !isReplaced(it)), saving: undefined });
+}
+
+export function draftsIn(files: FileSettings): string[] {
+  const prefixes = [draftPrefix(files), ...(persists(files) ? [ORIGINALS_DRAFT] : [])];
+  return [files.directory, dirname(manifestOf(files))].flatMap((folder) =>
+    namesIn(folder)
+      .filter((name) => prefixes.some((prefix) => name.startsWith(prefix)))
+      .map((name) => join(folder, name)),
+  );
 }
 
 /** A node in memory has no lock, so it must not touch the drafts of another. */

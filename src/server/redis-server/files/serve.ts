@@ -1,5 +1,6 @@
 /** Runs a node beside Redis's files: it loads them if they are newer, and writes them again. */
-import { accessSync, constants } from "node:fs";
+import { accessSync, constants, rmSync } from "node:fs";
+import { join } from "node:path";
 import { poll, unlessAborted } from "#base/clock.ts";
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import type { Logger } from "#base/logging/log.ts";
@@ -7,17 +8,21 @@ import { stopSignals } from "#base/stop-signals.ts";
 import { shellWord } from "#base/words.ts";
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
 import { clockOriginOf, inheritClockOrigin } from "#core/engine/wall-clock.ts";
+import { DATABASE_FILE } from "#core/storage/data-directory.ts";
 import { lockDirectory } from "#core/storage/directory-lock.ts";
+import { removeLeftovers } from "#core/storage/leftovers.ts";
 import type { GroupNodeSettings } from "../../config/settings.ts";
 import { addCommands } from "../../redis/commands/table/table.ts";
 import { serveGroupNode } from "../../serving/group-node.ts";
 import type { Extension, ExtensionParts } from "../../serving/peer-node.ts";
 import type { ServeInput } from "../../serving/process.ts";
-import { type FileSettings, persists } from "../file-settings.ts";
+import { DATA_FOLDER, type FileSettings, persists } from "../file-settings.ts";
 import { commandsFor } from "./commands.ts";
 import { explain } from "./errors.ts";
-import { formatOf, locate } from "./found.ts";
+import { find, formatOf } from "./found.ts";
+import { Ledger } from "./ledger.ts";
 import { load } from "./load.ts";
+import { draftsIn } from "./save.ts";
 import { Saves } from "./saves.ts";
 import { StagingStorage } from "./staging-storage.ts";
 import { completeLoad, prepareStart, recover, type Start, wasUsed } from "./start.ts";
@@ -34,13 +39,14 @@ export async function serveWithFiles(
   };
   using stack = new DisposableStack();
   const stops = input.embedder?.stops ?? catchSignals(stack);
-  const isLocking = (persists(files) && !isMember) || wasUsed(files);
+  const isLocking =
+    (persists(files) && !isMember) || (await Promise.try(wasUsed, files).catch(refuse));
   if (isLocking) {
     stack.defer(await Promise.try(lock, files, configured.nodeId).catch(refuse));
     await recover(files, logger).catch(refuse);
   }
   if (isMember) {
-    await Promise.try(adviseImport, files, input).catch(refuse);
+    await adviseMember(files, input).catch(refuse);
     return serveGroupNode({ ...input, stops }, {});
   }
   const start = await prepareStart(files).catch(refuse);
@@ -66,18 +72,25 @@ function catchSignals(stack: DisposableStack): Promise<string> {
 }
 
 /** The lock of the data directory would come too late, and move with that directory. */
-function lock({ directory }: FileSettings, nodeId: string): () => void {
+function lock(files: FileSettings, nodeId: string): () => void {
+  const { directory } = files;
   accessSync(directory, constants.R_OK | constants.W_OK | constants.X_OK);
-  return lockDirectory(directory, nodeId, () => {}).release;
+  const makeRoom = () => {
+    for (const draft of draftsIn(files)) rmSync(draft, { recursive: true });
+    removeLeftovers(join(directory, DATA_FOLDER, DATABASE_FILE));
+  };
+  return lockDirectory(directory, nodeId, makeRoom).release;
 }
 
-function adviseImport(files: FileSettings, { configured, logger }: ServeInput<GroupNodeSettings>) {
-  const path = locate(files, formatOf(files)) ?? locate(files, "rdb");
-  if (path === undefined) return;
-  const reason =
-    `A member of a group neither loads nor updates ${path}. If the group lacks its data, run ` +
-    `\`kvnode import ${shellWord(path)} --node ${shellWord(configured.address)}\`.`;
-  logger.warn("redis.files_unused", { reason });
+async function adviseMember(files: FileSettings, input: ServeInput<GroupNodeSettings>) {
+  const found = (await find(files, formatOf(files))) ?? (await find(files, "rdb"));
+  if (found === undefined) return;
+  const [path, node] = [found.path, input.configured.address].map(shellWord);
+  const advice = new Ledger(join(files.directory, DATA_FOLDER)).owns(found)
+    ? "This node already has its data, so you can remove it"
+    : `If the group lacks its data, run \`kvnode import ${path} --node ${node}\``;
+  const reason = `A member of a group neither loads nor updates ${found.path}. ${advice}.`;
+  input.logger.warn("redis.files_unused", { reason });
 }
 
 interface Parts {
@@ -150,5 +163,5 @@ async function leaderOf({ node }: ExtensionParts) {
   await poll(node.clock, () => isMember() || group.leader !== undefined, { everyMs: 1 });
   if (group.leader !== undefined && !isMember()) return group.leader.proposer;
   const members = group.roster.members.map(({ address }) => address).join();
-  throw new UsageError(`This node is a member of a group; set KVNODE_MEMBERS=${members}.`);
+  throw new UsageError(`This node is a member of a group; set KVNODE_MEMBERS to ${members}.`);
 }

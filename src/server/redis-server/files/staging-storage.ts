@@ -4,8 +4,8 @@
  */
 import type { GroupChange, Storage } from "#core/contracts/interfaces/storage.ts";
 import { toBlock } from "#core/entries/formats/entry-block.ts";
-import { createMemoryStorage } from "#core/storage/memory.ts";
 import type { Replica } from "#core/entries/replica.ts";
+import { createMemoryStorage } from "#core/storage/memory.ts";
 
 const GROUP = 0;
 /** The file is synced after this much. */
