@@ -171,7 +171,7 @@ async function startNode<S extends PeerSettings>(
   const build = { id: String(buildId()), crc32 };
   const parts = { ...SYSTEM, ...files, build, settings, network, logger, createEngine: engine };
   const served = startupStep(() => create(parts));
-  const { node, here, anyKey, end } = served;
+  const { node, here, anyKey } = served;
   const { clock } = node;
   closeLast(node);
   const releases = new ReleaseCheck({ ...parts, node, clock });
@@ -207,13 +207,7 @@ async function startNode<S extends PeerSettings>(
   const redisParts = { ...shared, ...security, ...server, meter: metrics, madeGarbage };
   await unlessAborted(signal, served.prepare(releases)).catch(failStartup);
   if (redisSocket !== undefined) await freeSocketPath(redisSocket).catch(failStartup);
-  if (extension?.start !== undefined) {
-    const { accept } = host;
-    [host.accept, host.progress] = [undefined, "Redis's files"];
-    startServing(served, true);
-    await extension.start({ ...process, node, server, garbage });
-    host.accept = accept;
-  }
+  if (extension?.start) await startEarly(served, host, extension, { ...process, server, garbage });
   const redis = openRedis({ ...redisParts, persistence: extension?.persistence });
   if (redis !== undefined) {
     closeLast(redis);
@@ -228,14 +222,40 @@ async function startNode<S extends PeerSettings>(
   return {
     ...contactsOf(served, faults),
     fetch: (request) => fetchInTurn(app, request, garbage),
-    async end() {
+    end() {
       server.discovery.stop();
-      const drained = redis?.drain() ?? Promise.resolve();
-      await end();
-      await extension?.end?.();
-      await Promise.all([callee.stop(LAST_REPLIES_MS), atMost(clock, LAST_REPLIES_MS, drained)]);
+      return endNode({ served, redis, callee, extension });
     },
   };
+}
+
+/** Starts the node for an extension, while it still counts as loading. */
+async function startEarly(
+  served: Served,
+  host: Host,
+  extension: Extension,
+  parts: Omit<ExtensionParts, "node">,
+): Promise<void> {
+  const { accept } = host;
+  [host.accept, host.progress] = [undefined, "Redis's files"];
+  startServing(served, true);
+  await extension.start?.({ ...parts, node: served.node });
+  host.accept = accept;
+}
+
+interface Ending {
+  readonly served: Served;
+  readonly redis: RedisListener | undefined;
+  readonly callee: Callee;
+  readonly extension: Extension | undefined;
+}
+
+async function endNode({ served, redis, callee, extension }: Ending): Promise<void> {
+  const drained = redis?.drain() ?? Promise.resolve();
+  await served.end();
+  await extension?.end?.();
+  const { clock } = served.node;
+  await Promise.all([callee.stop(LAST_REPLIES_MS), atMost(clock, LAST_REPLIES_MS, drained)]);
 }
 
 async function openStorage<S extends PeerSettings>(

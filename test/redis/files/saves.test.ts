@@ -52,7 +52,7 @@ test("SHUTDOWN NOSAVE writes only the append-only files, which Redis would have 
   expect(keysIn(directory, "appendonlydir", "appendonly.aof.1.base.rdb")).toBe(1);
 });
 
-test("a file that appears while the node runs is preserved, and more signals do no harm", async () => {
+test("a file that appears later is preserved, and a second signal does no harm", async () => {
   const directory = newDirectory();
   await using node = await start(directory);
   await node.ask("SET a 1");

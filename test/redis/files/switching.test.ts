@@ -114,7 +114,7 @@ describe.if(has("redis-server"))("one directory", () => {
     expect(await visit(directory, [MGET])).toEqual([["1", null, "3"]]);
   });
 
-  test("an earlier save is loaded when it is put back, and a damaged one changes nothing", async () => {
+  test("a restored save is loaded, and a damaged one changes nothing", async () => {
     const directory = newDirectory();
     const [path, backup] = [join(directory, "dump.rdb"), join(newDirectory(), "backup")];
     await using node = await start(directory);
@@ -140,7 +140,7 @@ describe.if(has("redis-server"))("one directory", () => {
     expect(foldersIn(directory, "kvnode-originals").map(redisFilesIn)).toEqual([originals]);
   });
 
-  test("the single file of Redis 6 keeps its layout, and may be torn if that is allowed", async () => {
+  test("the single file of Redis 6 keeps its layout, and may be torn", async () => {
     const directory = newDirectory();
     const path = join(directory, "appendonly.aof");
     writeFileSync(path, "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n");

@@ -60,7 +60,7 @@ export async function visit(
   return replies;
 }
 
-/** The contents of all files by their relative paths, except those whose name starts with kvnode. */
+/** The contents of all files by their relative paths, except kvnode's own. */
 export function redisFilesIn(directory: string): Record<string, string> {
   const paths = readdirSync(directory, { recursive: true, encoding: "utf8" }).filter(
     (path) => !path.startsWith("kvnode") && statSync(join(directory, path)).isFile(),

@@ -1,6 +1,7 @@
 /** One save: the order of its writes, syncs and renames. ../DESIGN.md has each crash point. */
 import { existsSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
+import { maxOf } from "#base/arrays.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { clockOriginOf } from "#core/engine/wall-clock.ts";
 import { formatManifest } from "../../redis-files/aof/manifest.ts";
@@ -78,7 +79,7 @@ export async function save(parts: SaveParts): Promise<number> {
   }
 }
 
-/** Ends a save, however far it has come: it removes what is unused, and records what is in place. */
+/** Ends a save, however far it has come: removes what is unused, and records what is in place. */
 export async function settle(files: FileSettings, ledger: Ledger): Promise<void> {
   const { directory } = files;
   for (const draft of draftsIn(files)) await disk.remove(draft);
@@ -121,7 +122,7 @@ function targetOf(files: FileSettings, format: Format): Target {
   if (found !== manifest) return { format, path: found, texts: new Map() };
   const folder = dirname(manifest);
   const used = namesIn(folder).map((name) => /\.(\d+)\.(base|incr)\.\w+$/.exec(name)?.[1] ?? 0);
-  const sequence = 1 + Math.max(0, ...used.map(Number));
+  const sequence = 1 + maxOf(used.map(Number), 0);
   const base = `${appendFilename}.${sequence}.base.rdb`;
   const incremental = `${appendFilename}.${sequence}.incr.aof`;
   const text = formatManifest([

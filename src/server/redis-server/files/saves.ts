@@ -118,7 +118,7 @@ export class Saves {
     return done;
   }
 
-  /** Resolves after the last save, or with false if the node keeps running because it can't save. */
+  /** Resolves after the last save, or with false if that fails, and the node keeps running. */
   async shutDown(writesRdb: boolean | undefined, isForced: boolean): Promise<boolean> {
     const formats = this.#formats(writesRdb ?? persists(this.#parts.files));
     if (!isForced && (await this.#saveLast(formats)) !== undefined) return false;

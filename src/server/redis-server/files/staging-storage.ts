@@ -22,8 +22,11 @@ export class StagingStorage {
   }
 
   commit(changes: readonly GroupChange[]): void {
-    const blocks = this.#blocks;
-    if (blocks === undefined) return this.target.commit(changes);
+    if (this.#blocks === undefined) this.target.commit(changes);
+    else this.#stage(changes, this.#blocks);
+  }
+
+  #stage(changes: readonly GroupChange[], blocks: Uint8Array[]): void {
     for (const { entries } of changes) if (entries?.length) blocks.push(toBlock(entries));
     const records = changes.flatMap(({ group, record }) => (record ? { group, record } : []));
     if (records.length > 0) this.target.commit(records);

@@ -67,8 +67,8 @@ export async function writeSnapshot(
 }
 
 const TOO_MANY_CHANGES =
-  "So much data changed during the save that its earlier values do not fit in memory; save again, " +
-  "or raise `maxmemory`.";
+  "So much data changed during the save that its earlier values do not fit in memory; " +
+  "save again, or raise `maxmemory`.";
 
 async function writeAll(files: readonly FileHandle[], chunks: Buffer[], position: number) {
   const bytes = Buffer.concat(chunks);
