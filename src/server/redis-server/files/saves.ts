@@ -1,6 +1,5 @@
 /** When a node writes Redis's files. Saves run one after another. */
 import type { Logger } from "#base/logging/log.ts";
-import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
 import { isInternal, isLibraryKey } from "#core/entries/keys/internal-keys.ts";
 import type { ExtensionParts } from "../../serving/peer-node.ts";
@@ -150,7 +149,7 @@ export class Saves {
   #checkRules(): void {
     const { files, node } = this.#parts;
     const nowMs = Date.now();
-    if (this.#queue.length > 0 || node.stopping || systemClock.nowMs() < this.#retry.atMs) return;
+    if (this.#queue.length > 0 || node.stopping || node.clock.nowMs() < this.#retry.atMs) return;
     const isDue = files.saveRules.some(
       ({ seconds, changes }) =>
         this.#changes - this.#savedChanges >= changes && nowMs - this.#savedAtMs >= 1_000 * seconds,
@@ -159,7 +158,7 @@ export class Saves {
   }
 
   async #run(kind: Kind, wanted: readonly Format[], signal: AbortSignal) {
-    const { logger, ledger, files } = this.#parts;
+    const { logger, ledger, files, node } = this.#parts;
     const histories = wanted.map((format) => this.#history[format]);
     this.#beganAtMs = Date.now();
     try {
@@ -183,7 +182,7 @@ export class Saves {
       for (const history of histories) history.status = "err";
       const { pauseMs } = this.#retry;
       const nextMs = Math.min(RETRY_MS.most, 2 * pauseMs);
-      this.#retry = { atMs: systemClock.nowMs() + pauseMs, pauseMs: nextMs };
+      this.#retry = { atMs: node.clock.nowMs() + pauseMs, pauseMs: nextMs };
       logger.error("redis.files_unsaved", { reason });
       return reason;
     } finally {

@@ -1,6 +1,5 @@
 /** Writes a snapshot as RDB files, in steps between which clients are served. */
 import type { FileHandle } from "node:fs/promises";
-import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { RdbWriter, type RdbWriterOptions } from "../../redis-files/rdb/write.ts";
 import type { ExtensionParts } from "../../serving/peer-node.ts";
@@ -48,7 +47,7 @@ export async function writeSnapshot(
     synced = written;
   }
   const writer = new RdbWriter({ dialect, loadedVersion, write });
-  const { scheduler } = systemClock;
+  const { scheduler } = node.clock;
   const hurried = scheduler.slice(signal);
   let slice = isUrgent ? hurried : scheduler.pacer.slice(signal);
   for (const record of snapshot.records()) {
