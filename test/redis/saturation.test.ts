@@ -81,7 +81,6 @@ test.if(has("redis-benchmark"))(
     const third = Math.floor(samples.length / 3);
     const [early, late] = [samples.slice(0, third), samples.slice(-third)];
     for (const field of ["keys", "tombstones", "logMib"] as const) {
-      console.log(`${field}: at most ${peak(field, early)} early, ${peak(field, late)} late`);
       // Steady growth would triple it.
       expect(peak(field, late), field).toBeLessThanOrEqual(2 * peak(field, early));
     }

@@ -52,6 +52,15 @@ test("SHUTDOWN NOSAVE writes only the append-only files, which Redis would have 
   expect(keysIn(directory, "appendonlydir", "appendonly.aof.1.base.rdb")).toBe(1);
 });
 
+test("only an administrator may save or stop the node", async () => {
+  const user = "--user default on nopass ~* &* +@all -@admin".split(" ");
+  await using node = await start(newDirectory(), user);
+  expect(await node.ask("SET a 1")).toBe("OK");
+  for (const command of ["SAVE", "BGSAVE", "BGREWRITEAOF", "LASTSAVE", "SHUTDOWN"]) {
+    await expect(node.ask(command)).rejects.toThrow("NOPERM");
+  }
+});
+
 test("a file that appears later is preserved, and a second signal does no harm", async () => {
   const directory = newDirectory();
   await using node = await start(directory);

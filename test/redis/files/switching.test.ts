@@ -165,6 +165,12 @@ test("without persistence, each start loads the file, unless that lacks writes",
   expect(await refusalOf(directory, IN_MEMORY)).toContain("has writes that");
 });
 
+test("persistence can be turned off if nothing was ever written", async () => {
+  const directory = newDirectory();
+  await visit(directory, []);
+  expect(await visit(directory, ["DBSIZE"], { flags: ["--save", ""] })).toEqual([0]);
+});
+
 test("a second process leaves the directory of a running one alone", async () => {
   const directory = withStrings(1, "value");
   await using node = await start(directory);
@@ -182,8 +188,16 @@ test("the writes of an ordinary node in the same data directory count as unsaved
   expect(await refusalOf(directory, IN_MEMORY)).toContain("has writes that");
 });
 
+test("a cache that is a little above its limit loads whole, and evicts only then", async () => {
+  const flags = ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru"];
+  await using node = await start(withStrings(1_500, "x".repeat(4_000)), flags);
+  expect(await node.ask("DBSIZE")).toBe(1_500);
+  for (let key = 0; key < 20; key++) await node.ask(`SET new:${key} ${"y".repeat(4_000)}`);
+  expect(await node.ask("DBSIZE")).toBeLessThan(1_500);
+});
+
 test("data that does not fit stops the start, even if keys may be evicted", async () => {
-  const directory = withStrings(3_000, "x".repeat(4_000));
+  const directory = withStrings(5_000, "x".repeat(4_000));
   const flags = ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru"];
   expect(await refusalOf(directory, flags)).toContain("raise `maxmemory`");
   const env = { KVNODE_MAX_VALUE_BYTES: "2048" };

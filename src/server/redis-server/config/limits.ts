@@ -8,6 +8,8 @@ import { type Parsed, SCRIPT_MS_MAX, VALUE_BYTES_MAX } from "../../config/table.
 import type { Values } from "./read.ts";
 
 const MIB = 1024 ** 2;
+/** The lowest MAX_MEMORY, and what a process may take beyond that. */
+const CONTAINER_BYTES_MIN = 256 * MIB;
 /** Redis's default. It only starts to reply BUSY then, so a lower one must not stop a script. */
 export const SCRIPT_MS = 5_000;
 /** No request takes this long, so the slow log stays empty. */
@@ -19,6 +21,12 @@ export function limitsOf(values: Values, available: AvailableMemory, notes: stri
   const { "proto-max-bulk-len": valueBytes, "slowlog-log-slower-than": slowUs } = values;
   const scriptMs = values["busy-reply-threshold"];
   const limits: Parsed = {};
+  if (available.bytes < CONTAINER_BYTES_MIN) {
+    notes.push(
+      `A busy node may be killed, because ${available.source} is only ` +
+        `${roundBytes(available.bytes)}: provide at least ${roundBytes(CONTAINER_BYTES_MIN)}.`,
+    );
+  }
   if (maxmemory) limits.MAX_MEMORY = memoryFor(maxmemory, available, notes);
   if (maxclients !== undefined) limits.MAX_CONNECTIONS = maxclients;
   if (slowUs !== undefined) limits.SLOWLOG_THRESHOLD = slowUs < 0 ? NEVER_SLOW_MS : slowUs / 1_000;

@@ -60,6 +60,11 @@ export class Ledger {
     return this.#covering.has(format);
   }
 
+  /** Whether the node has neither loaded a file nor taken a client's write. */
+  get isUnused(): boolean {
+    return this.contents.own.length === 0 && this.#covering.size > 0;
+  }
+
   async update(change: Partial<Contents>): Promise<void> {
     const contents = { ...this.contents, ...change };
     if (this.#directory !== undefined) {

@@ -7,6 +7,7 @@ import type { Logger } from "#base/logging/log.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { size } from "#base/words.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
+import { overdraftOf } from "#core/replication/resources/memory.ts";
 import { ReplyError } from "../../redis/resp/reply.ts";
 import { findAppendOnly } from "../../redis-files/aof/find.ts";
 import { readAppendOnly } from "../../redis-files/aof/read.ts";
@@ -24,7 +25,9 @@ const BATCH_BYTES = 1024 * 1024;
 const GARBAGE = 4;
 /** The newest format that Redis 6 reads. */
 const REDIS_6_VERSION = 9;
-const NO_ROOM = "its data does not fit in memory; raise `maxmemory`, or the container's limit.";
+const NO_ROOM =
+  "its data does not fit in memory; raise `maxmemory` or the container's limit, or move the " +
+  "file away if it is only a cache.";
 
 export interface LoadParts extends ExtensionParts {
   readonly files: FileSettings;
@@ -40,6 +43,9 @@ type Origin = Partial<Pick<Contents, "dialect" | "loadedVersion">>;
 export async function load(parts: LoadParts): Promise<Origin> {
   const { found, leader, node, staging, logger } = parts;
   const startedMs = performance.now();
+  // The file of a full node, kvnode or Redis, is a little above the limit.
+  const overdraftBytes = overdraftOf(node.memory.limitBytes);
+  node.memory.add(-overdraftBytes);
   try {
     staging.begin(leader.replica);
     // This also keeps every key from being evicted.
@@ -61,6 +67,8 @@ export async function load(parts: LoadParts): Promise<Origin> {
     const isFull = error instanceof KvError && error.code === "out_of_memory";
     const reason = node.journal.failure?.message ?? (isFull ? NO_ROOM : error.message);
     throw new UsageError(`${found.path} can't be loaded: ${reason}`);
+  } finally {
+    node.memory.add(overdraftBytes);
   }
 }
 

@@ -35,7 +35,8 @@ export async function prepareStart(files: FileSettings): Promise<Start> {
   await settle(files, ledger);
   const found = await find(files, formatOf(files));
   if (!persists(files)) {
-    if (hasData && (found === undefined || !ledger.covers("rdb"))) throw unsaved(files);
+    const isSaved = found !== undefined && ledger.covers("rdb");
+    if (hasData && !isSaved && !ledger.isUnused) throw unsaved(files);
     return { ledger: new Ledger(undefined), loads: true, found };
   }
   const appendOnly = join(directory, files.appendDirname);

@@ -2,8 +2,10 @@
 
 /** A name without a subcommand stands for all of its subcommands. */
 const ADVICE: Readonly<Record<string, string>> = {
-  "save bgsave lastsave": "There is no RDB file; save a copy of the data with `kvnode backup`.",
-  bgrewriteaof: "There is no AOF to rewrite; save a copy of the data with `kvnode backup`.",
+  "save bgsave lastsave":
+    "Only `kvnode redis-server` on a single node saves an RDB file; use `kvnode backup` otherwise.",
+  bgrewriteaof:
+    "Only `kvnode redis-server` on a single node has an AOF; use `kvnode backup` otherwise.",
   "dump restore restore-asking migrate":
     "Use COPY or MOVE within kvnode, and `kvnode import` or `kvnode export` between servers.",
   "function|dump function|restore":
@@ -12,7 +14,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   "replicaof slaveof":
     "Manage replicas with `kvnode member`, or follow a Redis with `kvnode import --follow`.",
   "sync psync replconf":
-    "Add a replica with `kvnode member`, or save a copy of the data with `kvnode backup`.",
+    "Add a replica with `kvnode member`, or save the data with `kvnode backup` or `kvnode export`.",
   failover: "Choose another leader with `kvnode promote`.",
   "client|pause client|unpause": "Change the leader with `kvnode promote`, which needs no pause.",
   "cluster asking": "Connect to any node with a client that is not in cluster mode.",
