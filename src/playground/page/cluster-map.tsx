@@ -45,7 +45,7 @@ export function ClusterMap(props: MapProps & { hasClients: boolean; isOpen: bool
           )}
         </tr>
         {workers.map((lane) => (
-          <Worker key={lane} {...{ world, lane }} />
+          <Worker key={lane} world={world} lane={lane} />
         ))}
       </table>
       <Moved world={world} />

@@ -90,8 +90,11 @@ function gistOf(event: TimelineEvent): string {
   return event.kind === "sent" ? from + text : to + event.fate?.why;
 }
 
+/** A height in the diagram, and the nodes' conditions down to it. */
+export type Moment = readonly [y: number, conditions: Conditions];
+
 /** Divides a lane into the stretches in which its node was in one condition. */
-export function stretchesOf(lane: Lane, moments: readonly (readonly [number, Conditions])[]) {
+export function stretchesOf(lane: Lane, moments: readonly Moment[]) {
   const stretches: { condition: string; top: number; bottom: number }[] = [];
   for (const [bottom, { [lane]: condition = "client" }] of moments) {
     const last = stretches.at(-1);

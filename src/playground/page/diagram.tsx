@@ -10,6 +10,7 @@ import {
   type Label,
   LETTER_WIDTH,
   layOut,
+  type Moment,
   placeLanes,
   stretchesOf,
 } from "./diagram-layout.ts";
@@ -71,7 +72,7 @@ export function Diagram({ session, offers, proof, seeks, inspect }: DiagramProps
     <div class="diagram" style={{ "--least": `${total * NODE_WIDTH_MIN}px` }}>
       <div class="lanes" style={{ width: `${width}px`, gridTemplateColumns: columns }}>
         {lanes.map((lane) => (
-          <NodeCard key={lane} {...{ world, lane, offers }} />
+          <NodeCard key={lane} world={world} lane={lane} offers={offers} />
         ))}
         {scrollTop > 20 && (
           <button type="button" class="earlier" onClick={() => scrollTo(scrollTop - height / 2)}>
@@ -89,16 +90,7 @@ export function Diagram({ session, offers, proof, seeks, inspect }: DiagramProps
         onScroll={(event) => setScrollTop(event.currentTarget.scrollTop)}
       >
         <div class="recent" style={{ top: `${recentY}px`, height: `${nowY - recentY}px` }} />
-        {lanes.flatMap((lane) =>
-          stretchesOf(lane, moments).map(({ condition, top, bottom }) => (
-            <div
-              key={`${lane} ${top}`}
-              class="lane"
-              data-condition={condition}
-              style={{ left: `${xOf(lane)}px`, top: `${top}px`, height: `${bottom - top}px` }}
-            />
-          )),
-        )}
+        <Lifelines lanes={lanes} moments={moments} xOf={xOf} />
         <p class="now" style={{ top: `${nowY}px`, height: `${fullHeight - nowY}px` }}>
           now, {(world.elapsedMs / 1_000).toFixed(2)} s
         </p>
@@ -108,7 +100,10 @@ export function Diagram({ session, offers, proof, seeks, inspect }: DiagramProps
             .map((arrow) => (
               <Line
                 key={arrow.message.id}
-                {...{ arrow, xOf, nowY, flights }}
+                arrow={arrow}
+                xOf={xOf}
+                nowY={nowY}
+                flights={flights}
                 entrance={entranceAt(arrow.startY)}
                 isProof={proves(arrow.message)}
               />
@@ -119,7 +114,11 @@ export function Diagram({ session, offers, proof, seeks, inspect }: DiagramProps
           .map((label) => (
             <Text
               key={label.top}
-              {...{ label, xOf, width, proves, inspect }}
+              label={label}
+              xOf={xOf}
+              width={width}
+              proves={proves}
+              inspect={inspect}
               entrance={entranceAt(label.top)}
             />
           ))}
@@ -144,6 +143,30 @@ function chooseMessage({ key, currentTarget }: KeyboardEvent): void {
   const labels: HTMLElement[] = [...(currentTarget as HTMLElement).querySelectorAll("button")];
   const at = labels.indexOf(document.activeElement as HTMLElement);
   if (step !== undefined) (at < 0 ? labels.at(-1) : labels[at + step])?.focus();
+}
+
+interface LifelinesProps {
+  readonly lanes: readonly Lane[];
+  readonly moments: readonly Moment[];
+  xOf(lane: Lane): number;
+}
+
+/** The vertical line of each lane, whose look follows its node's condition. */
+function Lifelines({ lanes, moments, xOf }: LifelinesProps) {
+  return (
+    <>
+      {lanes.flatMap((lane) =>
+        stretchesOf(lane, moments).map(({ condition, top, bottom }) => (
+          <div
+            key={`${lane} ${top}`}
+            class="lane"
+            data-condition={condition}
+            style={{ left: `${xOf(lane)}px`, top: `${top}px`, height: `${bottom - top}px` }}
+          />
+        )),
+      )}
+    </>
+  );
 }
 
 interface Placed {

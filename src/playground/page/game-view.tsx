@@ -51,16 +51,25 @@ export function GameView({ player }: { readonly player: Player }) {
       <div class={position.isTakenOver ? "game" : "game watched"}>
         <div class="side task">
           {attempt && <ChallengeCard player={attempt} />}
-          {story && <StoryCard {...{ player, story, go }} {...position} harm={shown?.sentence} />}
+          {story && (
+            <StoryCard
+              player={player}
+              story={story}
+              go={go}
+              step={position.step}
+              isTakenOver={position.isTakenOver}
+              harm={shown?.sentence}
+            />
+          )}
           {!challenge && !story && <Welcome player={player} />}
-          <LightsCard {...{ findings, lights }} show={(light) => choose({ light })} />
+          <LightsCard findings={findings} lights={lights} show={(light) => choose({ light })} />
           <FaultyLines bug={(challenge ?? world).settings.bug} />
           {!challenge && !story && <SettingsCard player={player} />}
         </div>
-        <Stage {...{ session, offers, inspect }} broken={shown} seeks={chosen} />
+        <Stage session={session} offers={offers} inspect={inspect} broken={shown} seeks={chosen} />
         {isSteerable && (
           <div class="side controls">
-            <MovesCard {...{ world, offers, challenge }} />
+            <MovesCard world={world} offers={offers} challenge={challenge} />
             <NetworkCard player={player} inspect={inspect} />
           </div>
         )}

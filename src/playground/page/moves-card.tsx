@@ -84,7 +84,7 @@ export function MovesCard({ world, offers, challenge }: MovesProps) {
       )}
       {challenge?.reader && <p class="hint">Client {reader} does the reading.</p>}
       {offers("level") && <p class="hint">{LEVELS[level][1]}</p>}
-      {world.isPartitioned && <ClusterMoves {...{ world, offers }} />}
+      {world.isPartitioned && <ClusterMoves world={world} offers={offers} />}
       {challenge && /crash|erase|isolate/.test(challenge.controls.join()) && (
         <p class="hint">The buttons on the nodes' cards cause faults.</p>
       )}

@@ -47,7 +47,7 @@ export function NodeCard({ world, lane, offers }: CardProps) {
       ) : (
         replicas.map((it) => <Partition key={it.partition} world={world} replica={it} />)
       )}
-      <Actions {...{ world, lane, offers }} />
+      <Actions world={world} lane={lane} offers={offers} />
       {cuts.length > 0 && <p class="cut">{isolated ?? `no link to ${cuts.join(", ")}`}</p>}
     </section>
   );
@@ -128,7 +128,13 @@ function Actions({ world, lane, offers }: CardProps) {
     <div class="actions">
       {plain.map(({ move, label, title, undoes, isOff }, at) => (
         // Keyed by position, so that Crash keeps the focus when it becomes Restart.
-        <MoveButton key={at} {...{ move, title }} disabled={isOff} look={undoes && "plain mends"}>
+        <MoveButton
+          key={at}
+          move={move}
+          title={title}
+          disabled={isOff}
+          look={undoes && "plain mends"}
+        >
           {label}
         </MoveButton>
       ))}

@@ -20,18 +20,19 @@ interface StageProps {
   inspect(message: Message): void;
 }
 
-export function Stage({ broken, ...rest }: StageProps) {
+export function Stage({ session, offers, broken, seeks, inspect }: StageProps) {
   const player = useContext(PlayerContext);
   const { isReplaying, game } = player;
   const hasClients = !game.challenge || /read|write/.test(game.challenge.controls.join());
   // The replay of requests needs the map's room.
   const isOpen = !(hasClients && player instanceof ChallengePlayer && player.trial);
+  const proof = broken?.proof.map(({ request }) => request) ?? [];
   return (
     <section class="card stage" aria-label="The simulation" aria-busy={isReplaying}>
-      <ClusterMap world={rest.session.world} {...{ hasClients, isOpen }} />
-      <Diagram {...rest} proof={broken?.proof.map(({ request }) => request) ?? []} />
+      <ClusterMap world={session.world} hasClients={hasClients} isOpen={isOpen} />
+      <Diagram session={session} offers={offers} proof={proof} seeks={seeks} inspect={inspect} />
       <p class="latest" role="status">
-        {isReplaying ? "Replaying your moves…" : (rest.session.limit ?? statusOf(rest.session))}
+        {isReplaying ? "Replaying your moves…" : (session.limit ?? statusOf(session))}
         {broken && <span class="alarm tone-bad">✗ {broken.sentence}</span>}
       </p>
     </section>

@@ -80,9 +80,15 @@ export function Curve({ experiment, guesses, width, chosen, onGuess, onChoose }:
   const title = `Simulated time, delay ${delays.minDelayMs}–${delays.maxDelayMs}${slow} ms`;
   const legend = legendOf(dots.length === 0 ? 1 : slow ? 5 : 4, width);
   const theory = results.map((it) => [x(it.quorum), y(it.theoryMs)]);
-  const events = { onPointerDown: point, onPointerMove: point };
   return (
-    <svg role="img" aria-label={title} width={width} height={HEIGHT} {...events}>
+    <svg
+      role="img"
+      aria-label={title}
+      width={width}
+      height={HEIGHT}
+      onPointerDown={point}
+      onPointerMove={point}
+    >
       <g fill="var(--quiet)" font-size={12} font-family={FONT}>
         <text y={14} fill="var(--text)" font-size={14}>
           {title}
@@ -109,10 +115,11 @@ export function Curve({ experiment, guesses, width, chosen, onGuess, onChoose }:
         <text x={x(3)} y={HEIGHT - 6} text-anchor="middle">
           write quorum, of five followers
         </text>
-        {dots.map(({ it, ...at }) => (
+        {dots.map(({ it, cx, cy }) => (
           <circle
             key={it}
-            {...at}
+            cx={cx}
+            cy={cy}
             r={3}
             fill={slow && it.releasedBy === SLOW ? "var(--bad)" : "var(--follow)"}
             class={it === chosen ? "chosen" : ""}

@@ -109,7 +109,6 @@ function Results({ experiment, change }: ResultsProps) {
   const [drawn, draw] = useState(FOLLOWERS.map(() => longestMs / 2));
   const guesses = drawn.map((ms) => Math.min(ms, longestMs));
   const onGuess = (at: number, ms: number) => hasStarted || draw((last) => last.with(at, ms));
-  const prediction = { experiment, guesses, onGuess };
   const isSlow = delays.slowMs > 0;
   const run = () => {
     // Quorum 3 has followers on both sides of its reply, and quorum 5 waits for the slow one.
@@ -132,16 +131,31 @@ function Results({ experiment, change }: ResultsProps) {
     <>
       <Card title="Latency by write quorum" actions={<div class="buttons">{downloads}</div>}>
         <div ref={element} class="curve">
-          <Curve {...prediction} width={width} chosen={chosen} onChoose={choose} />
+          <Curve
+            experiment={experiment}
+            guesses={guesses}
+            onGuess={onGuess}
+            width={width}
+            chosen={chosen}
+            onChoose={choose}
+          />
         </div>
         {isDone && (
           <p class="hint">One write in {CLIENTS} has a dot: click it to see its race below.</p>
         )}
       </Card>
       <Card title={hasStarted ? "Prediction and measurement" : "Predict first"} class="prediction">
-        {hasStarted ? <Comparison {...prediction} /> : <Prediction {...prediction} />}
+        {hasStarted ? (
+          <Comparison experiment={experiment} guesses={guesses} />
+        ) : (
+          <Prediction experiment={experiment} guesses={guesses} onGuess={onGuess} />
+        )}
         <div role="status">
-          {isDone ? <Explanation {...prediction} /> : hasStarted && "Measuring…"}
+          {isDone ? (
+            <Explanation experiment={experiment} guesses={guesses} />
+          ) : (
+            hasStarted && "Measuring…"
+          )}
         </div>
         <div class="buttons">
           <Button look={hasStarted ? "plain" : "strong"} onClick={hasStarted ? again : run}>

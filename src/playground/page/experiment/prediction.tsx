@@ -8,13 +8,17 @@ import { type Experiment, ROUNDS, SLOW } from "../../course/experiment.ts";
 interface Props {
   readonly experiment: Experiment;
   readonly guesses: readonly number[];
+}
+
+interface PredictionProps extends Props {
   onGuess(at: number, ms: number): void;
 }
 
 /** One unit throughout, so that a column can be compared at a glance. */
 const inMs = (ms: number) => (ms < 10 ? duration(ms) : `${Math.round(ms)} ms`);
 
-export function Prediction({ experiment: { longestMs, delays }, guesses, onGuess }: Props) {
+export function Prediction({ experiment, guesses, onGuess }: PredictionProps) {
+  const { longestMs, delays } = experiment;
   return (
     <div class="guesses">
       <p>
