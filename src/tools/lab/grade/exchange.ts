@@ -3,73 +3,149 @@ import { attempt } from "#base/attempt.ts";
 import { duration } from "#base/words.ts";
 import { printable } from "../../cli/io/output.ts";
 
-/** The address changes when a container restarts. */
-export type Node = { readonly id: string; address: string };
-export type Entry = { readonly key: string; readonly value: string };
+export interface Node {
+  readonly id: string;
+  /** Changes when a container restarts. */
+  address: string;
+}
 
-/** `status` is 0 without a complete reply. `shown` is the evidence: short, and safe to print. */
-export type Exchange = Readonly<{ status: number; text: string; tookMs: number; shown: string }>;
-export type Write = Entry & Exchange;
+export interface Entry {
+  readonly key: string;
+  readonly value: string;
+}
 
-const REPLY_BYTES_MAX = 1 << 20;
-const headers = { "content-type": "application/json", "accept-encoding": "identity" };
-// The runtime would silently repeat a request whose reused connection closes.
-const PLAIN = { headers, keepalive: false, redirect: "manual", decompress: false } as const;
+interface Reply {
+  /** 0 if there was no complete reply. */
+  readonly status: number;
+  /** The body, or the reason why there was no complete reply. */
+  readonly text: string;
+}
 
-const escaped = (text: string) => JSON.stringify(text).slice(1, -1);
-const short = (text: string) => printable(text.replace(/(.{200}).+/s, "$1…").replace(/\s+/g, " "));
+export interface Exchange extends Reply {
+  readonly tookMs: number;
+  /** The request and its reply as evidence: short, and safe to print. */
+  readonly shown: string;
+}
+
+export interface Write extends Entry, Exchange {}
+
+export interface Read extends Exchange {
+  /** Whether the node has the value. Undefined if the read proves nothing. */
+  readonly has: boolean | undefined;
+}
+
+/** What the reply to a write tells its client. */
+type Outcome = "ok" | "refused" | "unclear";
+
+const REPLY_BYTES_MAX = 2 ** 20;
+
+const FETCH_OPTIONS = {
+  headers: { "content-type": "application/json", "accept-encoding": "identity" },
+  // The runtime would silently repeat a request whose reused connection closes.
+  keepalive: false,
+  redirect: "manual",
+  // A small compressed reply could expand far beyond the limit.
+  decompress: false,
+} as const;
+
+const FAILURE_VERDICT = /^(false|[45]\d\d)$|^(fail|error)/i;
+const SUCCESS_VERDICT = /^(true|ok|success|committed)$/i;
+const DOUBTFUL_WORDS = /fail|error|partial|timed?.?out|pending|insufficient|(\b|_)not?[ _]/i;
+/** Matches a field such as `"quorum_reached": false`. */
+const DENYING_FIELD = /"\w*(quorum|commit|replicated|success)\w*":\s*false/i;
 
 /** Fills in a template of the form `METHOD /path body`. */
 export function requestOf(template: string, entry: Entry): string {
-  return template.replace(/\{(key|value)\}/g, (_, name: keyof Entry, at: number) => {
-    const isInPath = template.slice(0, at).split(" ").length === 2;
-    return isInPath ? encodeURIComponent(entry[name]) : escaped(entry[name]);
+  return template.replace(/\{(key|value)\}/g, (_, name: keyof Entry, offset: number) => {
+    const isInPath = template.slice(0, offset).split(" ").length === 2;
+    return isInPath ? encodeURIComponent(entry[name]) : escapeForJson(entry[name]);
   });
 }
 
+function escapeForJson(text: string): string {
+  return JSON.stringify(text).slice(1, -1);
+}
+
 /** Never throws, and follows no redirect. */
-export async function send(node: Node, request: string, signal: AbortSignal) {
-  const [method = "", path, ...body] = request.split(" ");
-  const init = { ...PLAIN, method, body: body.join(" ") || null, signal };
-  const fromMs = performance.now();
-  const end = (status: number, text: string): Exchange => {
-    const tookMs = performance.now() - fromMs;
-    const reply = `${status || "no reply:"} ${short(text.trim())} (${duration(tookMs)})`;
-    return { status, text, tookMs, shown: `${node.id}: ${short(request)}\n  → ${reply}` };
-  };
+export async function send(node: Node, request: string, signal: AbortSignal): Promise<Exchange> {
+  const startMs = performance.now();
+  const { status, text } = await fetchReply(node, request, signal);
+  const tookMs = performance.now() - startMs;
+
+  const reply = `${status || "no reply:"} ${excerptOf(text.trim())} (${duration(tookMs)})`;
+  const shown = `${node.id}: ${excerptOf(request)}\n  → ${reply}`;
+  return { status, text, tookMs, shown };
+}
+
+async function fetchReply(node: Node, request: string, signal: AbortSignal): Promise<Reply> {
+  const [method = "", path, ...bodyWords] = request.split(" ");
+  const body = bodyWords.join(" ") || null;
   try {
-    const response = await fetch(node.address + path, init);
-    let bytes = Buffer.alloc(0);
-    for await (const chunk of response.body ?? []) {
-      if (bytes.length + chunk.length > REPLY_BYTES_MAX) return end(0, "cut off at 1 MiB");
-      bytes = Buffer.concat([bytes, chunk]);
-    }
-    return end(response.status, bytes.toString());
+    const response = await fetch(node.address + path, { ...FETCH_OPTIONS, method, body, signal });
+    return await readReply(response);
   } catch {
-    return end(0, signal.aborted ? "stopped waiting" : "the connection failed");
+    return noReply(signal.aborted ? "stopped waiting" : "the connection failed");
   }
 }
 
-/** What the reply to a write tells its client. An explicit verdict outweighs other fields. */
-export function outcomeOf({ status, text }: Exchange): "ok" | "refused" | "unclear" {
-  if (status < 200 || status >= 300) return status >= 400 ? "refused" : "unclear";
+async function readReply(response: Response): Promise<Reply> {
+  let bytes = Buffer.alloc(0);
+  for await (const chunk of response.body ?? []) {
+    if (bytes.length + chunk.length > REPLY_BYTES_MAX) return noReply("cut off at 1 MiB");
+    bytes = Buffer.concat([bytes, chunk]);
+  }
+  return { status: response.status, text: bytes.toString() };
+}
+
+function noReply(reason: string): Reply {
+  return { status: 0, text: reason };
+}
+
+/** The first 200 characters, on one line and without control characters. */
+function excerptOf(text: string): string {
+  const start = text.replace(/(.{200}).+/s, "$1…");
+  return printable(start.replace(/\s+/g, " "));
+}
+
+function isSuccessStatus(status: number): boolean {
+  return status >= 200 && status < 300;
+}
+
+export function outcomeOf({ status, text }: Exchange): Outcome {
+  if (isSuccessStatus(status)) return outcomeOfBody(text);
+  return status >= 400 ? "refused" : "unclear";
+}
+
+/** Many solutions report a failure in a 2xx reply. An explicit verdict outweighs other fields. */
+function outcomeOfBody(text: string): Outcome {
   const json = attempt(() => JSON.parse(text));
   // FastAPI turns Flask's `return body, 500` into an array with the status 200.
   const body = Object(Array.isArray(json) ? json[0] : json);
   const verdict = String(body.success ?? body.ok ?? body.status ?? body.result ?? json);
-  if (/^(false|[45]\d\d)$|^(fail|error)/i.test(verdict) || body.error) return "refused";
-  if (/^(true|ok|success|committed)$/i.test(verdict)) return "ok";
-  const words = `${verdict} ${body.message} ${body.detail} ${json === undefined ? text : ""}`;
-  const doubt = /fail|error|partial|timed?.?out|pending|insufficient|(\b|_)not?[ _]/i;
-  const denial = /"\w*(quorum|commit|replicated|success)\w*":\s*false/i;
-  return doubt.test(words) || denial.test(text) || body.warning ? "unclear" : "ok";
+  if (FAILURE_VERDICT.test(verdict) || body.error) return "refused";
+  if (SUCCESS_VERDICT.test(verdict)) return "ok";
+
+  const plainText = json === undefined ? text : "";
+  const words = `${verdict} ${body.message} ${body.detail} ${plainText}`;
+  const isDoubtful = DOUBTFUL_WORDS.test(words) || DENYING_FIELD.test(text) || body.warning;
+  return isDoubtful ? "unclear" : "ok";
 }
 
-export const isOk = (write: Exchange) => outcomeOf(write) === "ok";
+export function isOk(write: Exchange): boolean {
+  return outcomeOf(write) === "ok";
+}
+
+export function isRefused(write: Exchange): boolean {
+  return outcomeOf(write) === "refused";
+}
 
 /** Whether a reply contains the value, in any field. Undefined if the read itself failed. */
 export function holds({ status, text }: Exchange, value: string): boolean | undefined {
-  if (status !== 404 && (status < 200 || status >= 300)) return undefined;
-  const normal = attempt(() => JSON.stringify(JSON.parse(text))) ?? text;
-  return [value, escaped(value), escaped(escaped(value))].some((form) => normal.includes(form));
+  if (status !== 404 && !isSuccessStatus(status)) return undefined;
+  // Servers differ in which characters they escape.
+  const normalized = attempt(() => JSON.stringify(JSON.parse(text))) ?? text;
+  const escaped = escapeForJson(value);
+  // A server that stores a request's body as a string escapes the value twice.
+  const forms = [value, escaped, escapeForJson(escaped)];
+  return forms.some((form) => normalized.includes(form));
 }

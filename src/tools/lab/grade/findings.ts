@@ -3,85 +3,160 @@ import { printNote } from "../../cli/io/output.ts";
 import texts from "./checks.json";
 import type { Exchange } from "./exchange.ts";
 
-type Name = keyof typeof texts.checks;
-type Lesson = keyof typeof texts.lessons;
-type Taught = Partial<(typeof texts.lessons)[Lesson]>;
+type CheckName = keyof typeof texts.checks;
+type LessonName = keyof typeof texts.lessons;
 type Result = "pass" | "fail" | "undecided";
-type Finding = { result: Result; summary: string; evidence?: string[]; lesson?: Lesson };
+
+interface Finding {
+  readonly result: Result;
+  readonly summary: string;
+  readonly evidence?: readonly string[];
+  readonly lesson?: LessonName;
+}
+
+/** Explains a failure. */
+interface Lesson {
+  readonly cause: string;
+  readonly fix: string;
+  /** Where kvnode shows the subject. */
+  readonly link: string;
+  /** What to do there. */
+  readonly task: string;
+}
+
+/** The result of one check. Only a failure has evidence and a lesson. */
+export interface Check extends Partial<Lesson> {
+  readonly name: string;
+  readonly result: Result;
+  readonly required: boolean;
+  readonly summary: string;
+  readonly evidence: readonly string[];
+}
+
+/** The result of the assignment's experiment at one quorum. */
+export interface Latency {
+  readonly quorum: number;
+  /** How many writes succeeded. Only these count toward the mean. */
+  readonly writes: number;
+  readonly meanMs: number;
+  readonly theoryMs: number;
+}
 
 /** What `--json` prints. */
-export type Grade = ReturnType<Findings["toGrade"]>;
+export interface Grade {
+  readonly checks: readonly Check[];
+  readonly assumptions: readonly string[];
+  readonly notes: readonly string[];
+  readonly latency: readonly Latency[];
+}
+
+interface Verdict {
+  readonly tone: "kept" | "open" | "broken";
+  readonly text: string;
+}
+
+const CHECK_NAMES = Object.keys(texts.checks) as CheckName[];
+/** These can pass at one quorum and fail at another. */
+const PER_ROUND_CHECKS: readonly CheckName[] = ["delivery", "quorum", "early-answer"];
 
 export class Findings {
-  readonly #found = new Map<string, Finding>();
-  readonly #assumptions = new Set<string>();
   readonly notes: string[] = [];
-  #interruption: string | undefined;
-  readonly latency: Record<"quorum" | "writes" | "meanMs" | "theoryMs", number>[] = [];
+  readonly latency: Latency[] = [];
   /** The quorum of the current round. */
   quorum = 0;
+  readonly #found = new Map<CheckName, Finding>();
+  readonly #assumptions = new Set<string>();
+  /** The summary of all checks without a result, once an essential round has ended early. */
+  #interruption: string | undefined;
 
   assume(text: string): void {
     if (!this.#assumptions.has(text)) printNote(`Assumed: ${text}`);
     this.#assumptions.add(text);
   }
 
-  resultOf(name: Name): Result | undefined {
+  resultOf(name: CheckName): Result | undefined {
     return this.#found.get(name)?.result;
   }
 
-  blames(lesson: Lesson): boolean {
+  /** Whether some check has failed with this lesson. */
+  blames(lesson: LessonName): boolean {
     return this.#found.values().some((finding) => finding.lesson === lesson);
   }
 
-  pass(name: Name): void {
-    this.#found.getOrInsert(name, { result: "pass", summary: texts.checks[name].passes });
+  pass(name: CheckName): void {
+    if (this.#found.has(name)) return;
+    this.#found.set(name, { result: "pass", summary: texts.checks[name].passes });
   }
 
-  doubt(name: Name, summary: string): void {
-    if (this.resultOf(name) !== "fail") this.#found.set(name, { result: "undecided", summary });
+  doubt(name: CheckName, summary: string): void {
+    if (this.resultOf(name) === "fail") return;
+    this.#found.set(name, { result: "undecided", summary });
   }
 
-  fail(name: Name, what: string, proof: readonly Exchange[], lesson: Lesson = name): void {
+  /** Keeps an earlier failure of the check, unless this one has a different lesson. */
+  fail(name: CheckName, what: string, proof: readonly Exchange[], lesson: LessonName = name): void {
     if (this.#found.get(name)?.lesson === lesson) return;
-    const summary = `At quorum ${this.quorum}, ${what}.`;
-    const evidence = proof.map(({ shown }) => shown);
-    this.#found.set(name, { result: "fail", summary, evidence, lesson });
+    this.#found.set(name, {
+      result: "fail",
+      summary: `At quorum ${this.quorum}, ${what}.`,
+      evidence: proof.map((exchange) => exchange.shown),
+      lesson,
+    });
   }
 
   /** Records why a round ended early. Without an essential round, its checks can't pass. */
   interrupt(quorums: readonly number[], reason: string, isEssential: boolean): void {
-    const which = quorums[1] ? `Quorums ${quorums.join(", ")} were` : `Quorum ${quorums[0]} was`;
-    this.notes.push(`${which} not fully tested. ${reason}`);
+    const numbers = quorums.join(", ");
+    const subject = quorums.length > 1 ? `Quorums ${numbers} were` : `Quorum ${numbers} was`;
+    this.notes.push(`${subject} not fully tested. ${reason}`);
     if (!isEssential) return;
     this.#interruption ??= `Quorum ${this.quorum} ended early. See the note beside the verdict.`;
-    const perRound = ["delivery", "quorum", "early-answer"] as const;
-    for (const name of perRound) this.doubt(name, this.#interruption);
+    for (const name of PER_ROUND_CHECKS) this.doubt(name, this.#interruption);
   }
 
-  toGrade(playground: string) {
-    const checks = Object.entries(texts.checks).map(([name, { required, needs }]) => {
-      const found = this.#found.get(name);
-      const { result = "undecided", evidence = [], lesson } = found ?? {};
-      const summary = found?.summary ?? this.#interruption ?? `Needs ${needs}.`;
-      const taught: Taught = lesson ? texts.lessons[lesson] : {};
-      const link = taught.link?.startsWith("#") ? playground + taught.link : taught.link;
-      return { name, result, required, summary, evidence, ...taught, link };
-    });
-    const latency = this.latency.toSorted((one, other) => one.quorum - other.quorum);
-    return { checks, assumptions: [...this.#assumptions], notes: this.notes, latency };
+  toGrade(playground: string): Grade {
+    return {
+      checks: CHECK_NAMES.map((name) => this.#toCheck(name, playground)),
+      assumptions: [...this.#assumptions],
+      notes: this.notes,
+      latency: this.latency.toSorted((one, other) => one.quorum - other.quorum),
+    };
+  }
+
+  #toCheck(name: CheckName, playground: string): Check {
+    const { required, needs } = texts.checks[name];
+    const finding: Finding = this.#found.get(name) ?? {
+      result: "undecided",
+      summary: this.#interruption ?? `Needs ${needs}.`,
+    };
+    const { result, summary, evidence = [], lesson } = finding;
+    const check = { name, result, required, summary, evidence };
+    if (lesson === undefined) return check;
+    return { ...check, ...lessonOf(lesson, playground) };
   }
 }
 
-export function verdictOf({ checks }: Grade) {
-  const sentence = (lead: string, result: Result, required = true) => {
-    const found = checks.filter((check) => check.result === result && check.required === required);
-    return found.length > 0 ? ` ${lead}: ${found.map(({ name }) => name).join(", ")}.` : "";
-  };
-  const failed = sentence("Required checks that fail", "fail");
-  const open = sentence("Undecided", "undecided");
-  const rest = open + sentence("Optional checks that fail", "fail", false);
-  if (failed) return { tone: "broken", text: `Not passed.${failed}${rest}` };
-  if (open) return { tone: "open", text: `No required check fails.${rest}` };
-  return { tone: "kept", text: `All required checks pass.${rest}` };
+function lessonOf(name: LessonName, playground: string): Lesson {
+  const lesson = texts.lessons[name];
+  if (!lesson.link.startsWith("#")) return lesson;
+  return { ...lesson, link: playground + lesson.link };
+}
+
+export function verdictOf({ checks }: Grade): Verdict {
+  const required = checks.filter((check) => check.required);
+  const optional = checks.filter((check) => !check.required);
+  const failed = sentenceAbout(required, "fail", "Required checks that fail");
+  const undecided = sentenceAbout(required, "undecided", "Undecided");
+  const failedOptional = sentenceAbout(optional, "fail", "Optional checks that fail");
+
+  const details = failed + undecided + failedOptional;
+  if (failed) return { tone: "broken", text: `Not passed.${details}` };
+  if (undecided) return { tone: "open", text: `No required check fails.${details}` };
+  return { tone: "kept", text: `All required checks pass.${details}` };
+}
+
+/** Names the checks with this result, after a space. Empty if there are none. */
+function sentenceAbout(checks: readonly Check[], result: Result, label: string): string {
+  const names = checks.filter((check) => check.result === result).map((check) => check.name);
+  return names.length > 0 ? ` ${label}: ${names.join(", ")}.` : "";
 }

@@ -1,50 +1,102 @@
 /** The client that all checks share: it writes, reads, waits and injects faults. */
-import { type Entry, holds, isOk, type Node, requestOf, send, type Write } from "./exchange.ts";
-import { type Context, type System, untestable } from "./system.ts";
+import type { FaultCommands } from "../prove/injectors.ts";
+import {
+  type Entry,
+  type Exchange,
+  holds,
+  isOk,
+  type Node,
+  type Read,
+  requestOf,
+  send,
+  type Write,
+} from "./exchange.ts";
+import type { Findings } from "./findings.ts";
+import { type Context, type GradeOptions, type System, untestable } from "./system.ts";
 
 /** Leaves time to clean up within three minutes. Delays above a second extend it. */
 const RUN_MS = 165_000;
+/** The fixed parts of two waits that grow with the system's pace. */
+const STUCK_BASE_MS = 1_000;
+const QUIET_BASE_MS = 3_000;
+/** The pause between two polls grows with the time that has passed. */
+const POLL_MS_MIN = 20;
+const POLL_MS_MAX = 400;
+/** How long a node must stay silent before the work during its fault begins. */
+const SILENCE_MS = 100;
 
-export const unique = () => crypto.randomUUID().slice(0, 8);
-export const fresh = (key = `grade${unique()}`): Entry => ({ key, value: `v${unique()}` });
+type Fault = "freeze" | "kill";
 
-type Look<I, T> = (item: I) => Promise<T | undefined>;
+/** The confirmed templates, or empty strings. */
+interface Routes {
+  write: string;
+  read: string;
+  /** Followers may run a different program. */
+  followerRead: string;
+}
+
+/** Something that is wrong with the replicas, but may still heal. */
+export interface Flaw {
+  /** Changes whenever the system makes progress on this flaw. */
+  readonly state: string;
+}
+
+export function unique(): string {
+  return crypto.randomUUID().slice(0, 8);
+}
+
+/** An entry with a value that was never written before. By default, its key is new too. */
+export function fresh(key = `grade${unique()}`): Entry {
+  return { key, value: `v${unique()}` };
+}
 
 export class Probe {
   readonly system: System;
-  readonly options: Context["options"];
-  readonly findings: Context["findings"];
+  readonly options: GradeOptions;
+  readonly findings: Findings;
+  /** Aborts when the user stops the run, or at the time limit. */
   readonly signal: AbortSignal;
-  /** The confirmed templates, or empty strings. Followers may run a different program. */
-  readonly routes = { write: "", read: "", followerRead: "" };
+  readonly routes: Routes = { write: "", read: "", followerRead: "" };
+  /** The quorum of the current round. */
   quorum = 0;
   /** The delay, or the slowest healthy write if that is longer. Waits grow with it. */
   paceMs = 0;
 
   constructor(system: System, { options, findings, signal }: Context) {
-    [this.system, this.options, this.findings] = [system, options, findings];
-    const limitMs = options.timeLimit ?? RUN_MS * Math.ceil(system.delayMs / 1_000);
+    this.system = system;
+    this.options = options;
+    this.findings = findings;
+    const delaySeconds = Math.ceil(system.delayMs / 1_000);
+    const limitMs = options.timeLimit ?? RUN_MS * delaySeconds;
     this.signal = AbortSignal.any([signal, AbortSignal.timeout(limitMs)]);
   }
 
   /** A request that takes this long is waiting for something other than the delay. */
   get stuckMs(): number {
-    return 1_000 + 2 * this.paceMs;
+    return STUCK_BASE_MS + 2 * this.paceMs;
   }
 
   /** After this long without any change, nothing is still on its way. */
   get quietMs(): number {
-    return 3_000 + 5 * this.paceMs;
+    return QUIET_BASE_MS + 5 * this.paceMs;
+  }
+
+  get canReadFollowers(): boolean {
+    return this.routes.followerRead !== "";
   }
 
   /** Throws if the run is stopped, so that a canceled request is never taken as evidence. */
-  async send(node: Node, request: string, timeoutMs = this.options.timeout) {
-    const signal = AbortSignal.any([this.signal, AbortSignal.timeout(Math.ceil(timeoutMs))]);
-    return send(node, request, signal).finally(() => this.signal.throwIfAborted());
+  async send(node: Node, request: string, timeoutMs = this.options.timeout): Promise<Exchange> {
+    const timeout = AbortSignal.timeout(Math.ceil(timeoutMs));
+    const exchange = await send(node, request, AbortSignal.any([this.signal, timeout]));
+    this.signal.throwIfAborted();
+    return exchange;
   }
 
   async write(entry = fresh(), timeoutMs?: number, node = this.system.leader): Promise<Write> {
-    return { ...entry, ...(await this.send(node, requestOf(this.routes.write, entry), timeoutMs)) };
+    const request = requestOf(this.routes.write, entry);
+    const exchange = await this.send(node, request, timeoutMs);
+    return { ...entry, ...exchange };
   }
 
   /** A write while all followers are running, which shows how slow the system is by itself. */
@@ -54,75 +106,119 @@ export class Probe {
     return write;
   }
 
-  async read(node: Node, entry: Entry, timeoutMs?: number) {
+  async read(node: Node, entry: Entry, timeoutMs?: number): Promise<Read> {
     const route = node === this.system.leader ? this.routes.read : this.routes.followerRead;
-    const reply = await this.send(node, requestOf(route || this.routes.read, entry), timeoutMs);
-    return { ...reply, has: route ? holds(reply, entry.value) : undefined };
+    // Without a confirmed route, a reply shows only that the node is running.
+    const request = requestOf(route || this.routes.read, entry);
+    const exchange = await this.send(node, request, timeoutMs);
+    const has = route ? holds(exchange, entry.value) : undefined;
+    return { ...exchange, has };
+  }
+
+  readAll(entry: Entry, nodes = this.system.followers, timeoutMs?: number): Promise<Read[]> {
+    return Promise.all(nodes.map((node) => this.read(node, entry, timeoutMs)));
   }
 
   /** Whether the node has the value, or gets it in time. */
   gets(node: Node, entry: Entry, withinMs = this.stuckMs): Promise<boolean> {
-    return this.until(withinMs, async () => (await this.read(node, entry)).has);
-  }
-
-  readAll(entry: Entry, nodes = this.system.followers, timeoutMs?: number) {
-    return Promise.all(nodes.map((node) => this.read(node, entry, timeoutMs)));
+    return this.until(withinMs, async () => {
+      const read = await this.read(node, entry);
+      return read.has;
+    });
   }
 
   /** Polls. The last try begins after the deadline, so a stall of this process decides nothing. */
   async until(withinMs: number, test: () => Promise<unknown>): Promise<boolean> {
-    for (const fromMs = performance.now(); ; ) {
-      const passedMs = performance.now() - fromMs;
+    const startMs = performance.now();
+    while (true) {
+      const passedMs = performance.now() - startMs;
       if (await test()) return true;
       if (passedMs > withinMs) return false;
-      await Bun.sleep(Math.min(400, 20 + passedMs / 4));
+      await Bun.sleep(Math.min(POLL_MS_MAX, POLL_MS_MIN + passedMs / 4));
     }
   }
 
-  /** Looks at each item until it is right. Returns what stays wrong, unchanged, for `ms`. */
-  async settle<I, T extends { state: string }>(items: I[], look: Look<I, T>, ms = this.quietMs) {
-    let [open, flaws]: [I[], T[]] = [items, []];
-    const changes = async () => {
-      const before = flaws.map(({ state }) => state).join();
-      const seen: (T | undefined)[] = await Array.fromAsync(open, look);
-      [open, flaws] = [open.filter((_, at) => seen[at]), seen.filter((flaw) => flaw !== undefined)];
-      return open.length === 0 || flaws.map(({ state }) => state).join() !== before;
-    };
-    while (open.length > 0 && (await this.until(ms, changes)));
+  /** Polls each item until it has no flaw. Returns the flaws that stay unchanged for `quietMs`. */
+  async settle<Item, Found extends Flaw>(
+    items: readonly Item[],
+    findFlaw: (item: Item) => Promise<Found | undefined>,
+    quietMs = this.quietMs,
+  ): Promise<Found[]> {
+    let unsettled = items;
+    let flaws: Found[] = [];
+
+    async function pollForChange(): Promise<boolean> {
+      const stateBefore = stateOf(flaws);
+      const stillUnsettled: Item[] = [];
+      flaws = [];
+      for (const item of unsettled) {
+        const flaw = await findFlaw(item);
+        if (flaw === undefined) continue;
+        stillUnsettled.push(item);
+        flaws.push(flaw);
+      }
+      unsettled = stillUnsettled;
+      return unsettled.length === 0 || stateOf(flaws) !== stateBefore;
+    }
+
+    // Each change restarts the wait, so a slow system gets all the time that it needs.
+    while (unsettled.length > 0) {
+      const hasChanged = await this.until(quietMs, pollForChange);
+      if (!hasChanged) break;
+    }
     return flaws;
   }
 
   /** Waits until earlier load and faults have no more effect. Throws if a node stays unwell. */
   async recover(): Promise<void> {
-    const delivers = this.routes.followerRead && this.findings.resultOf("delivery") !== "fail";
-    if (!delivers) await Bun.sleep(2 * this.paceMs);
-    const isWell = await this.until(this.options.timeout, async () => {
-      const write = await this.write();
-      const isFine = (at: { has: unknown; status: number }) => (delivers ? at.has : at.status);
-      const arrived = async () => (await this.readAll(write)).every(isFine);
-      return isOk(write) && write.tookMs < this.stuckMs && this.until(this.stuckMs, arrived);
+    const expectsCopies = this.canReadFollowers && this.findings.resultOf("delivery") !== "fail";
+    // Without copies to wait for, only time lets the earlier sends finish.
+    if (!expectsCopies) await Bun.sleep(2 * this.paceMs);
+    const isWell = await this.until(this.options.timeout, () => this.#isWell(expectsCopies));
+    if (!isWell) {
+      throw untestable("Writes no longer reach every node. Look for a crash in their logs.");
+    }
+  }
+
+  /** Whether a write succeeds promptly, and every follower then has it, or at least answers. */
+  async #isWell(expectsCopies: boolean): Promise<boolean> {
+    const write = await this.write();
+    if (!isOk(write) || write.tookMs >= this.stuckMs) return false;
+    return this.until(this.stuckMs, async () => {
+      const reads = await this.readAll(write);
+      return reads.every((read) => (expectsCopies ? read.has : read.status > 0));
     });
-    if (!isWell) throw untestable("Writes no longer reach every node. Check their logs.");
   }
 
   /** Throws if one of the nodes answers: a fault that did not happen must not count as one. */
   async confirmStopped(nodes: readonly Node[], withinMs: number): Promise<void> {
     const reads = await this.readAll(fresh(), nodes, withinMs);
-    const awake = nodes.find((_, at) => reads[at]?.status);
+    const awake = nodes.find((_, index) => reads[index]?.status);
     if (awake) throw untestable(`${awake.id} did not stop. Check --freeze and --kill.`);
   }
 
   /** Runs the work during a fault, and undoes the fault whatever happens. */
-  async during<T>(fault: "freeze" | "kill", nodes: readonly Node[], work: () => Promise<T>) {
-    const actOnAll = async (action: Parameters<System["act"]>[1]) => {
-      const acts = nodes.map((node) => this.system.act(node, action));
-      await Promise.allSettled(acts).then(() => Promise.all(acts));
-    };
-    const stopped = actOnAll(fault).then(() => this.confirmStopped(nodes, 100));
-    const [outcome] = await Promise.allSettled([stopped.then(work)]);
-    await actOnAll(fault === "kill" ? "start" : "thaw");
-    if (outcome.status === "rejected") throw outcome.reason;
+  async during<T>(fault: Fault, nodes: readonly Node[], work: () => Promise<T>): Promise<T> {
+    let result: T;
+    try {
+      await this.#actOnAll(nodes, fault);
+      await this.confirmStopped(nodes, SILENCE_MS);
+      result = await work();
+    } finally {
+      await this.#actOnAll(nodes, fault === "kill" ? "start" : "thaw");
+    }
     if (fault === "freeze") await this.recover();
-    return outcome.value;
+    return result;
   }
+
+  async #actOnAll(nodes: readonly Node[], action: keyof FaultCommands): Promise<void> {
+    const actions = nodes.map((node) => this.system.act(node, action));
+    // Throw only after all have ended. Otherwise a thaw could overtake a slow freeze.
+    await Promise.allSettled(actions);
+    await Promise.all(actions);
+  }
+}
+
+function stateOf(flaws: readonly Flaw[]): string {
+  return flaws.map((flaw) => flaw.state).join();
 }

@@ -1,7 +1,7 @@
 /** The verdict of `kvnode grade`, and its note on the latency. */
 import { expect, test } from "bun:test";
 import { type Grade, verdictOf } from "#tools/lab/grade/findings.ts";
-import { noteOnLatency } from "#tools/lab/grade/rounds.ts";
+import { noteOnLatency } from "#tools/lab/grade/latency.ts";
 
 test.each([
   ["pass", "pass", "kept", "All required checks pass."],
@@ -9,13 +9,17 @@ test.each([
   ["pass", "undecided", "kept", "All required checks pass."],
   ["undecided", "pass", "open", "No required check fails. Undecided: quorum."],
   ["fail", "pass", "broken", "Not passed. Required checks that fail: quorum."],
-])("the verdict for a required %s and an optional %s", (required, optional, tone, text) => {
-  const checks = [
-    { name: "quorum", required: true, result: required },
-    { name: "keys", required: false, result: optional },
-  ];
-  expect(verdictOf({ checks } as Grade)).toEqual({ tone, text });
-});
+] as const)(
+  "the verdict for a required %s and an optional %s",
+  (required, optional, tone, text) => {
+    const checks = [
+      { name: "quorum", required: true, result: required, summary: "", evidence: [] },
+      { name: "keys", required: false, result: optional, summary: "", evidence: [] },
+    ];
+    const grade: Grade = { checks, assumptions: [], notes: [], latency: [] };
+    expect(verdictOf(grade)).toEqual({ tone, text });
+  },
+);
 
 test("only a mean latency that is far from the theory gets a note", () => {
   const noteFor = (meanMs: number) =>

@@ -1,0 +1,63 @@
+/** The assignment's experiment: the mean latency of writes, compared with the theory. */
+import { meanOfKth } from "#base/order-statistic.ts";
+import { duration } from "#base/words.ts";
+import { isOk } from "./exchange.ts";
+import type { Latency } from "./findings.ts";
+import { fresh, type Probe } from "./probe.ts";
+
+const CLIENTS = 10;
+const WRITES_PER_CLIENT = 10;
+/** The time that the experiment gets in addition to the longest delay for each write. */
+const SLACK_MS = 2_000;
+/** A lower mean suggests that sends are not delayed, whatever the delay should be. */
+const DELAYED_MEAN_MS_MIN = 10;
+
+const TOO_SLOW =
+  "Sends may be queuing for a pool of threads or connections, or the machine is busy. Both " +
+  "flatten the plot and can hide bugs: use a larger pool, an idle machine, or a longer delay.";
+const TOO_FAST =
+  "Such fast writes can hide bugs: check that each send is delayed, and use a delay of " +
+  "0–300 ms or more.";
+
+/** The clients write at once, each to its own key. A system that queues them gets fewer writes. */
+export async function measureLatency(probe: Probe): Promise<void> {
+  const { system, findings, quorum } = probe;
+  const deadlineMs = performance.now() + SLACK_MS + WRITES_PER_CLIENT * system.delayMs;
+  let writes = 0;
+  let totalMs = 0;
+
+  async function runClient(): Promise<void> {
+    const { key } = fresh();
+    for (let sent = 0; sent < WRITES_PER_CLIENT; sent++) {
+      if (performance.now() >= deadlineMs) return;
+      const write = await probe.write(fresh(key));
+      if (!isOk(write)) continue;
+      writes++;
+      totalMs += write.tookMs;
+    }
+  }
+
+  await Promise.all(Array.from({ length: CLIENTS }, runClient));
+  if (writes === 0) return;
+  const delays = { count: system.followers.length, from: 0, to: system.delayMs };
+  findings.latency.push({
+    quorum,
+    writes,
+    meanMs: totalMs / writes,
+    theoryMs: meanOfKth(delays, quorum),
+  });
+}
+
+/** Explains the first mean that is far from the theory. */
+export function noteOnLatency(latency: readonly Latency[], delayMs: number): string | undefined {
+  for (const { quorum, meanMs, theoryMs } of latency) {
+    const facts =
+      `At quorum ${quorum}, writes took ${duration(meanMs)} on average, ` +
+      `but the delay (--delay) predicts ${duration(theoryMs)}.`;
+    const plausibleMsMax = theoryMs + delayMs / 2;
+    const plausibleMsMin = Math.max(delayMs / 20, DELAYED_MEAN_MS_MIN);
+    if (meanMs > plausibleMsMax) return `${facts} ${TOO_SLOW}`;
+    if (meanMs < plausibleMsMin) return `${facts} ${TOO_FAST}`;
+  }
+  return undefined;
+}
