@@ -13,6 +13,14 @@ import { FOLDER, flagsFor, RunningSubmission } from "./running.ts";
 const newDirectory = temporaryDirectories();
 const NOBODY = flagsFor(freePorts(6));
 
+test("kvnode grade --help groups the flags by the kind of system", async () => {
+  const { stdout } = await runKvnode(["grade", "--help"]);
+  const [common, folder, running] = stdout.split(/For a folder:|For a running system:/);
+  expect(common).toMatch(/--report.*--help/s);
+  expect(folder).toContain("--quorum-variable");
+  expect(running).toMatch(/--freeze.*Commands run in a shell/s);
+});
+
 describe.concurrent("kvnode grade cannot start", () => {
   test.each([
     ["--thaw", [...NOBODY, "--freeze", "echo {port}"]],
@@ -22,6 +30,12 @@ describe.concurrent("kvnode grade cannot start", () => {
   ])("without %s", async (missing, flags) => {
     const run = await runKvnode(["grade", ...flags]);
     expect(run).toMatchObject({ code: 2, stdout: "", stderr: expect.stringContaining(missing) });
+  });
+
+  test("with both a folder and commands for faults", async () => {
+    const run = await runKvnode(["grade", newDirectory(), "--restart", "true {quorum}"]);
+    const stderr = expect.stringContaining("are for a running system: give --leader URL");
+    expect(run).toMatchObject({ code: 2, stderr });
   });
 
   test("without Docker", async () => {

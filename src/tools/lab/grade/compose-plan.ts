@@ -1,123 +1,179 @@
-/** Finds the nodes and their settings in the output of `compose config`, of Compose 1 or 2. */
+/**
+ * Finds the nodes among the services of a Compose file. As in `--leader` and `--followers`, an
+ * endpoint is written as `SERVICE` or `SERVICE:PORT`.
+ */
 import { UsageError } from "#base/exit-code.ts";
+import type { Port, Service, Services } from "./compose-file.ts";
+import {
+  type DelayVariables,
+  findDelayVariables,
+  findQuorumVariable,
+} from "./compose-variables.ts";
+import type { Node } from "./exchange.ts";
 import { type GradeOptions, untestable } from "./system.ts";
 
-type Names = Partial<Record<"image" | "container_name" | "hostname" | "network_mode", string>>;
-export interface Service extends Names {
-  readonly build?: object;
-  readonly environment?: Record<string, unknown>;
-  readonly ports?: (string | { target: number })[];
-  readonly expose?: string[];
-  readonly volumes?: (string | { type: string; source?: string; target: string })[];
-  readonly networks?: Record<string, { aliases?: string[] } | null>;
-  readonly depends_on?: Record<string, { condition?: string }>;
-  readonly healthcheck?: object;
-}
-
-export type Services = Record<string, Service>;
-export type Plan = ReturnType<typeof planOf>;
-
+/** These match the name of a service, or the value of its role variable. */
 const LEADER = /(^|[-_])(leader|master|primary)([-_]?(node|\d+))?$/i;
 const FOLLOWER = /(^|[-_])(f|follower|replica|slave|secondary)s?([-_]?\d+|[-_][a-z])?$/i;
-const ACKS = /^(?!READ)(.*_)?(ACK|CONFIRM)[A-Z]*(S|_COUNT|_REQUIRED|_NEEDED)$/i;
+const TEST_SERVICE = /test|client/;
 
-function valuesOf(service: Service | undefined, names: RegExp): string[] {
-  const variables = Object.entries(service?.environment ?? {});
-  return variables.flatMap(([name, value]) => (names.test(name) ? String(value) : []));
+const ROLE_VARIABLE = /ROLE|TYPE|MODE/;
+const PORT_VARIABLE = /^((HTTP|APP|NODE|SERVER|LEADER|FOLLOWER)_)?PORT$/;
+const FOLLOWERS_VARIABLE = /FOLLOWER|REPLICA|PEER|SLAVE|NODES/i;
+const ADDRESS_VARIABLE = /URL|HOST|ADDR|FOLLOWER|REPLICA|PEER/i;
+
+/** Its `id` is the service's name, with the port if the container runs several nodes. */
+export interface ComposeNode extends Node {
+  readonly service: string;
+  /** The port inside the container. */
+  readonly port: string;
+}
+
+export interface Plan {
+  readonly leader: ComposeNode;
+  readonly followers: readonly ComposeNode[];
+  /** The leader, then the followers. */
+  readonly nodes: readonly ComposeNode[];
+  /** The services to run. */
+  readonly needed: ReadonlySet<string>;
+  readonly quorumVariable: string | undefined;
+  readonly delay: DelayVariables | undefined;
+}
+
+export function planOf(services: Services, options: GradeOptions): Plan {
+  const nodes = nodesOf(services, options);
+  const [leader, ...followers] = nodes;
+  const [firstFollower] = followers;
+  const allExist = nodes.every(({ service, port }) => services[service] && port);
+  if (!leader || !firstFollower || !allExist) {
+    throw untestable(
+      `Can't find the nodes among ${Object.keys(services).join(", ")}. ` +
+        "Give the folder, --leader SERVICE:PORT and --followers SERVICE:PORT,…",
+    );
+  }
+  if (options.quorum !== undefined && options.quorum > followers.length) {
+    throw new UsageError(
+      `--quorum exceeds the number of followers, which is ${followers.length}. ` +
+        "Lower it, or name all followers with --followers.",
+    );
+  }
+  // Some submissions delay a write at the follower instead of the leader.
+  const environment = {
+    ...services[firstFollower.service]?.environment,
+    ...services[leader.service]?.environment,
+  };
+  return {
+    leader,
+    followers,
+    nodes,
+    needed: neededServices(nodes, services),
+    quorumVariable: findQuorumVariable(environment, options),
+    delay: findDelayVariables(environment, options),
+  };
+}
+
+/** The leader, then the followers. A service or port that can't be found is left empty. */
+function nodesOf(services: Services, options: GradeOptions): ComposeNode[] {
+  const leader = options.leader ?? servicesWithRole(LEADER, services)[0] ?? "";
+  const followers = options.followers?.split(",") ?? findFollowers(serviceOf(leader), services);
+  const endpoints = [...new Set([leader, ...followers])];
+
+  // Nodes usually run the same program, so one that states no port has that of the others.
+  const firstStatedPort = endpoints.join().match(/:(\d+)/)?.[1];
+  const usualPort = firstStatedPort ?? portsOf(services[serviceOf(leader)])[0] ?? "";
+  return endpoints.map((endpoint) => {
+    const service = serviceOf(endpoint);
+    const inContainer = endpoints.filter((other) => serviceOf(other) === service);
+    return {
+      id: inContainer.length > 1 ? endpoint : service,
+      service,
+      port: endpoint.split(":")[1] ?? portsOf(services[service])[0] ?? usualPort,
+      address: "",
+    };
+  });
+}
+
+/** The endpoints that the leader's variables list, unless the services' roles reveal more. */
+function findFollowers(leader: string, services: Services): string[] {
+  const lists = valuesOf(services[leader], FOLLOWERS_VARIABLE);
+  const listed = endpointsIn(lists, services).filter((endpoint) => serviceOf(endpoint) !== leader);
+  const byRole = followersByRole(services);
+  return listed.length >= byRole.length ? listed : byRole;
+}
+
+function followersByRole(services: Services): string[] {
+  const names = servicesWithRole(FOLLOWER, services);
+  if (names.length > 1) return names;
+  // A single service may run all followers, each on its own port.
+  return names.flatMap((name) => portsOf(services[name]).map((port) => `${name}:${port}`));
+}
+
+function servicesWithRole(role: RegExp, services: Services): string[] {
+  return Object.keys(services).filter((name) => {
+    if (TEST_SERVICE.test(name)) return false;
+    const statedRoles = valuesOf(services[name], ROLE_VARIABLE);
+    return role.test(name) || statedRoles.some((stated) => role.test(stated));
+  });
+}
+
+/** The nodes and what they use, such as a database. The submission's own tests would interfere. */
+function neededServices(nodes: readonly ComposeNode[], services: Services): Set<string> {
+  const needed = new Set(nodes.map(({ service }) => service));
+  // The loop also visits the services that it adds.
+  for (const name of needed) {
+    const service = services[name];
+    const addresses = valuesOf(service, ADDRESS_VARIABLE);
+    const callsHost = addresses.some((address) => address.includes("host.docker.internal"));
+    if (service?.network_mode || callsHost) {
+      throw untestable(
+        `${name} uses the host's network. Start it yourself, and give --leader URL.`,
+      );
+    }
+    for (const dependency of Object.keys(service?.depends_on ?? {})) needed.add(dependency);
+    for (const endpoint of endpointsIn(addresses, services)) needed.add(serviceOf(endpoint));
+  }
+  return needed;
 }
 
 /** The container's own ports, the likeliest first. */
 function portsOf(service: Service | undefined): string[] {
-  const targets = service?.ports?.map((port) => (typeof port === "object" ? port.target : port));
-  const listed: string[] = `${targets},${service?.expose},`.match(/\d+(?=(\/tcp)?,)/g) ?? [];
-  const set = valuesOf(service, /^((HTTP|APP|NODE|SERVER|LEADER|FOLLOWER)_)?PORT$/);
-  const likely = set.filter((port) => listed.length === 0 || listed.includes(port));
+  const entries = [...(service?.ports ?? []), ...(service?.expose ?? [])];
+  const listed = entries.flatMap((entry) => containerPortOf(entry) ?? []);
+  const configured = valuesOf(service, PORT_VARIABLE);
+  const likely = configured.filter((port) => listed.length === 0 || listed.includes(port));
   return [...new Set([...likely, ...listed])];
 }
 
-/** The services that some values name as hosts, each as `SERVICE` or `SERVICE:PORT`. */
-function hostsIn(values: string[], services: Services): string[] {
-  const hostsOf = (id: string) => [id, services[id]?.container_name, services[id]?.hostname];
-  return [...values.join().matchAll(/([\w.-]+)(:\d+)?/g)].flatMap(([, host, port = ""]) => {
-    const name = Object.keys(services).find((id) => hostsOf(id).includes(host));
-    return name ? name + port : [];
+/** For example, 80 for `8080:80/tcp`. */
+function containerPortOf(entry: Port): string | undefined {
+  const text = String(typeof entry === "object" ? entry.target : entry);
+  return /(\d+)(\/tcp)?$/.exec(text)?.[1];
+}
+
+/** The endpoints that these values mention, for example in a list of URLs. */
+function endpointsIn(values: readonly string[], services: Services): string[] {
+  const endpoints: string[] = [];
+  for (const [, host = "", port = ""] of values.join().matchAll(/([\w.-]+)(:\d+)?/g)) {
+    const service = serviceAt(host, services);
+    if (service) endpoints.push(service + port);
+  }
+  return endpoints;
+}
+
+function serviceAt(host: string, services: Services): string | undefined {
+  return Object.keys(services).find((name) => {
+    const service = services[name];
+    return [name, service?.container_name, service?.hostname].includes(host);
   });
 }
 
-const serviceOf = (node: string) => node.replace(/:.*/, "");
-
-function nodesOf(services: Services, options: GradeOptions) {
-  const names = Object.keys(services).filter((name) => !/test|client/.test(name));
-  const wordsOf = (name: string) => [name, ...valuesOf(services[name], /ROLE|TYPE|MODE/)];
-  const withRole = (role: RegExp) => names.filter((id) => wordsOf(id).some((as) => role.test(as)));
-  const leader = options.leader ?? withRole(LEADER)[0] ?? "";
-  const peers = valuesOf(services[serviceOf(leader)], /FOLLOWER|REPLICA|PEER|SLAVE|NODES/i);
-  const listed = hostsIn(peers, services).filter((host) => serviceOf(host) !== serviceOf(leader));
-  const perPort = (name: string) => portsOf(services[name]).map((port) => `${name}:${port}`);
-  const named = withRole(FOLLOWER).flatMap((id, _, all) => (all.length > 1 ? id : perPort(id)));
-  const found = listed.length >= named.length ? listed : named;
-  const all = [...new Set([leader, ...(options.followers?.split(",") ?? found)])];
-  const usualPort = all.join().match(/:(\d+)/)?.[1] ?? portsOf(services[serviceOf(leader)])[0];
-  return all.map((node) => {
-    const service = serviceOf(node);
-    const port = node.split(":")[1] ?? portsOf(services[service])[0] ?? usualPort ?? "";
-    const isShared = all.filter((other) => serviceOf(other) === service).length > 1;
-    return { id: isShared ? node : service, service, port, address: "" };
-  });
+function serviceOf(endpoint: string): string {
+  return endpoint.replace(/:.*/, "");
 }
 
-/** 300 ms, or half of a short timeout, which a longer delay would turn into refused writes. */
-function safeDelayMs(environment: Record<string, unknown>): number {
-  return Object.entries(environment).reduce((delayMs, [name, value]) => {
-    const [, amount = "0", unit] = /^(\d*\.?\d+)(m?s)?$/.exec(String(value)) ?? [];
-    if (!/^(?!.*(ELECTION|HEARTBEAT|IDLE)).*TIMEOUT/i.test(name) || +amount === 0) return delayMs;
-    const seemsMs = /MS$|MILLI/i.test(name) || (+amount >= 200 && !/_S$|_SEC/i.test(name));
-    const isMs = unit ? unit === "ms" : seemsMs;
-    return Math.min(delayMs, Math.ceil((+amount * (isMs ? 1 : 1_000)) / 2));
-  }, 300);
-}
-
-function delayOf(environment: Record<string, unknown>, options: GradeOptions) {
-  const names = Object.keys(environment).filter((name) => /^(?!.*RETRY).*(DELAY|LAG)/i.test(name));
-  const found = [/MIN/i, /MAX/i].map((end) => names.find((name) => end.test(name)));
-  const [min, max] = options.delayVariables?.split(",") ?? found;
-  if (options.delayVariables && !max) throw new UsageError("--delay-variables needs MIN,MAX.");
-  if (!min || !max) return undefined;
-  const value = String(environment[max]);
-  const suffix = /\d[mu]?s$/.test(value) ? "ms" : "";
-  // A small bare number means seconds to some programs, and milliseconds to others.
-  const isMs = suffix || /MS$|_MS_|MILLI/i.test(max) || Number(value) >= 10;
-  const isSeconds = /_S$|_SEC/i.test(max) || (!isMs && /^0\.0+[1-9]/.test(value));
-  const unit = isSeconds ? "s" : isMs ? "ms" : "unknown";
-  return { min, max, suffix, unit: options.delayUnit ?? unit, safeMs: safeDelayMs(environment) };
-}
-
-export function planOf(services: Services, options: GradeOptions) {
-  const nodes = nodesOf(services, options);
-  const [leader, ...followers] = nodes;
-  if (!leader || !followers[0] || nodes.some((node) => !services[node.service] || !node.port)) {
-    const advice = "Give the folder, --leader SERVICE:PORT and --followers SERVICE:PORT,…";
-    throw untestable(`Can't find the nodes among ${Object.keys(services).join(", ")}. ${advice}`);
-  }
-  if ((options.quorum ?? 0) > followers.length) throw new UsageError("--quorum is too high.");
-  // Databases and the like are needed. The submission's own tests would disturb the checks.
-  const needed = new Set(nodes.map(({ service }) => service));
-  for (const name of needed) {
-    const { depends_on = {}, network_mode } = services[name] ?? {};
-    const addresses = valuesOf(services[name], /URL|HOST|ADDR|FOLLOWER|REPLICA|PEER/i);
-    const advice = `${name} uses the host's network. Start it yourself, and give --leader URL.`;
-    if (network_mode || addresses.join().includes("host.docker.internal")) throw untestable(advice);
-    const others = [...Object.keys(depends_on), ...hostsIn(addresses, services)];
-    for (const other of others) needed.add(serviceOf(other));
-  }
-  const [own, ofFollower] = nodes.map(({ service }) => services[service]?.environment);
-  const environment = { ...ofFollower, ...own };
-  const isQuorum = (name: string) => /^(?!READ).*QUORUM(_SIZE)?$/i.test(name);
-  const isCount = (name: string) => ACKS.test(name) && /^\d$/.test(String(environment[name]));
-  const names = Object.keys(environment);
-  const quorumVariable = options.quorumVariable ?? names.find(isQuorum) ?? names.find(isCount);
-  const doubt = `Can't tell which variable sets the quorum (found: ${names.join(", ") || "none"})`;
-  const remedy = "Give --quorum-variable NAME, or --quorum K if the quorum is fixed.";
-  if (!quorumVariable && !options.quorum) throw untestable(`${doubt}. ${remedy}`);
-  return { leader, followers, nodes, needed, quorumVariable, delay: delayOf(environment, options) };
+/** The values of the service's variables whose names match. */
+function valuesOf(service: Service | undefined, names: RegExp): string[] {
+  return Object.entries(service?.environment ?? {})
+    .filter(([name]) => names.test(name))
+    .map(([, value]) => String(value));
 }

@@ -1,107 +1,143 @@
-/** Runs a submission's Compose file as a project of its own, and removes that again. */
-import * as fs from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+/** The system under test for a folder: its nodes run in containers, and Docker injects faults. */
 import { UsageError } from "#base/exit-code.ts";
-import { printNote } from "../../cli/io/output.ts";
-import { planOf } from "./compose-plan.ts";
-import { type Config, projectOf } from "./compose-project.ts";
-import { execute } from "./docker.ts";
-import type { Node } from "./exchange.ts";
+import type { FaultCommands } from "../prove/injectors.ts";
+import { type Environment, findSubmission, readConfig } from "./compose-file.ts";
+import { type ComposeNode, type Plan, planOf } from "./compose-plan.ts";
+import { ComposeRunner } from "./compose-runner.ts";
+import { containerLog, execute, findCompose, publishedUrl } from "./docker.ts";
+import type { Findings } from "./findings.ts";
 import { unique } from "./probe.ts";
-import { type Context, quorumsFor, type System, untestable } from "./system.ts";
+import {
+  ASSUMED_DELAY_MS,
+  type Context,
+  type DelayUnit,
+  type GradeOptions,
+  quorumsFor,
+  type System,
+  untestable,
+} from "./system.ts";
 
-const VERBS = { freeze: "pause", thaw: "unpause", kill: "kill", start: "start" };
-const BUILD_MS = 600_000;
+const DOCKER_VERBS = {
+  freeze: "pause",
+  thaw: "unpause",
+  kill: "kill",
+  start: "start",
+};
 
-async function readProject(given: string, options: Context["options"], signal: AbortSignal) {
-  const fault = options.freeze ?? options.thaw ?? options.kill ?? options.start ?? options.restart;
-  if (fault) throw new UsageError("Commands such as --freeze need --leader URL, and no folder.");
-  if (!fs.existsSync(given)) throw untestable(`${given} does not exist.`);
-  const path = fs.realpathSync(given);
-  const folder = fs.statSync(path).isDirectory() ? path : dirname(path);
-  // Compose itself would go on to search the parent folders.
-  const isCompose = (name: string) => /^(docker-)?compose\.ya?ml$/.test(name);
-  const missing = `${folder} has no Compose file. Name the file, or give --leader URL.`;
-  if (folder === path && !fs.readdirSync(folder).some(isCompose)) throw untestable(missing);
-  await execute("Connecting to Docker", ["docker", "ps", "--quiet"]);
-  const plugin = await execute("", ["docker", "compose", "version"]).catch(() => "");
-  const project = `kvnode-grade-${unique()}`;
-  const compose = [...(plugin ? ["docker", "compose"] : ["docker-compose"]), "-p", project];
-  const command = [...compose, ...(folder === path ? [] : ["-f", path]), "config"];
-  const text = await execute("Reading the Compose file", command, { cwd: folder, signal });
-  return { compose, project, folder, config: Bun.YAML.parse(text) as Config };
-}
-
-/** Builds the images. `up` replaces all nodes and their data, which may hold the old quorum. */
-async function buildProject(given: string, { options, signal, undo }: Context) {
-  const { compose, project, folder, config } = await readProject(given, options, signal);
-  const plan = planOf(config.services ?? {}, options);
-  const scratch = fs.mkdtempSync(join(tmpdir(), "kvnode-grade-"));
-  const path = join(scratch, "compose.json");
-  const run = (what: string, words: string, limits = {}) =>
-    execute(what, [...compose, "-f", path, ...words.split(" ")], limits);
-  const save = (variables: object) => {
-    const place = { project, folder, copies: join(scratch, unique()) };
-    const { file, images } = projectOf(config, plan, place, variables);
-    fs.writeFileSync(path, JSON.stringify(file));
-    return images;
-  };
-  const atEnd = (step: () => Promise<unknown>) =>
-    undo.defer(async () => void (await step().catch((error) => printNote(error.message))));
-  const down = () => run(`Removing ${project}`, "down --volumes --timeout 0");
-  atEnd(() => fs.promises.rm(scratch, { recursive: true }));
-  // After a failed build, there is no image to remove.
-  for (const image of save({})) atEnd(() => execute("", ["docker", "rmi", image]).catch(() => {}));
-  // After Ctrl-C or the time limit has stopped Compose, the engine may still start containers.
-  const containers = [...plan.needed].map((name) => `${project}-${name}`);
-  const remove = () => execute("", ["docker", "rm", "-fv", ...containers]).then(down, down);
-  atEnd(() => remove().then(remove, remove));
-  printNote(`Building ${folder}.`);
-  await run("The build", "build --force-rm", { signal, timeout: BUILD_MS });
-  const up = async (variables: object, signal: AbortSignal) => {
-    if (plan.leader.address) await down();
-    save(variables);
-    await run("Starting the containers", "up --detach --no-build", { signal });
-  };
-  return { ...plan, project, up };
-}
-
+/** Builds the images. `given` is a Compose file or its folder. */
 export async function composeSystem(given: string, context: Context): Promise<System> {
-  const { options, findings } = context;
-  const built = await buildProject(given, context);
-  const { leader, followers, nodes, quorumVariable, delay } = built;
-  const delayMs = options.delay ?? delay?.safeMs ?? 1_000;
-  const [first, ...others] = nodes.map(({ service, port }) => `${service}:${port}`);
-  findings.assume(`${first} leads (--leader), and ${others.join(", ")} follow (--followers).`);
-  if (quorumVariable) findings.assume(`${quorumVariable} sets the quorum (--quorum-variable).`);
-  if (!delay) findings.assume(`The delay is 0–${delayMs} ms (--delay, --delay-variables).`);
-  const delaysIn = (unit = "") => {
-    if (delay === undefined) return {};
-    const { min, max, suffix } = delay;
-    if (unit === "unknown") return { [min]: "1", [max]: "2" };
-    findings.assume(`${min} and ${max} are in ${unit} (--delay-variables, --delay-unit).`);
-    findings.assume(`They delay each send by 0 to ${delayMs} ms (--delay).`);
-    return { [min]: `0${suffix}`, [max]: unit === "s" ? `${delayMs / 1_000}` : delayMs + suffix };
-  };
-  const docker = (verb: string, { id }: Node, ...rest: string[]) =>
-    execute(`docker ${verb}`, ["docker", verb, `${built.project}-${id.split(":")[0]}`, ...rest]);
-  const logOf = (node: Node) => docker("logs", node, "--tail=10").catch(() => "");
-  const locate = async (node: Node) => {
-    const port = nodes.find((each) => each === node)?.port ?? "";
-    const address = /127\.0\.0\.1:\d+/.exec(await docker("port", node, port).catch(() => ""));
-    if (address === null) throw untestable(`${node.id} has exited.\n${await logOf(node)}`);
-    node.address = `http://${address[0]}`;
-  };
-  return {
-    ...{ leader, followers, delayMs, logOf, delayUnit: delay?.unit ?? "" },
-    quorums: options.quorum ? [options.quorum] : quorumsFor(followers.length),
-    faults: nodes.every(({ id, service }) => id === service) ? ["freeze", "kill"] : [],
-    async start(this: System, quorum, signal) {
-      const setting = quorumVariable ? { [quorumVariable]: String(quorum) } : {};
-      await built.up({ ...setting, ...delaysIn(this.delayUnit) }, signal);
-      await Promise.all(nodes.map(locate));
-    },
-    act: (at, how) => docker(VERBS[how], at).then<unknown>(() => how === "start" && locate(at)),
-  };
+  const { options, findings, signal, undo } = context;
+  refuseFaultCommands(options);
+  const submission = findSubmission(given);
+  const project = `kvnode-grade-${unique()}`;
+  const program = await findCompose();
+  const compose = [...program, "-p", project];
+  const config = await readConfig(compose, submission, signal);
+  const plan = planOf(config.services ?? {}, options);
+
+  const { folder } = submission;
+  const runner = new ComposeRunner({ compose, project, folder, config, plan }, undo);
+  await runner.build(signal);
+  const system = new ComposeSystem(runner, plan, context);
+  stateAssumptions(plan, system.delayMs, findings);
+  return system;
+}
+
+function refuseFaultCommands({ freeze, thaw, kill, start, restart }: GradeOptions): void {
+  if (freeze ?? thaw ?? kill ?? start ?? restart) {
+    throw new UsageError(
+      "Commands such as --freeze are for a running system: give --leader URL, and no folder. " +
+        "To grade a folder, leave them out.",
+    );
+  }
+}
+
+function stateAssumptions(plan: Plan, delayMs: number, findings: Findings): void {
+  const leader = endpointOf(plan.leader);
+  const followers = plan.followers.map(endpointOf).join(", ");
+  findings.assume(`${leader} leads (--leader), and ${followers} follow (--followers).`);
+  if (plan.quorumVariable) {
+    findings.assume(`${plan.quorumVariable} sets the quorum (--quorum-variable).`);
+  }
+  if (plan.delay === undefined) {
+    findings.assume(`The delay is 0–${delayMs} ms (--delay, --delay-variables).`);
+  }
+}
+
+function endpointOf({ service, port }: ComposeNode): string {
+  return `${service}:${port}`;
+}
+
+class ComposeSystem implements System {
+  readonly leader: ComposeNode;
+  readonly followers: readonly ComposeNode[];
+  readonly quorums: readonly number[];
+  readonly faults: readonly string[];
+  readonly delayMs: number;
+  delayUnit: DelayUnit | "unknown" | undefined;
+  readonly #runner: ComposeRunner;
+  readonly #plan: Plan;
+  readonly #findings: Findings;
+
+  constructor(runner: ComposeRunner, plan: Plan, { options, findings }: Context) {
+    this.#runner = runner;
+    this.#plan = plan;
+    this.#findings = findings;
+    this.leader = plan.leader;
+    this.followers = plan.followers;
+    this.quorums = options.quorum ? [options.quorum] : quorumsFor(plan.followers.length);
+    // Docker can stop only a whole container.
+    const haveOwnContainers = plan.nodes.every(({ id, service }) => id === service);
+    this.faults = haveOwnContainers ? ["freeze", "kill"] : [];
+    this.delayMs = options.delay ?? plan.delay?.safeMs ?? ASSUMED_DELAY_MS;
+    this.delayUnit = plan.delay?.unit;
+  }
+
+  async start(quorum: number, signal: AbortSignal): Promise<void> {
+    this.#stateDelay();
+    const variables = { ...this.#quorumSetting(quorum), ...this.#delaySettings() };
+    await this.#runner.up(variables, signal);
+    await Promise.all(this.#plan.nodes.map((node) => this.#locate(node)));
+  }
+
+  async act(node: ComposeNode, action: keyof FaultCommands): Promise<void> {
+    const verb = DOCKER_VERBS[action];
+    await execute(`docker ${verb}`, ["docker", verb, this.#runner.containerOf(node.service)]);
+    if (action === "start") await this.#locate(node);
+  }
+
+  logOf(node: ComposeNode): Promise<string> {
+    return containerLog(this.#runner.containerOf(node.service));
+  }
+
+  /** Updates the node's address, because Docker picks a new port at every start. */
+  async #locate(node: ComposeNode): Promise<void> {
+    const url = await publishedUrl(this.#runner.containerOf(node.service), node.port);
+    if (url === undefined) {
+      const log = await this.logOf(node);
+      throw untestable(`${node.id} has exited.\n${log}`);
+    }
+    node.address = url;
+  }
+
+  #stateDelay(): void {
+    const { delay } = this.#plan;
+    if (delay === undefined || this.delayUnit === "unknown") return;
+    const names = `${delay.min} and ${delay.max}`;
+    this.#findings.assume(`${names} are in ${this.delayUnit} (--delay-variables, --delay-unit).`);
+    this.#findings.assume(`They delay each send by 0 to ${this.delayMs} ms (--delay).`);
+  }
+
+  #quorumSetting(quorum: number): Environment {
+    const name = this.#plan.quorumVariable;
+    return name ? { [name]: String(quorum) } : {};
+  }
+
+  #delaySettings(): Environment {
+    if (this.#plan.delay === undefined) return {};
+    const { min, max, suffix } = this.#plan.delay;
+    if (this.delayUnit === "unknown") return { [min]: "1", [max]: "2" };
+    const longest = this.delayUnit === "s" ? `${this.delayMs / 1_000}` : `${this.delayMs}${suffix}`;
+    return { [min]: `0${suffix}`, [max]: longest };
+  }
 }

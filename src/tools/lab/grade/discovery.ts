@@ -1,69 +1,123 @@
 /** Waits for the nodes, and finds their routes and the unit of their delay by trying. */
-import { type Entry, holds, type Node, requestOf } from "./exchange.ts";
-import { fresh, type Probe } from "./probe.ts";
+import { type Entry, type Exchange, holds, type Node, requestOf } from "./exchange.ts";
+import type { Probe } from "./probe.ts";
 import { candidatesOf } from "./routes.ts";
 import { untestable } from "./system.ts";
 
+/** Not Found, Method Not Allowed and Not Implemented. */
+const NO_SUCH_ROUTE = [404, 405, 501];
+
+/** How long to keep trying for a write that is replicated within a second. */
+const UNIT_TRIAL_MS = 2_000;
+const SECOND_MS = 1_000;
+
 /** Returns the node's reply to `/openapi.json`. Any reply shows that it is up. */
 export async function awaitNode(probe: Probe, node: Node): Promise<string> {
-  let reply = { status: 0, text: "" };
+  let openApi = "";
   const isUp = await probe.until(probe.options.wait, async () => {
-    reply = await probe.send(node, "GET /openapi.json");
-    return reply.status > 0 || reply.text.startsWith("cut off");
+    const reply = await probe.send(node, "GET /openapi.json");
+    openApi = reply.text;
+    return reply.status > 0 || isCutOff(reply);
   });
-  if (isUp) return reply.text;
+  if (isUp) return openApi;
+
   const advice = "Check its port (--leader, --followers), or give it longer (--wait).";
   const log = (await probe.system.logOf?.(node)) ?? "";
   throw untestable(`${node.id} does not answer at ${node.address}. ${advice}\n${log}`.trim());
 }
 
-async function findRead(probe: Probe, node: Node, entry: Entry, templates: Iterable<string>) {
+/**
+ * Fills in `probe.routes`. A route counts only once a unique value has been read back through it.
+ * `openApis` are the results of `awaitNode`, with the leader's first.
+ */
+export async function findRoutes(probe: Probe, openApis: readonly string[]): Promise<void> {
+  const { routes, findings } = probe;
+  const [leaderApi = "", followerApi = ""] = openApis;
+  await findLeaderRoutes(probe, leaderApi);
+  findings.assume(`The routes are ${routes.write} (--write) and ${routes.read} (--read).`);
+  await findFollowerRoute(probe, followerApi);
+}
+
+async function findLeaderRoutes(probe: Probe, openApi: string): Promise<void> {
+  const { options, routes, system } = probe;
+  const writeTemplates = templatesToTry(probe, "write", openApi);
+  const readTemplates = templatesToTry(probe, "read", openApi);
+  // The first write whose route exists is the best hint at what went wrong.
+  let hint = "";
+  await probe.until(options.wait, async () => {
+    let mayBeStarting = false;
+    for (const template of writeTemplates) {
+      routes.write = template;
+      const write = await probe.write();
+      if (NO_SUCH_ROUTE.includes(write.status)) continue;
+      if (hint === "") hint = `\n${write.shown}`;
+
+      routes.read = await findRead(probe, system.leader, write, readTemplates);
+      if (routes.read) return true;
+      if (write.status === 0 || write.status >= 500) mayBeStarting = true;
+      // Each further template could take as long.
+      if (write.tookMs >= options.timeout) break;
+    }
+    return !mayBeStarting;
+  });
+  if (routes.read) return;
+  const advice = "Give the routes with --write and --read.";
+  throw untestable(`No value could be written and read. ${advice}${hint}`);
+}
+
+/** Leaves the route empty if no follower shows a value. */
+async function findFollowerRoute(probe: Probe, openApi: string): Promise<void> {
+  const { routes, system } = probe;
+  const otherTemplates = templatesToTry(probe, "read", openApi);
+
+  async function tryAtFollowers(entry: Entry, templates: readonly string[]): Promise<boolean> {
+    for (const follower of system.followers) {
+      routes.followerRead = await findRead(probe, follower, entry, templates);
+      if (routes.followerRead) return true;
+    }
+    return false;
+  }
+
+  await probe.until(probe.quietMs, async () => {
+    const write = await probe.write();
+    // Followers usually have the leader's route, but the write needs time to reach them.
+    const isAlike = await probe.until(probe.stuckMs, () => tryAtFollowers(write, [routes.read]));
+    return isAlike || tryAtFollowers(write, otherTemplates);
+  });
+}
+
+function templatesToTry(probe: Probe, kind: "write" | "read", openApi: string): string[] {
+  const given = probe.options[kind];
+  return given ? [given] : candidatesOf(kind, openApi);
+}
+
+/** Returns the first template that reads the entry's value, or "". */
+async function findRead(
+  probe: Probe,
+  node: Node,
+  entry: Entry,
+  templates: readonly string[],
+): Promise<string> {
   for (const template of templates) {
     const reply = await probe.send(node, requestOf(template, entry));
     if (holds(reply, entry.value)) return template;
-    if (reply.tookMs >= probe.options.timeout || reply.text.startsWith("cut off")) break;
+    // A node that hangs or sends an endless reply would do so for every template.
+    if (reply.tookMs >= probe.options.timeout || isCutOff(reply)) break;
   }
   return "";
 }
 
-/** A route counts only once a unique value has been read back through it. */
-export async function findRoutes(probe: Probe, [ofLeader = "", ofFollower = ""]: string[]) {
-  const { options, routes, findings } = probe;
-  const { leader, followers } = probe.system;
-  const writes = options.write ? [options.write] : candidatesOf("write", ofLeader);
-  const readsOf = (api: string) => (options.read ? [options.read] : candidatesOf("read", api));
-  let [entry, closest] = [fresh(), ""];
-  await probe.until(options.wait, async () => {
-    let mayBeStarting = false;
-    for (routes.write of writes) {
-      const write = await probe.write();
-      if ([404, 405, 501].includes(write.status)) continue;
-      [entry, closest] = [write, closest || `\n${write.shown}`];
-      routes.read = await findRead(probe, leader, entry, readsOf(ofLeader));
-      mayBeStarting ||= write.status === 0 || write.status >= 500;
-      if (routes.read || write.tookMs >= options.timeout) break;
-    }
-    return routes.read || !mayBeStarting;
-  });
-  const advice = "Give the routes with --write and --read.";
-  if (!routes.read) throw untestable(`No value could be written and read. ${advice}${closest}`);
-  findings.assume(`The routes are ${routes.write} (--write) and ${routes.read} (--read).`);
-  const isFoundAmong = async (reads: string[]) => {
-    for (const at of followers) routes.followerRead ||= await findRead(probe, at, entry, reads);
-    return routes.followerRead;
-  };
-  await probe.until(probe.quietMs, async () => {
-    entry = await probe.write();
-    const isAlike = await probe.until(probe.stuckMs, () => isFoundAmong([routes.read]));
-    return isAlike || isFoundAmong(readsOf(ofFollower));
-  });
+function isCutOff(reply: Exchange): boolean {
+  return reply.text.startsWith("cut off");
 }
 
 /** With a delay of at least 1, a write that is replicated within a second proves milliseconds. */
 export function delaysInMs(probe: Probe): Promise<boolean> {
-  return probe.until(2_000, async () => {
+  return probe.until(UNIT_TRIAL_MS, async () => {
     const fromMs = performance.now();
-    const reads = await probe.readAll(await probe.write());
-    return reads.some(({ has }) => has) && performance.now() - fromMs < 1_000;
+    const write = await probe.write();
+    const reads = await probe.readAll(write);
+    const tookMs = performance.now() - fromMs;
+    return reads.some(({ has }) => has) && tookMs < SECOND_MS;
   });
 }

@@ -1,4 +1,4 @@
-/** What the checks need of the system under test, and its form for one that already runs. */
+/** What the checks need of the system under test, and its form for one that is already running. */
 import { attempt } from "#base/attempt.ts";
 import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
 import { parseNodes } from "../../cli/options/client-options.ts";
@@ -6,58 +6,130 @@ import { commandInjectorOf, type FaultCommands, fill, run } from "../prove/injec
 import type { Node } from "./exchange.ts";
 import type { Findings } from "./findings.ts";
 
-/** The flags. Durations are in ms. */
-export type GradeOptions = FaultCommands &
-  Partial<Record<"leader" | "followers" | "write" | "read" | "restart" | "report", string>> &
-  Partial<Record<"quorumVariable" | "delayVariables" | "delayUnit", string>> &
-  Partial<{ quorum: number; delay: number; timeLimit: number; json: boolean }> &
-  Readonly<{ timeout: number; wait: number; playground: string }>;
+/** The longest replication delay of a system whose delay is neither stated nor adjustable. */
+export const ASSUMED_DELAY_MS = 1_000;
 
-/** `undo` runs at the end, however the command ends. */
-type Lifetime = { readonly signal: AbortSignal; readonly undo: AsyncDisposableStack };
-export type Context = Lifetime & { readonly options: GradeOptions; readonly findings: Findings };
+/** The quorums that reveal the most come first, in case time runs out. */
+const QUORUM_ORDER = [3, 1, 5, 2, 4];
+
+export type DelayUnit = "ms" | "s";
+
+/** The flags. Durations are in ms. */
+export interface GradeOptions extends FaultCommands {
+  readonly report?: string;
+  readonly json?: boolean;
+  readonly leader?: string;
+  readonly followers?: string;
+  readonly quorum?: number;
+  readonly write?: string;
+  readonly read?: string;
+  readonly delay?: number;
+  readonly timeout: number;
+  readonly wait: number;
+  readonly timeLimit?: number;
+  readonly playground: string;
+  readonly quorumVariable?: string;
+  readonly delayVariables?: string;
+  readonly delayUnit?: DelayUnit;
+  readonly restart?: string;
+}
+
+export interface Context {
+  readonly options: GradeOptions;
+  readonly findings: Findings;
+  /** Aborted by Ctrl-C and the other stop signals. */
+  readonly signal: AbortSignal;
+  /** Runs at the end, however the command ends. */
+  readonly undo: AsyncDisposableStack;
+}
 
 export interface System {
   readonly leader: Node;
   readonly followers: readonly Node[];
+  /** The quorums to test, in this order. */
   readonly quorums: readonly number[];
+  /** The faults that `act` can inject and undo: "freeze", "kill", both or none. */
   readonly faults: readonly string[];
   /** The longest replication delay. */
   readonly delayMs: number;
   /** While it is "unknown", the nodes start with a delay of 1 to 2, which reveals it. */
-  delayUnit?: string;
+  delayUnit?: DelayUnit | "unknown" | undefined;
+  /** Makes the nodes run with this quorum. They may not answer yet when it resolves. */
   start(quorum: number, signal: AbortSignal): Promise<void>;
-  act(node: Node, action: keyof FaultCommands): Promise<unknown>;
+  act(node: Node, action: keyof FaultCommands): Promise<void>;
+  /** The last lines that the node has printed. */
   logOf?(node: Node): Promise<string>;
 }
 
-export const untestable = (reason: string) => new CommandError(reason, EXIT.unreachable);
+/** An error that prevents testing, and says nothing about whether the solution is correct. */
+export function untestable(reason: string): CommandError {
+  return new CommandError(reason, EXIT.unreachable);
+}
 
-/** The quorums that reveal the most come first, in case time runs out. */
-export const quorumsFor = (followers: number, first = 3) =>
-  [...new Set([first, 3, 1, 5, 2, 4])].filter((quorum) => quorum <= followers);
+export function quorumsFor(followers: number, first?: number): number[] {
+  const order = first === undefined ? QUORUM_ORDER : [first, ...QUORUM_ORDER];
+  return [...new Set(order)].filter((quorum) => quorum <= followers);
+}
 
-export function runningSystem({ options, findings, undo }: Context): System {
-  const { quorum, restart, delay: delayMs = 1_000 } = options;
-  const urls = attempt(() => parseNodes(`${options.leader},${options.followers ?? ""}`)) ?? [];
-  const nodes = urls.map((address, at) => ({ id: at ? `follower${at}` : "leader", address }));
-  const [leader, ...followers] = nodes;
-  if (!leader || !quorum || quorum > followers.length || new Set(urls).size < urls.length) {
-    const flags = "--leader URL, --quorum K, and --followers URL,… with at least K different URLs";
-    throw new UsageError(`A running system needs ${flags}. For services, name the folder too.`);
+/** A system that the user has started, and that only the user's commands can disturb. */
+export function runningSystem(context: Context): System {
+  const { options, findings } = context;
+  const { quorum, restart } = options;
+  const [leader, ...followers] = nodesOf(options);
+  if (!leader || !quorum || quorum > followers.length) {
+    throw new UsageError(
+      "A running system needs --leader URL, --quorum K, and --followers URL,… " +
+        "with at least K different URLs. For services, name the folder too.",
+    );
   }
-  if (restart?.includes("{quorum}") === false) throw new UsageError("Put {quorum} in --restart.");
+  if (restart !== undefined && !restart.includes("{quorum}")) {
+    throw new UsageError("Put {quorum} in --restart.");
+  }
   const faults = commandInjectorOf(options)?.faults ?? [];
+  const delayMs = options.delay ?? ASSUMED_DELAY_MS;
   findings.assume(`A write needs ${quorum} of ${followers.length} followers (--quorum).`);
   findings.assume(`Each send is delayed by 0 to ${delayMs} ms (--delay).`);
-  let current = quorum;
-  const start = async (next: number) => {
-    if (restart === undefined || next === current) return;
-    current = next;
-    await run(restart.replaceAll("{quorum}", String(next)));
+  return {
+    leader,
+    followers,
+    quorums: restart === undefined ? [quorum] : quorumsFor(followers.length, quorum),
+    faults,
+    delayMs,
+    start: createRestarter(quorum, context),
+    async act(node, action) {
+      await run(fill(options[action] ?? "", node));
+    },
   };
-  undo.defer(() => start(quorum).catch((error) => void findings.notes.push(error.message)));
-  const quorums = restart === undefined ? [quorum] : quorumsFor(followers.length, quorum);
-  const act: System["act"] = async (node, action) => run(fill(options[action] ?? "", node));
-  return { leader, followers, quorums, faults, delayMs, start, act };
+}
+
+/** The leader, then the followers. Empty if an address is invalid or repeated. */
+function nodesOf({ leader, followers = "" }: GradeOptions): Node[] {
+  const addresses = attempt(() => parseNodes(`${leader},${followers}`)) ?? [];
+  if (new Set(addresses).size < addresses.length) return [];
+  return addresses.map((address, index) => ({
+    id: index === 0 ? "leader" : `follower${index}`,
+    address,
+  }));
+}
+
+/** Changes the quorum with `--restart`, and restores the original one at the end. */
+function createRestarter(originalQuorum: number, context: Context): System["start"] {
+  const { options, findings, undo } = context;
+  let currentQuorum = originalQuorum;
+
+  async function restartWith(quorum: number): Promise<void> {
+    if (options.restart === undefined || quorum === currentQuorum) return;
+    // Set first, because a command that fails may still have changed some nodes.
+    currentQuorum = quorum;
+    await run(options.restart.replaceAll("{quorum}", String(quorum)));
+  }
+
+  undo.defer(async () => {
+    try {
+      await restartWith(originalQuorum);
+    } catch (error) {
+      findings.notes.push((error as Error).message);
+    }
+  });
+  return restartWith;
 }

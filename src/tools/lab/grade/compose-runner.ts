@@ -1,0 +1,100 @@
+/** Builds and starts a submission as a Compose project of its own, and removes that again. */
+import { mkdtempSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { printNote } from "../../cli/io/output.ts";
+import type { Config, Environment } from "./compose-file.ts";
+import type { Plan } from "./compose-plan.ts";
+import { containerNameOf, type Project, projectOf } from "./compose-project.ts";
+import { execute, type RunOptions, tryExecute } from "./docker.ts";
+import { unique } from "./probe.ts";
+
+const BUILD_MS_MAX = 600_000;
+
+interface Setup {
+  /** The command that runs Compose, with the flag that names the project. */
+  readonly compose: readonly string[];
+  readonly project: string;
+  /** The submission's folder. */
+  readonly folder: string;
+  readonly config: Config;
+  readonly plan: Plan;
+}
+
+export class ComposeRunner {
+  readonly #setup: Setup;
+  readonly #undo: AsyncDisposableStack;
+  /** Holds the rewritten Compose file, and the copies of mounted files. */
+  readonly #scratch: string;
+  readonly #file: string;
+  #hasStarted = false;
+
+  /** `undo` will remove all that the runner creates, in reverse order. */
+  constructor(setup: Setup, undo: AsyncDisposableStack) {
+    this.#setup = setup;
+    this.#undo = undo;
+    this.#scratch = mkdtempSync(join(tmpdir(), "kvnode-grade-"));
+    this.#file = join(this.#scratch, "compose.json");
+    this.#atEnd(() => rm(this.#scratch, { recursive: true }));
+  }
+
+  containerOf(service: string): string {
+    return containerNameOf(service, this.#setup.project);
+  }
+
+  async build(signal: AbortSignal): Promise<void> {
+    const { images } = this.#saveProject({});
+    for (const image of images) {
+      // After a failed build, there is no image to remove.
+      this.#atEnd(() => tryExecute(["docker", "rmi", image]));
+    }
+    this.#atEnd(async () => {
+      // After Ctrl-C or the time limit has stopped Compose, the engine may still start containers.
+      // A second pass removes those, and only its failure matters.
+      await this.#forceDown().catch(() => {});
+      await this.#forceDown();
+    });
+    printNote(`Building ${this.#setup.folder}.`);
+    await this.#compose("The build", ["build", "--force-rm"], { signal, timeoutMs: BUILD_MS_MAX });
+  }
+
+  /** Replaces all containers and their data, which may hold the old quorum. */
+  async up(variables: Environment, signal: AbortSignal): Promise<void> {
+    if (this.#hasStarted) await this.#down();
+    this.#hasStarted = true;
+    this.#saveProject(variables);
+    await this.#compose("Starting the containers", ["up", "--detach", "--no-build"], { signal });
+  }
+
+  async #down(): Promise<void> {
+    await this.#compose(`Removing ${this.#setup.project}`, ["down", "--volumes", "--timeout", "0"]);
+  }
+
+  /** Removes the containers in any state, and then the networks and volumes. */
+  async #forceDown(): Promise<void> {
+    const containers = Array.from(this.#setup.plan.needed, (service) => this.containerOf(service));
+    await tryExecute(["docker", "rm", "-fv", ...containers]);
+    await this.#down();
+  }
+
+  /** Each call makes new copies of the mounted files, because the nodes may have changed them. */
+  #saveProject(variables: Environment): Project {
+    const { config, plan, project, folder } = this.#setup;
+    const copies = join(this.#scratch, unique());
+    const rewritten = projectOf(config, plan, { project, folder, copies }, variables);
+    writeFileSync(this.#file, JSON.stringify(rewritten.file));
+    return rewritten;
+  }
+
+  async #compose(what: string, words: readonly string[], options?: RunOptions): Promise<void> {
+    await execute(what, [...this.#setup.compose, "-f", this.#file, ...words], options);
+  }
+
+  /** A failure to clean up is printed, but does not replace the grade. */
+  #atEnd(step: () => Promise<unknown>): void {
+    this.#undo.defer(async () => {
+      await step().catch((error) => printNote(error.message));
+    });
+  }
+}

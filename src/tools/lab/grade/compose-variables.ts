@@ -1,0 +1,120 @@
+/** Guesses which environment variables of a submission set its quorum and its delay. */
+import { UsageError } from "#base/exit-code.ts";
+import type { Environment } from "./compose-file.ts";
+import { type DelayUnit, type GradeOptions, untestable } from "./system.ts";
+
+const QUORUM_NAME = /^(?!READ).*QUORUM(_SIZE)?$/i;
+/** Such as `MIN_ACKS` or `CONFIRMATIONS_REQUIRED`. */
+const ACK_COUNT_NAME = /^(?!READ)(.*_)?(ACK|CONFIRM)[A-Z]*(S|_COUNT|_REQUIRED|_NEEDED)$/i;
+const DELAY_NAME = /^(?!.*RETRY).*(DELAY|LAG)/i;
+const LATENCY_NAME = /^(?!.*RETRY).*LATENCY/i;
+/** A timeout that could end a write. */
+const TIMEOUT_NAME = /^(?!.*(ELECTION|HEARTBEAT|IDLE)).*TIMEOUT/i;
+const SECONDS_NAME = /_S$|_SEC/i;
+
+/** The longest delay that the grader sets by itself. */
+const USUAL_DELAY_MS = 300;
+
+/** From these values on, a number without a unit is taken as milliseconds. */
+const BARE_DELAY_MS_MIN = 10;
+const BARE_TIMEOUT_MS_MIN = 200;
+
+export interface DelayVariables {
+  /** The names of the variables for the shortest and the longest delay. */
+  readonly min: string;
+  readonly max: string;
+  /** What follows the number in a value: "ms" if the submission's own value has a unit. */
+  readonly suffix: string;
+  readonly unit: DelayUnit | "unknown";
+  /** A longest delay that stays within the submission's timeouts. */
+  readonly safeMs: number;
+}
+
+/** Returns undefined only if there is none, and `--quorum` states the fixed quorum. */
+export function findQuorumVariable(
+  environment: Environment,
+  options: GradeOptions,
+): string | undefined {
+  const names = Object.keys(environment);
+  const variable =
+    options.quorumVariable ??
+    names.find((name) => QUORUM_NAME.test(name)) ??
+    names.find((name) => isAckCount(name, environment[name]));
+  if (variable || options.quorum) return variable;
+  throw untestable(
+    `Can't tell which variable sets the quorum (found: ${names.join(", ") || "none"}). ` +
+      "Give --quorum-variable NAME, or --quorum K if the quorum is fixed.",
+  );
+}
+
+function isAckCount(name: string, value: unknown): boolean {
+  return ACK_COUNT_NAME.test(name) && /^\d$/.test(String(value));
+}
+
+export function findDelayVariables(
+  environment: Environment,
+  options: GradeOptions,
+): DelayVariables | undefined {
+  const [min, max] = options.delayVariables?.split(",") ?? guessDelayNames(environment);
+  if (options.delayVariables && !max) throw new UsageError("--delay-variables needs MIN,MAX.");
+  if (!min || !max) return undefined;
+  const value = String(environment[max]);
+  return {
+    min,
+    max,
+    suffix: hasUnit(value) ? "ms" : "",
+    unit: options.delayUnit ?? guessDelayUnit(max, value),
+    safeMs: safeDelayMs(environment),
+  };
+}
+
+/** The names for the shortest and the longest delay, or none. */
+function guessDelayNames(environment: Environment): string[] {
+  const names = Object.keys(environment);
+  // A latency may also be a threshold for measurements, so a delay is preferred.
+  const candidates = [
+    ...names.filter((name) => DELAY_NAME.test(name)),
+    ...names.filter((name) => LATENCY_NAME.test(name)),
+  ];
+  const min = candidates.find((name) => /MIN/i.test(name));
+  const max = candidates.find((name) => /MAX/i.test(name));
+  return min && max ? [min, max] : [];
+}
+
+function hasUnit(value: string): boolean {
+  return /\d[mu]?s$/.test(value);
+}
+
+function guessDelayUnit(name: string, value: string): DelayUnit | "unknown" {
+  if (SECONDS_NAME.test(name)) return "s";
+  if (hasUnit(value) || /MS$|_MS_|MILLI/i.test(name)) return "ms";
+  if (Number(value) >= BARE_DELAY_MS_MIN) return "ms";
+  const isBelowOneTenth = /^0\.0+[1-9]/.test(value);
+  if (isBelowOneTenth) return "s";
+  // A small bare number means seconds to some programs, and milliseconds to others.
+  return "unknown";
+}
+
+/** The usual delay, or half of a short timeout, which a longer delay would turn into refusals. */
+function safeDelayMs(environment: Environment): number {
+  let delayMs = USUAL_DELAY_MS;
+  for (const [name, value] of Object.entries(environment)) {
+    if (!TIMEOUT_NAME.test(name)) continue;
+    const timeoutMs = timeoutMsOf(name, String(value));
+    if (timeoutMs > 0) delayMs = Math.min(delayMs, Math.ceil(timeoutMs / 2));
+  }
+  return delayMs;
+}
+
+/** Returns 0 if the value is not a duration. */
+function timeoutMsOf(name: string, value: string): number {
+  const [, digits = "0", unit] = /^(\d*\.?\d+)(m?s)?$/.exec(value) ?? [];
+  const amount = Number(digits);
+  const isMs = unit ? unit === "ms" : isBareTimeoutInMs(name, amount);
+  return isMs ? amount : amount * 1_000;
+}
+
+function isBareTimeoutInMs(name: string, amount: number): boolean {
+  if (/MS$|MILLI/i.test(name)) return true;
+  return amount >= BARE_TIMEOUT_MS_MIN && !SECONDS_NAME.test(name);
+}
