@@ -7,7 +7,7 @@ import { FIRST_STORIES, STORIES, type Story } from "#playground/course/stories/s
 import { termsOf } from "#playground/course/stories/terms.ts";
 import { layOut } from "#playground/page/diagram-layout.ts";
 import { createStream } from "#playground/simulation/draw.ts";
-import { lessons } from "#tools/lab/grade/checks.json";
+import lessons from "#tools/lab/grade/lessons.json";
 import { pick } from "../simulation/draw.ts";
 import { FULL_SUITE, LONG_SUITE } from "../support/runner/tier.ts";
 

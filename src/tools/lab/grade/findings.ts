@@ -1,10 +1,11 @@
 /** Collects the results of all rounds. A failure outweighs a doubt, and a doubt a pass. */
 import { printNote } from "../../cli/io/output.ts";
-import texts from "./checks.json";
+import CHECKS from "./checks.json";
 import type { Exchange } from "./exchange.ts";
+import LESSONS from "./lessons.json";
 
-type CheckName = keyof typeof texts.checks;
-type LessonName = keyof typeof texts.lessons;
+type CheckName = keyof typeof CHECKS;
+type LessonName = keyof typeof LESSONS;
 type Result = "pass" | "fail" | "undecided";
 
 interface Finding {
@@ -55,7 +56,7 @@ interface Verdict {
   readonly text: string;
 }
 
-const CHECK_NAMES = Object.keys(texts.checks) as CheckName[];
+const CHECK_NAMES = Object.keys(CHECKS) as CheckName[];
 /** These can pass at one quorum and fail at another. */
 const PER_ROUND_CHECKS: readonly CheckName[] = ["delivery", "quorum", "early-answer"];
 
@@ -85,7 +86,7 @@ export class Findings {
 
   pass(name: CheckName): void {
     if (this.#found.has(name)) return;
-    this.#found.set(name, { result: "pass", summary: texts.checks[name].passes });
+    this.#found.set(name, { result: "pass", summary: CHECKS[name].passes });
   }
 
   doubt(name: CheckName, summary: string): void {
@@ -124,7 +125,7 @@ export class Findings {
   }
 
   #toCheck(name: CheckName, playground: string): Check {
-    const { required, needs } = texts.checks[name];
+    const { required, needs } = CHECKS[name];
     const finding: Finding = this.#found.get(name) ?? {
       result: "undecided",
       summary: this.#interruption ?? `Needs ${needs}.`,
@@ -137,7 +138,7 @@ export class Findings {
 }
 
 function lessonOf(name: LessonName, playground: string): Lesson {
-  const lesson = texts.lessons[name];
+  const lesson = LESSONS[name];
   if (!lesson.link.startsWith("#")) return lesson;
   return { ...lesson, link: playground + lesson.link };
 }
