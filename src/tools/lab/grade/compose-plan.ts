@@ -7,7 +7,7 @@ import type { Port, Service, Services } from "./compose-file.ts";
 import {
   type DelayVariables,
   findDelayVariables,
-  findQuorumVariable,
+  findQuorumVariables,
 } from "./compose-variables.ts";
 import type { Node } from "./exchange.ts";
 import { type GradeOptions, untestable } from "./system.ts";
@@ -36,7 +36,7 @@ export interface Plan {
   readonly nodes: readonly ComposeNode[];
   /** The services to run. */
   readonly needed: ReadonlySet<string>;
-  readonly quorumVariable: string | undefined;
+  readonly quorumVariables: readonly string[];
   readonly delay: DelayVariables | undefined;
 }
 
@@ -67,7 +67,7 @@ export function planOf(services: Services, options: GradeOptions): Plan {
     followers,
     nodes,
     needed: neededServices(nodes, services),
-    quorumVariable: findQuorumVariable(environment, options),
+    quorumVariables: findQuorumVariables(environment, options),
     delay: findDelayVariables(environment, options),
   };
 }

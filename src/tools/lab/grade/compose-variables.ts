@@ -6,6 +6,7 @@ import { type DelayUnit, type GradeOptions, untestable } from "./system.ts";
 const QUORUM_NAME = /^(?!READ).*QUORUM(_SIZE)?$/i;
 /** Such as `MIN_ACKS` or `CONFIRMATIONS_REQUIRED`. */
 const ACK_COUNT_NAME = /^(?!READ)(.*_)?(ACK|CONFIRM)[A-Z]*(S|_COUNT|_REQUIRED|_NEEDED)$/i;
+const USUAL_DELAY_NAME = /^((MIN|MAX)_DELAY|DELAY_(MIN|MAX))(_MS|_S|_SEC[A-Z]*)?$/i;
 const DELAY_NAME = /^(?!.*RETRY).*(DELAY|LAG)/i;
 const LATENCY_NAME = /^(?!.*RETRY).*LATENCY/i;
 /** A timeout that could end a write. */
@@ -26,25 +27,31 @@ export interface DelayVariables {
   /** What follows the number in a value: "ms" if the submission's own value has a unit. */
   readonly suffix: string;
   readonly unit: DelayUnit | "unknown";
+  /** The submission's own value for the longest delay. */
+  readonly ownValue: string;
   /** A longest delay that stays within the submission's timeouts. */
   readonly safeMs: number;
 }
 
-/** Returns undefined only if there is none, and `--quorum` states the fixed quorum. */
-export function findQuorumVariable(
-  environment: Environment,
-  options: GradeOptions,
-): string | undefined {
+/** The likeliest first. Empty if `--quorum-variable` names it, or `--quorum` is a fixed one. */
+export function findQuorumVariables(environment: Environment, options: GradeOptions): string[] {
+  if (options.quorumVariable) return [];
   const names = Object.keys(environment);
-  const variable =
-    options.quorumVariable ??
-    names.find((name) => QUORUM_NAME.test(name)) ??
-    names.find((name) => isAckCount(name, environment[name]));
-  if (variable || options.quorum) return variable;
+  const candidates = new Set([
+    ...names.filter((name) => name.toUpperCase() === "WRITE_QUORUM"),
+    ...names.filter(isUsualQuorumName),
+    ...names.filter((name) => QUORUM_NAME.test(name)),
+    ...names.filter((name) => isAckCount(name, environment[name])),
+  ]);
+  if (candidates.size > 0 || options.quorum) return [...candidates];
   throw untestable(
     `Can't tell which variable sets the quorum (found: ${names.join(", ") || "none"}). ` +
       "Give --quorum-variable NAME, or --quorum K if the quorum is fixed.",
   );
+}
+
+export function isUsualQuorumName(name: string): boolean {
+  return /^(WRITE_)?QUORUM$/i.test(name);
 }
 
 function isAckCount(name: string, value: unknown): boolean {
@@ -64,8 +71,15 @@ export function findDelayVariables(
     max,
     suffix: hasUnit(value) ? "ms" : "",
     unit: options.delayUnit ?? guessDelayUnit(max, value),
+    ownValue: value,
     safeMs: safeDelayMs(environment),
   };
+}
+
+/** The submission's own longest delay, or NaN. `unit` is that of a bare number. */
+export function ownDelayMs({ ownValue }: DelayVariables, unit: DelayUnit): number {
+  const isSeconds = hasUnit(ownValue) ? /\ds$/.test(ownValue) : unit === "s";
+  return Math.ceil(Number.parseFloat(ownValue) * (isSeconds ? 1_000 : 1));
 }
 
 /** The names for the shortest and the longest delay, or none. */
@@ -73,6 +87,7 @@ function guessDelayNames(environment: Environment): string[] {
   const names = Object.keys(environment);
   // A latency may also be a threshold for measurements, so a delay is preferred.
   const candidates = [
+    ...names.filter((name) => USUAL_DELAY_NAME.test(name)),
     ...names.filter((name) => DELAY_NAME.test(name)),
     ...names.filter((name) => LATENCY_NAME.test(name)),
   ];

@@ -4,6 +4,7 @@ import type { FaultCommands } from "../prove/injectors.ts";
 import { type Environment, findSubmission, readConfig } from "./compose-file.ts";
 import { type ComposeNode, type Plan, planOf } from "./compose-plan.ts";
 import { ComposeRunner } from "./compose-runner.ts";
+import { ownDelayMs } from "./compose-variables.ts";
 import { containerLog, execute, findCompose, publishedUrl } from "./docker.ts";
 import type { Findings } from "./findings.ts";
 import { unique } from "./probe.ts";
@@ -56,9 +57,6 @@ function stateAssumptions(plan: Plan, delayMs: number, findings: Findings): void
   const leader = endpointOf(plan.leader);
   const followers = plan.followers.map(endpointOf).join(", ");
   findings.assume(`${leader} leads (--leader), and ${followers} follow (--followers).`);
-  if (plan.quorumVariable) {
-    findings.assume(`${plan.quorumVariable} sets the quorum (--quorum-variable).`);
-  }
   if (plan.delay === undefined) {
     findings.assume(`The delay is 0–${delayMs} ms (--delay, --delay-variables).`);
   }
@@ -73,11 +71,14 @@ class ComposeSystem implements System {
   readonly followers: readonly ComposeNode[];
   readonly quorums: readonly number[];
   readonly faults: readonly string[];
-  readonly delayMs: number;
+  readonly quorumVariables: readonly string[];
+  quorumVariable: string | undefined;
+  delayMs: number;
   delayUnit: DelayUnit | "unknown" | undefined;
   readonly #runner: ComposeRunner;
   readonly #plan: Plan;
   readonly #findings: Findings;
+  readonly #isDelayGiven: boolean;
 
   constructor(runner: ComposeRunner, plan: Plan, { options, findings }: Context) {
     this.#runner = runner;
@@ -86,14 +87,27 @@ class ComposeSystem implements System {
     this.leader = plan.leader;
     this.followers = plan.followers;
     this.quorums = options.quorum ? [options.quorum] : quorumsFor(plan.followers.length);
+    this.quorumVariables = plan.quorumVariables;
+    this.quorumVariable = options.quorumVariable ?? plan.quorumVariables[0];
     // Docker can stop only a whole container.
     const haveOwnContainers = plan.nodes.every(({ id, service }) => id === service);
     this.faults = haveOwnContainers ? ["freeze", "kill"] : [];
     this.delayMs = options.delay ?? plan.delay?.safeMs ?? ASSUMED_DELAY_MS;
     this.delayUnit = plan.delay?.unit;
+    this.#isDelayGiven = options.delay !== undefined;
+  }
+
+  restoreOwnDelay(): boolean {
+    const { delay } = this.#plan;
+    if (delay === undefined || this.#isDelayGiven) return false;
+    const ownMs = ownDelayMs(delay, this.delayUnit === "s" ? "s" : "ms");
+    const isShorter = ownMs < this.delayMs;
+    if (isShorter) this.delayMs = ownMs;
+    return isShorter;
   }
 
   async start(quorum: number, signal: AbortSignal): Promise<void> {
+    this.#stateQuorumVariable();
     this.#stateDelay();
     const variables = { ...this.#quorumSetting(quorum), ...this.#delaySettings() };
     await this.#runner.up(variables, signal);
@@ -120,16 +134,21 @@ class ComposeSystem implements System {
     node.address = url;
   }
 
+  #stateQuorumVariable(): void {
+    if (this.quorumVariable === undefined) return;
+    this.#findings.assume(`${this.quorumVariable} sets the quorum (--quorum-variable).`, "quorum");
+  }
+
   #stateDelay(): void {
     const { delay } = this.#plan;
     if (delay === undefined || this.delayUnit === "unknown") return;
     const names = `${delay.min} and ${delay.max}`;
     this.#findings.assume(`${names} are in ${this.delayUnit} (--delay-variables, --delay-unit).`);
-    this.#findings.assume(`They delay each send by 0 to ${this.delayMs} ms (--delay).`);
+    this.#findings.assume(`They delay each send by 0 to ${this.delayMs} ms (--delay).`, "delay");
   }
 
   #quorumSetting(quorum: number): Environment {
-    const name = this.#plan.quorumVariable;
+    const name = this.quorumVariable;
     return name ? { [name]: String(quorum) } : {};
   }
 

@@ -1,4 +1,5 @@
-/** Waits for the nodes, and finds their routes and the unit of their delay by trying. */
+/** Starts the nodes, and finds their routes and the unit of their delay by trying. */
+import { printNote } from "../../cli/io/output.ts";
 import { type Entry, type Exchange, holds, type Node, requestOf } from "./exchange.ts";
 import type { Probe } from "./probe.ts";
 import { candidatesOf } from "./routes.ts";
@@ -10,6 +11,28 @@ const NO_SUCH_ROUTE = [404, 405, 501];
 /** How long to keep trying for a write that is replicated within a second. */
 const UNIT_TRIAL_MS = 2_000;
 const SECOND_MS = 1_000;
+
+export async function startNodes(probe: Probe, quorum: number): Promise<void> {
+  const { system, signal } = probe;
+  probe.quorum = quorum;
+  probe.findings.quorum = quorum;
+  probe.healthyWritesMs = [];
+  signal.throwIfAborted();
+  printNote(`Quorum ${quorum}: waiting for the nodes.`);
+  await system.start(quorum, signal);
+
+  const apiDocuments: string[] = [];
+  for (const node of [system.leader, ...system.followers]) {
+    apiDocuments.push(await awaitNode(probe, node));
+  }
+  if (!probe.routes.read) await findRoutes(probe, apiDocuments);
+
+  if (system.delayUnit === "unknown") {
+    // These nodes run with a trial delay. Once its unit is known, they get the real one.
+    system.delayUnit = (await delaysInMs(probe)) ? "ms" : "s";
+    await startNodes(probe, quorum);
+  }
+}
 
 /** Returns the node's reply to `/openapi.json`. Any reply shows that it is up. */
 export async function awaitNode(probe: Probe, node: Node): Promise<string> {
@@ -30,7 +53,7 @@ export async function awaitNode(probe: Probe, node: Node): Promise<string> {
  * Fills in `probe.routes`. A route counts only once a unique value has been read back through it.
  * `openApis` are the results of `awaitNode`, with the leader's first.
  */
-export async function findRoutes(probe: Probe, openApis: readonly string[]): Promise<void> {
+async function findRoutes(probe: Probe, openApis: readonly string[]): Promise<void> {
   const { routes, findings } = probe;
   const [leaderApi = "", followerApi = ""] = openApis;
   await findLeaderRoutes(probe, leaderApi);
@@ -80,6 +103,7 @@ async function findFollowerRoute(probe: Probe, openApi: string): Promise<void> {
 
   await probe.until(probe.quietMs, async () => {
     const write = await probe.write();
+    await probe.announceCommits();
     // Followers usually have the leader's route, but the write needs time to reach them.
     const isAlike = await probe.until(probe.stuckMs, () => tryAtFollowers(write, [routes.read]));
     return isAlike || tryAtFollowers(write, otherTemplates);
@@ -112,12 +136,16 @@ function isCutOff(reply: Exchange): boolean {
 }
 
 /** With a delay of at least 1, a write that is replicated within a second proves milliseconds. */
-export function delaysInMs(probe: Probe): Promise<boolean> {
+function delaysInMs(probe: Probe): Promise<boolean> {
   return probe.until(UNIT_TRIAL_MS, async () => {
     const fromMs = performance.now();
     const write = await probe.write();
-    const reads = await probe.readAll(write);
-    const tookMs = performance.now() - fromMs;
-    return reads.some(({ has }) => has) && tookMs < SECOND_MS;
+    if (write.tookMs >= SECOND_MS) return false;
+    await probe.announceCommits();
+    const isReplicated = await probe.until(SECOND_MS, async () => {
+      const reads = await probe.readAll(write);
+      return reads.some(({ has }) => has);
+    });
+    return isReplicated && performance.now() - fromMs < SECOND_MS;
   });
 }

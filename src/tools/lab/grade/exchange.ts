@@ -121,14 +121,19 @@ function outcomeOfBody(text: string): Outcome {
   const json = attempt(() => JSON.parse(text));
   // FastAPI turns Flask's `return body, 500` into an array with the status 200.
   const body = Object(Array.isArray(json) ? json[0] : json);
-  const verdict = String(body.success ?? body.ok ?? body.status ?? body.result ?? json);
+  const verdict = textOf(body.success ?? body.ok ?? body.status ?? body.result ?? json);
   if (FAILURE_VERDICT.test(verdict) || body.error) return "refused";
   if (SUCCESS_VERDICT.test(verdict)) return "ok";
 
   const plainText = json === undefined ? text : "";
-  const words = `${verdict} ${body.message} ${body.detail} ${plainText}`;
+  const words = `${verdict} ${textOf(body.message)} ${textOf(body.detail)} ${plainText}`;
   const isDoubtful = DOUBTFUL_WORDS.test(words) || DENYING_FIELD.test(text) || body.warning;
   return isDoubtful ? "unclear" : "ok";
+}
+
+/** An object in a reply may have a field `toString`, which makes the conversion throw. */
+function textOf(field: unknown): string {
+  return attempt(() => String(field)) ?? "";
 }
 
 export function isOk(write: Exchange): boolean {

@@ -2,54 +2,30 @@
 import { count, duration } from "#base/words.ts";
 import { printNote } from "../../cli/io/output.ts";
 import { awaitNode } from "./discovery.ts";
-import { type Entry, isOk, isRefused, type Node, type Read, type Write } from "./exchange.ts";
-import { fresh, type Probe } from "./probe.ts";
+import { isOk, isRefused, type Node, type Write } from "./exchange.ts";
+import { type Fault, fresh, type Probe, TRIES } from "./probe.ts";
 
-/** How often a request must be stuck before a check fails. */
-const TRIES = 3;
 /** Sends to a paused follower can take several writes to fill a pool of threads. */
 const SERIES_WRITES = 10;
 const SERIES_PAUSED_MAX = 2;
-/** How long a write must keep waiting after other requests seem to have overtaken it. */
-const OVERTAKE_MARGIN_MS = 200;
 
-/** What happened to other requests while a write waited for its quorum. */
-type Overtaking =
-  | { readonly kind: "overtook" }
-  | { readonly kind: "held-up"; readonly proof: Read }
-  | { readonly kind: "unclear" };
-
-interface PendingWrite {
-  readonly entry: Entry;
-  hasEnded: boolean;
-}
-
-function withPaused(nodes: readonly Node[]): string {
+function withStopped(fault: Fault, nodes: readonly Node[]): string {
   const names = nodes.map((node) => node.id);
-  return `with ${names.join(", ")} paused`;
+  return `with ${names.join(", ")} ${fault === "freeze" ? "paused" : "dead"}`;
 }
 
 /** Pauses the first followers and then the last, because a leader may favor some. */
 export async function checkQuorum(probe: Probe): Promise<void> {
   const { findings, quorum } = probe;
   const { followers } = probe.system;
+  if (findings.resultOf("quorum") === "fail") return;
   const spareCount = followers.length - quorum;
   const usual = await probe.healthyWrite();
   const orders = quorum === 1 ? [followers] : [followers, followers.toReversed()];
   for (const order of orders) {
-    if (findings.resultOf("quorum") === "fail") return;
-
     const tooMany = order.slice(0, spareCount + 1);
-    const write = await writeWithoutQuorum(probe, tooMany);
-    // A status such as 202 in place of the usual one admits that the quorum was missed.
-    if (isOk(write) && write.status === usual.status) {
-      const what = `a write succeeded ${withPaused(tooMany)}`;
-      findings.fail("quorum", `${what}, so at most ${quorum - 1} confirmed it`, [write]);
-      return;
-    }
-    if (write.status === 0) {
-      findings.assume("A write without a timely reply has failed (--timeout).");
-    }
+    await probe.whilePaused(tooMany, () => expectNoSuccess(probe, "freeze", tooMany, usual));
+    if (findings.resultOf("quorum") === "fail") return;
 
     if (spareCount === 0) {
       findings.pass("quorum");
@@ -60,19 +36,29 @@ export async function checkQuorum(probe: Probe): Promise<void> {
   }
 }
 
-function writeWithoutQuorum(probe: Probe, paused: readonly Node[]): Promise<Write> {
-  return probe.during("freeze", paused, async () => {
-    const write = await probe.write();
-    // A success counts against the leader only if these followers really are paused.
-    if (isOk(write)) await probe.confirmStopped(paused, probe.stuckMs);
-    return write;
-  });
+/** Writes while too many followers are stopped. `usual` is a write that has succeeded. */
+async function expectNoSuccess(
+  probe: Probe,
+  fault: Fault,
+  stopped: readonly Node[],
+  usual: Write,
+): Promise<void> {
+  const { findings, quorum } = probe;
+  const write = await probe.write();
+  if (write.status === 0) findings.assume("A write without a timely reply has failed (--timeout).");
+  // A status such as 202 in place of the usual one admits that the quorum was missed.
+  if (!isOk(write) || write.status !== usual.status) return;
+
+  // A success counts against the leader only if these followers really are stopped.
+  await probe.confirmStopped(stopped, probe.stuckMs);
+  const what = `a write succeeded ${withStopped(fault, stopped)}`;
+  findings.fail("quorum", `${what}, so at most ${quorum - 1} confirmed it`, [write]);
 }
 
 /** Returns whether a write succeeds with exactly a quorum of followers running. */
 async function checkQuorumIsEnough(probe: Probe, paused: readonly Node[]): Promise<boolean> {
   const { findings } = probe;
-  const tryWrite = () => probe.during("freeze", paused, () => probe.write());
+  const tryWrite = () => probe.whilePaused(paused, () => probe.write());
   const first = await tryWrite();
   const last = isRefused(first) ? await tryWrite() : first;
   if (isOk(last)) {
@@ -81,17 +67,50 @@ async function checkQuorumIsEnough(probe: Probe, paused: readonly Node[]): Promi
   }
 
   if (isRefused(last)) {
-    const what = `writes were refused ${withPaused(paused)}`;
-    findings.fail(
-      "quorum",
-      `${what}, although enough followers were running`,
-      [first, last],
-      "enough",
-    );
+    blameRefusals(probe, withStopped("freeze", paused), [first, last]);
   } else {
-    findings.doubt("quorum", `No clear reply ${withPaused(paused)}. Raise --timeout.`);
+    findings.doubt("quorum", `No clear reply ${withStopped("freeze", paused)}. Raise --timeout.`);
   }
   return false;
+}
+
+function blameRefusals(probe: Probe, when: string, proof: readonly Write[]): void {
+  const what = `writes were refused ${when}, although enough followers were running`;
+  probe.findings.fail("quorum", what, proof, "enough");
+}
+
+/** A send to a dead follower fails at once, which is other code than a send that hangs. */
+export async function checkQuorumWithDead(probe: Probe): Promise<void> {
+  const { findings, system, quorum } = probe;
+  if (findings.resultOf("quorum") === "fail") return;
+  const usual = await probe.healthyWrite();
+  if (!isOk(usual)) return;
+
+  printNote(`Quorum ${quorum}: killing followers.`);
+  const tooMany = system.followers.slice(quorum - 1);
+  const lastNeeded = tooMany.slice(0, 1);
+  const spare = tooMany.slice(1);
+  await probe.during("kill", spare, async () => {
+    if (spare.length > 0) await expectNoRefusals(probe, spare);
+    await probe.during("kill", lastNeeded, () => expectNoSuccess(probe, "kill", tooMany, usual));
+  });
+  probe.hasTriedDeadFollowers = true;
+  for (const follower of tooMany) await awaitNode(probe, follower);
+}
+
+/** A leader that gives up at a failed send does so only if that send ends early enough. */
+async function expectNoRefusals(probe: Probe, dead: readonly Node[]): Promise<void> {
+  const refusals: Write[] = [];
+  while (refusals.length < TRIES) {
+    const series = await findStall(probe, () => probe.write(fresh(), probe.stuckMs));
+    const last = series?.at(-1);
+    // A slow write proves nothing here: looking up a dead container's name can take seconds.
+    if (last === undefined || !isRefused(last)) return;
+    refusals.push(last);
+    // The leader may need a moment to notice which followers are left.
+    await Bun.sleep(probe.stuckMs);
+  }
+  blameRefusals(probe, withStopped("kill", dead), refusals);
 }
 
 export async function checkEarlyAnswer(probe: Probe): Promise<void> {
@@ -102,7 +121,7 @@ export async function checkEarlyAnswer(probe: Probe): Promise<void> {
 
   const sendWrite = () => probe.write(fresh(), 2 * probe.stuckMs);
   for (let tries = 1; tries <= TRIES; tries++) {
-    const stalled = await probe.during("freeze", paused, () => findStall(probe, sendWrite));
+    const stalled = await probe.whilePaused(paused, () => findStall(probe, sendWrite));
     if (stalled === undefined) {
       findings.pass("early-answer");
       return;
@@ -135,80 +154,10 @@ function describeStall(probe: Probe, paused: readonly Node[], series: readonly W
   const quickCount = series.length - 1;
   const when = quickCount > 0 ? `after ${count(quickCount, "quick write")}, ` : "";
   return (
-    `${withPaused(paused)}, enough followers were running, ` +
+    `${withStopped("freeze", paused)}, enough followers were running, ` +
     `but ${when}a write was refused or took over ${duration(probe.stuckMs)}. ` +
     `With none paused, writes succeeded within ${duration(probe.paceMs)}`
   );
-}
-
-export async function checkConcurrency(probe: Probe): Promise<void> {
-  const { findings, system } = probe;
-  const witness = chooseWitness(probe);
-  const paused = system.followers.filter((follower) => follower !== witness);
-  const proofs: Read[] = [];
-  for (let tries = 1; tries <= TRIES; tries++) {
-    const overtaking = await probe.during("freeze", paused, () => tryToOvertake(probe, witness));
-    if (overtaking.kind === "overtook") {
-      findings.pass("concurrency");
-      return;
-    }
-    if (overtaking.kind === "held-up") proofs.push(overtaking.proof);
-    // On a slow machine, this raises the limit for the next try.
-    await probe.healthyWrite();
-  }
-  if (proofs.length < TRIES) return;
-
-  const what = proofs[0]?.status ? "a second write was not sent" : "a read was not answered";
-  const when = `for ${duration(probe.stuckMs)} while a write to another key waited for its quorum`;
-  findings.fail("concurrency", `${what} ${when}`, proofs);
-}
-
-/** The node that shows how far a write has come. At quorum 1, no follower may keep running. */
-function chooseWitness(probe: Probe): Node {
-  const { leader, followers } = probe.system;
-  if (probe.quorum === 1 || !probe.canReadFollowers) return leader;
-  return followers[0] ?? leader;
-}
-
-/** Starts a write that cannot get its quorum, and then sends a second write and a read. */
-async function tryToOvertake(probe: Probe, witness: Node): Promise<Overtaking> {
-  const { leader } = probe.system;
-  const first = beginWrite(probe);
-  if (witness === leader) await Bun.sleep(probe.paceMs);
-  else await probe.gets(witness, first.entry);
-
-  const second = beginWrite(probe);
-  const read = await probe.read(leader, fresh(), probe.stuckMs);
-  const overtook = read.status > 0 && (await makesProgress(probe, second, witness));
-  // A server that takes turns answers the others just as the first write ends.
-  if (overtook) await Bun.sleep(OVERTAKE_MARGIN_MS);
-  if (first.hasEnded) return { kind: "unclear" };
-  if (overtook) return { kind: "overtook" };
-  if (read.status === 0) return { kind: "held-up", proof: read };
-
-  const copy = await probe.read(witness, second.entry);
-  // A leader may rightly hide a write until it has its quorum.
-  if (witness !== leader && copy.has === false) return { kind: "held-up", proof: copy };
-  return { kind: "unclear" };
-}
-
-function beginWrite(probe: Probe): PendingWrite {
-  const pending = { entry: fresh(), hasEnded: false };
-  function markEnded(): void {
-    pending.hasEnded = true;
-  }
-  // A write throws only if the run is stopped, which the caller's next read reports.
-  probe.write(pending.entry).then(markEnded, markEnded);
-  return pending;
-}
-
-/** Whether the write ends, or reaches the witness, before it counts as stuck. */
-function makesProgress(probe: Probe, write: PendingWrite, witness: Node): Promise<boolean> {
-  return probe.until(probe.stuckMs, async () => {
-    if (write.hasEnded) return true;
-    const read = await probe.read(witness, write.entry);
-    return read.has;
-  });
 }
 
 /** Only a restart decides: a paused follower gets what it missed from its socket buffers. */
@@ -236,11 +185,12 @@ export async function checkCatchUp(probe: Probe): Promise<void> {
   }
 }
 
-/** A send that is still delayed would otherwise reach the follower after its restart. */
+/**
+ * A send that is still delayed, queued or connecting would reach the follower after its restart,
+ * and look like a retry.
+ */
 async function writeAndOutwaitSends(probe: Probe): Promise<Write> {
-  try {
-    return await probe.write();
-  } finally {
-    await Bun.sleep(probe.stuckMs);
-  }
+  const write = await probe.write();
+  if (isOk(write)) await probe.sleep(Math.max(probe.stuckMs, probe.options.timeout));
+  return write;
 }

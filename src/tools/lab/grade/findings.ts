@@ -60,23 +60,42 @@ const CHECK_NAMES = Object.keys(CHECKS) as CheckName[];
 /** These can pass at one quorum and fail at another. */
 const PER_ROUND_CHECKS: readonly CheckName[] = ["delivery", "quorum", "early-answer"];
 
+const NEEDS_FREEZE = "followers that can be paused (a container each, or --freeze and --thaw)";
+const NEEDS_KILL = "a follower that can be restarted (a container each, or --kill and --start)";
+
 export class Findings {
   readonly notes: string[] = [];
   readonly latency: Latency[] = [];
   /** The quorum of the current round. */
   quorum = 0;
+  /** The faults that the system allows. */
+  faults: readonly string[] = [];
   readonly #found = new Map<CheckName, Finding>();
-  readonly #assumptions = new Set<string>();
+  /** By subject. */
+  readonly #assumptions = new Map<string, string>();
   /** The summary of all checks without a result, once an essential round has ended early. */
   #interruption: string | undefined;
 
-  assume(text: string): void {
-    if (!this.#assumptions.has(text)) printNote(`Assumed: ${text}`);
-    this.#assumptions.add(text);
+  /** Replaces an earlier assumption about the same subject. */
+  assume(text: string, subject = text): void {
+    if (this.#assumptions.get(subject) !== text) printNote(`Assumed: ${text}`);
+    this.#assumptions.set(subject, text);
+  }
+
+  /** Forgets all results, because they rest on a wrong assumption. */
+  startOver(): void {
+    this.#found.clear();
+    this.#interruption = undefined;
+    this.notes.length = 0;
+    this.latency.length = 0;
   }
 
   resultOf(name: CheckName): Result | undefined {
     return this.#found.get(name)?.result;
+  }
+
+  summaryOf(name: CheckName): string {
+    return this.#found.get(name)?.summary ?? this.#interruption ?? this.#needsOf(name);
   }
 
   /** Whether some check has failed with this lesson. */
@@ -118,22 +137,25 @@ export class Findings {
   toGrade(playground: string): Grade {
     return {
       checks: CHECK_NAMES.map((name) => this.#toCheck(name, playground)),
-      assumptions: [...this.#assumptions],
+      assumptions: [...this.#assumptions.values()],
       notes: this.notes,
       latency: this.latency.toSorted((one, other) => one.quorum - other.quorum),
     };
   }
 
   #toCheck(name: CheckName, playground: string): Check {
-    const { required, needs } = CHECKS[name];
-    const finding: Finding = this.#found.get(name) ?? {
-      result: "undecided",
-      summary: this.#interruption ?? `Needs ${needs}.`,
-    };
-    const { result, summary, evidence = [], lesson } = finding;
-    const check = { name, result, required, summary, evidence };
+    const { result = "undecided", evidence = [], lesson } = this.#found.get(name) ?? {};
+    const { required } = CHECKS[name];
+    const check = { name, result, required, summary: this.summaryOf(name), evidence };
     if (lesson === undefined) return check;
     return { ...check, ...lessonOf(lesson, playground) };
+  }
+
+  /** What would decide the check. */
+  #needsOf(name: CheckName): string {
+    const { needs, fault }: { needs: string; fault?: string } = CHECKS[name];
+    if (fault === undefined || this.faults.includes(fault)) return `Needs ${needs}.`;
+    return `Needs ${needs}, and ${fault === "kill" ? NEEDS_KILL : NEEDS_FREEZE}.`;
   }
 }
 

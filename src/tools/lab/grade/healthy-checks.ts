@@ -1,16 +1,7 @@
-/** The checks that need no faults. */
+/** The checks that compare the replicas of a healthy system. */
 import { maxOf } from "#base/arrays.ts";
-import { count, duration } from "#base/words.ts";
-import {
-  type Entry,
-  holds,
-  isOk,
-  type Node,
-  outcomeOf,
-  type Read,
-  requestOf,
-  type Write,
-} from "./exchange.ts";
+import { duration } from "#base/words.ts";
+import { type Entry, holds, isOk, type Node, type Read, type Write } from "./exchange.ts";
 import { type Flaw, fresh, type Probe } from "./probe.ts";
 import { untestable } from "./system.ts";
 
@@ -21,9 +12,6 @@ const BURST_KEYS = 5;
 const BURST_KEYS_IF_SENDS_DROP = 10;
 /** The leader's read, and those of two followers. */
 const DIVERGENT_READS_SHOWN = 3;
-
-const AWKWARD_KEY_ENDINGS = ["/b", " b", "é鍵", "?#%&+"];
-const AWKWARD_VALUES = ['é鍵 "b"\\\n', "b".repeat(2_000)];
 
 /** A write that should reach a follower. */
 interface Copy {
@@ -41,56 +29,40 @@ interface Disagreement extends Flaw {
   readonly reads: readonly Read[];
 }
 
-/** Returns whether writes succeed. */
-export async function checkWrites(probe: Probe): Promise<boolean> {
-  const { findings, system } = probe;
-  const write = await writeWithRetries(probe);
-  if (outcomeOf(write) === "unclear") {
-    const advice = "Check the log, or raise --timeout.";
-    throw untestable(`A write got no clear reply. ${advice}\n${write.shown}`);
-  }
-
-  const succeeded = isOk(write);
-  if (succeeded) await probe.gets(system.leader, write, probe.quietMs);
-  const read = await probe.read(system.leader, write);
-  const followerReads = await probe.readAll(write);
-  const unanswered = [read, ...followerReads].find(({ status }) => status === 0);
-  if (unanswered) {
-    throw untestable(`A node stopped answering. Check its log.\n${unanswered.shown}`);
-  }
-
-  if (succeeded && read.has) {
-    findings.pass("writes");
-  } else {
-    const what = succeeded ? "a successful write could not be read" : "every write was refused";
-    findings.fail("writes", `${what}, although all nodes were running`, [write, read]);
-  }
-  return succeeded;
-}
-
-/** The leader may still be connecting to its followers. Returns the last attempt. */
-async function writeWithRetries(probe: Probe): Promise<Write> {
-  let write = await probe.write();
-  // If the check has failed in an earlier round, another long wait would only cost time.
-  const waitMs = probe.findings.blames("writes") ? 0 : probe.options.wait;
-  await probe.until(waitMs, async () => {
-    if (!isOk(write)) write = await probe.write();
-    return isOk(write);
-  });
-  return write;
-}
-
-export async function checkDelivery(probe: Probe, writeCount: number): Promise<void> {
-  const { findings, system } = probe;
+/** Returns whether fewer than a quorum of followers showed some write right after its success. */
+export async function checkDelivery(probe: Probe, writeCount: number): Promise<boolean> {
+  const { system, quorum } = probe;
   const copies: Copy[] = [];
+  let showedTooFew = false;
   for (let sent = 0; sent < writeCount; sent++) {
-    const write = await writeAndCountCopies(probe);
+    const write = await writeToLiveLeader(probe);
+    const reads = await probe.readAll(write);
+    const mayHaveIt = reads.filter((read) => read.has !== false);
+    if (isOk(write) && mayHaveIt.length < quorum) showedTooFew = true;
     for (const follower of system.followers) copies.push({ write, follower });
     // A follower may rightly confirm a write, but hide it until the one before has arrived.
     await Bun.sleep(Math.max(0, system.delayMs - write.tookMs));
   }
-  if (!probe.canReadFollowers || findings.resultOf("delivery") === "fail") return;
+  if (probe.canReadFollowers && probe.findings.resultOf("delivery") !== "fail") {
+    await judgeCopies(probe, copies);
+  }
+  return showedTooFew;
+}
 
+async function writeToLiveLeader(probe: Probe): Promise<Write> {
+  const write = await probe.healthyWrite();
+  if (write.status > 0) return write;
+  const read = await probe.read(probe.system.leader, write);
+  if (read.status > 0) return write;
+  throw untestable(`The leader stopped answering. Check its log.\n${write.shown}`);
+}
+
+async function judgeCopies(probe: Probe, allCopies: readonly Copy[]): Promise<void> {
+  const { findings } = probe;
+  // A write that did not succeed may have been rolled back.
+  const ofSuccesses = allCopies.filter(({ write }) => isOk(write));
+  const copies = ofSuccesses.length > 0 ? ofSuccesses : allCopies;
+  await probe.announceCommits();
   const missing = await probe.settle(copies, (copy) => findMissingCopy(probe, copy));
   const lost = missing.find(({ write, read }) => isOk(write) && read.has === false);
   if (lost) {
@@ -103,27 +75,6 @@ export async function checkDelivery(probe: Probe, writeCount: number): Promise<v
   } else {
     findings.pass("delivery");
   }
-}
-
-/** Too few copies right after a success disprove the quorum. */
-async function writeAndCountCopies(probe: Probe): Promise<Write> {
-  const { findings, system, quorum } = probe;
-  const write = await probe.healthyWrite();
-  if (write.status === 0) {
-    const read = await probe.read(system.leader, write);
-    if (read.status === 0) {
-      throw untestable(`The leader stopped answering. Check its log.\n${write.shown}`);
-    }
-  }
-
-  const reads = await probe.readAll(write);
-  const lacking = reads.filter((read) => read.has === false);
-  const copyCount = system.followers.length - lacking.length;
-  if (isOk(write) && copyCount < quorum) {
-    const what = `a write succeeded while only ${count(copyCount, "follower")} had it`;
-    findings.fail("quorum", what, [write, ...lacking]);
-  }
-  return write;
 }
 
 async function findMissingCopy(probe: Probe, copy: Copy): Promise<MissingCopy | undefined> {
@@ -175,6 +126,7 @@ export async function checkConvergence(probe: Probe): Promise<void> {
     for (const write of await Promise.all(burst)) writes.push(write);
   }
 
+  await probe.announceCommits();
   // Replicas can be equal by chance while older writes are still on their way.
   await Bun.sleep(probe.paceMs);
   const slowestMs = maxOf(writes.map((write) => write.tookMs));
@@ -211,29 +163,4 @@ async function findDivergence(
     reads: reads.filter((_, index) => index === 0 || winners[index] !== leadersWinner),
     state: winners.join(),
   };
-}
-
-/** A solution may refuse an awkward key or value, but must return one that it has accepted. */
-export async function checkKeys(probe: Probe): Promise<void> {
-  const { findings, system } = probe;
-  for (const entry of awkwardEntries()) {
-    const write = await probe.write(entry);
-    if (!isOk(write)) continue;
-    if (await probe.gets(system.leader, write)) continue;
-
-    // Some routers accept a slash only if it is not encoded.
-    const request = requestOf(probe.routes.read, entry).replace("%2F", "/");
-    const read = await probe.send(system.leader, request);
-    if (read.status === 0) return;
-    if (holds(read, entry.value)) continue;
-    findings.fail("keys", "an accepted write could not be read back", [write, read]);
-    return;
-  }
-  findings.pass("keys");
-}
-
-function awkwardEntries(): Entry[] {
-  const withAwkwardKey = AWKWARD_KEY_ENDINGS.map((ending) => fresh(fresh().key + ending));
-  const withAwkwardValue = AWKWARD_VALUES.map((value) => ({ key: fresh().key, value }));
-  return [...withAwkwardKey, ...withAwkwardValue];
 }

@@ -1,7 +1,7 @@
 /** The assignment's experiment: the mean latency of writes, compared with the theory. */
 import { meanOfKth } from "#base/order-statistic.ts";
 import { duration } from "#base/words.ts";
-import { isOk } from "./exchange.ts";
+import { isOk, isRefused } from "./exchange.ts";
 import type { Latency } from "./findings.ts";
 import { fresh, type Probe } from "./probe.ts";
 
@@ -19,18 +19,23 @@ const TOO_FAST =
   "Such fast writes can hide bugs: check that each send is delayed, and use a delay of " +
   "0–300 ms or more.";
 
-/** The clients write at once, each to its own key. A system that queues them gets fewer writes. */
-export async function measureLatency(probe: Probe): Promise<void> {
+/**
+ * The clients write at once, each to its own key. A system that queues them gets fewer writes.
+ * Returns how many were refused.
+ */
+export async function measureLatency(probe: Probe): Promise<number> {
   const { system, findings, quorum } = probe;
   const deadlineMs = performance.now() + SLACK_MS + WRITES_PER_CLIENT * system.delayMs;
   let writes = 0;
   let totalMs = 0;
+  let refusals = 0;
 
   async function runClient(): Promise<void> {
     const { key } = fresh();
     for (let sent = 0; sent < WRITES_PER_CLIENT; sent++) {
       if (performance.now() >= deadlineMs) return;
       const write = await probe.write(fresh(key));
+      if (isRefused(write)) refusals++;
       if (!isOk(write)) continue;
       writes++;
       totalMs += write.tookMs;
@@ -38,7 +43,7 @@ export async function measureLatency(probe: Probe): Promise<void> {
   }
 
   await Promise.all(Array.from({ length: CLIENTS }, runClient));
-  if (writes === 0) return;
+  if (writes === 0) return refusals;
   const delays = { count: system.followers.length, from: 0, to: system.delayMs };
   findings.latency.push({
     quorum,
@@ -46,6 +51,7 @@ export async function measureLatency(probe: Probe): Promise<void> {
     meanMs: totalMs / writes,
     theoryMs: meanOfKth(delays, quorum),
   });
+  return refusals;
 }
 
 /** Explains the first mean that is far from the theory. */

@@ -1,4 +1,6 @@
 /** The client that all checks share: it writes, reads, waits and injects faults. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { maxOf } from "#base/arrays.ts";
 import type { FaultCommands } from "../prove/injectors.ts";
 import {
   type Entry,
@@ -25,7 +27,16 @@ const POLL_MS_MAX = 400;
 /** How long a node must stay silent before the work during its fault begins. */
 const SILENCE_MS = 100;
 
-type Fault = "freeze" | "kill";
+/** How often a failure that rests on time must repeat before it counts. */
+export const TRIES = 3;
+
+export type Fault = "freeze" | "kill";
+
+export interface PendingWrite {
+  readonly entry: Entry;
+  readonly result: Promise<Write>;
+  hasEnded: boolean;
+}
 
 /** The confirmed templates, or empty strings. */
 interface Routes {
@@ -59,8 +70,11 @@ export class Probe {
   readonly routes: Routes = { write: "", read: "", followerRead: "" };
   /** The quorum of the current round. */
   quorum = 0;
-  /** The delay, or the slowest healthy write if that is longer. Waits grow with it. */
-  paceMs = 0;
+  /** How long each healthy write has taken since the nodes started. */
+  healthyWritesMs: number[] = [];
+  /** Whether followers are known to confirm a write before they show it. */
+  hidesWrites = false;
+  hasTriedDeadFollowers = false;
 
   constructor(system: System, { options, findings, signal }: Context) {
     this.system = system;
@@ -69,6 +83,17 @@ export class Probe {
     const delaySeconds = Math.ceil(system.delayMs / 1_000);
     const limitMs = options.timeLimit ?? RUN_MS * delaySeconds;
     this.signal = AbortSignal.any([signal, AbortSignal.timeout(limitMs)]);
+  }
+
+  /** The delay, or the slowest healthy write if that is longer. Waits grow with it. */
+  get paceMs(): number {
+    return maxOf(this.healthyWritesMs, this.system.delayMs);
+  }
+
+  /** The median of the healthy writes. */
+  get usualWriteMs(): number {
+    const sorted = this.healthyWritesMs.toSorted((one, other) => one - other);
+    return sorted[Math.floor(sorted.length / 2)] ?? 0;
   }
 
   /** A request that takes this long is waiting for something other than the delay. */
@@ -102,17 +127,36 @@ export class Probe {
   /** A write while all followers are running, which shows how slow the system is by itself. */
   async healthyWrite(): Promise<Write> {
     const write = await this.write();
-    if (isOk(write)) this.paceMs = Math.max(this.paceMs, write.tookMs);
+    if (isOk(write)) this.healthyWritesMs.push(write.tookMs);
     return write;
   }
 
+  beginWrite(): PendingWrite {
+    const entry = fresh();
+    const pending = { entry, result: this.write(entry), hasEnded: false };
+    function markEnded(): void {
+      pending.hasEnded = true;
+    }
+    // A write throws only if the run is stopped, which the caller's next read reports.
+    pending.result.then(markEnded, markEnded);
+    return pending;
+  }
+
+  /** Some followers learn that a write is committed, and show it, only with the next write. */
+  async announceCommits(): Promise<void> {
+    await this.write();
+  }
+
   async read(node: Node, entry: Entry, timeoutMs?: number): Promise<Read> {
-    const route = node === this.system.leader ? this.routes.read : this.routes.followerRead;
+    const exchange = await this.send(node, this.readRequest(node, entry), timeoutMs);
     // Without a confirmed route, a reply shows only that the node is running.
-    const request = requestOf(route || this.routes.read, entry);
-    const exchange = await this.send(node, request, timeoutMs);
-    const has = route ? holds(exchange, entry.value) : undefined;
-    return { ...exchange, has };
+    const isConfirmed = node === this.system.leader || this.canReadFollowers;
+    return { ...exchange, has: isConfirmed ? holds(exchange, entry.value) : undefined };
+  }
+
+  readRequest(node: Node, entry: Entry): string {
+    const { read, followerRead } = this.routes;
+    return requestOf(node === this.system.leader ? read : followerRead || read, entry);
   }
 
   readAll(entry: Entry, nodes = this.system.followers, timeoutMs?: number): Promise<Read[]> {
@@ -122,9 +166,14 @@ export class Probe {
   /** Whether the node has the value, or gets it in time. */
   gets(node: Node, entry: Entry, withinMs = this.stuckMs): Promise<boolean> {
     return this.until(withinMs, async () => {
-      const read = await this.read(node, entry);
+      const read = await this.read(node, entry, withinMs);
       return read.has;
     });
+  }
+
+  /** Throws as soon as the run is stopped. */
+  sleep(durationMs: number): Promise<void> {
+    return sleep(durationMs, undefined, { signal: this.signal });
   }
 
   /** Polls. The last try begins after the deadline, so a stall of this process decides nothing. */
@@ -184,7 +233,8 @@ export class Probe {
   async #isWell(expectsCopies: boolean): Promise<boolean> {
     const write = await this.write();
     if (!isOk(write) || write.tookMs >= this.stuckMs) return false;
-    return this.until(this.stuckMs, async () => {
+    if (expectsCopies) await this.announceCommits();
+    return this.until(this.quietMs, async () => {
       const reads = await this.readAll(write);
       return reads.every((read) => (expectsCopies ? read.has : read.status > 0));
     });
@@ -199,15 +249,19 @@ export class Probe {
 
   /** Runs the work during a fault, and undoes the fault whatever happens. */
   async during<T>(fault: Fault, nodes: readonly Node[], work: () => Promise<T>): Promise<T> {
-    let result: T;
     try {
       await this.#actOnAll(nodes, fault);
       await this.confirmStopped(nodes, SILENCE_MS);
-      result = await work();
+      return await work();
     } finally {
       await this.#actOnAll(nodes, fault === "kill" ? "start" : "thaw");
     }
-    if (fault === "freeze") await this.recover();
+  }
+
+  /** Returns only once the system has recovered from the pause. */
+  async whilePaused<T>(nodes: readonly Node[], work: () => Promise<T>): Promise<T> {
+    const result = await this.during("freeze", nodes, work);
+    await this.recover();
     return result;
   }
 

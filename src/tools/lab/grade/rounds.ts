@@ -1,18 +1,22 @@
 /** Runs the checks and the assignment's experiment, in one round for each quorum. */
 import { CommandError } from "#base/exit-code.ts";
+import { count } from "#base/words.ts";
 import { printNote } from "../../cli/io/output.ts";
-import { awaitNode, delaysInMs, findRoutes } from "./discovery.ts";
-import { checkCatchUp, checkConcurrency, checkEarlyAnswer, checkQuorum } from "./fault-checks.ts";
+import { checkConcurrency } from "./concurrency-check.ts";
+import { startNodes } from "./discovery.ts";
 import {
-  checkConvergence,
-  checkDelivery,
-  checkKeys,
-  checkLeaderOnly,
-  checkWrites,
-} from "./healthy-checks.ts";
+  checkCatchUp,
+  checkEarlyAnswer,
+  checkQuorum,
+  checkQuorumWithDead,
+} from "./fault-checks.ts";
+import { checkConvergence, checkDelivery, checkLeaderOnly } from "./healthy-checks.ts";
+import { checkKeys } from "./keys-check.ts";
 import { measureLatency, noteOnLatency } from "./latency.ts";
 import type { Probe } from "./probe.ts";
+import { confirmQuorumVariable } from "./quorum-variable.ts";
 import { type System, untestable } from "./system.ts";
+import { checkRefusals, checkWrites } from "./write-checks.ts";
 
 const LOWEST_QUORUM = 1;
 /** A majority of the assignment's five followers. */
@@ -24,31 +28,68 @@ const QUICK_DELIVERY_WRITES = 3;
 
 const OUT_OF_TIME = "The grader reached its time limit. Raise it, as in --time-limit 10m.";
 const ONLY_FULL_QUORUM = "A quorum of all followers hides dropped sends. Test a lower one too.";
+const ONLY_PAUSED =
+  "The quorum was tested only with paused followers. Dead ones (--kill and --start) would show " +
+  "whether a failed send counts as a confirmation.";
+const TOO_FEW_COPIES =
+  "A write succeeded before a quorum of followers showed it. That is a bug, unless they hide " +
+  "uncommitted writes. Followers that can be paused would decide it (a container each, or " +
+  "--freeze and --thaw).";
 
 export async function runRounds(probe: Probe): Promise<void> {
-  const { system, findings, signal } = probe;
-  for (const [index, quorum] of system.quorums.entries()) {
-    probe.quorum = quorum;
-    findings.quorum = quorum;
-    try {
-      await startNodes(probe);
-      await runRound(probe);
-    } catch (error) {
-      if (signal.reason?.name === "TimeoutError") {
-        const untested = system.quorums.slice(index);
-        const isEssential = untested.some((each) => isThorough(system, each));
-        interrupt(probe, untested, OUT_OF_TIME, isEssential);
-        break;
-      }
-      // A stop by the user, or a bug in the grader, says nothing about the solution.
-      if (signal.aborted || !(error instanceof CommandError)) throw error;
-      interrupt(probe, [quorum], error.message, true);
-    }
+  const { system, findings } = probe;
+  findings.faults = system.faults;
+  try {
+    await confirmQuorumVariable(probe);
+  } catch (error) {
+    throw isOutOfTime(probe) ? untestable(OUT_OF_TIME) : error;
   }
+  await runEachQuorum(probe);
   addNotes(probe);
 }
 
-/** Only a thorough round pauses followers. */
+async function runEachQuorum(probe: Probe): Promise<void> {
+  const { system, findings } = probe;
+  for (const quorum of system.quorums) {
+    const hasTimeLeft = await tryRound(probe, quorum);
+    // The grader's own delay may exceed a timeout in the solution's code.
+    if (findings.resultOf("writes") === "fail" && system.restoreOwnDelay?.()) {
+      const refusal = findings.summaryOf("writes");
+      findings.startOver();
+      findings.notes.push(
+        `The checks use the solution's own short delay, because a longer one failed. ${refusal}`,
+      );
+      return runEachQuorum(probe);
+    }
+    if (!hasTimeLeft) return;
+  }
+}
+
+/** Returns false at the time limit. */
+async function tryRound(probe: Probe, quorum: number): Promise<boolean> {
+  const { system, signal } = probe;
+  try {
+    await startNodes(probe, quorum);
+    await runRound(probe);
+  } catch (error) {
+    if (isOutOfTime(probe)) {
+      const untested = system.quorums.slice(system.quorums.indexOf(quorum));
+      const isEssential = untested.some((each) => isThorough(system, each));
+      interrupt(probe, untested, OUT_OF_TIME, isEssential);
+      return false;
+    }
+    // A stop by the user, or a bug in the grader, says nothing about the solution.
+    if (signal.aborted || !(error instanceof CommandError)) throw error;
+    interrupt(probe, [quorum], error.message, true);
+  }
+  return true;
+}
+
+function isOutOfTime({ signal }: Probe): boolean {
+  return signal.reason?.name === "TimeoutError";
+}
+
+/** Any other round stops followers only on a suspicion. */
 function isThorough(system: System, quorum: number): boolean {
   return [system.quorums[0], LOWEST_QUORUM, MIDDLE_QUORUM].includes(quorum);
 }
@@ -59,32 +100,15 @@ function interrupt(probe: Probe, quorums: number[], reason: string, isEssential:
   probe.findings.interrupt(quorums, reason, isEssential);
 }
 
-function addNotes({ system, findings }: Probe): void {
+function addNotes({ system, findings, hasTriedDeadFollowers }: Probe): void {
+  if (findings.resultOf("quorum") === "pass" && !hasTriedDeadFollowers) {
+    findings.notes.push(ONLY_PAUSED);
+  }
   if (system.quorums.every((quorum) => quorum === system.followers.length)) {
     findings.notes.push(ONLY_FULL_QUORUM);
   }
   const latencyNote = noteOnLatency(findings.latency, system.delayMs);
   if (latencyNote !== undefined) findings.notes.push(latencyNote);
-}
-
-async function startNodes(probe: Probe): Promise<void> {
-  const { system, quorum, signal } = probe;
-  signal.throwIfAborted();
-  printNote(`Quorum ${quorum}: waiting for the nodes.`);
-  probe.paceMs = system.delayMs;
-  await system.start(quorum, signal);
-
-  const apiDocuments: string[] = [];
-  for (const node of [system.leader, ...system.followers]) {
-    apiDocuments.push(await awaitNode(probe, node));
-  }
-  if (!probe.routes.read) await findRoutes(probe, apiDocuments);
-
-  if (system.delayUnit === "unknown") {
-    // These nodes run with a trial delay. Once its unit is known, they get the real one.
-    system.delayUnit = (await delaysInMs(probe)) ? "ms" : "s";
-    await startNodes(probe);
-  }
 }
 
 async function runRound(probe: Probe): Promise<void> {
@@ -93,20 +117,50 @@ async function runRound(probe: Probe): Promise<void> {
 
   printNote(`Quorum ${quorum}: writing, and comparing the replicas.`);
   const writesSucceed = await checkWrites(probe);
-  await checkDelivery(probe, thorough ? THOROUGH_DELIVERY_WRITES : QUICK_DELIVERY_WRITES);
+  const writeCount = thorough ? THOROUGH_DELIVERY_WRITES : QUICK_DELIVERY_WRITES;
+  const showedTooFew = await checkDelivery(probe, writeCount);
   if (probe.canReadFollowers) {
     if (!findings.resultOf("leader-only")) await checkLeaderOnly(probe);
     if (needsConvergenceCheck(probe)) await checkConvergence(probe);
   }
   if (!writesSucceed) return;
 
-  await measureLatency(probe);
-  if (thorough && system.faults.includes("freeze")) await runPauseChecks(probe);
+  const refusals = await measureLatency(probe);
+  if (refusals > 0 && !refusesAtRandom(probe)) await followUpRefusals(probe, refusals);
+  if (refusesAtRandom(probe)) return;
 
-  // These come last, because a system may never recover from them.
-  const canTestRestart = probe.canReadFollowers && system.faults.includes("kill");
-  if (canTestRestart && !findings.resultOf("catch-up")) await checkCatchUp(probe);
+  if (system.faults.includes("freeze")) {
+    if (thorough || (showedTooFew && !probe.hidesWrites)) await runPauseChecks(probe);
+    if (showedTooFew) probe.hidesWrites = true;
+  } else if (showedTooFew) {
+    findings.doubt("quorum", TOO_FEW_COPIES);
+  }
+  await runDamagingChecks(probe);
+}
+
+/** If so, a refusal during a fault proves nothing. */
+function refusesAtRandom({ findings }: Probe): boolean {
+  return findings.blames("refusals") || findings.resultOf("writes") === "undecided";
+}
+
+async function followUpRefusals(probe: Probe, refusals: number): Promise<void> {
+  await checkRefusals(probe);
+  if (refusesAtRandom(probe)) return;
+  probe.findings.notes.push(
+    `At quorum ${probe.quorum}, ten concurrent clients had ${count(refusals, "write")} refused. ` +
+      "Look for the cause in the leader's log.",
+  );
+}
+
+/** These come last, because a system may never recover from them. */
+async function runDamagingChecks(probe: Probe): Promise<void> {
+  const { system, findings } = probe;
+  const canKill = system.faults.includes("kill");
+  if (canKill && probe.canReadFollowers && !findings.resultOf("catch-up")) {
+    await checkCatchUp(probe);
+  }
   if (!findings.resultOf("keys")) await checkKeys(probe);
+  if (canKill && !probe.hasTriedDeadFollowers) await checkQuorumWithDead(probe);
 }
 
 function needsConvergenceCheck({ system, findings, quorum }: Probe): boolean {

@@ -8,9 +8,13 @@ const KEY_AND_VALUE_BODY = '{"key":"{key}","value":"{value}"}';
 const VALUE_BODY = '{"value":"{value}"}';
 const NOUNS = ["kv", "keys", "key", "data", "store"];
 
+/** The routes without a name come last, because they match the most. */
 const COMMON_TEMPLATES = {
-  write: ["write", "set", "put", ...NOUNS].flatMap(commonWritesTo),
-  read: ["get", "read", ...NOUNS].flatMap(commonReadsFrom),
+  write: [
+    ...["write", "set", "put", ...NOUNS].flatMap(commonWritesTo),
+    ...["/{key}/{value}", `/{key} ${VALUE_BODY}`].flatMap(withWriteMethods),
+  ],
+  read: [...["get", "read", ...NOUNS].flatMap(commonReadsFrom), "GET /{key}"],
 };
 
 const METHODS = {
@@ -21,7 +25,7 @@ const METHODS = {
 const DOCUMENTED_TEMPLATES_MAX = 20;
 
 const PLAIN_PATH = /^\/[\w/-]*$/;
-const DATA = /^\/$|write|set|put|save|get|read|load|kv|key|data|store|value|item|entr|record/i;
+const DATA = /^\/+$|write|set|put|save|get|read|load|kv|key|data|store|value|item|entr|record/i;
 const MANAGING = /repl|sync|intern|appl|follow|peer|admin|conf|sett|quorum|debug|commit|receiv/i;
 const ERASING = /del|reset|unset|clear|flush|wipe|purge|drop|remove|restore|reload/i;
 
@@ -69,7 +73,11 @@ function commonWritesTo(name: string): string[] {
     `/${name}?key={key}&value={value}`,
     `/${name}/{key}/{value}`,
   ];
-  return requests.flatMap((request) => [`POST ${request}`, `PUT ${request}`]);
+  return requests.flatMap(withWriteMethods);
+}
+
+function withWriteMethods(request: string): string[] {
+  return [`POST ${request}`, `PUT ${request}`];
 }
 
 function commonReadsFrom(name: string): string[] {

@@ -54,6 +54,12 @@ export interface System {
   readonly delayMs: number;
   /** While it is "unknown", the nodes start with a delay of 1 to 2, which reveals it. */
   delayUnit?: DelayUnit | "unknown" | undefined;
+  /** The variables that may set the quorum, the likeliest first. Empty if the user has named it. */
+  readonly quorumVariables?: readonly string[];
+  /** The one that `start` sets. */
+  quorumVariable?: string | undefined;
+  /** Gives up a delay that the grader has chosen for the solution's shorter one, if it has one. */
+  restoreOwnDelay?(): boolean;
   /** Makes the nodes run with this quorum. They may not answer yet when it resolves. */
   start(quorum: number, signal: AbortSignal): Promise<void>;
   act(node: Node, action: keyof FaultCommands): Promise<void>;

@@ -1,0 +1,101 @@
+/** Whether a write that waits for its quorum holds up other requests. */
+import { meanOfKth } from "#base/order-statistic.ts";
+import { duration } from "#base/words.ts";
+import { isOk, type Node, type Read } from "./exchange.ts";
+import { fresh, type PendingWrite, type Probe, TRIES } from "./probe.ts";
+
+/** How long a write must keep waiting after other requests seem to have overtaken it. */
+const OVERTAKE_MARGIN_MS = 200;
+const BURST_WRITES = 10;
+
+/** What happened to other requests while a write waited for its quorum. */
+type Overtaking =
+  | { readonly kind: "overtook" }
+  | { readonly kind: "read-held-up" | "write-held-up"; readonly proof: Read }
+  | { readonly kind: "unclear" };
+
+export async function checkConcurrency(probe: Probe): Promise<void> {
+  const { findings, system } = probe;
+  const witness = chooseWitness(probe);
+  const paused = system.followers.filter((follower) => follower !== witness);
+  const proofs: Read[] = [];
+  for (let tries = 1; tries <= TRIES; tries++) {
+    const overtaking = await probe.whilePaused(paused, () => tryToOvertake(probe, witness));
+    const blocksReads =
+      overtaking.kind === "read-held-up" && (await readsWithoutQuorum(probe, paused));
+    // A leader that sends writes in batches holds one back, but still serves many at once.
+    if (overtaking.kind === "overtook" || (!blocksReads && (await writesOverlap(probe)))) {
+      findings.pass("concurrency");
+      return;
+    }
+    if (blocksReads || overtaking.kind === "write-held-up") proofs.push(overtaking.proof);
+    // On a slow machine, this raises the limit for the next try.
+    await probe.healthyWrite();
+  }
+  if (proofs.length < TRIES) return;
+
+  const when = `for ${duration(probe.stuckMs)} while a write to another key waited for its quorum`;
+  const what = proofs[0]?.status
+    ? `a second write was not sent ${when}, and concurrent writes took turns`
+    : `a read was not answered ${when}`;
+  findings.fail("concurrency", what, proofs);
+}
+
+/** The node that shows how far a write has come. At quorum 1, no follower may keep running. */
+function chooseWitness(probe: Probe): Node {
+  const { leader, followers } = probe.system;
+  if (probe.quorum === 1 || !probe.canReadFollowers) return leader;
+  return followers[0] ?? leader;
+}
+
+/** Starts a write that cannot get its quorum, and then sends a second write and a read. */
+async function tryToOvertake(probe: Probe, witness: Node): Promise<Overtaking> {
+  const { leader } = probe.system;
+  const first = probe.beginWrite();
+  if (witness === leader) await Bun.sleep(probe.paceMs);
+  const showsFirst = witness !== leader && (await probe.gets(witness, first.entry));
+
+  const second = probe.beginWrite();
+  const read = await probe.read(leader, fresh(), probe.stuckMs);
+  const overtook = read.status > 0 && (await makesProgress(probe, second, witness));
+  // A server that takes turns answers the others just as the first write ends.
+  if (overtook) await Bun.sleep(OVERTAKE_MARGIN_MS);
+  if (first.hasEnded) return { kind: "unclear" };
+  if (overtook) return { kind: "overtook" };
+  if (read.status === 0) return { kind: "read-held-up", proof: read };
+
+  // Any node may hide a write until it has its quorum, but then it hides the first one too.
+  if (!showsFirst) return { kind: "unclear" };
+  const copy = await probe.read(witness, second.entry, probe.stuckMs);
+  return copy.has === false ? { kind: "write-held-up", proof: copy } : { kind: "unclear" };
+}
+
+/** Whether the write ends, or reaches the witness, before it counts as stuck. */
+function makesProgress(probe: Probe, write: PendingWrite, witness: Node): Promise<boolean> {
+  return probe.until(probe.stuckMs, async () => {
+    if (write.hasEnded) return true;
+    const read = await probe.read(witness, write.entry, probe.stuckMs);
+    return read.has;
+  });
+}
+
+/** The control for a stuck read: a leader may ask a quorum before it answers any read. */
+async function readsWithoutQuorum(probe: Probe, paused: readonly Node[]): Promise<boolean> {
+  const { leader } = probe.system;
+  const read = await probe.whilePaused(paused, () => probe.read(leader, fresh(), probe.stuckMs));
+  return read.status > 0;
+}
+
+/**
+ * Whether concurrent writes end in half the time that they would need in turn. A busy machine can
+ * hide that they overlap, but can't fake it.
+ */
+async function writesOverlap(probe: Probe): Promise<boolean> {
+  const { system, quorum } = probe;
+  const delays = { count: system.followers.length, from: 0, to: system.delayMs };
+  const oneWriteMs = Math.min(probe.usualWriteMs, meanOfKth(delays, quorum));
+  const fromMs = performance.now();
+  const writes = await Promise.all(Array.from({ length: BURST_WRITES }, () => probe.write()));
+  const tookMs = performance.now() - fromMs;
+  return writes.every(isOk) && tookMs < (BURST_WRITES * oneWriteMs) / 2;
+}
