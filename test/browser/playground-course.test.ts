@@ -1,6 +1,7 @@
 /** The playground's course in Chromium, played by clicks. */
 import { describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
+import { ARRIVAL_ORDER } from "#playground/course/challenges/arrival-order.ts";
 import { CHALLENGES } from "#playground/course/challenges/course.ts";
 import { RIGHT_REPAIRS } from "../playground/right-repairs.ts";
 import { hasBrowser } from "../support/browser/browser.ts";
@@ -52,6 +53,14 @@ describe.if(hasBrowser)("the course", () => {
     }
     await linkOf(page, "Challenges").click();
     expect(await scoreOf(page)).toStartWith("1 of");
+  });
+
+  test("where replicas differ, the late write is highlighted up to its arrival", async () => {
+    const page = await open(urlOf(`challenge=18&moves=${ARRIVAL_ORDER.solution}`));
+    const highlighted = await page.locator(".says.proof").allTextContents();
+    expect(highlighted).toEqual(["write x = 1", "OK, version 1"]);
+    // The third arrow takes the write to C. It shares its label with the one to B.
+    expect(await page.locator(".arrow .proof").count()).toBe(3);
   });
 
   test.each([10, 13])("challenge %d works by keyboard, and is accessible", async (number) => {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "bun:test";
+import { ARRIVAL_ORDER } from "#playground/course/challenges/arrival-order.ts";
 import { CLUSTER } from "#playground/course/cluster.ts";
 import { findNoOrder, type LightName } from "#playground/course/lights.ts";
 import { gameOf, movesUpTo } from "#playground/course/link.ts";
@@ -185,3 +186,26 @@ test.if(FULL_SUITE).each(STORIES.filter(({ settings }) => settings.writeQuorum >
     }
   },
 );
+
+test.each([
+  ["overtaken once", "hold A-C-entries; write 1 A x; play; deliver A-C-entries", "1"],
+  [
+    "that replaces another late one",
+    "hold A-C-entries; write 1 A x; hold A-C-entries-2; write 1 A x; play; " +
+      "deliver A-C-entries-1; deliver A-C-entries-2",
+    "2",
+  ],
+])("replicas that differ point to the late write, %s", (_, script, value) => {
+  const { findings } = new Session(ARRIVAL_ORDER.settings, movesOf(`write 1 A x; ${script}`));
+  expect(findings.converges).toMatchObject({
+    proof: [{ kind: "write", value }],
+    lateMessage: { to: "C", text: `store x = ${value}` },
+  });
+});
+
+test("replicas that differ point to the missed write, if none was late", () => {
+  const { settings, moves } = gameOf("#forgotten-tombstone/bug/4");
+  const { converges } = new Session(settings, moves).findings;
+  expect(converges).toMatchObject({ state: "broken", proof: [{ kind: "delete" }] });
+  expect(converges?.lateMessage).toBeUndefined();
+});

@@ -2,11 +2,13 @@
  * The guarantees that the playground checks. A value that several writes could explain, such as an
  * absent key, gets the most favorable explanation, so a broken light is always a proof.
  */
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { compareVersions, type Version } from "#core/entries/formats/version.ts";
 import { checkLinearizable } from "#tools/lab/linearizability/check.ts";
 import { APPENDED, type Applied, type ClientOperation, type History } from "./history.ts";
 import { describeValue } from "./phrasebook.ts";
 import type { SteeredWorld } from "./steered-world.ts";
+import type { Lane, Message } from "./timeline.ts";
 
 export const LIGHTS = {
   kept: ["Acknowledged writes are kept", "A write that got an OK is never lost."],
@@ -24,9 +26,13 @@ export interface Finding {
   readonly state: "broken" | "open";
   readonly sentence: string;
   readonly proof: readonly ClientOperation[];
+  /** The message that brought the proof's write to a follower after a newer one. */
+  readonly lateMessage?: Message;
   /** Why the history is linearizable nevertheless, although that is the stronger guarantee. */
   readonly excuse?: string;
 }
+
+type Blame = Pick<Finding, "proof" | "lateMessage">;
 
 /** A guarantee without a finding holds. */
 export type Findings = Readonly<Record<LightName, Finding | undefined>>;
@@ -254,15 +260,35 @@ function findDivergence(world: SteeredWorld): Finding | undefined {
       });
       if (stray === undefined) continue;
       const has = (lane: string) => `has ${describeValue(key, valueAt(lane))}`;
-      const last = history
-        .succeeded("write", "delete")
-        .filter((it) => it.key === key)
-        .slice(-1);
-      return broken(
-        `${stray} has caught up and ${has(stray)}, but its leader ${has(leading)}.`,
-        ...last,
-      );
+      const sentence = `${stray} has caught up and ${has(stray)}, but its leader ${has(leading)}.`;
+      return { ...broken(sentence), ...blameDivergence(world, stray, key) };
     }
   }
   return finding;
+}
+
+/** Blames the write that the follower applied too late, or else the one that it has missed. */
+function blameDivergence(world: SteeredWorld, follower: Lane, key: string): Blame {
+  const { history, states } = world;
+  const value = states.get(follower)?.values[key];
+  const arrivals = arrivalsAt(world, follower, key);
+  const last = arrivals.at(-1);
+  const isLate = last && arrivals.some(({ entry }) => compareVersions(entry, last.entry) > 0);
+  if (!isLate || last.entry.value !== value) {
+    const acknowledged = history.succeeded("write", "delete").filter((it) => it.key === key);
+    return { proof: acknowledged.slice(-1) };
+  }
+  const writes = history.operations.filter((it) => it.kind !== "read" && it.key === key);
+  return { proof: writes.filter((it) => it.value === value), lateMessage: last.message };
+}
+
+/** The replicated writes of a key, in the order in which they reached the follower. */
+function arrivalsAt({ timeline }: SteeredWorld, follower: Lane, key: string) {
+  return timeline.events.flatMap((event) => {
+    if (event.kind !== "arrived" || event.message.to !== follower) return [];
+    const { message } = event;
+    const frame = message.frame as PeerMessage;
+    const entries = frame.type === "entries" ? frame.entries : [];
+    return entries.filter((entry) => entry.key === key).map((entry) => ({ entry, message }));
+  });
 }

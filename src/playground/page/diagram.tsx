@@ -27,14 +27,14 @@ const VERDICTS = { lost: "lost", ignores: "ignored", refuses: "refused", takes: 
 interface DiagramProps {
   readonly session: Session;
   readonly offers: Offers;
-  /** The client requests to highlight. */
-  readonly proof: readonly number[];
   /** The diagram scrolls to the proof whenever this changes. */
   readonly seeks: unknown;
+  /** Whether to highlight the message, as part of the proof that a guarantee is broken. */
+  proves(message: Message): boolean;
   inspect(message: Message): void;
 }
 
-export function Diagram({ session, offers, proof, seeks, inspect }: DiagramProps) {
+export function Diagram({ session, offers, seeks, proves, inspect }: DiagramProps) {
   const { world, recentFrom } = session;
   const { timeline, traffic } = world;
   const player = useContext(PlayerContext);
@@ -51,7 +51,6 @@ export function Diagram({ session, offers, proof, seeks, inspect }: DiagramProps
     y > recentY ? { "--turn": (y - recentY) / Math.max(120, nowY - recentY) } : undefined;
   const moments = events.map(({ before }, at) => [(tops[at] ?? 0) + 12, before] as const);
   moments.push([fullHeight, timeline.conditions]);
-  const proves = ({ request = 0 }: Message) => proof.includes(request);
   const isNear = (top: number, bottom = top) =>
     bottom > scrollTop - OVERSCAN && top < scrollTop + height + OVERSCAN;
   const scrollTo = (top: number) => {
@@ -225,10 +224,9 @@ function showControlsOf({ id }: Message): void {
   document.getElementById(id)?.querySelector<HTMLElement>("[data-move]")?.focus();
 }
 
-interface TextProps extends Pick<DiagramProps, "inspect">, Placed {
+interface TextProps extends Pick<DiagramProps, "inspect" | "proves">, Placed {
   readonly label: Label;
   readonly width: number;
-  proves(message: Message): boolean;
 }
 
 function Text({ label: { event, top, times }, xOf, width, proves, inspect, entrance }: TextProps) {

@@ -26,11 +26,13 @@ export function Stage({ session, offers, broken, seeks, inspect }: StageProps) {
   const hasClients = !game.challenge || /read|write/.test(game.challenge.controls.join());
   // The replay of requests needs the map's room.
   const isOpen = !(hasClients && player instanceof ChallengePlayer && player.trial);
-  const proof = broken?.proof.map(({ request }) => request) ?? [];
+  const { proof = [], lateMessage } = broken ?? {};
+  const proves = (message: Message) =>
+    message === lateMessage || proof.some(({ request }) => request === message.request);
   return (
     <section class="card stage" aria-label="The simulation" aria-busy={isReplaying}>
       <ClusterMap world={session.world} hasClients={hasClients} isOpen={isOpen} />
-      <Diagram session={session} offers={offers} proof={proof} seeks={seeks} inspect={inspect} />
+      <Diagram session={session} offers={offers} proves={proves} seeks={seeks} inspect={inspect} />
       <p class="latest" role="status">
         {isReplaying ? "Replaying your moves…" : (session.limit ?? statusOf(session))}
         {broken && <span class="alarm tone-bad">✗ {broken.sentence}</span>}
