@@ -20,9 +20,9 @@ interface Lesson {
   readonly cause: string;
   readonly fix: string;
   /** Where kvnode shows the subject. */
-  readonly link: string;
+  readonly link?: string;
   /** What to do there. */
-  readonly task: string;
+  readonly task?: string;
 }
 
 /** The result of one check. Only a failure has evidence and a lesson. */
@@ -160,8 +160,8 @@ export class Findings {
 }
 
 function lessonOf(name: LessonName, playground: string): Lesson {
-  const lesson = LESSONS[name];
-  if (!lesson.link.startsWith("#")) return lesson;
+  const lesson: Lesson = LESSONS[name];
+  if (!lesson.link?.startsWith("#")) return lesson;
   return { ...lesson, link: playground + lesson.link };
 }
 
