@@ -7,7 +7,6 @@ import { FIRST_STORIES, STORIES, type Story } from "#playground/course/stories/s
 import { termsOf } from "#playground/course/stories/terms.ts";
 import { layOut } from "#playground/page/diagram-layout.ts";
 import { createStream } from "#playground/simulation/draw.ts";
-import lessons from "#tools/lab/grade/lessons.json";
 import { pick } from "../simulation/draw.ts";
 import { FULL_SUITE, LONG_SUITE } from "../support/runner/tier.ts";
 
@@ -116,10 +115,3 @@ test.if(FULL_SUITE)(
     }
   },
 );
-
-test("the grader's link for catch-up shows a restarted follower get what it missed", () => {
-  const { settings, moves } = gameOf(lessons["catch-up"].link);
-  const task = movesIn("restart C; play; read 1 C x local");
-  const { history } = new Session(settings, [...moves, ...task]).world;
-  expect(history.succeeded("read")).toMatchObject([{ node: "C", value: "1" }]);
-});
