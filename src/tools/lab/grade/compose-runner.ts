@@ -3,14 +3,21 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { printNote } from "../../cli/io/output.ts";
+import { printNote, showKey } from "../../cli/io/output.ts";
 import type { Config, Environment } from "./compose-file.ts";
 import type { Plan } from "./compose-plan.ts";
 import { containerNameOf, type Project, projectOf } from "./compose-project.ts";
 import { execute, type RunOptions, tryExecute } from "./docker.ts";
 import { unique } from "./probe.ts";
+import type { GradeOptions } from "./system.ts";
 
 const BUILD_MS_MAX = 600_000;
+const SLOW_BUILD = "Look for a step that never ends, or allow more time, as in --build-limit 30m.";
+
+export interface FolderOptions extends GradeOptions {
+  /** How long the build may take, in ms. */
+  readonly buildLimit?: number;
+}
 
 interface Setup {
   /** The command that runs Compose, with the flag that names the project. */
@@ -43,7 +50,7 @@ export class ComposeRunner {
     return containerNameOf(service, this.#setup.project);
   }
 
-  async build(signal: AbortSignal): Promise<void> {
+  async build(signal: AbortSignal, options?: FolderOptions): Promise<void> {
     const { images } = this.#saveProject({});
     for (const image of images) {
       // After a failed build, there is no image to remove.
@@ -55,8 +62,9 @@ export class ComposeRunner {
       await this.#forceDown().catch(() => {});
       await this.#forceDown();
     });
-    printNote(`Building ${this.#setup.folder}.`);
-    await this.#compose("The build", ["build", "--force-rm"], { signal, timeoutMs: BUILD_MS_MAX });
+    printNote(`Building ${showKey(this.#setup.folder)}.`);
+    const limit = { timeoutMs: options?.buildLimit ?? BUILD_MS_MAX, timeoutAdvice: SLOW_BUILD };
+    await this.#compose("The build", ["build", "--force-rm"], { signal, ...limit });
   }
 
   /** Replaces all containers and their data, which may hold the old quorum. */

@@ -38,13 +38,13 @@ export async function composeSystem(given: string, context: Context): Promise<Sy
 
   const { folder } = submission;
   const runner = new ComposeRunner({ compose, project, folder, config, plan }, undo);
-  await runner.build(signal);
+  await runner.build(signal, options);
   const system = new ComposeSystem(runner, plan, context);
   stateAssumptions(plan, system.delayMs, findings);
   return system;
 }
 
-function refuseFaultCommands({ freeze, thaw, kill, start, restart }: GradeOptions): void {
+export function refuseFaultCommands({ freeze, thaw, kill, start, restart }: GradeOptions): void {
   if (freeze ?? thaw ?? kill ?? start ?? restart) {
     throw new UsageError(
       "Commands such as --freeze are for a running system: give --leader URL, and no folder. " +
