@@ -41,7 +41,8 @@ const TASKS = {
   // These files have no `.test.` in their names, so `bun test` skips them: they need Docker.
   async "test:compose"() {
     const parts = [];
-    for (const name of ["compose", "partitioned", "etcd", "machines", "redis-image", "grade"]) {
+    const deployments = ["compose", "partitioned", "etcd", "machines", "redis-image"];
+    for (const name of [...deployments, "grade", "grade-class"]) {
       parts.push(await runTests({ name: `docker-${name}`, args: [`./test/compose/${name}.ts`] }));
     }
     return printTotals(parts);

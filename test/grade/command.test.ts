@@ -1,6 +1,6 @@
 /** The flags of `kvnode grade`, and runs that cannot start or are disturbed. */
 import { describe, expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts } from "../support/processes/free-port.ts";
 import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
@@ -27,6 +27,8 @@ describe.concurrent("kvnode grade cannot start", () => {
     ["{quorum}", [...NOBODY, "--restart", "true"]],
     ["{value}", [...NOBODY, "--write", "POST /set/{key}"]],
     ["--followers", NOBODY.slice(0, 2)],
+    ["MIN,MAX", ["one", "other", "--delay-variables", "DELAY"]],
+    ["a directory", ["one", "other", "--report", "grade.html"]],
   ])("without %s", async (missing, flags) => {
     const run = await runKvnode(["grade", ...flags]);
     expect(run).toMatchObject({ code: 2, stdout: "", stderr: expect.stringContaining(missing) });
@@ -46,6 +48,20 @@ describe.concurrent("kvnode grade cannot start", () => {
   test("without a Compose file", async () => {
     const run = await runKvnode(["grade"], { cwd: newDirectory() });
     expect(run).toMatchObject({ code: 3, stderr: expect.stringContaining("Compose file") });
+  });
+
+  test("and replaces the old report with the reason, which --json prints too", async () => {
+    const folder = newDirectory();
+    const file = join(newDirectory(), "report.html");
+    writeFileSync(file, "All required checks pass.");
+    const { code, stdout } = await runKvnode(["grade", folder, "--json", "--report", file]);
+    const reason = expect.stringContaining("has no Compose file");
+    expect(code).toBe(3);
+    expect(JSON.parse(stdout)).toMatchObject({ folder, verdict: "untested", reason, checks: [] });
+    expect(Date.parse(JSON.parse(stdout).date)).toBeWithin(Date.now() - 600_000, Date.now() + 1);
+    const report = readFileSync(file, "utf8");
+    expect(report).toMatch(/Nothing was tested.*has no Compose file/);
+    expect(report).toContain(folder);
   });
 
   test("if nothing listens", async () => {

@@ -1,6 +1,8 @@
 /** `kvnode grade`: tests somebody else's solution of the replication assignment, from outside. */
-import { type Command, Option } from "commander";
-import { CommandEnd, EXIT } from "#base/exit-code.ts";
+import { statSync } from "node:fs";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { attempt } from "#base/attempt.ts";
+import { CommandEnd } from "#base/exit-code.ts";
 import { codeOfSignal, stopSignals } from "#base/stop-signals.ts";
 import { parseTimeout } from "#server/config/setting.ts";
 import { onClosedOutput, printJson, printNote } from "../cli/io/output.ts";
@@ -12,13 +14,12 @@ import {
   waitOption,
 } from "../cli/options/client-options.ts";
 import { refuseUnwritable, saveAs } from "../cli/transfer/save-as.ts";
-import { composeSystem } from "./grade/compose.ts";
-import { Findings, type Grade, verdictOf } from "./grade/findings.ts";
-import { Probe } from "./grade/probe.ts";
+import { gradeClass, type LoadPlayground } from "./grade/class/grade-class.ts";
+import type { Flags } from "./grade/class/roster.ts";
+import type { FolderOptions } from "./grade/compose-runner.ts";
 import { printGrade, reportOf } from "./grade/report.ts";
-import { runRounds } from "./grade/rounds.ts";
 import { parseRead, parseWrite } from "./grade/routes.ts";
-import { type Context, type GradeOptions, runningSystem, type System } from "./grade/system.ts";
+import { EXIT_CODES, runGrade } from "./grade/run.ts";
 
 const QUORUM_MAX = 30;
 const DELAY_MS_MAX = 10_000;
@@ -31,6 +32,7 @@ const ADDRESS = /:|^\d+$/;
 
 const EXAMPLES = [
   "kvnode grade ./my-lab --report grade.html",
+  "kvnode grade submissions/* --report reports/",
   `kvnode grade --write 'POST /save {"k":"{key}","v":"{value}"}' --read '/load/{key}'`,
   "kvnode grade --leader 8000 --followers 8001,8002,8003,8004,8005 --quorum 3 \\",
   "    --freeze 'docker pause {node}' --thaw 'docker unpause {node}'",
@@ -41,25 +43,27 @@ Commands run in a shell. {node} is replaced by follower1, follower2 and so on,
 {host} and {port} by that follower's address.
 ${exampleHelp(EXAMPLES)}
 Exit codes: 0 if all required checks pass, 1 if one fails, 4 if one is undecided,
-3 if nothing could be tested, and 2 for invalid usage.`;
+3 if nothing could be tested, and 2 for invalid usage.
+For several folders, it is the first of 1, 3 and 4 that any of them has.`;
 
-export function addGrade(program: Command): void {
+export function addGrade(program: Command, loadPlayground?: LoadPlayground): void {
   const command = program
     .command("grade")
     .summary("test your own leader and followers, and explain their bugs")
     .description("Tests a solution of the replication assignment. Grading a folder runs its code.")
-    .argument("[folder]", "a Compose file, or its folder (default: the current one)");
+    .argument("[folder...]", "Compose files, or folders with one (default: the current folder)");
   addCommonOptions(command);
   addFolderOptions(command);
   addRunningSystemOptions(command);
   // --help is added later, and would otherwise join the last group.
   command.optionsGroup("Options:");
-  command.addHelpText("after", HELP).action(grade);
+  command.addHelpText("after", HELP);
+  command.action((folders: string[]) => grade(folders, command, loadPlayground));
 }
 
 function addCommonOptions(command: Command): void {
   command
-    .option("--report <file>", "write an HTML report to this file")
+    .option("--report <file>", "write an HTML report, or those of a class to a directory")
     .option("--json", "print the result as JSON")
     .option("--leader <node>", "a running leader's URL, or a folder's SERVICE[:PORT]")
     .option("--followers <nodes>", "all followers in the same form, separated by commas")
@@ -89,8 +93,18 @@ function addFolderOptions(command: Command): void {
   command
     .optionsGroup("For a folder:")
     .option("--quorum-variable <name>", "the variable that sets the quorum")
-    .option("--delay-variables <min,max>", "the two variables that set the delay")
-    .addOption(new Option("--delay-unit <unit>", "their unit").choices(["ms", "s"]));
+    .option("--delay-variables <min,max>", "the two variables that set the delay", parsePair)
+    .addOption(new Option("--delay-unit <unit>", "their unit").choices(["ms", "s"]))
+    .option(
+      "--build-limit <duration>",
+      "how long the build may take (default: 10m)",
+      asOption(parseTimeout(TIME_LIMIT_MS_MIN, TIME_LIMIT_MS_MAX)),
+    );
+}
+
+function parsePair(text: string): string {
+  if (!text.split(",")[1]) throw new InvalidArgumentError("Give two names, as in MIN,MAX.");
+  return text;
 }
 
 function addRunningSystemOptions(command: Command): void {
@@ -103,19 +117,49 @@ function addRunningSystemOptions(command: Command): void {
     .option("--restart <command>", "command that restarts all nodes with {quorum}");
 }
 
-async function grade(folder: string | undefined, options: GradeOptions): Promise<void> {
-  if (options.report !== undefined) refuseUnwritable(options.report);
+async function grade(
+  folders: readonly string[],
+  command: Command,
+  loadPlayground: LoadPlayground | undefined,
+): Promise<never> {
+  const options = command.opts<FolderOptions>();
   // Clean up even if the output pipe is closed.
   onClosedOutput("ignore");
   const signal = listenForStop();
-  const findings = await runChecks(folder, options, signal);
-  signal.throwIfAborted();
+  if (folders.length === 0 && ADDRESS.test(options.leader ?? "")) {
+    throw new CommandEnd(await gradeOne(undefined, options, signal));
+  }
+  if (folders.length > 1 || isDirectory(options.report ?? "")) {
+    const request = { folders, options, flags: typedFlagsOf(command) };
+    throw new CommandEnd(await gradeClass(request, signal, loadPlayground));
+  }
+  throw new CommandEnd(await gradeOne(folders[0] ?? ".", options, signal));
+}
 
-  const result = findings.toGrade(options.playground);
-  await publish(result, options);
-  const { tone } = verdictOf(result);
-  if (tone === "broken") throw new CommandEnd(EXIT.no);
-  if (tone === "open") throw new CommandEnd(EXIT.indeterminate);
+/** Returns the exit code. */
+async function gradeOne(
+  folder: string | undefined,
+  options: FolderOptions,
+  signal: AbortSignal,
+): Promise<number> {
+  if (options.report !== undefined) refuseUnwritable(options.report);
+  const { report, error } = await runGrade(folder, options, signal);
+  if (options.json) printJson(report);
+  else if (report.verdict !== "untested") printGrade(report);
+  if (options.report !== undefined) await saveAs(options.report, [Buffer.from(reportOf(report))]);
+  if (report.verdict === "untested") throw error;
+  return EXIT_CODES[report.verdict];
+}
+
+function isDirectory(path: string): boolean {
+  return path.endsWith("/") || attempt(() => statSync(path).isDirectory()) === true;
+}
+
+/** Without defaults, and without the flags that only say where the result goes. */
+function typedFlagsOf(command: Command): Flags {
+  const { report, json, ...flags } = command.opts();
+  const isTyped = (name: string) => command.getOptionValueSource(name) === "cli";
+  return Object.fromEntries(Object.entries(flags).filter(([name]) => isTyped(name)));
 }
 
 /** Ctrl-C aborts the signal instead of ending the process, which must still undo its faults. */
@@ -126,37 +170,4 @@ function listenForStop(): AbortSignal {
     process.on(name, () => stop.abort(new CommandEnd(codeOfSignal(name))));
   }
   return stop.signal;
-}
-
-/** Cleans up before it returns or throws. */
-async function runChecks(
-  folder: string | undefined,
-  options: GradeOptions,
-  signal: AbortSignal,
-): Promise<Findings> {
-  await using undo = new AsyncDisposableStack();
-  const findings = new Findings();
-  const context = { options, findings, signal, undo };
-  const system = await systemOf(folder, context);
-  try {
-    await runRounds(new Probe(system, context));
-  } finally {
-    // After Ctrl-C, any other error is only its consequence.
-    signal.throwIfAborted();
-  }
-  return findings;
-}
-
-async function systemOf(folder: string | undefined, context: Context): Promise<System> {
-  const isRunning = folder === undefined && ADDRESS.test(context.options.leader ?? "");
-  if (isRunning) return runningSystem(context);
-  return composeSystem(folder ?? ".", context);
-}
-
-async function publish(result: Grade, options: GradeOptions): Promise<void> {
-  if (options.json) printJson(result);
-  else printGrade(result);
-  if (options.report !== undefined) {
-    await saveAs(options.report, [Buffer.from(reportOf(result))]);
-  }
 }

@@ -1,10 +1,17 @@
 /** Reads a submission's Compose file through `compose config`, of Compose 1 or 2. */
 import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
-import { dirname } from "node:path";
+import { basename, dirname, isAbsolute, join, relative, sep } from "node:path";
+import { attempt } from "#base/attempt.ts";
+import { list } from "#base/words.ts";
+import { showKey } from "../../cli/io/output.ts";
 import { execute } from "./docker.ts";
 import { untestable } from "./system.ts";
 
 const COMPOSE_FILE_NAME = /^(docker-)?compose\.ya?ml$/;
+const TOOL_FOLDER_NAME = /^(\.git|node_modules|\.?venv)$/;
+/** How many levels of subfolders are searched for a Compose file. */
+const SEARCH_DEPTH = 4;
+const CANDIDATES_SHOWN = 10;
 
 export type Environment = Record<string, unknown>;
 
@@ -43,31 +50,70 @@ export interface Config {
 }
 
 export interface Submission {
+  /** Holds all of its files, also those that the Compose file reaches through `..`. */
   readonly folder: string;
-  /** The Compose file, if the user has named it. Otherwise Compose finds it in the folder. */
+  /** The folder of the Compose file. */
+  readonly composeFolder: string;
+  /** The Compose file, if the user has named it. Otherwise Compose finds it, and its override. */
   readonly file?: string;
 }
 
-/** `given` is a Compose file or its folder. */
+/** `given` is a Compose file, its folder, or a folder above that. */
 export function findSubmission(given: string): Submission {
-  if (!existsSync(given)) throw untestable(`${given} does not exist.`);
+  if (!existsSync(given)) throw untestable(`${showKey(given)} does not exist.`);
   const path = realpathSync(given);
-  if (!statSync(path).isDirectory()) return { folder: dirname(path), file: path };
-  // Compose itself would go on to search the parent folders.
-  if (!readdirSync(path).some((name) => COMPOSE_FILE_NAME.test(name))) {
-    throw untestable(`${path} has no Compose file. Name the file, or give --leader URL.`);
+  if (!statSync(path).isDirectory()) {
+    return { folder: dirname(path), composeFolder: dirname(path), file: path };
   }
-  return { folder: path };
+  // Compose itself would go on to search the parent folders.
+  const candidates = composeFoldersIn(path, SEARCH_DEPTH).sort();
+  const [composeFolder] = candidates;
+  if (composeFolder === undefined) {
+    throw untestable(
+      `${showKey(basename(path))} has no Compose file. Name the file, or give --leader URL.`,
+    );
+  }
+  if (candidates.length > 1) {
+    const names = candidates.map((candidate) => showKey(relative(path, candidate)));
+    throw untestable(
+      `${showKey(basename(path))} has Compose files in ${list(names, CANDIDATES_SHOWN)}. ` +
+        "Name the subfolder to grade.",
+    );
+  }
+  return { folder: path, composeFolder };
+}
+
+/** The search ends at a folder with a Compose file, whose subfolders hold only parts or tests. */
+function composeFoldersIn(folder: string, depth: number): string[] {
+  const entries = attempt(() => readdirSync(folder, { withFileTypes: true })) ?? [];
+  if (entries.some(({ name }) => COMPOSE_FILE_NAME.test(name))) return [folder];
+  if (depth === 0) return [];
+  return entries
+    .filter((entry) => entry.isDirectory() && !entry.name.startsWith("."))
+    .map(({ name }) => join(folder, name))
+    .filter((subfolder) => !isToolFolder(subfolder))
+    .flatMap((subfolder) => composeFoldersIn(subfolder, depth - 1));
+}
+
+/** Whether git, npm or Python has made the folder. A virtual environment may have any name. */
+export function isToolFolder(path: string): boolean {
+  return TOOL_FOLDER_NAME.test(basename(path)) || existsSync(join(path, "pyvenv.cfg"));
+}
+
+/** A folder counts as inside itself. */
+export function isInside(path: string, folder: string): boolean {
+  const way = relative(folder, path);
+  return way.split(sep)[0] !== ".." && !isAbsolute(way);
 }
 
 /** Compose resolves the variables, anchors and relative paths. */
 export async function readConfig(
   compose: readonly string[],
-  { folder, file }: Submission,
+  { composeFolder: cwd, file }: Submission,
   signal: AbortSignal,
 ): Promise<Config> {
   const fileFlags = file === undefined ? [] : ["-f", file];
   const command = [...compose, ...fileFlags, "config"];
-  const text = await execute("Reading the Compose file", command, { cwd: folder, signal });
+  const text = await execute("Reading the Compose file", command, { cwd, signal });
   return Bun.YAML.parse(text) as Config;
 }

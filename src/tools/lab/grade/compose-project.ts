@@ -1,7 +1,14 @@
 /** Rewrites a Compose project to share no name, port or writable file with the original. */
 import { cpSync, existsSync, mkdirSync, realpathSync } from "node:fs";
 import { isAbsolute, join, relative } from "node:path";
-import type { Config, Environment, Service, Services, Volume } from "./compose-file.ts";
+import {
+  type Config,
+  type Environment,
+  isInside,
+  type Service,
+  type Services,
+  type Volume,
+} from "./compose-file.ts";
 import type { Plan } from "./compose-plan.ts";
 
 /** Frequent, because every round waits for it, and with enough retries for a slow start. */
@@ -119,12 +126,11 @@ function mountOf(volume: Volume, place: Place): Volume {
   const isHostPath = isAbsolute(source) && target !== undefined;
   if (!isHostPath) return volume;
 
-  const pathInFolder = relative(place.folder, source);
-  if (pathInFolder.startsWith("..")) {
+  if (!isInside(source, place.folder)) {
     // Docker would create a missing source on the host, so an anonymous volume replaces it.
     return existsSync(source) ? `${source}:${target}:ro` : target;
   }
-  const copy = join(place.copies, String(Bun.hash.crc32(pathInFolder)));
+  const copy = join(place.copies, String(Bun.hash.crc32(relative(place.folder, source))));
   copyOnce(source, copy);
   return `${copy}:${target}`;
 }

@@ -1,10 +1,12 @@
 /** Calls Docker and Compose, with limits on time and output. */
 import { attempt } from "#base/attempt.ts";
+import { duration, size } from "#base/words.ts";
 import { environmentWithProxies } from "../../cli/process.ts";
 import { untestable } from "./system.ts";
 
 const COMMAND_MS_MAX = 90_000;
 const OUTPUT_BYTES_MAX = 16 * 1024 * 1024;
+const SLOW_COMMAND = "Check that Docker responds and the machine is not overloaded, and try again.";
 
 /** How much of a program's output an error message quotes. */
 const TAIL_CHARACTERS_MAX = 2_000;
@@ -16,6 +18,8 @@ export interface RunOptions {
   /** Ctrl-C reaches the program only through this signal, because it may be cleaning up. */
   readonly signal?: AbortSignal;
   readonly timeoutMs?: number;
+  /** What to do if the program is stopped at that limit. */
+  readonly timeoutAdvice?: string;
 }
 
 interface Output {
@@ -23,7 +27,7 @@ interface Output {
   readonly stderr: string;
 }
 
-/** Returns the standard output. If the program fails, the error begins with "`what` failed". */
+/** Returns the standard output. If the program fails, the error begins with `what`. */
 export async function execute(
   what: string,
   command: string[],
@@ -42,7 +46,9 @@ export function tryExecute(command: string[]): Promise<string> {
 export async function findCompose(): Promise<string[]> {
   await execute("Connecting to Docker", ["docker", "ps", "--quiet"]);
   const pluginVersion = await tryExecute(["docker", "compose", "version"]);
-  return pluginVersion ? ["docker", "compose"] : ["docker-compose"];
+  if (pluginVersion) return ["docker", "compose"];
+  if (Bun.which("docker-compose")) return ["docker-compose"];
+  throw untestable("Docker Compose is missing: install it, or give --leader URL.");
 }
 
 /** The last lines that a container has printed, or "" if they are not available. */
@@ -59,8 +65,11 @@ export async function publishedUrl(container: string, port: string): Promise<str
 }
 
 async function outputOf(what: string, command: string[], options: RunOptions): Promise<Output> {
+  const { timeoutMs = COMMAND_MS_MAX, timeoutAdvice = SLOW_COMMAND } = options;
   options.signal?.throwIfAborted();
-  const child = attempt(() => spawn(command, options));
+  const timeout = AbortSignal.timeout(timeoutMs);
+  const signal = AbortSignal.any([timeout, options.signal ?? timeout]);
+  const child = attempt(() => spawn(command, signal, options.cwd));
   if (child === undefined) {
     throw untestable(`${what} failed: install ${command[0]}, or give --leader URL.`);
   }
@@ -70,29 +79,38 @@ async function outputOf(what: string, command: string[], options: RunOptions): P
   options.signal?.throwIfAborted();
 
   const output = { stdout, stderr };
-  if (child.exitCode !== 0) throw untestable(`${what} failed:\n${tailOf(output)}`);
-  return output;
+  if (child.exitCode === 0) return output;
+  let problem = "failed:";
+  if (timeout.aborted) {
+    problem = `was stopped at its time limit of ${duration(timeoutMs)}. ${timeoutAdvice}`;
+  } else if (Buffer.byteLength(stdout + stderr) >= OUTPUT_BYTES_MAX) {
+    problem = `was stopped after ${size(OUTPUT_BYTES_MAX)} of output. Make it print less.`;
+  }
+  throw untestable(`${what} ${problem}\n${tailOf(output)}`.trim());
 }
 
-function spawn(command: string[], options: RunOptions) {
-  const { timeoutMs = COMMAND_MS_MAX, ...spawnOptions } = options;
+function spawn(command: string[], signal: AbortSignal, cwd = process.cwd()) {
   return Bun.spawn(command, {
-    ...spawnOptions,
+    cwd,
     // Compose files often refer to their own folder as $PWD.
-    env: { ...environmentWithProxies(), PWD: options.cwd ?? process.cwd() },
+    env: { ...environmentWithProxies(), PWD: cwd },
     detached: true,
-    timeout: timeoutMs,
+    signal,
+    // A program that handles SIGTERM could wait forever for a build step.
+    killSignal: "SIGKILL",
     maxBuffer: OUTPUT_BYTES_MAX,
     stderr: "pipe",
   });
 }
 
+/** The engine cancels a build once its client is gone. */
 function endProcessGroup(leaderPid: number): void {
-  attempt(() => process.kill(-leaderPid));
+  attempt(() => process.kill(-leaderPid, "SIGKILL"));
 }
 
 function tailOf({ stdout, stderr }: Output): string {
-  const text = (stdout + stderr).trim();
-  const lines = text.slice(-TAIL_CHARACTERS_MAX).split("\n");
+  const text = Bun.stripANSI(`${stdout}\n${stderr}`).trim();
+  // A progress display ends its lines with a carriage return alone.
+  const lines = text.slice(-TAIL_CHARACTERS_MAX).split(/[\r\n]+/);
   return lines.slice(-TAIL_LINES_MAX).join("\n");
 }

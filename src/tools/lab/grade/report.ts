@@ -1,9 +1,10 @@
 /** Shows a grade in the terminal, and as a self-contained HTML page. */
 import { maxOf } from "#base/arrays.ts";
-import { colors, printable, printLine, tableLines } from "../../cli/io/output.ts";
+import { colors, printable, printLine, showKey, tableLines } from "../../cli/io/output.ts";
 import { pageOf } from "../prove/report.ts";
 import { type Grade, verdictOf } from "./findings.ts";
 import styles from "./report.css" with { type: "text" };
+import type { Report } from "./run.ts";
 
 type Check = Grade["checks"][number];
 
@@ -18,18 +19,29 @@ const RESULT_COLUMNS = 10;
 const NAME_COLUMNS = 14;
 const LESSON_INDENT = "    ";
 
+const COMMIT_DIGITS = 12;
+const LATENCY_HEADINGS = ["quorum", "writes", "mean", "theory"];
+
 const LINKS_NOTE =
-  "The links need a running kvnode: run kvnode cluster, or npm start in its folder.";
+  "Links to 127.0.0.1 need a running kvnode: run kvnode cluster, or npm start in its folder.";
 
 export function printGrade(grade: Grade): void {
   for (const check of grade.checks) {
     printLine(checkLine(check));
     if (check.cause) printLine(`\n${lessonText(check)}\n`);
   }
-  const notes = grade.notes.map(printable);
-  if (grade.checks.some(({ link }) => link)) notes.push(LINKS_NOTE);
-  const lines = ["", ...latencyTable(grade), "", ...notes, verdictOf(grade).text];
-  printLine(lines.join("\n"));
+  const paragraphs = [
+    latencyTable(grade),
+    linksNotesOf(grade),
+    [...grade.notes.map(printable), verdictOf(grade).text],
+  ];
+  for (const lines of paragraphs) {
+    if (lines.length > 0) printLine(`\n${lines.join("\n")}`);
+  }
+}
+
+function linksNotesOf({ checks }: Grade): string[] {
+  return checks.some(({ link }) => link?.includes("//127.0.0.1")) ? [LINKS_NOTE] : [];
 }
 
 function checkLine({ name, result, required, summary }: Check): string {
@@ -40,44 +52,54 @@ function checkLine({ name, result, required, summary }: Check): string {
 }
 
 function lessonText({ evidence, cause, fix, task, link }: Check): string {
-  const lines = [
-    ...evidence,
-    `Usual cause: ${cause}`,
-    `Fix: ${fix}`,
-    `Try it in kvnode: ${task} ${link}`,
-  ];
-  return lines.join("\n").replace(/^/gm, LESSON_INDENT);
+  const lines = [...evidence, `Usual cause: ${cause}`, `Fix: ${fix}`];
+  if (task && link) lines.push(`Try it in kvnode: ${task} ${link}`);
+  return printable(lines.join("\n")).replace(/^/gm, LESSON_INDENT);
 }
 
-function latencyTable({ latency }: Grade): string[] {
-  if (latency.length === 0) return [];
-  const rows = latency.map(({ quorum, meanMs, theoryMs }) => [
+function latencyTable(grade: Grade): string[] {
+  if (grade.latency.length === 0) return [];
+  const headings = LATENCY_HEADINGS.map((heading) => heading.toUpperCase());
+  return tableLines(headings, latencyRows(grade));
+}
+
+function latencyRows({ latency }: Grade): string[][] {
+  return latency.map(({ quorum, writes, meanMs, theoryMs }) => [
     String(quorum),
+    String(writes),
     `${Math.round(meanMs)} ms`,
     `${Math.round(theoryMs)} ms`,
   ]);
-  return tableLines(["QUORUM", "MEAN LATENCY", "THEORY"], rows);
 }
 
-export function reportOf(grade: Grade): string {
-  const { tone, text } = verdictOf(grade);
-  const required = grade.checks.filter((check) => check.required);
-  const optional = grade.checks.filter((check) => !check.required);
+export function reportOf(report: Report): string {
+  const { folder, commit, date, checks } = report;
+  const required = checks.filter((check) => check.required);
+  const optional = checks.filter((check) => !check.required);
   const parts = [
-    `<p class="verdict ${tone}">${text}</p>`,
+    verdictView(report),
     section("Required by the assignment", required.map(checkView).join("")),
     section("Beyond the assignment", optional.map(checkView).join("")),
-    notesView(grade),
-    latencyView(grade),
-    assumptionsView(grade),
-    `<p class="quiet">${LINKS_NOTE}</p>`,
+    latencyView(report),
+    assumptionsView(report),
+    ...linksNotesOf(report).map((note) => `<p class="quiet">${note}</p>`),
   ];
-  return pageOf({
-    title: "kvnode grade",
-    about: "Tested from outside",
+  const page = {
+    title: folder === undefined ? "kvnode grade" : `kvnode grade: ${escapeHTML(showKey(folder))}`,
+    about: commit === undefined ? "Graded" : `Commit ${commit.slice(0, COMMIT_DIGITS)}`,
     body: parts.join("\n"),
     styles,
-  });
+  };
+  return pageOf(page, new Date(date));
+}
+
+function verdictView(report: Report): string {
+  const { reason, notes } = report;
+  const untested = { tone: "open", text: "Nothing was tested." };
+  const { tone, text } = reason === undefined ? verdictOf(report) : untested;
+  const details = notes.map((note) => textElement("p", note));
+  if (reason !== undefined) details.push(textElement("pre", reason));
+  return `<div class="verdict ${tone}">${text}${details.join("")}</div>`;
 }
 
 function checkView(check: Check): string {
@@ -87,28 +109,29 @@ function checkView(check: Check): string {
 ${textElement("p", summary)}${lesson}</article>`;
 }
 
-function lessonView({ evidence, cause = "", fix = "", task = "", link = "" }: Check): string {
+function lessonView({ evidence, cause = "", fix = "", task, link }: Check): string {
   return `<div>${textElement("pre", evidence.join("\n"))}
 <p><b>Usual cause.</b> ${escapeHTML(cause)}</p>
 <p><b>Fix.</b> ${escapeHTML(fix)}</p>
-<p><b>Try it in kvnode.</b> ${escapeHTML(task)}
-<a href="${escapeHTML(link)}">${escapeHTML(link)}</a></p></div>`;
+${task && link ? taskView(task, link) : ""}</div>`;
 }
 
-function notesView({ notes }: Grade): string {
-  if (notes.length === 0) return "";
-  const paragraphs = notes.map((note) => textElement("p", note));
-  return section("Notes", paragraphs.join(""));
+function taskView(task: string, link: string): string {
+  return `<p><b>Try it in kvnode.</b> ${escapeHTML(task)}
+<a href="${escapeHTML(link)}">${escapeHTML(link)}</a></p>`;
 }
 
 function assumptionsView({ assumptions }: Grade): string {
+  if (assumptions.length === 0) return "";
   const items = assumptions.map((assumption) => textElement("li", assumption));
   return section("Assumptions", `<ul>${items.join("")}</ul>`);
 }
 
-/** A bar chart with a pair of bars for each quorum. */
-function latencyView({ latency }: Grade): string {
+/** A bar chart with a pair of bars for each quorum. Its table adds how many writes were timed. */
+function latencyView(grade: Grade): string {
+  const { latency } = grade;
   if (latency.length === 0) return "";
+  const rows = latencyRows(grade).map((cells) => rowView("td", cells));
   const tallestMs = maxOf(latency.flatMap(({ meanMs, theoryMs }) => [meanMs, theoryMs]));
   const pairs = latency.map(({ quorum, meanMs, theoryMs }) => {
     const mean = barView("mean", meanMs, tallestMs);
@@ -117,7 +140,8 @@ function latencyView({ latency }: Grade): string {
   });
   return `<section class="latency"><h2>Mean write latency by quorum, in ms</h2>
 <p><i class="mean"></i> measured <i class="theory"></i> theory</p>
-<figure><ol>${pairs.join("")}</ol></figure>
+<figure><ol aria-hidden="true">${pairs.join("")}</ol>
+<table>${rowView("th", LATENCY_HEADINGS)}${rows.join("")}</table></figure>
 <p>Ten clients wrote at once. At quorum K, a write waits for the K-th fastest of N followers. With
 delays from 0 to D, that takes D × K / (N + 1) on average. Processing and queues add to it.</p>
 </section>`;
@@ -128,11 +152,16 @@ function barView(kind: "mean" | "theory", valueMs: number, tallestMs: number): s
   return `<i class="${kind}" style="height:${percent}%"><b>${Math.round(valueMs)}</b></i>`;
 }
 
+function rowView(tag: "th" | "td", cells: readonly string[]): string {
+  return `<tr>${cells.map((cell) => textElement(tag, cell)).join("")}</tr>`;
+}
+
 function section(heading: string, html: string): string {
+  if (html === "") return "";
   return `<section><h2>${heading}</h2>${html}</section>`;
 }
 
 /** The text may quote the submission's replies, so it must never become markup. */
-function textElement(tag: string, text: string): string {
+export function textElement(tag: string, text: string): string {
   return `<${tag}>${escapeHTML(printable(text))}</${tag}>`;
 }

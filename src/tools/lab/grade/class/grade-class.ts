@@ -1,0 +1,107 @@
+/** Grades several folders in turn. A problem of one folder becomes its result. */
+import { join, relative } from "node:path";
+import { EXIT } from "#base/exit-code.ts";
+import { duration } from "#base/words.ts";
+import { printJson, printLine, printNote, showKey } from "../../../cli/io/output.ts";
+import { commitOf } from "../commit.ts";
+import { refuseFaultCommands } from "../compose.ts";
+import { findCompose } from "../docker.ts";
+import { EXIT_CODES, reasonOf, runGrade } from "../run.ts";
+import { printOverview, tallyOf, verdictIn } from "./overview.ts";
+import { ReportDirectory } from "./report-directory.ts";
+import { enroll, folderOf, type Request, type Roster, type Row } from "./roster.ts";
+
+const PLAYGROUND_PAGE = "playground.html";
+/** The estimate for one folder, until one has been tested. */
+const TYPICAL_MS = 120_000;
+
+/** Returns the playground's page, compressed with gzip. */
+export type LoadPlayground = () => Promise<Uint8Array<ArrayBuffer>>;
+
+/** Returns the exit code of the worst result. */
+export async function gradeClass(
+  request: Request,
+  signal: AbortSignal,
+  loadPlayground: LoadPlayground | undefined,
+): Promise<number> {
+  let { options } = request;
+  refuseFaultCommands(options);
+  const directory = options.report === undefined ? undefined : new ReportDirectory(options.report);
+  if (directory && loadPlayground && request.flags.playground === undefined) {
+    directory.save(PLAYGROUND_PAGE, Buffer.from(Bun.gunzipSync(await loadPlayground())));
+    options = { ...options, playground: PLAYGROUND_PAGE };
+  }
+  const roster: Roster = directory?.readRoster() ?? { flags: {}, rows: [] };
+  const rows = enroll(roster, { ...request, options }, directory?.path);
+  for (const row of roster.rows) directory?.review(row);
+  directory?.saveIndex(roster);
+
+  let problem: string | undefined;
+  try {
+    for await (const row of gradeInTurn(queueOf(rows), signal)) {
+      directory?.savePage(row);
+      directory?.saveIndex(roster);
+    }
+  } catch (error) {
+    problem = signal.aborted ? "Stopped. Run the same command to continue." : reasonOf(error);
+    directory?.saveIndex(roster, problem);
+    throw error;
+  } finally {
+    if (options.json) printJson({ folders: rows.map(jsonOf), reason: problem });
+    else printSummary(rows, options.report);
+  }
+  const verdicts = rows.map(verdictIn);
+  const worst = Object.entries(EXIT_CODES).find(([verdict]) => verdicts.includes(verdict));
+  return worst?.[1] ?? EXIT.ok;
+}
+
+/**
+ * A busy machine or a failed download can leave a folder undecided or untested, so those are tried
+ * again. They come last, because they will often end the same way.
+ */
+function queueOf(rows: readonly Row[]): Row[] {
+  const ungraded = rows.filter((row) => row.report === undefined);
+  const unsettled = rows.filter((row) => ["undecided", "untested"].includes(verdictIn(row)));
+  const unchanged = rows.length - ungraded.length - unsettled.length;
+  if (unchanged > 0) printNote(`Skipped ${unchanged} unchanged. Delete a page to grade it again.`);
+  return [...ungraded, ...unsettled];
+}
+
+/** Yields each row once it has its report. Throws after Ctrl-C, or if Docker does not work. */
+async function* gradeInTurn(queue: readonly Row[], signal: AbortSignal): AsyncGenerator<Row> {
+  let tested = 0;
+  let testedMs = 0;
+  for (const [index, row] of queue.entries()) {
+    signal.throwIfAborted();
+    const meanMs = tested === 0 ? TYPICAL_MS : testedMs / tested;
+    const left = duration(meanMs * (queue.length - index));
+    printNote(
+      `\nGrading ${showKey(row.name)}: ${index + 1} of ${queue.length}, about ${left} left.`,
+    );
+
+    const startMs = performance.now();
+    const { report } = await runGrade(row.target, row.options, signal);
+    if (report.verdict === "untested") {
+      // Without Docker this throws, because that is no result of this folder or the next.
+      await findCompose();
+    } else {
+      tested++;
+      testedMs += performance.now() - startMs;
+    }
+    const folder = join(row.name, relative(row.path, row.target));
+    row.report = { ...report, folder, commit: report.commit ?? commitOf(folderOf(row)) };
+    printNote(`${showKey(row.name)}: ${report.verdict}. ${report.reason ?? ""}`.trim());
+    yield row;
+  }
+}
+
+function jsonOf(row: Row): object {
+  return { ...row.report, folder: row.name, verdict: verdictIn(row) };
+}
+
+function printSummary(rows: readonly Row[], directory: string | undefined): void {
+  printLine("");
+  printOverview(rows);
+  printLine(`\n${tallyOf(rows)}`);
+  if (directory !== undefined) printLine(`Open ${showKey(join(directory, "index.html"))}.`);
+}

@@ -1,0 +1,98 @@
+/** Shows a class with one row for each folder: as a page, as CSV, and in the terminal. */
+import { relative } from "node:path";
+import { stringify } from "csv-stringify/sync";
+import { count } from "#base/words.ts";
+import { printable, printTable, showKey } from "../../../cli/io/output.ts";
+import { pageOf } from "../../prove/report.ts";
+import CHECKS from "../checks.json";
+import styles from "../report.css" with { type: "text" };
+import { textElement } from "../report.ts";
+import { EXIT_CODES } from "../run.ts";
+import type { Row } from "./roster.ts";
+
+const CHECK_NAMES = Object.keys(CHECKS);
+const NOT_GRADED = "not graded";
+
+export function verdictIn({ report }: Row): string {
+  return report?.verdict ?? NOT_GRADED;
+}
+
+/** Such as `30 folders: 4 failed, 26 passed.` */
+export function tallyOf(rows: readonly Row[]): string {
+  const parts = [...Object.keys(EXIT_CODES), NOT_GRADED].flatMap((verdict) => {
+    const { length } = rows.filter((row) => verdictIn(row) === verdict);
+    return length > 0 ? [`${length} ${verdict}`] : [];
+  });
+  return `${count(rows.length, "folder")}: ${parts.join(", ")}.`;
+}
+
+export function printOverview(rows: readonly Row[]): void {
+  const cells = rows.map((row) => [showKey(row.name), verdictIn(row), detailsOf(row)]);
+  printTable(["FOLDER", "VERDICT", "DETAILS"], cells);
+}
+
+function detailsOf(row: Row): string {
+  const flaws = row.report?.checks.filter(({ result }) => result !== "pass") ?? [];
+  return shortReasonOf(row) || flaws.map(({ name, result }) => `${name}: ${result}`).join(", ");
+}
+
+export function csvOf(rows: readonly Row[]): string {
+  const headings = ["folder", "verdict", ...CHECK_NAMES, "reason", "commit", "date", "page"];
+  const records = rows.map((row) => [
+    showKey(row.name),
+    verdictIn(row),
+    ...resultsOf(row),
+    shortReasonOf(row),
+    row.report?.commit,
+    row.report?.date,
+    row.report && row.page,
+  ]);
+  // Spreadsheets need the byte order mark to read UTF-8, and some split unquoted text at ";".
+  return stringify([headings, ...records], { bom: true, quoted: true, escape_formulas: true });
+}
+
+export function indexOf(rows: readonly Row[], problem: string | undefined): string {
+  const checkHeadings = Object.entries(CHECKS).map(([name, { required }]) =>
+    required ? name : `${name}*`,
+  );
+  const headings = ["folder", "verdict", ...checkHeadings].map((text) => textElement("th", text));
+  const problemView = problem === undefined ? "" : textElement("pre", problem);
+  const body = `<section><p>${tallyOf(rows)}</p>${problemView}
+<div class="roster"><table><thead><tr>${headings.join("")}</tr></thead>
+${rows.map(rowView).join("\n")}
+</table></div></section>
+<p class="quiet">* Not required. The same table as <a href="index.csv">CSV</a>.</p>`;
+  return pageOf({ title: "kvnode grade", about: "The class", body, styles });
+}
+
+function rowView(row: Row): string {
+  const name = Bun.escapeHTML(showKey(row.name));
+  const link = row.report ? `<a href="${encodeURIComponent(row.page)}">${name}</a>` : name;
+  const choices = textElement("small", ownChoicesOf(row).join(" "));
+  const verdict = `<td class="${row.report?.verdict ?? "quiet"}"><b>${verdictIn(row)}</b></td>`;
+  return `<tr><th scope="row">${link} ${choices}</th>${verdict}${resultsView(row)}</tr>`;
+}
+
+function resultsView(row: Row): string {
+  if (!row.report?.checks.length) {
+    return `<td colspan="${CHECK_NAMES.length}">${Bun.escapeHTML(shortReasonOf(row))}</td>`;
+  }
+  const cells = resultsOf(row).map((result) => `<td class="${result}">${result}</td>`);
+  return cells.join("");
+}
+
+/** How the folder is graded differently from the class. */
+function ownChoicesOf({ path, target, ownFlags }: Row): string[] {
+  const flags = Object.keys(ownFlags).map((name) => name.replace(/[A-Z]/g, "-$&").toLowerCase());
+  return [relative(path, target), ...flags.map((flag) => `--${flag}`)];
+}
+
+function resultsOf({ report }: Row): string[] {
+  return CHECK_NAMES.map((name) => report?.checks.find((it) => it.name === name)?.result ?? "");
+}
+
+/** The first line. The output that follows it is on the folder's page. */
+function shortReasonOf({ report }: Row): string {
+  const [line = ""] = report?.reason?.split("\n") ?? [];
+  return printable(line.replace(/:$/, "."));
+}

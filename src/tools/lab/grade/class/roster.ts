@@ -1,0 +1,144 @@
+/** The rows of a class: which folders it has, what they are called, and which flags each gets. */
+import { existsSync, realpathSync, statSync } from "node:fs";
+import { dirname, relative, resolve } from "node:path";
+import { attempt } from "#base/attempt.ts";
+import { UsageError } from "#base/exit-code.ts";
+import { list } from "#base/words.ts";
+import { printNote, showKey } from "../../../cli/io/output.ts";
+import { isInside } from "../compose-file.ts";
+import type { FolderOptions } from "../compose-runner.ts";
+import type { Report } from "../run.ts";
+import { filesIn } from "./fingerprint.ts";
+
+const YAML_FILE = /\.ya?ml$/;
+const RESERVED_PAGES = ["index.html", "playground.html"];
+/** Even with three bytes for each, the name fits in the 255 bytes that file systems allow. */
+const PAGE_NAME_UNITS_MAX = 64;
+
+export type Flags = Partial<FolderOptions>;
+
+export interface Row {
+  /** The absolute path of the folder or Compose file. */
+  readonly path: string;
+  /** The path without the part that all rows share. */
+  name: string;
+  /** The file name of its report, which never changes. */
+  page: string;
+  /** What to grade: `path`, or the one of its Compose files that the user has chosen. */
+  target: string;
+  /** The flags that it got when it was graded alone. They override those of the class. */
+  ownFlags: Flags;
+  options: FolderOptions;
+  /** Of what the report is about. */
+  fingerprint?: string;
+  report?: Report | undefined;
+}
+
+export interface Roster {
+  /** The flags of the last run with several folders. */
+  flags: Flags;
+  rows: Row[];
+}
+
+export interface Request {
+  readonly folders: readonly string[];
+  /** With the defaults. */
+  readonly options: FolderOptions;
+  /** Only those that the user has typed. */
+  readonly flags: Flags;
+}
+
+/** Adds the requested folders to the roster, and returns their rows. */
+export function enroll(roster: Roster, request: Request, reports: string | undefined): Row[] {
+  const [first = ".", ...others] = request.folders;
+  const rows =
+    others.length === 0
+      ? [enrollOne(roster, resolve(first), request)]
+      : enrollAll(roster, submissionsAmong(request.folders, reports), request);
+  for (const row of rows) {
+    row.options = { ...request.options, ...row.ownFlags };
+    if (!existsSync(row.target)) row.target = row.path;
+  }
+  nameRows(roster.rows);
+  roster.rows.sort((one, other) => one.name.localeCompare(other.name, "en", { numeric: true }));
+  return roster.rows.filter((row) => rows.includes(row));
+}
+
+/** A path inside a known folder chooses that folder's Compose file. */
+function enrollOne(roster: Roster, path: string, { options, flags }: Request): Row {
+  const around = roster.rows.findLast((row) => isInside(realPath(path), realPath(row.path)));
+  const row = around ?? rowFor(roster, path, options);
+  const ownFlags = Object.entries(flags).filter(
+    ([name, value]) => roster.flags[name as keyof Flags] !== value,
+  );
+  row.ownFlags = Object.fromEntries(ownFlags);
+  row.target = realPath(path) === realPath(row.path) ? row.path : path;
+  return row;
+}
+
+function enrollAll(roster: Roster, paths: readonly string[], { options, flags }: Request): Row[] {
+  const rows = paths.map((path) => rowFor(roster, path, options));
+  // Folders replace an earlier row for one around them, such as that of the whole class.
+  const isReplaced = (row: Row) => paths.some((path) => isInside(path, row.path));
+  roster.rows = roster.rows.filter((row) => rows.includes(row) || !isReplaced(row));
+  roster.flags = flags;
+  return rows;
+}
+
+function rowFor(roster: Roster, path: string, options: FolderOptions): Row {
+  const known = roster.rows.find((row) => realPath(row.path) === realPath(path));
+  if (known) return known;
+  const row = { path, name: "", page: "", target: path, ownFlags: {}, options };
+  roster.rows.push(row);
+  return row;
+}
+
+/** A pattern such as `*` also matches plain files, and the reports of an earlier run. */
+function submissionsAmong(folders: readonly string[], reports: string | undefined): string[] {
+  const skipped = folders.filter((folder) => !maybeSubmission(realPath(folder), reports));
+  if (skipped.length === folders.length) {
+    throw new UsageError("None of these is a submission. Name folders or Compose files.");
+  }
+  if (skipped.length > 0) printNote(`Not a submission, so skipped: ${list(skipped.map(showKey))}.`);
+  return folders.filter((folder) => !skipped.includes(folder)).map((folder) => resolve(folder));
+}
+
+function maybeSubmission(path: string, reports: string | undefined): boolean {
+  if (isFile(path)) return YAML_FILE.test(path);
+  if (reports === undefined || !isInside(reports, path)) return true;
+  return path !== reports && filesIn(path, reports).length > 0;
+}
+
+function nameRows(rows: readonly Row[]): void {
+  let shared = dirname(rows[0]?.path ?? ".");
+  for (const { path } of rows) {
+    while (!isInside(dirname(path), shared) && shared !== dirname(shared)) shared = dirname(shared);
+  }
+  for (const row of rows) {
+    row.name = relative(shared, row.path);
+    row.page ||= freePageFor(row.name, rows);
+  }
+}
+
+/** Some file systems ignore case, so the name differs from all others in more than that. */
+function freePageFor(name: string, rows: readonly Row[]): string {
+  const taken = [...RESERVED_PAGES, ...rows.map((row) => row.page.toLowerCase())];
+  const words = name.slice(0, PAGE_NAME_UNITS_MAX).match(/[\p{L}\p{N}_]+/gu);
+  const stem = words?.join("-") ?? "folder";
+  let page = `${stem}.html`;
+  for (let copy = 2; taken.includes(page.toLowerCase()); copy++) page = `${stem}-${copy}.html`;
+  return page;
+}
+
+/** The folder that holds the row's files, without symbolic links. */
+export function folderOf({ path }: Row): string {
+  return isFile(path) ? dirname(realPath(path)) : realPath(path);
+}
+
+function realPath(path: string): string {
+  return attempt(() => realpathSync(path)) ?? resolve(path);
+}
+
+function isFile(path: string): boolean {
+  return attempt(() => !statSync(path).isDirectory()) ?? false;
+}
