@@ -28,7 +28,7 @@ export interface MembersRecord extends KeyRecord {
   /**
    * As the `load` operation takes them: a score is sortable, a list's element has an empty name,
    * and a stream's entries are followed by its groups, each before its consumers and pending
-   * entries. There are at most 2,000, of 256 KiB in all unless there is only one.
+   * entries. parts.ts limits their number and size.
    */
   readonly members: readonly CollectionMember[];
   readonly isFirst: boolean;

@@ -12,9 +12,8 @@ import { bytesOf, isCollection } from "#core/entries/formats/value.ts";
 import { clientKey, databaseOf } from "#core/entries/keys/databases.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import { AFTER_ALL } from "#core/entries/store/collection-index.ts";
+import { inParts, memberBytes, PART_MAX } from "./parts.ts";
 import type { MembersRecord, StringRecord } from "./records.ts";
-
-const PART_MAX = { members: 2_000, bytes: 256 * 1024 };
 
 /** A replica, or a snapshot of one. Undefined among its members asks for the end of a part. */
 type Source =
@@ -44,24 +43,17 @@ export function* storedRecords(
   }
   const metadata = parseMetadata(entry.value as string);
   const isNamed = !hasPositions(type);
-  let [members, bytes, isFirst] = [[] as CollectionMember[], 0, true];
-  const part = (isLast: boolean): MembersRecord => {
-    const history = isLast && hasIds(type) ? historyOf(metadata) : undefined;
-    return { kind: "members", db, key, expiresAtMs, type, members, isFirst, isLast, history };
+  const memberOf = (stored: CollectionMember): CollectionMember => {
+    const { name, value } = stored;
+    if (stored.expiresAtMs === undefined) return isNamed ? stored : { name: "", value };
+    return { name, value, expiresAtMs: unixMsOf(stored, originMs) };
   };
-  for (const stored of membersOf(replica, metadata, hasIds(type))) {
-    const { name = "", value = "" } = stored ?? {};
-    const isFull = bytes + name.length + value.length > PART_MAX.bytes && members.length > 0;
-    if (isFull || stored === undefined || members.length === PART_MAX.members) {
-      yield part(false);
-      [members, bytes, isFirst] = [[], 0, false];
-    }
-    if (stored === undefined) continue;
-    bytes += name.length + value.length;
-    if (stored.expiresAtMs === undefined) members.push(isNamed ? stored : { name: "", value });
-    else members.push({ name, value, expiresAtMs: unixMsOf(stored, originMs) });
+  for (const part of inParts(membersOf(replica, metadata, hasIds(type)), memberBytes)) {
+    const { isFirst, isLast } = part;
+    const members = part.members.map(memberOf);
+    const history = isLast && hasIds(type) ? historyOf(metadata) : undefined;
+    yield { kind: "members", db, key, expiresAtMs, type, members, isFirst, isLast, history };
   }
-  yield part(true);
 }
 
 function unixMsOf({ expiresAtMs }: Pick<Write, "expiresAtMs">, originMs: number) {
@@ -109,7 +101,7 @@ function* entriesOf(replica: Pick<Replica, "collections">, prefix: string, end: 
     const count = Math.min(left, PART_MAX.members);
     for (let bytes = 0; page.length < count && bytes < PART_MAX.bytes; ) {
       const member = collections.memberAt(start + page.length);
-      bytes += member.name.length + member.value.length;
+      bytes += memberBytes(member);
       page.push(member);
     }
     hasMore = page.length < left;

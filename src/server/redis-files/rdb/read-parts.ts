@@ -2,12 +2,10 @@
 import { type CollectionType, hasIds, hasPositions } from "#base/collection-types.ts";
 import { GROUP_MARK } from "#core/entries/collections/group-records.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
+import { inParts, memberBytes } from "../parts.ts";
 import type { MembersRecord } from "../records.ts";
 import type { RdbInput } from "./input.ts";
 import type { Encoding } from "./read-collections.ts";
-
-const PART_MEMBERS_MAX = 2_000;
-const PART_BYTES_MAX = 256 * 1024;
 
 /** Yields nothing if the key is refused, or empty as old versions of Redis could leave one. */
 export function* readParts(
@@ -16,34 +14,16 @@ export function* readParts(
   { db, key, expiresAtMs }: Pick<MembersRecord, "db" | "key" | "expiresAtMs">,
 ): Generator<MembersRecord> {
   const start = input.offset;
-  const source = read(input);
-  let members: CollectionMember[] = [];
-  let bytes = 0;
-  let isFirst = true;
-  const part = (isLast: boolean, history?: MembersRecord["history"]): MembersRecord => {
+  for (const { members, isFirst, isLast, end } of inParts(read(input), memberBytes)) {
+    for (const member of members) checkSize(input, type, member);
+    // A part can't be taken back, so look ahead for a reason to refuse the key.
+    if (isFirst && !isLast) input.refusal ??= findRefusal(input.skimFrom(start), [type, read]);
+    if (input.refusal !== undefined || (members.length === 0 && !hasIds(type))) continue;
     if (!hasPositions(type) && new Set(members.map(({ name }) => name)).size < members.length) {
       throw input.damaged("a collection has the same member twice");
     }
-    return { kind: "members", db, key, expiresAtMs, type, members, isFirst, isLast, history };
-  };
-  for (;;) {
-    const { done, value } = source.next();
-    if (done) {
-      const exists = members.length > 0 || hasIds(type);
-      if (exists && input.refusal === undefined) yield part(true, value ?? undefined);
-      return;
-    }
-    checkSize(input, type, value);
-    const size = value.name.length + value.value.length;
-    const isFull = bytes + size > PART_BYTES_MAX;
-    if (members.length === PART_MEMBERS_MAX || (members.length > 0 && isFull)) {
-      // A part can't be taken back, so look ahead for a reason to refuse the key.
-      if (isFirst) input.refusal ??= findRefusal(input.skimFrom(start), [type, read]);
-      if (input.refusal === undefined) yield part(false);
-      [members, bytes, isFirst] = [[], 0, false];
-    }
-    members.push(value);
-    bytes += size;
+    const history = end ?? undefined;
+    yield { kind: "members", db, key, expiresAtMs, type, members, isFirst, isLast, history };
   }
 }
 

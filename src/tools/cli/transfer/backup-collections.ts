@@ -8,6 +8,7 @@ import { isMemberLine } from "#core/contracts/api/backup.ts";
 import { parentOf } from "#core/entries/collections/group-records.ts";
 import { shortName } from "#core/entries/collections/member-entry.ts";
 import { isRecord, memberFromJson } from "#core/entries/collections/member-json.ts";
+import { PART_MAX } from "#server/redis-files/parts.ts";
 import {
   type BackupCollection,
   type BackupEntry,
@@ -17,7 +18,7 @@ import {
   ttlAt,
 } from "./backup-format.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
-import { CHUNK_MAX, type CollectionKey, loadOperation, withTtl } from "./operations.ts";
+import { type CollectionKey, loadOperation, withTtl } from "./operations.ts";
 
 interface Planned extends CollectionKey, BackupCollection {
   readonly ttl?: string;
@@ -65,7 +66,7 @@ export class BackupCollections {
       : this.#isRemovedAfter(number, planned, member);
     if (isRemoved) return;
     const { members, units } = this.#waitingSize;
-    if (members === CHUNK_MAX.members || units + member.length > CHUNK_MAX.units) {
+    if (members === PART_MAX.members || units + member.length > PART_MAX.bytes) {
       yield* this.#flush();
     }
     const waiting = this.#waiting.getOrInsert(planned, []);

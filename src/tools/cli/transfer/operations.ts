@@ -5,6 +5,7 @@ import { readMs } from "#base/duration.ts";
 import { memberFromJson, partsOf } from "#core/entries/collections/member-json.ts";
 import { type HistoryJson, historyIn } from "#core/entries/collections/stream-history.ts";
 import { sizeOf } from "#core/entries/formats/value.ts";
+import { inParts } from "#server/redis-files/parts.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
 
 export interface Contents extends HistoryJson {
@@ -52,9 +53,6 @@ export function fieldsOf({ value, raw, ttl }: StoredEntry): string {
   const expiry = ttl === undefined ? "" : `,"ttl":${JSON.stringify(ttl)}`;
   return `"${raw ? "base64" : "value"}":${value}${expiry}`;
 }
-
-/** A chunk is atomic, so it must be small enough not to block the node. */
-export const CHUNK_MAX = { members: 2_000, units: 256 * 1024 };
 
 export interface CollectionKey {
   readonly db?: number | undefined;
@@ -113,11 +111,9 @@ export function* loadOperations(
   { type, members: all, ...history }: Contents,
 ): Generator<BulkOperation> {
   const target = { ...entry, type };
-  let isFirst = true;
-  for (const { members, isLast } of chunksOf(all)) {
+  for (const { members, isFirst, isLast } of chunksOf(all)) {
     const last = isLast && { ttl: entry.ttl, ...history };
     yield loadOperation(target, { members, isFirst, ...last });
-    isFirst = false;
   }
 }
 
@@ -139,14 +135,6 @@ export function largestMemberOf({ type, members }: Contents) {
   return largest;
 }
 
-export function* chunksOf(all: readonly string[]) {
-  let [start, units] = [0, 0];
-  for (const [at, { length }] of all.entries()) {
-    if (at - start === CHUNK_MAX.members || (at > start && units + length > CHUNK_MAX.units)) {
-      yield { members: all.slice(start, at), isLast: false };
-      [start, units] = [at, 0];
-    }
-    units += length;
-  }
-  yield { members: all.slice(start), isLast: true };
+export function chunksOf(members: readonly string[]) {
+  return inParts(members, (text) => text.length);
 }

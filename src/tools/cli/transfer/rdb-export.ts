@@ -1,15 +1,14 @@
 /** An export as an RDB file. */
 import { bytesOfKey } from "#base/binary-keys.ts";
 import { hasIds } from "#base/collection-types.ts";
-import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import { historyFromJson } from "#core/entries/collections/stream-history.ts";
 import { bytesOf, fromJson } from "#core/entries/formats/value.ts";
+import { inParts, memberBytes } from "#server/redis-files/parts.ts";
 import { RdbWriter, versionFor } from "#server/redis-files/rdb/write.ts";
 import type { Dialect } from "#server/redis-files/records.ts";
 import { printNote } from "../io/output.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
-import { type BackupCollection, type Ending, ttlAt } from "./backup-format.ts";
-import { CHUNK_MAX } from "./operations.ts";
+import { type Ending, ttlAt } from "./backup-format.ts";
 import { downloadSorted, explainPrefixToken, type ReadOptions } from "./read-store.ts";
 import { SortedBackup } from "./sorted-backup.ts";
 
@@ -66,8 +65,10 @@ function* recordsOf(
       // A hash whose fields have all expired may not have been removed yet.
       if (size === 0 && !hasIds(type)) continue;
       const shape = { size, hasFieldTtls: expiring > 0 };
-      for (const part of partsOf(backup, collection, times)) {
-        yield [{ kind: "members", ...place, type, ...part }, shape];
+      const parts = inParts(liveMembers(backup, id, times), memberBytes);
+      for (const { members, isFirst, isLast } of parts) {
+        const history = (isLast && historyFromJson(type, collection)) || undefined;
+        yield [{ kind: "members", ...place, type, members, isFirst, isLast, history }, shape];
       }
     } else if (value !== undefined) {
       yield [{ kind: "string", ...place, value: bytesOf(fromJson({ ...entry, value })) }];
@@ -76,20 +77,11 @@ function* recordsOf(
   }
 }
 
-function* partsOf(backup: SortedBackup, collection: BackupCollection, times: Times) {
-  let [members, bytes, isFirst] = [[] as CollectionMember[], 0, true];
-  for (const member of backup.members(collection.id)) {
+function* liveMembers(backup: SortedBackup, id: string, times: Times) {
+  for (const member of backup.members(id)) {
     if (ttlAt(times.momentMs, member) === null) continue;
-    if (members.length === CHUNK_MAX.members || bytes >= CHUNK_MAX.units) {
-      yield { members, isFirst, isLast: false };
-      [members, bytes, isFirst] = [[], 0, false];
-    }
-    const { name, value } = member;
-    members.push({ name, value, expiresAtMs: expiryOf(member, times) });
-    bytes += name.length + value.length;
+    yield { name: member.name, value: member.value, expiresAtMs: expiryOf(member, times) };
   }
-  const history = historyFromJson(collection.type, collection) ?? undefined;
-  yield { members, isFirst, isLast: true, history };
 }
 
 /** Without a leader, or from a node of 0.7, a backup has only the times after its start. */

@@ -7,10 +7,10 @@ import { isRecord, memberToJson, type TimedMember } from "#core/entries/collecti
 import { formatId, idOfName, splitFields } from "#core/entries/collections/stream-entry.ts";
 import type { HistoryJson } from "#core/entries/collections/stream-history.ts";
 import { bytesOf, fromJson } from "#core/entries/formats/value.ts";
+import { PART_MAX } from "#server/redis-files/parts.ts";
 import { printNote } from "../io/output.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { membersAt, ttlAt } from "./backup-format.ts";
-import { CHUNK_MAX } from "./operations.ts";
 import { downloadSorted, explainPrefixToken, type ReadOptions } from "./read-store.ts";
 import { encoded } from "./save-as.ts";
 import { SortedBackup } from "./sorted-backup.ts";
@@ -61,7 +61,7 @@ function* addCommands(key: string, members: Members, type: keyof typeof ADDERS) 
   let [waiting, bytes]: [string[], number] = [[], 0];
   const expiries: string[][] = [];
   for (const member of members) {
-    if (waiting.length >= CHUNK_MAX.members || bytes >= CHUNK_MAX.units) {
+    if (waiting.length >= PART_MAX.members || bytes >= PART_MAX.bytes) {
       yield* [[command, key, ...waiting], ...expiries.splice(0)];
       [waiting, bytes] = [[], 0];
     }

@@ -1,0 +1,38 @@
+/** Divides the members of a collection into parts. */
+
+/** A part is written atomically, so it must be small enough not to block the node. */
+export const PART_MAX = { members: 2_000, bytes: 256 * 1024 };
+
+interface Part<Member, End> {
+  /** Only a single member may exceed `PART_MAX.bytes`. */
+  readonly members: Member[];
+  readonly isFirst: boolean;
+  readonly isLast: boolean;
+  /** In the last part, what the source has returned. */
+  readonly end: End | undefined;
+}
+
+/** Yields at least one part. Undefined among the members ends a part early. */
+export function* inParts<Member, End>(
+  source: Iterable<Member | undefined, End>,
+  bytesOf: (member: Member) => number,
+): Generator<Part<Member, End>> {
+  const iterator = source[Symbol.iterator]();
+  let [members, bytes, isFirst] = [[] as Member[], 0, true];
+  for (;;) {
+    const { done, value } = iterator.next();
+    if (done) return yield { members, isFirst, isLast: true, end: value };
+    const size = value === undefined ? 0 : bytesOf(value);
+    const isFull = members.length === PART_MAX.members || bytes + size > PART_MAX.bytes;
+    if (value === undefined || (isFull && members.length > 0)) {
+      yield { members, isFirst, isLast: false, end: undefined };
+      [members, bytes, isFirst] = [[], 0, false];
+    }
+    if (value !== undefined) members.push(value);
+    bytes += size;
+  }
+}
+
+export function memberBytes({ name, value }: { name: string; value: string }): number {
+  return name.length + value.length;
+}
