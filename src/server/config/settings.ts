@@ -19,6 +19,7 @@ export interface Computed {
   readonly logFormat: "pretty" | "json";
   readonly security: SecuritySettings;
   readonly dropIn?: DropIn;
+  readonly hasRedisLimit?: boolean;
 }
 
 /** What only the configuration of `kvnode redis-server` can say. */

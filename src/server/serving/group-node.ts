@@ -6,8 +6,9 @@ import { Node } from "#core/replication/node/node.ts";
 import { createForwardingService, createRedirectingService } from "#core/routing/group/service.ts";
 import { groupDirectory } from "#core/routing/peers/directory.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
+import type { Extension } from "./extension.ts";
 import { createForward } from "./forward.ts";
-import { DRAIN_MS, type Extension, servePeerNode } from "./peer-node.ts";
+import { DRAIN_MS, servePeerNode } from "./peer-node.ts";
 import type { ServeInput } from "./process.ts";
 
 /** How long a stopping leader waits for its handover to complete. */

@@ -20,7 +20,6 @@ import { FORWARD_MARGIN_MS } from "#core/contracts/interfaces/forward-port.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { SlowLog } from "#core/contracts/requests/slow-log.ts";
 import { createEngine } from "#core/engine/engine.ts";
-import type { Interpreter } from "#core/engine/view.ts";
 import type { AcceptLink } from "#core/links/network.ts";
 import type { Node, NodeParts } from "#core/replication/node/node.ts";
 import { ReleaseCheck } from "#core/replication/node/release-check.ts";
@@ -29,7 +28,6 @@ import { Callee } from "#core/routing/calls/callee.ts";
 import { PacedCalls } from "#core/routing/calls/paced-calls.ts";
 import type { PeerDirectory } from "#core/routing/peers/directory.ts";
 import { Mesh } from "#core/routing/peers/mesh.ts";
-import { removeMarks } from "#core/storage/data-directory.ts";
 import { filesIn } from "#core/storage/draft-file.ts";
 import { version } from "../../../package.json";
 import { servesRedis, withListeningPort } from "../config/read-settings.ts";
@@ -50,6 +48,7 @@ import {
 } from "../transport/web-socket-network.ts";
 import { buildId } from "./build-id.ts";
 import { createCommands, redisSetup, watchGroup } from "./commands.ts";
+import { type Extension, extendStorage, type Loading, startExtension } from "./extension.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { libraryService } from "./library-service.ts";
 import { loadStorage, type NodeStorage } from "./load-storage.ts";
@@ -87,21 +86,6 @@ export interface Served {
   end(): Promise<void>;
 }
 
-/** What `kvnode redis-server` adds to a node. */
-export interface Extension extends Pick<Interpreter, "wrote">, Pick<RedisParts, "persistence"> {
-  wrap?(storage: NodeStorage): NodeStorage;
-  /** Called once the node has started. No client is served before it resolves. */
-  start?(parts: ExtensionParts): Promise<void>;
-  /** Called after the last write, and before the storage is closed. */
-  end?(): Promise<void>;
-}
-
-export interface ExtensionParts extends Pick<ProcessParts, "stopping" | "stop"> {
-  readonly node: Node;
-  readonly server: Pick<RedisParts, "service" | "libraries" | "maxValueBytes">;
-  readonly garbage: YoungGarbage;
-}
-
 export interface PeerNodeOptions<S> extends ServeInput<S> {
   readonly extension?: Extension | undefined;
   create(parts: Omit<NodeParts, "settings"> & { readonly settings: S }): Served;
@@ -137,15 +121,11 @@ export async function servePeerNode<S extends PeerSettings>(
 }
 
 /** What exists before the node does, because the port is bound first. */
-interface Host {
+interface Host extends Loading {
   readonly metrics: Metrics;
   readonly garbage: YoungGarbage;
   readonly meter: LinkMeter;
   readonly faults: LinkFaults | undefined;
-  /** The progress of the load, as a phrase. */
-  progress: string;
-  /** Undefined while the node loads. It accepts no links then, so the others consider it down. */
-  accept?: AcceptLink | undefined;
 }
 
 async function startNode<S extends PeerSettings>(
@@ -207,7 +187,10 @@ async function startNode<S extends PeerSettings>(
   const redisParts = { ...shared, ...security, ...server, meter: metrics, madeGarbage };
   await unlessAborted(signal, served.prepare(releases)).catch(failStartup);
   if (redisSocket !== undefined) await freeSocketPath(redisSocket).catch(failStartup);
-  if (extension?.start) await startEarly(served, host, extension, { ...process, server, garbage });
+  if (extension?.start) {
+    startServing(served, true);
+    await startExtension(extension, host, { ...process, node, server, garbage });
+  }
   const redis = openRedis({ ...redisParts, persistence: extension?.persistence });
   if (redis !== undefined) {
     closeLast(redis);
@@ -222,35 +205,20 @@ async function startNode<S extends PeerSettings>(
   return {
     ...contactsOf(served, faults),
     fetch: (request) => fetchInTurn(app, request, garbage),
-    end() {
-      server.discovery.stop();
-      return endNode({ served, redis, callee, extension });
-    },
+    end: () => endNode({ served, server, redis, callee, extension }),
   };
-}
-
-/** Starts the node for an extension, while it still counts as loading. */
-async function startEarly(
-  served: Served,
-  host: Host,
-  extension: Extension,
-  parts: Omit<ExtensionParts, "node">,
-): Promise<void> {
-  const { accept } = host;
-  [host.accept, host.progress] = [undefined, "Redis's files"];
-  startServing(served, true);
-  await extension.start?.({ ...parts, node: served.node });
-  host.accept = accept;
 }
 
 interface Ending {
   readonly served: Served;
+  readonly server: Pick<RedisParts, "discovery">;
   readonly redis: RedisListener | undefined;
   readonly callee: Callee;
   readonly extension: Extension | undefined;
 }
 
-async function endNode({ served, redis, callee, extension }: Ending): Promise<void> {
+async function endNode({ served, server, redis, callee, extension }: Ending): Promise<void> {
+  server.discovery.stop();
   const drained = redis?.drain() ?? Promise.resolve();
   await served.end();
   await extension?.end?.();
@@ -267,9 +235,7 @@ async function openStorage<S extends PeerSettings>(
   const report = (phrase: string) => (host.progress = phrase);
   const { garbage } = host;
   const storage = await loadStorage({ ...configured, directory, logger, garbage, signal, report });
-  if (extension?.wrap !== undefined) return extension.wrap(storage);
-  if (directory !== undefined) removeMarks(directory);
-  return storage;
+  return extendStorage(storage, directory, extension);
 }
 
 function startServing(served: Served, hasRedisPort: boolean): void {

@@ -37,6 +37,8 @@ export interface MemorySettings {
   readonly eviction: EvictionPolicy;
   /** Undefined for all. */
   readonly evictionDatabases: readonly number[] | undefined;
+  /** Whether users know the limit as Redis's `maxmemory`, which is the room for data. */
+  readonly hasRedisLimit?: boolean;
 }
 
 /** How many `Replica.bytes` fit within this MAX_MEMORY. */
@@ -85,6 +87,7 @@ export class Memory {
   readonly #residentBytes: () => number;
   readonly #replicas: () => readonly Replica[];
   readonly #databases: readonly number[] | undefined;
+  readonly #hasRedisLimit: boolean;
   #dataBytes = 0;
   /** An estimate of the evictable part of `dataBytes`, as of the last tick. */
   #cacheBytes = 0;
@@ -110,6 +113,7 @@ export class Memory {
     this.scope = { databases: this.#databases ?? ALL_DATABASES, needsTtl: this.eviction !== "lru" };
     this.evictsByUse = this.eviction === "lru" || this.eviction === "expiring-lru";
     this.isCache = this.evictsByUse || (this.eviction !== "none" && this.#databases !== undefined);
+    this.#hasRedisLimit = settings.hasRedisLimit ?? false;
     this.#logger = logger;
     this.#residentBytes = residentBytes;
     this.#replicas = replicas;
@@ -187,16 +191,23 @@ export class Memory {
     this.full = this.#dataBytes >= this.dataLimitBytes;
   }
 
+  /** Adds the overdraft to the room, until the result is disposed of. */
+  borrowOverdraft(): Disposable {
+    this.add(-overdraftOf(this.limitBytes));
+    return { [Symbol.dispose]: () => this.add(overdraftOf(this.limitBytes)) };
+  }
+
   /** Counts a refusal and returns its error. `node` names this node, or else the `follower`. */
   refuse(node: string, follower?: { readonly limitBytes: number }): KvError {
     this.refusedWrites += 1;
     const { limitBytes } = follower ?? this;
     const who = follower === undefined ? node : `${node}, which the write quorum needs,`;
     const why = this.eviction === "none" ? "" : ` and too few ${this.#evictable} can be evicted`;
+    const name = this.#hasRedisLimit ? "maxmemory" : "MAX_MEMORY";
+    const size = roundBytes(this.#hasRedisLimit ? dataLimitOf(limitBytes) : limitBytes);
     return refusal(
       "out_of_memory",
-      `The node ${who} has reached its MAX_MEMORY of ${roundBytes(limitBytes)}${why}; delete ` +
-        "keys or raise MAX_MEMORY.",
+      `The node ${who} has reached its ${name} of ${size}${why}; delete keys or raise ${name}.`,
       { node, limitBytes },
     );
   }

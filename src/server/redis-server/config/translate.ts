@@ -78,6 +78,7 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
       redisPort: places[0]?.port,
       disabledCommands: disabledCommands.sort(),
       security: { ...node.security, peerSecrets },
+      hasRedisLimit: true,
       dropIn: { opensHttp, places, isProtected, users, parameters, dataBytesOf: dataLimitOf },
     },
     described: {

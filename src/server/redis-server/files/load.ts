@@ -7,13 +7,12 @@ import type { Logger } from "#base/logging/log.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { size } from "#base/words.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
-import { overdraftOf } from "#core/replication/resources/memory.ts";
 import { ReplyError } from "../../redis/resp/reply.ts";
 import { findAppendOnly } from "../../redis-files/aof/find.ts";
 import { readAppendOnly } from "../../redis-files/aof/read.ts";
 import { readRdb } from "../../redis-files/rdb/read.ts";
 import { RedisFileError, type RedisRecord } from "../../redis-files/records.ts";
-import type { ExtensionParts } from "../../serving/peer-node.ts";
+import type { ExtensionParts } from "../../serving/extension.ts";
 import { DATA_FOLDER, type FileSettings } from "../file-settings.ts";
 import { type Found, manifestOf } from "./found.ts";
 import type { Contents } from "./ledger.ts";
@@ -44,8 +43,7 @@ export async function load(parts: LoadParts): Promise<Origin> {
   const { found, leader, node, staging, logger } = parts;
   const startedMs = performance.now();
   // The file of a full node, kvnode or Redis, is a little above the limit.
-  const overdraftBytes = overdraftOf(node.memory.limitBytes);
-  node.memory.add(-overdraftBytes);
+  using _overdraft = node.memory.borrowOverdraft();
   try {
     staging.begin(leader.replica);
     // This also keeps every key from being evicted.
@@ -67,8 +65,6 @@ export async function load(parts: LoadParts): Promise<Origin> {
     const isFull = error instanceof KvError && error.code === "out_of_memory";
     const reason = node.journal.failure?.message ?? (isFull ? NO_ROOM : error.message);
     throw new UsageError(`${found.path} can't be loaded: ${reason}`);
-  } finally {
-    node.memory.add(overdraftBytes);
   }
 }
 

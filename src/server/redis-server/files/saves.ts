@@ -2,7 +2,7 @@
 import type { Logger } from "#base/logging/log.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
 import { isInternal, isLibraryKey } from "#core/entries/keys/internal-keys.ts";
-import type { ExtensionParts } from "../../serving/peer-node.ts";
+import type { ExtensionParts } from "../../serving/extension.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import { explain, SaveError } from "./errors.ts";
 import { FORMATS, type Format, find, formatOf } from "./found.ts";

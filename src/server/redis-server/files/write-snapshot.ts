@@ -2,7 +2,7 @@
 import type { FileHandle } from "node:fs/promises";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { RdbWriter, type RdbWriterOptions } from "../../redis-files/rdb/write.ts";
-import type { ExtensionParts } from "../../serving/peer-node.ts";
+import type { ExtensionParts } from "../../serving/extension.ts";
 import { disk } from "./disk.ts";
 import { SaveError } from "./errors.ts";
 import type { Snapshot } from "./snapshot.ts";
