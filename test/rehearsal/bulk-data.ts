@@ -55,10 +55,15 @@ export async function verifyBulkData(deployment: Deployment): Promise<void> {
   const leader = await deployment.leader();
   const usage = await deployment.kvnode(`usage --prefix bulk/ --json --node ${leader.url}`);
   const total = deployment.size.keys;
-  const batches = Math.ceil(total / BATCH);
   assert.equal(JSON.parse(usage.stdout).keys, total);
   using wire = await openAsAdmin(deployment, leader);
-  for (let batch = 0; batch < batches; batch += Math.ceil(batches / SAMPLES)) {
+  await verifyBulkValues(wire, total, SAMPLES);
+}
+
+/** Reads this many batches of keys, and by default all. */
+export async function verifyBulkValues(wire: Wire, total: number, samples = total): Promise<void> {
+  const batches = Math.ceil(total / BATCH);
+  for (let batch = 0; batch < batches; batch += Math.ceil(batches / samples)) {
     const keys = keysOf(batch, total);
     const values = keys.map((key) => bulk(valueFor(key))).join("");
     assert.equal(await wire.ask(["MGET", ...keys]), `*${keys.length}\r\n${values}`);

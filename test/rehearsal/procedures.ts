@@ -3,13 +3,18 @@
  * running application, declares what clients may notice, and leaves both as it found them.
  */
 import assert from "node:assert/strict";
+import { Wire } from "../redis/wire.ts";
 import { watchSnapshotFiles } from "../support/checks/snapshot-watch.ts";
+import { launch } from "../support/processes/beside-files.ts";
 import { logged } from "../support/processes/guarded-nodes.ts";
 import type { Application } from "./application.ts";
 import { backUpBesideWrites } from "./backup-latency.ts";
+import { openAsAdmin, verifyBulkValues } from "./bulk-data.ts";
 import type { Deployment, Machine } from "./deployment.ts";
 import { eventually } from "./eventually.ts";
+import { STREAM } from "./features/consumer-group.ts";
 import { stop } from "./judges.ts";
+import { HANG_MS } from "./size.ts";
 
 export type Procedure = (deployment: Deployment, application: Application) => Promise<void>;
 
@@ -46,9 +51,31 @@ async function backUpAndRestore(deployment: Deployment, application: Application
   application.conditions.mayLoseWrites = true;
   await backUpBesideWrites(deployment, deployment.machines[0] as Machine, "monday.kvbackup");
   await deployment.kvnode("restore --verify monday.kvbackup");
+  await exportToRedis(deployment);
   await application.pause();
   await Promise.all(deployment.all.map((machine) => stop(deployment, machine)));
   await restoreIntoNewStore(deployment, application, "monday.kvbackup");
+}
+
+/** docs/redis/migrating.md. `kvnode redis-server` takes the place of Redis. */
+async function exportToRedis(deployment: Deployment): Promise<void> {
+  const leader = await deployment.leader();
+  using source = await openAsAdmin(deployment, leader);
+  // The application goes on, but only appends to this stream.
+  const length = Number((await source.ask(`XLEN ${STREAM}`)).slice(1));
+  const readOrders = `XRANGE ${STREAM} - + COUNT ${length}`;
+  const orders = await source.ask(readOrders);
+  assert.match(orders, /job/);
+  await deployment.kvnode(`export dump.rdb --node ${leader.url}`);
+
+  await using server = launch(deployment.directory, ["--save", ""]);
+  const isReady = () => server.stdout().includes("Ready to accept");
+  await server.until(isReady, { what: "the export to load", timeoutMs: HANG_MS });
+  using copy = new Wire(server.port);
+  await verifyBulkValues(copy, deployment.size.keys);
+  assert.equal(await copy.ask(readOrders), orders);
+  const readLibraries = "FUNCTION LIST WITHCODE";
+  assert.equal(await copy.ask(readLibraries), await source.ask(readLibraries));
 }
 
 /** members.md and partitioned.md. The machine that leaves is the leader. */

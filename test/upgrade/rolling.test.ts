@@ -1,6 +1,8 @@
 /** Rolling upgrades from the previous release, under load. */
 import { describe, expect, test } from "bun:test";
 import { OK, Wire } from "../redis/wire.ts";
+import { runCommands } from "../support/data/redis-dataset.ts";
+import { call } from "../support/http/call.ts";
 import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
 import { LONG_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -86,6 +88,39 @@ describe.if(isAvailable)("a node of the previous release without data", () => {
     },
   );
 });
+
+test.if(isAvailable)("expiresAtMs works or is refused beside an old node", async () => {
+  const fleet = failoverGroupOf("in memory", { FAILOVER_TIMEOUT: "3s" });
+  const [old, upgraded] = [fleet.place("node1"), fleet.place("node2")];
+  await fleet.startAll((place) => (place === old ? commandOf(PREVIOUS) : KVNODE_COMMAND));
+  await fleet.untilLevel(LEVELS[PREVIOUS]);
+  for (const leader of [old, upgraded]) {
+    if ((await fleet.leader()) !== leader) await promote(leader);
+    await waitUntil(async () => (await fleet.leader()) === leader);
+    for (const entry of [old, upgraded]) await checkUnixTimes(entry, old, leader.id + entry.id);
+  }
+});
+
+/** The status, the outcome, and the answer for a missing key. */
+const CLEAN_REFUSALS = [400, 409].map((status) => [status, "refused", -2]);
+
+/** Sends each form of `expiresAtMs` to `entry`, and looks at the result through `reader`. */
+async function checkUnixTimes(entry: Place, reader: Place, prefix: string): Promise<void> {
+  const expiresAtMs = Date.now() + 3_600_000;
+  const [string, set, hash] = [`${prefix}/string`, `${prefix}/set`, `${prefix}/hash`];
+  const field = { field: "f", value: "1", expiresAtMs };
+  const cases = [
+    [{ put: string, value: 1, expiresAtMs }, ["PEXPIRETIME", string]],
+    [{ load: set, type: "set", members: [{ member: "a" }], expiresAtMs }, ["PEXPIRETIME", set]],
+    [{ load: hash, type: "hash", members: [field] }, ["HPEXPIRETIME", hash, "FIELDS", 1, "f"]],
+  ] as const;
+  for (const [operation, question] of cases) {
+    const { status, text, body } = await call("POST", `${entry.url}/batch`, { do: [operation] });
+    const [answer] = (await runCommands(reader.redisPort, [question])).flat();
+    if (status === 200) expect(answer).toBeWithin(expiresAtMs - 1_000, expiresAtMs + 1_000);
+    else expect([status, body.outcome, answer], text).toBeOneOf(CLEAN_REFUSALS);
+  }
+}
 
 /** Resolves to a RESP3 connection as soon as the node accepts one. */
 function connectTo({ redisPort }: Place): Promise<Wire> {

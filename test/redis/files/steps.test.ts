@@ -1,5 +1,6 @@
 /** Loads and saves of a node in this process, so that a test can act between any two steps. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test";
+import { once } from "node:events";
 import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, join, relative } from "node:path";
 import { countingLogger, silentLogger } from "#base/logging/log.ts";
@@ -171,9 +172,9 @@ test("a stop before a crashed node has started says that the files lack writes",
 });
 
 /** Makes a background save call `pause` after each of its records. */
-function betweenRecords(pause: () => Promise<unknown>): void {
+function betweenRecords(pause: (signal: AbortSignal) => Promise<unknown>): void {
   spyOn(systemClock.scheduler.pacer, "slice").mockImplementation((signal) => {
-    const next = () => pause().then(() => signal.throwIfAborted());
+    const next = () => pause(signal as AbortSignal).then(() => signal.throwIfAborted());
     return { over: true, next } as TimeSlice;
   });
 }
@@ -183,7 +184,10 @@ test("a stop during BGSAVE cancels it, and saves the later writes too", async ()
   await using node = await start(directory);
   await node.ask("MSET a 1 b 2");
   const paused = Promise.withResolvers<void>();
-  betweenRecords(() => Promise.try(paused.resolve).then(() => Bun.sleep(200)));
+  betweenRecords((signal) => {
+    paused.resolve();
+    return once(signal, "abort");
+  });
   await node.ask("BGSAVE");
   await paused.promise;
   await expect(node.ask("BGSAVE")).rejects.toThrow("already in progress");
@@ -241,4 +245,37 @@ test("a save is one point in time, whatever clients write during it", async () =
   await node.stop();
   await using loaded = await start(copy, ["--save", ""]);
   expect(Bun.deepEquals(await dumpServer(loaded.port), dump)).toBeTrue();
+});
+
+/** Writes values of 8 KiB one at a time, because a pipeline would be one large write. */
+async function writePages(port: number, prefix: string, count: number): Promise<void> {
+  for (let at = 0; at < count; at++) {
+    await runCommands(port, [["SET", `${prefix}${at}`, `${at}`.padEnd(8_192, "x")]]);
+  }
+}
+
+test("a full cache saves the keys that it evicts during the save, and loads them", async () => {
+  const flags = ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru"];
+  const directory = newDirectory();
+  await using node = await start(directory, flags);
+  await writePages(node.port, "old", 600);
+  const dump = await dumpServer(node.port);
+  const saved = Object.keys(dump.keys).map((place) => place.replace("0:", ""));
+  expect(saved.length).toBeWithin(300, 600);
+  let pauses = 0;
+  betweenRecords(() => writePages(node.port, `new${pauses}/`, ++pauses > 30 ? 0 : 10));
+  await node.ask("BGSAVE");
+  await waitUntil(async () => `${await node.ask("INFO persistence")}`.includes("rdb_saves:1"));
+  expect(await node.ask(`EXISTS ${saved.join(" ")}`)).toBeLessThan(saved.length - 100);
+  const copy = newDirectory();
+  cpSync(join(directory, "dump.rdb"), join(copy, "dump.rdb"));
+  await node.stop();
+  await using loaded = await start(copy, flags);
+  expect(Bun.deepEquals(await dumpServer(loaded.port), dump)).toBeTrue();
+});
+
+test("a full node names the limit as its configuration does", async () => {
+  await using node = await start(newDirectory(), ["--maxmemory", "4mb"]);
+  const filled = writePages(node.port, "page", 600);
+  await expect(filled).rejects.toThrow(/OOM .* its maxmemory of 4MiB; .* raise maxmemory\.$/);
 });

@@ -6,7 +6,7 @@ import { Ledger, ONCE } from "../ledger.ts";
 
 type Entry = [id: string, fields: [name: string, job: string]];
 
-const STREAM = "app/orders";
+export const STREAM = "app/orders";
 const ENTRIES_KEPT = 500;
 
 export function consumerGroup({ redis, conditions }: Context): Feature {
