@@ -18,7 +18,9 @@ export function* inParts<Member, End>(
   bytesOf: (member: Member) => number,
 ): Generator<Part<Member, End>> {
   const iterator = source[Symbol.iterator]();
-  let [members, bytes, isFirst] = [[] as Member[], 0, true];
+  let members: Member[] = [];
+  let bytes = 0;
+  let isFirst = true;
   for (;;) {
     const { done, value } = iterator.next();
     if (done) return yield { members, isFirst, isLast: true, end: value };
