@@ -20,8 +20,10 @@ export interface Expected {
 
 export interface Submission extends Expected {
   readonly program: "node" | "flask" | "fastapi" | "kvnode";
+  /** The file in submissions/node of a design other than that of server.mjs. */
+  readonly design?: `${string}.mjs`;
   /** The routes of the Node program; see submissions/node/apis.mjs. */
-  readonly api?: "kv" | "set" | "write" | "keys" | "unusual";
+  readonly api?: "kv" | "set" | "write" | "keys" | "path" | "unusual";
   /** Sends are dropped or reordered only if the delay exceeds the stalls of a busy machine. */
   readonly delayMs?: number;
 }
@@ -34,10 +36,26 @@ export const SUBMISSIONS = {
   node: { program: "node", api: "write" },
   forwards: { program: "node", api: "keys" },
   "delays-on-followers": { program: "node", api: "kv" },
+  "value-in-path": { program: "node", api: "path" },
+  "two-phase": { program: "node", design: "two-phase.mjs", api: "write" },
+  "key-locks": { program: "node", design: "key-locks.mjs", api: "kv" },
+  heartbeats: { program: "node", design: "heartbeats.mjs", api: "set" },
+  piggyback: { program: "node", design: "piggyback.mjs", api: "kv" },
+  "long-polling": { program: "node", design: "long-polling.mjs", api: "keys" },
+  "group-commit": { program: "node", design: "group-commit.mjs", api: "set" },
+  "read-index": { program: "node", design: "read-index.mjs", api: "kv" },
+  "circuit-breaker": { program: "node", design: "circuit-breaker.mjs", api: "keys" },
 
   "answers-500": {
     program: "node",
     api: "set",
+    fails: ["writes"],
+    undecided: ["quorum", "early-answer", "concurrency", "catch-up", "keys"],
+  },
+  "short-timeout": {
+    program: "node",
+    api: "kv",
+    delayMs: 500,
     fails: ["writes"],
     undecided: ["quorum", "early-answer", "concurrency", "catch-up", "keys"],
   },
@@ -52,6 +70,9 @@ export const SUBMISSIONS = {
   "returns-at-quorum-1": { program: "node", api: "kv", fails: ["delivery", "quorum"] },
   "counts-leader": { program: "node", api: "write", fails: ["quorum"] },
   "counts-failures": { program: "node", api: "kv", fails: ["quorum"] },
+  // Its sends have no timeout, so a paused follower never makes one fail.
+  "counts-dead-followers": { program: "node", api: "set", fails: ["quorum"] },
+  "takes-first-results": { program: "node", api: "keys", fails: ["quorum"] },
   "ignores-quorum": { program: "node", api: "set", fails: ["quorum"] },
   // A stopped follower outside the quorum holds up its writes.
   "needs-one-more": { program: "node", api: "keys", fails: ["quorum", "early-answer"] },
@@ -60,7 +81,10 @@ export const SUBMISSIONS = {
   "global-lock": { program: "node", api: "kv", fails: ["concurrency"] },
   "arrival-order": { program: "node", api: "keys", delayMs: 500, fails: ["convergence"] },
   "no-catch-up": { program: "node", api: "write", fails: ["catch-up"] },
+  // Its only send still arrives if the follower returns within five seconds.
+  "pending-send": { program: "node", api: "kv", fails: ["catch-up"] },
   "loses-slashes": { program: "node", api: "set", fails: ["keys"] },
+  "followers-lose-slashes": { program: "node", api: "kv", fails: ["keys"] },
 } as const satisfies Record<string, Submission>;
 
 export type SubmissionName = keyof typeof SUBMISSIONS;

@@ -15,12 +15,14 @@ export const FOLDER = join(import.meta.dir, "submissions");
 const DELAY_MS = 100;
 const QUORUM = 3;
 
-const COMMANDS = {
-  node: [Bun.which("node") ?? process.execPath, join(FOLDER, "node/server.mjs")],
-  flask: [PYTHON, join(FOLDER, "flask/app.py")],
-  fastapi: [PYTHON, join(FOLDER, "fastapi/main.py")],
-  kvnode: [...KVNODE_COMMAND, "serve"],
-};
+function commandOf({ program, design = "server.mjs" }: Submission): string[] {
+  return {
+    node: [Bun.which("node") ?? process.execPath, join(FOLDER, "node", design)],
+    flask: [PYTHON, join(FOLDER, "flask/app.py")],
+    fastapi: [PYTHON, join(FOLDER, "fastapi/main.py")],
+    kvnode: [...KVNODE_COMMAND, "serve"],
+  }[program];
+}
 
 const DELAYS = {
   node: (ms: number) => ({ MAX_DELAY: `${ms}` }),
@@ -114,7 +116,7 @@ export class RunningSubmission implements AsyncDisposable {
         ? { ROLE: "leader", FOLLOWERS: followers.join(",") }
         : { ROLE: "follower" }),
     };
-    const node = startKvnode([], { command: COMMANDS[program], env });
+    const node = startKvnode([], { command: commandOf(this.#submission), env });
     this.#nodes.set(port, node);
     void node.finished.then(({ code, stderr }) => {
       if (this.#nodes.get(port) === node) this.#crashes.push(`${port} exited: ${code} ${stderr}`);
@@ -142,8 +144,11 @@ export class RunningSubmission implements AsyncDisposable {
     this.#quorum = quorum;
     const leader = this.ports[0]!;
     if (this.#submission.program === "node") {
-      await this.kill(leader);
-      return this.start(leader);
+      // A new leader starts with an empty log, so no follower may keep its own.
+      const ports = this.#submission.design ? this.ports : [leader];
+      await Promise.all(ports.map((port) => this.kill(port)));
+      for (const port of ports) this.start(port);
+      return;
     }
     // The others start slowly, and have a route for this. kvnode refuses while followers connect.
     const change = () =>

@@ -10,9 +10,12 @@ import { PYTHON, RunningSubmission } from "./running.ts";
 const RUNS = Number(process.env.TEST_GRADE_RUNS ?? 1);
 /** The command promises an answer within three minutes. */
 const RUN_MS_MAX = 180_000;
+const STARTUP_MS_MAX = 60_000;
+/** More systems at once would overload two cores. */
+const CONCURRENT_MAX = 5;
 
 const NAMES = byTier<readonly SubmissionName[]>({
-  all: ["node", "counts-leader", "loses-slashes"],
+  all: ["node", "two-phase", "counts-leader", "counts-dead-followers", "loses-slashes"],
   long: Object.keys(SUBMISSIONS) as SubmissionName[],
 });
 
@@ -24,22 +27,28 @@ function canRun({ program }: Submission): boolean {
   return has(program, succeeds(PYTHON, "-c", `import ${modules}`));
 }
 
-async function grade(name: SubmissionName): Promise<void> {
-  const submission: Submission = SUBMISSIONS[name];
+/** Each run has its own processes, so that it inherits no keys, backlog or stuck request. */
+async function gradeOnce(name: SubmissionName): Promise<void> {
   await using system = new RunningSubmission(name);
   await system.startAll();
   const flags = system.flags("freeze", "thaw", "kill", "start", ...OTHER_QUORUMS);
-  for (let run = 0; run < RUNS; run++) {
-    const finished = await runKvnode(["grade", "--json", ...flags]);
-    expect(system.leftovers()).toEqual([]);
-    expectResults(finished, submission);
-  }
+  const startMs = performance.now();
+  const finished = await runKvnode(["grade", "--json", ...flags]);
+  const elapsedMs = performance.now() - startMs;
+  expect(system.leftovers()).toEqual([]);
+  expectResults(finished, SUBMISSIONS[name] as Submission);
+  expect(elapsedMs).toBeLessThan(RUN_MS_MAX);
+}
+
+async function grade(name: SubmissionName): Promise<void> {
+  for (let run = 0; run < RUNS; run++) await gradeOnce(name);
 }
 
 for (const [index, name] of NAMES.entries()) {
   const submission: Submission = SUBMISSIONS[name];
-  // A serial test divides the concurrent ones. All at once, they would overload two cores.
-  const declare = index % 5 === 4 ? test.serial : test.concurrent;
+  // A serial test divides the concurrent ones.
+  const declare = index % (CONCURRENT_MAX + 1) === CONCURRENT_MAX ? test.serial : test.concurrent;
   const title = `${name} fails ${submission.fails?.join(" and ") ?? "no check"}`;
-  declare.if(has("curl") && canRun(submission))(title, () => grade(name), RUNS * RUN_MS_MAX);
+  const timeoutMs = RUNS * (STARTUP_MS_MAX + RUN_MS_MAX);
+  declare.if(has("curl") && canRun(submission))(title, () => grade(name), timeoutMs);
 }

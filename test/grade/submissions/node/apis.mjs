@@ -1,10 +1,20 @@
 /** The assignment prescribes no routes or replies. These are the ones that students choose. */
 
+const { ROLE, VARIANT } = process.env;
+const LOSES_SLASHES =
+  VARIANT === "loses-slashes" || (VARIANT === "followers-lose-slashes" && ROLE !== "leader");
+
 /** Like the Python frameworks, this decodes the path before it matches a segment. */
 function after(prefix, route) {
   if (!route.startsWith(prefix)) return undefined;
   const rest = decodeURIComponent(route.slice(prefix.length));
-  return process.env.VARIANT === "loses-slashes" && rest.includes("/") ? undefined : rest;
+  return LOSES_SLASHES && rest.includes("/") ? undefined : rest;
+}
+
+/** The decoded segments of the path, if the route has this method and this many of them. */
+function segments(method, count, route) {
+  const [start, ...rest] = route.split("/");
+  return start === `${method} ` && rest.length === count ? rest.map(decodeURIComponent) : [];
 }
 
 const NOT_FOUND = [404, { error: "key not found" }];
@@ -46,6 +56,15 @@ export const APIS = {
     read: (entry) => (entry ? [200, { key: entry.key, value: entry }] : NOT_FOUND),
     written: ({ key }, acks) => [201, { key, replicated_to: acks, failed: [] }],
     refusal: 405,
+  },
+  // POST /{key}/{value} and GET /{key}. It takes many a wrong guess at its routes for a write.
+  path: {
+    ...kv,
+    pairToWrite({ route }) {
+      const [key, value] = segments("POST", 2, route);
+      return key && { key, value };
+    },
+    keyToRead: ({ route }) => segments("GET", 1, route)[0],
   },
   // Nobody could guess these.
   unusual: {

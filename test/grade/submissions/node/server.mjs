@@ -1,43 +1,61 @@
-/** A solution of the assignment in plain Node. API picks its routes, and VARIANT its behavior. */
-import { createServer, request } from "node:http";
-import { json, text } from "node:stream/consumers";
+/** The usual solution of the assignment. API picks its routes, and VARIANT its behavior. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { APIS } from "./apis.mjs";
+import {
+  api,
+  apply,
+  catchUp,
+  FOLLOWERS,
+  IS_LEADER,
+  LEADER_URL,
+  MAX_DELAY_MS,
+  networkDelay,
+  newEntry,
+  QUORUM,
+  RETRY_MS,
+  refuse,
+  send,
+  serve,
+  store,
+  TIMEOUT_MS,
+} from "./plumbing.mjs";
 
-const { ROLE, PORT, HOST = "0.0.0.0", LEADER_URL, VARIANT, API = "kv" } = process.env;
-const FOLLOWERS = (process.env.FOLLOWERS ?? "").split(",");
-const QUORUM = Number(process.env.WRITE_QUORUM ?? 3);
-const MIN_DELAY = Number(process.env.MIN_DELAY ?? 0);
-const MAX_DELAY = Number(process.env.MAX_DELAY ?? 1000);
-const TIMEOUT_MS = 5000;
+const { VARIANT } = process.env;
+const NEEDED_ACKS = VARIANT === "needs-one-more" ? Math.min(QUORUM + 1, FOLLOWERS.length) : QUORUM;
+const SEND_TIMEOUT_MS = VARIANT === "counts-dead-followers" ? 0 : TIMEOUT_MS;
+const COUNTS_FAILURES = VARIANT === "counts-failures" || VARIANT === "counts-dead-followers";
+const CATCHES_UP = VARIANT !== "no-catch-up" && VARIANT !== "pending-send";
 
-const api = APIS[API];
-const store = new Map();
-let version = Date.now() * 1000;
+/** How long a write waits for its quorum, including the delay. Most variants set no limit. */
+const WRITE_TIMEOUT_MS = { "short-timeout": 0.6 * MAX_DELAY_MS, "fixed-timeout": 150 }[VARIANT];
+
 let lock = Promise.resolve();
 
-function send(method, url, body) {
-  return new Promise((resolve, reject) => {
-    const sent = request(url, { method, timeout: TIMEOUT_MS }, (reply) => {
-      json(reply).then((parsed) => resolve([reply.statusCode, parsed]), reject);
-    });
-    sent.on("timeout", () => sent.destroy(new Error("timeout")));
-    sent.on("error", reject).end(body);
-  });
+/**
+ * A connection to a stopped container is not refused: it stays pending, and succeeds if the
+ * container returns in time. This imitates that for a stopped process.
+ */
+async function sendWhenConnected(url, entry) {
+  const deadlineMs = Date.now() + TIMEOUT_MS;
+  for (;;) {
+    try {
+      return await send("POST", url, entry);
+    } catch (error) {
+      if (error.code !== "ECONNREFUSED" || Date.now() + RETRY_MS > deadlineMs) throw error;
+      await sleep(RETRY_MS);
+    }
+  }
 }
 
-function apply(entry) {
-  const isNewer = entry.version > (store.get(entry.key)?.version ?? 0);
-  if (isNewer || VARIANT === "arrival-order") store.set(entry.key, entry);
-}
-
-function networkDelay() {
-  return sleep(MIN_DELAY + Math.random() * (MAX_DELAY - MIN_DELAY));
-}
-
-function neededAcks() {
-  if (VARIANT === "needs-one-more") return Math.min(QUORUM + 1, FOLLOWERS.length);
-  return QUORUM;
+async function confirms(follower, entry) {
+  const url = `${follower}/replicate`;
+  try {
+    const [status] = await (VARIANT === "pending-send"
+      ? sendWhenConnected(url, entry)
+      : send("POST", url, entry, SEND_TIMEOUT_MS));
+    return status === 200;
+  } catch {
+    return COUNTS_FAILURES;
+  }
 }
 
 /** Resolves to the number of confirmations, as soon as there are enough or all sends have ended. */
@@ -45,77 +63,51 @@ function replicate(entry) {
   if (VARIANT === "returns-at-quorum-1" && QUORUM === 1) return 1;
   return new Promise((resolve) => {
     let acks = VARIANT === "counts-leader" ? 1 : 0;
+    let results = 0;
     const sends = FOLLOWERS.map(async (follower) => {
       if (VARIANT !== "delays-on-followers") await networkDelay();
       if (VARIANT === "abandons-sends" && acks >= QUORUM) return;
-      try {
-        const [status] = await send("POST", `${follower}/replicate`, JSON.stringify(entry));
-        if (status === 200) acks++;
-      } catch {
-        if (VARIANT === "counts-failures") acks++;
-      }
-      if (acks >= neededAcks() && VARIANT !== "waits-for-all") resolve(acks);
+      if (await confirms(follower, entry)) acks++;
+      results++;
+      if (VARIANT === "takes-first-results" && results === QUORUM) resolve(acks);
+      if (acks >= NEEDED_ACKS && VARIANT !== "waits-for-all") resolve(acks);
     });
     void Promise.all(sends).then(() => resolve(acks));
+    if (WRITE_TIMEOUT_MS !== undefined) setTimeout(() => resolve(acks), WRITE_TIMEOUT_MS);
   });
 }
 
-async function write({ key, value }) {
-  if (!key || value === undefined) return [400, { error: "key and value are required" }];
-  const entry = { key, value, version: ++version };
+async function write(pair) {
+  const entry = newEntry(pair);
   apply(entry);
-  if (ROLE !== "leader") return api.written(entry, 0);
   const acks = await replicate(entry);
-  const isMet = acks >= neededAcks();
+  const isMet = acks >= NEEDED_ACKS;
   if (VARIANT === "answers-500") throw new TypeError("acks.filter is not a function");
   if (VARIANT === "ignores-quorum") return [200, { status: "success", acks, quorum_met: isMet }];
   return isMet ? api.written(entry, acks) : api.missed(acks);
 }
 
-async function handle(incoming) {
-  const { pathname, searchParams: query } = new URL(incoming.url, "http://node");
-  const route = `${incoming.method} ${pathname}`;
-  const raw = await text(incoming);
-  const body = raw ? JSON.parse(raw) : {};
-  if (route === "GET /health") return [200, { role: ROLE }];
-  if (route === "GET /dump") return [200, [...store.values()]];
-  if (route === "POST /replicate") {
-    if (VARIANT === "delays-on-followers") await networkDelay();
-    apply(body);
-    return [200, { ack: true }];
-  }
-  const key = api.keyToRead({ route, query });
-  if (key) return api.read(store.get(key));
-  const pair = api.pairToWrite({ route, query, body });
-  if (!pair) return [404, { error: "no such route" }];
-  if (ROLE !== "leader" && VARIANT !== "followers-accept") {
-    if (VARIANT === "forwards") return send(incoming.method, LEADER_URL + incoming.url, raw);
-    return [api.refusal, { error: "only the leader accepts writes" }];
-  }
-  if (VARIANT !== "global-lock") return write(pair);
+function writeInTurn(pair) {
   lock = lock.then(() => write(pair));
   return lock;
 }
 
-async function catchUp() {
-  for (;;) {
-    try {
-      const [, entries] = await send("GET", `${LEADER_URL}/dump`);
-      for (const entry of entries) apply(entry);
-      return;
-    } catch {
-      await sleep(500);
-    }
-  }
+function writeAtFollower(pair, { method, url, body }) {
+  if (VARIANT === "forwards") return send(method, LEADER_URL + url, body);
+  if (VARIANT !== "followers-accept") return refuse();
+  apply(newEntry(pair));
+  return api.written(pair, 0);
 }
 
-function serve(incoming, reply) {
-  void handle(incoming)
-    .catch((error) => [500, { error: error.message }])
-    .then(([status, body]) => {
-      reply.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
-    });
+async function receive(entry) {
+  if (VARIANT === "delays-on-followers") await networkDelay();
+  if (VARIANT === "arrival-order") store.set(entry.key, entry);
+  else apply(entry);
 }
 
-createServer({ keepAliveTimeout: 600_000 }, serve).listen(Number(PORT), HOST);
-if (ROLE !== "leader" && VARIANT !== "no-catch-up") void catchUp();
+serve({
+  write: VARIANT === "global-lock" ? writeInTurn : write,
+  writeAtFollower,
+  routes: { "POST /replicate": receive },
+});
+if (!IS_LEADER && CATCHES_UP) void catchUp();
