@@ -1,6 +1,7 @@
-/** The verdict of `kvnode grade`, and its note on the latency. */
+/** The verdict and the advice of `kvnode grade`, and how it reads a reply. */
 import { expect, test } from "bun:test";
-import { type Grade, verdictOf } from "#tools/lab/grade/findings.ts";
+import { outcomeOf } from "#tools/lab/grade/exchange.ts";
+import { Findings, type Grade, verdictOf } from "#tools/lab/grade/findings.ts";
 import { noteOnLatency } from "#tools/lab/grade/latency.ts";
 
 test.each([
@@ -27,4 +28,18 @@ test("only a mean latency that is far from the theory gets a note", () => {
   expect(noteFor(540)).toBeUndefined();
   expect(noteFor(1_200)).toMatch(/^At quorum 3, .* predicts 500 ms\. Sends may be queuing/);
   expect(noteFor(4)).toContain("check that each send is delayed");
+});
+
+test("an undecided check asks only for the faults that are not available", () => {
+  const findings = new Findings();
+  expect(findings.summaryOf("quorum")).toContain("--freeze");
+  findings.faults = ["freeze"];
+  const { checks } = findings.toGrade("");
+  const asking = checks.filter(({ summary }) => /--freeze|--kill/.test(summary));
+  expect(asking.map(({ name }) => name)).toEqual(["catch-up"]);
+});
+
+test.each(["status", "message", "detail"])("a reply's %s may be any object", (field) => {
+  const text = JSON.stringify({ [field]: { toString: 1 } });
+  expect(outcomeOf({ status: 200, text, tookMs: 1, shown: "" })).toBe("ok");
 });
