@@ -46,7 +46,8 @@ describe.concurrent("nothing is tested if a server", () => {
   // Each of the last four makes the command try every pair of routes.
   test.each(LONG_SUITE ? behaviors : behaviors.slice(0, 4))("%s", async (_, behavior) => {
     const run = await grade(behavior, "--json", ...IMPATIENT);
-    expect(run).toMatchObject({ code: 3, stdout: "", stderr: expect.stringMatching(/--\w+/) });
+    expect(run).toMatchObject({ code: 3, stderr: expect.stringMatching(/--\w+/) });
+    expect(JSON.parse(run.stdout)).toMatchObject({ verdict: "untested", checks: [] });
   });
 });
 

@@ -30,7 +30,7 @@ export async function confirmQuorumVariable(probe: Probe): Promise<void> {
   );
 }
 
-/** The result differs between the lowest and the highest quorum, even if the count is off by one. */
+/** This differs between the lowest and the highest quorum, even if the count is off by one. */
 async function succeedsWithMinority(probe: Probe, quorum: number): Promise<boolean> {
   const { followers } = probe.system;
   await startNodes(probe, quorum);
