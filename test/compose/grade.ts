@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { SUBMISSIONS, type Submission, type SubmissionName } from "../grade/catalog.ts";
-import { expectResults } from "../grade/results.ts";
+import { checksWith, expectResults, resultsOf } from "../grade/results.ts";
 import { FOLDER } from "../grade/running.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { type KvnodeProcess, startKvnode } from "../support/processes/kvnode-process.ts";
@@ -20,15 +20,18 @@ const DOCKER_SETTINGS = Object.fromEntries(
 ) as Record<string, string>;
 
 function folderOf(name: SubmissionName): string {
-  const { program, api = "kv" }: Submission = SUBMISSIONS[name];
+  const { program, design, api = "kv" }: Submission = SUBMISSIONS[name];
   const folder = join(newDirectory(), "Lab 4");
   cpSync(join(FOLDER, program), folder, { recursive: true });
   writeFileSync(join(folder, ".env"), `VARIANT=${name}\nAPI=${api}\n`);
+  if (design) edit(join(folder, "Dockerfile"), "server.mjs", design);
   return folder;
 }
 
 function edit(file: string, from: string, to: string): void {
-  writeFileSync(file, readFileSync(file, "utf8").replace(from, to));
+  const text = readFileSync(file, "utf8");
+  expect(text).toContain(from);
+  writeFileSync(file, text.replace(from, to));
 }
 
 function contentsOf(folder: string): string[][] {
@@ -88,6 +91,34 @@ test.each<SubmissionName>(["flask", "cancels-sends", "counts-failures"])(
     expect(contentsOf(folder)).toEqual(before);
   },
 );
+
+test("WRITE_QUORUM is preferred to another variable with QUORUM in its name", async () => {
+  const folder = folderOf("two-phase");
+  edit(join(folder, "compose.yaml"), "ROLE: leader", "ROLE: leader\n      MAX_QUORUM: 5");
+  const finished = await grade(folder);
+  expectResults(finished, {});
+  expect(resultsOf(finished).assumptions.join("\n")).toContain("WRITE_QUORUM sets");
+});
+
+test("if the program ignores WRITE_QUORUM, the variable that it uses is found", async () => {
+  const folder = folderOf("node");
+  edit(join(folder, "plumbing.mjs"), "env.WRITE_QUORUM", "env.SYNC_QUORUM");
+  // Needing two followers at quorum 3 looks like a leader that counts itself.
+  edit(join(folder, "compose.yaml"), "ROLE: leader", "ROLE: leader\n      SYNC_QUORUM: 2");
+  const finished = await grade(folder);
+  expectResults(finished, {});
+  expect(resultsOf(finished).assumptions.join("\n")).toContain("SYNC_QUORUM sets");
+});
+
+test("a timeout in the code that suits the submission's own delay is not a failure", async () => {
+  const folder = folderOf("node");
+  // This variant gives up after 150 ms, which is half of the delay that the grader sets at first.
+  edit(join(folder, ".env"), "VARIANT=node", "VARIANT=fixed-timeout");
+  edit(join(folder, "compose.yaml"), "MAX_DELAY: 1000", "MAX_DELAY: 10");
+  const finished = await grade(folder);
+  expect(checksWith("fail", finished), finished.stdout).toEqual([]);
+  expect(checksWith("pass", finished), finished.stdout).toContain("writes");
+});
 
 test("a port of the Compose file may be in use", async () => {
   let requests = 0;
