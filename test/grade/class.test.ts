@@ -98,6 +98,14 @@ describe.concurrent("kvnode grade with several folders", () => {
     expect(read("index.html")).not.toContain("lab4");
   });
 
+  test("adds a playground for the links, unless --playground names another", async () => {
+    const { cwd, grade, read } = classOf(["ana"]);
+    await grade("ana", "--report", "reports/", "--playground", "other.html");
+    expect(readdirSync(join(cwd, "reports"))).not.toContain("playground.html");
+    await grade("ana", "--report", "reports/");
+    expect(read("playground.html")).toContain("<title>Replication playground");
+  });
+
   test("starts anew if index.json is damaged", async () => {
     const { cwd, grade, read } = classOf(["ana", "reports"]);
     writeFileSync(join(cwd, "reports/index.json"), '{"rows":[null]}');

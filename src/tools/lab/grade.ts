@@ -46,7 +46,7 @@ Exit codes: 0 if all required checks pass, 1 if one fails, 4 if one is undecided
 3 if nothing could be tested, and 2 for invalid usage.
 For several folders, it is the first of 1, 3 and 4 that any of them has.`;
 
-export function addGrade(program: Command, loadPlayground?: LoadPlayground): void {
+export function addGrade(program: Command, loadPlayground: LoadPlayground): void {
   const command = program
     .command("grade")
     .summary("test your own leader and followers, and explain their bugs")
@@ -120,7 +120,7 @@ function addRunningSystemOptions(command: Command): void {
 async function grade(
   folders: readonly string[],
   command: Command,
-  loadPlayground: LoadPlayground | undefined,
+  loadPlayground: LoadPlayground,
 ): Promise<never> {
   const options = command.opts<FolderOptions>();
   // Clean up even if the output pipe is closed.

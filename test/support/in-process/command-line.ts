@@ -1,5 +1,6 @@
 /** The CLI with all its commands, for tests that inspect the commands without running them. */
 import type { Command } from "commander";
+import { gzippedPlayground } from "#server/http/pages/playground-file.ts";
 import { addCommands } from "#tools/cli/commands.ts";
 import { createProgram } from "#tools/cli/program.ts";
 import { addCluster, type ClusterParts } from "#tools/lab/cluster.ts";
@@ -11,7 +12,7 @@ export function commandLine(): Command {
   addCommands(program, {
     addCluster: (to) => addCluster(to, {} as ClusterParts),
     addProve,
-    addGrade,
+    addGrade: (to) => addGrade(to, gzippedPlayground),
   });
   return program;
 }

@@ -1,5 +1,4 @@
 /** Guesses which environment variables of a submission set its quorum and its delay. */
-import { UsageError } from "#base/exit-code.ts";
 import type { Environment } from "./compose-file.ts";
 import { type DelayUnit, type GradeOptions, untestable } from "./system.ts";
 
@@ -63,7 +62,6 @@ export function findDelayVariables(
   options: GradeOptions,
 ): DelayVariables | undefined {
   const [min, max] = options.delayVariables?.split(",") ?? guessDelayNames(environment);
-  if (options.delayVariables && !max) throw new UsageError("--delay-variables needs MIN,MAX.");
   if (!min || !max) return undefined;
   const value = String(environment[max]);
   return {

@@ -22,12 +22,12 @@ export type LoadPlayground = () => Promise<Uint8Array<ArrayBuffer>>;
 export async function gradeClass(
   request: Request,
   signal: AbortSignal,
-  loadPlayground: LoadPlayground | undefined,
+  loadPlayground: LoadPlayground,
 ): Promise<number> {
   let { options } = request;
   refuseFaultCommands(options);
   const directory = options.report === undefined ? undefined : new ReportDirectory(options.report);
-  if (directory && loadPlayground && request.flags.playground === undefined) {
+  if (directory && request.flags.playground === undefined) {
     directory.save(PLAYGROUND_PAGE, Buffer.from(Bun.gunzipSync(await loadPlayground())));
     options = { ...options, playground: PLAYGROUND_PAGE };
   }
