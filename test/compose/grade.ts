@@ -153,7 +153,11 @@ test.each([
   const folder = folderOf("node");
   edit(join(folder, "Dockerfile"), from, to);
   const stderr = expect.stringContaining(to);
-  expect(await grade(folder)).toMatchObject({ code: 3, stdout: "", stderr });
+  expect(await grade(folder)).toMatchObject({
+    code: 3,
+    stdout: expect.stringContaining(to),
+    stderr,
+  });
 });
 
 test.each(["running", "paused"])("Ctrl-C at the first %s container removes all", async (status) => {

@@ -24,7 +24,10 @@ export interface Submission extends Expected {
   readonly design?: `${string}.mjs`;
   /** The routes of the Node program; see submissions/node/apis.mjs. */
   readonly api?: "kv" | "set" | "write" | "keys" | "path" | "unusual";
-  /** Sends are dropped or reordered only if the delay exceeds the stalls of a busy machine. */
+  /**
+   * Sends are dropped or reordered, and hidden writes visibly overlap, only if the delay exceeds
+   * the stalls of a busy machine. A folder gets 300 ms.
+   */
   readonly delayMs?: number;
 }
 
@@ -37,13 +40,13 @@ export const SUBMISSIONS = {
   forwards: { program: "node", api: "keys" },
   "delays-on-followers": { program: "node", api: "kv" },
   "value-in-path": { program: "node", api: "path" },
-  "two-phase": { program: "node", design: "two-phase.mjs", api: "write" },
-  "key-locks": { program: "node", design: "key-locks.mjs", api: "kv" },
-  heartbeats: { program: "node", design: "heartbeats.mjs", api: "set" },
-  piggyback: { program: "node", design: "piggyback.mjs", api: "kv" },
+  "two-phase": { program: "node", design: "two-phase.mjs", api: "write", delayMs: 300 },
+  "key-locks": { program: "node", design: "key-locks.mjs", api: "kv", delayMs: 300 },
+  heartbeats: { program: "node", design: "heartbeats.mjs", api: "set", delayMs: 300 },
+  piggyback: { program: "node", design: "piggyback.mjs", api: "kv", delayMs: 300 },
   "long-polling": { program: "node", design: "long-polling.mjs", api: "keys" },
-  "group-commit": { program: "node", design: "group-commit.mjs", api: "set" },
-  "read-index": { program: "node", design: "read-index.mjs", api: "kv" },
+  "group-commit": { program: "node", design: "group-commit.mjs", api: "set", delayMs: 300 },
+  "read-index": { program: "node", design: "read-index.mjs", api: "kv", delayMs: 300 },
   "circuit-breaker": { program: "node", design: "circuit-breaker.mjs", api: "keys" },
 
   "answers-500": {
