@@ -41,6 +41,13 @@ export async function checkConcurrency(probe: Probe): Promise<void> {
   findings.fail("concurrency", what, proofs);
 }
 
+/** For a check that pauses left undecided. At a higher quorum, stalls hide less. */
+export async function checkOverlap(probe: Probe): Promise<void> {
+  for (let tries = 1; tries <= TRIES; tries++) {
+    if (await writesOverlap(probe)) return probe.findings.pass("concurrency");
+  }
+}
+
 /** The node that shows how far a write has come. At quorum 1, no follower may keep running. */
 function chooseWitness(probe: Probe): Node {
   const { leader, followers } = probe.system;

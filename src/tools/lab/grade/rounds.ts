@@ -2,7 +2,7 @@
 import { CommandError } from "#base/exit-code.ts";
 import { count } from "#base/words.ts";
 import { printNote } from "../../cli/io/output.ts";
-import { checkConcurrency } from "./concurrency-check.ts";
+import { checkConcurrency, checkOverlap } from "./concurrency-check.ts";
 import { startNodes } from "./discovery.ts";
 import {
   checkCatchUp,
@@ -131,6 +131,7 @@ async function runRound(probe: Probe): Promise<void> {
 
   if (system.faults.includes("freeze")) {
     if (thorough || (showedTooFew && !probe.hidesWrites)) await runPauseChecks(probe);
+    if (!thorough && !findings.resultOf("concurrency")) await checkOverlap(probe);
     if (showedTooFew) probe.hidesWrites = true;
   } else if (showedTooFew) {
     findings.doubt("quorum", TOO_FEW_COPIES);
