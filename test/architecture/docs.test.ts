@@ -39,6 +39,11 @@ function commentsOf(file: string): string {
   return (read(file).match(/^ *(\/\/|\/?\*).*$/gm) ?? []).join("\n");
 }
 
+/** Whether a source file has a function or a method of this name. */
+function defines(file: string, name: string): boolean {
+  return new RegExp(`^(  (async )?|.*\\bfunction )${name}\\(`, "m").test(read(file));
+}
+
 /** The words of a text that have one of these forms. Patterns and output files are left out. */
 function pathsIn(text: string, ...forms: RegExp[]): string[] {
   const words = text.replace(/https?:\S+/g, "").match(/`?[\w.*<{#@$~/-]*[\w/*]`?/g) ?? [];
@@ -148,6 +153,17 @@ describe("the docs", () => {
     });
     expect(mentions.length).toBeGreaterThan(500);
     expect(lost.map(({ file, path }) => `${file}: ${path}`)).toEqual([]);
+  });
+
+  test("have a reading list of six files, each with the functions that it names", () => {
+    const items = read("docs/start/reading.md").match(/^\d\. .*(\n +.*)*/gm) ?? [];
+    expect(items).toHaveLength(6);
+    for (const item of items) {
+      const [, file = ""] = /`(src\/\S+\.ts)`/.exec(item) ?? [];
+      const named = [...item.matchAll(/`(#?\w+)\(\)`/g)].map(([, name = ""]) => name);
+      expect(named).not.toBeEmpty();
+      expect(named.filter((name) => !defines(file, name))).toEqual([]);
+    }
   });
 
   test("mention only existing npm scripts, and CONTRIBUTING.md lists them all", () => {
