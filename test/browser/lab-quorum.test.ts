@@ -107,6 +107,8 @@ describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
     const page = await open(0);
     await confirm(page, "Try every quorum", "from 1 to 2", "Try every quorum");
     await page.getByRole("row", { name: "2 0ms–1ms 40" }).waitFor();
+    // The mean, and then the theory: the slower of two delays averages two thirds of the range.
+    await page.getByRole("row", { name: /^2 0ms–1ms 40 [\d.]+ ms 0\.67 ms / }).waitFor();
     await page.getByText(/in 5\d\d s, unless the change is renewed/).waitFor();
     await page.close();
     expect(await config()).toMatchObject({ writeQuorum: 2, maxDelay: "1ms", revert: USUAL });

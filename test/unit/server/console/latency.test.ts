@@ -13,7 +13,7 @@ import {
 import { axisTop } from "#server/console/parts/scale.ts";
 
 const sample = (required: number, ms: number, network = "no delay"): Sample => {
-  return { required, ms, network, writes: 1 };
+  return { required, ms, network, theoryMs: 0, writes: 1 };
 };
 
 describe("runs", () => {
@@ -29,6 +29,14 @@ describe("runs", () => {
 
   test("count the writes that their samples represent", () => {
     expect(toRuns([sample(1, 1), { ...sample(1, 2), writes: 500 }])[0]?.writes).toBe(501);
+  });
+
+  test("weigh each sample by its writes", () => {
+    expect(toRuns([sample(1, 1), { ...sample(1, 2), writes: 500 }])[0]?.totalMs).toBe(1_001);
+  });
+
+  test("are split when a lost follower changes the theory", () => {
+    expect(toRuns([sample(1, 1), { ...sample(1, 2), theoryMs: 2 }])).toHaveLength(2);
   });
 
   test("only the last samples are kept", () => {
@@ -66,6 +74,19 @@ describe("the chart", () => {
     expect(chart.description).toBe(
       "Latency of recent writes. quorum 1: median 2.0 ms; quorum 3: median 8.0 ms.",
     );
+  });
+
+  test.each([
+    ["no writes", [], ["0", "1 ms", "2 ms"]],
+    ["delays of up to 200 ms", [20, 110, 198], ["0", "100 ms", "200 ms"]],
+    ["slightly more", [20, 110, 203], ["0", "120 ms", "240 ms"]],
+    ["one slow write in a run", [900, ...Array(39).fill(8)], ["0", "5 ms", "10 ms"]],
+  ])("has an axis that fits %s", (_, times: number[], labels) => {
+    const { grid } = latencyChart(
+      times.map((ms) => sample(1, ms)),
+      600,
+    );
+    expect(grid.map(({ label }) => label)).toEqual(labels);
   });
 
   test("clips an outlier to the top edge", () => {

@@ -1,8 +1,9 @@
 /** Sends writes to the leader, at one quorum or at each in turn, and records their latency. */
+import { meanOfKth } from "#base/order-statistic.ts";
 import type { ConfigAnswer } from "../../../contracts/config.ts";
 import { type Ask, failureNote, type Note, type Reply } from "../../net/requests.ts";
 import { addSample, type Sample } from "./latency-chart.ts";
-import { LEADER, type LeaderSettings, network } from "./leader-settings.ts";
+import { LEADER, type LeaderSettings, network, toMs } from "./leader-settings.ts";
 
 /** Enough writes for a median, but few enough to finish quickly. */
 export const WRITES_PER_RUN = 40;
@@ -14,9 +15,11 @@ export class Experiment {
   readonly #settings: LeaderSettings;
   samples: readonly Sample[] = [];
   running: "burst" | "sweep" | undefined;
+  /** How many voting followers are connected. The view keeps it current. */
+  followers = 0;
   /** Why the last run ended early. */
   failure: Note | undefined;
-  /** Called when any of the above changes. */
+  /** Called when the samples, the run or the failure change. */
   onChange = () => {};
   #stopAsked = false;
   #clock: WriteClock | undefined;
@@ -30,7 +33,9 @@ export class Experiment {
 
   /** Records all writes since the last call, including those of other clients. */
   observe({ writeQuorum, minDelay, maxDelay }: ConfigAnswer): Promise<void> {
-    const conditions = { required: writeQuorum, network: network(minDelay, maxDelay) };
+    const delays = { count: this.followers, from: toMs(minDelay), to: toMs(maxDelay) };
+    const theoryMs = writeQuorum <= delays.count ? meanOfKth(delays, writeQuorum) : undefined;
+    const conditions = { required: writeQuorum, network: network(minDelay, maxDelay), theoryMs };
     this.#reading = this.#reading.then(async () => {
       const clock = await readWriteClock(this.#ask);
       const between = writesBetween(this.#clock, clock);

@@ -1,3 +1,4 @@
+import { useEffect } from "preact/hooks";
 import { duration } from "#base/words.ts";
 import { votingFollowers } from "../../../contracts/quorum-risk.ts";
 import { Button } from "../../parts/controls.tsx";
@@ -15,6 +16,10 @@ export function LatencyCard(props: { status: NodeStatus; allows(of: Action): Pro
   const { status, allows } = props;
   const { samples, running, failure } = experiment;
   const followers = votingFollowers(status).length;
+  const connected = votingFollowers(status).filter((follower) => follower.connected).length;
+  useEffect(() => {
+    experiment.followers = connected;
+  }, [connected]);
   const actions = (
     <div class="buttons">
       <Button
@@ -49,7 +54,8 @@ export function LatencyCard(props: { status: NodeStatus; allows(of: Action): Pro
       {samples.length > 0 && <Runs samples={samples} />}
       <p class="hint">
         Measured at the leader, from request to response. The buttons write the key {LATENCY_KEY}.
-        Writes from other clients appear as one dot per second.
+        Writes from other clients appear as one dot per second. Theory is the mean wait for the k-th
+        fastest of the simulated delays.
       </p>
       <Answer note={failure} />
     </Card>
@@ -91,16 +97,18 @@ function Chart({ samples }: { readonly samples: readonly Sample[] }) {
 }
 
 function Runs({ samples }: { readonly samples: readonly Sample[] }) {
-  const headings = ["Quorum", "Network", "Writes", "Median", "p95"];
+  const headings = ["Quorum", "Network", "Writes", "Mean", "Theory", "Median", "p95"];
   return (
     <Table label="Latency by run" headings={headings} class="lab-runs">
       {toRuns(samples)
         .slice(-RUNS_LISTED)
-        .map(({ from, required, network, ms, writes }) => (
+        .map(({ from, required, network, theoryMs, ms, writes, totalMs }) => (
           <tr key={from}>
             <th scope="row">{required}</th>
             <td>{network}</td>
             <td>{writes.toLocaleString("en")}</td>
+            <td>{duration(totalMs / writes)}</td>
+            <td>{theoryMs === undefined ? "–" : duration(theoryMs)}</td>
             <td>{duration(quantile(ms, 0.5))}</td>
             <td>{duration(quantile(ms, 0.95))}</td>
           </tr>

@@ -1,5 +1,6 @@
 /** Lays out the latency of recent writes: a dot for each write and a line at each run's median. */
 
+import { maxOf } from "#base/arrays.ts";
 import { duration } from "#base/words.ts";
 import { axisTop, tenth } from "../../parts/scale.ts";
 
@@ -8,6 +9,8 @@ export interface Sample {
   readonly required: number;
   /** The simulated delay, such as `0.1ms–1ms`. */
   readonly network: string;
+  /** The mean latency that this delay alone causes. Undefined without enough followers. */
+  readonly theoryMs: number | undefined;
   /** The time from request to response at the leader. For several writes, it is their mean. */
   readonly ms: number;
   /** The number of writes that the sample represents. */
@@ -15,11 +18,13 @@ export interface Sample {
 }
 
 /** Consecutive samples with the same settings. */
-interface Run extends Pick<Sample, "required" | "network"> {
+interface Run extends Pick<Sample, "required" | "network" | "theoryMs"> {
   /** The index of the run's first sample. */
   readonly from: number;
   readonly ms: number[];
   writes: number;
+  /** The sum over its writes, of which one sample may represent many. */
+  totalMs: number;
 }
 
 export const SAMPLES_MAX = 240;
@@ -30,13 +35,22 @@ export function addSample(samples: readonly Sample[], sample: Sample): readonly 
 
 export function toRuns(samples: readonly Sample[]): Run[] {
   const runs: Run[] = [];
-  for (const [index, { required, network, ms, writes }] of samples.entries()) {
+  for (const [index, { required, network, theoryMs, ms, writes }] of samples.entries()) {
     const last = runs.at(-1);
-    if (last?.required === required && last.network === network) {
+    if (last?.required === required && last.network === network && last.theoryMs === theoryMs) {
       last.ms.push(ms);
       last.writes += writes;
+      last.totalMs += ms * writes;
     } else {
-      runs.push({ required, network, from: index, ms: [ms], writes });
+      runs.push({
+        required,
+        network,
+        theoryMs,
+        from: index,
+        ms: [ms],
+        writes,
+        totalMs: ms * writes,
+      });
     }
   }
   return runs;
@@ -58,12 +72,13 @@ const BOTTOM = 8;
 const ROOM_MIN = 60;
 /** A run narrower than this many pixels gets no label. */
 const LABEL_WIDTH_MIN = 26;
+/** A time above this multiple of the 95th percentile is drawn at the top edge. */
+const OUTLIER_FACTOR = 1.25;
 
 /** Returns the marks of a chart that is `width` CSS pixels wide. */
 export function latencyChart(samples: readonly Sample[], width: number) {
   const runs = toRuns(samples);
-  const times = samples.map(({ ms }) => ms);
-  const topMs = axisTop(quantile(times, 0.98) * 1.15);
+  const topMs = topMsOf(samples.map(({ ms }) => ms));
   const room = Math.min(SAMPLES_MAX, Math.max(ROOM_MIN, samples.length));
   const x = (index: number) => tenth(LEFT + (index / room) * (width - LEFT - RIGHT));
   const y = (ms: number) =>
@@ -88,6 +103,14 @@ export function latencyChart(samples: readonly Sample[], width: number) {
       };
     }),
   };
+}
+
+/** The top of the y-axis: a round number just above all times except outliers. */
+function topMsOf(times: readonly number[]): number {
+  const highestMs = Math.min(maxOf(times, 0), quantile(times, 0.95) * OUTLIER_FACTOR);
+  // The middle of the axis has a label too, so half of a step must be round.
+  const stepMs = 2 * axisTop(highestMs / 20);
+  return Math.max(1, Math.ceil(highestMs / stepMs)) * stepMs;
 }
 
 export function axisLabel(ms: number): string {
