@@ -15,6 +15,7 @@ const OF_ALL = [
   "settings.ignored",
   "address.misleading",
   "settings.differ",
+  "member.unlisted",
   "storage.failed",
   "storage.recovered",
   "storage.compacted",

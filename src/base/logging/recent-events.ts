@@ -31,6 +31,7 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "node.stopping": "The node is stopping.",
   "node.stalled": "The node answered nobody for {durationMs}.",
   "settings.differ": "A setting differs from the stored one.",
+  "member.unlisted": "The node is missing from its own MEMBERS.",
   "address.misleading": "A node advertises the wrong address.",
   "storage.failed": "The disk is full or failing.",
   "storage.recovered": "The disk works again.",

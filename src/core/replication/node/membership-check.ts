@@ -58,6 +58,10 @@ export class MembershipCheck {
   #dialAtMs = 0;
   #listenUntilMs = 0;
   #logged: string | undefined;
+  /** Whether MEMBERS must still be checked for this node, which takes one round of dialing. */
+  #listing: "undialed" | "dialed" | "checked" = "undialed";
+  /** The addresses at which this node has reached itself. */
+  readonly #aliases = new Set<string>();
   #cancel: Cancel = () => {};
 
   constructor(parts: MembershipCheckParts) {
@@ -117,6 +121,15 @@ export class MembershipCheck {
       if (clock.nowMs() - heardAtMs > SILENCE_MAX_MS) link.close("the peer does not respond");
     }
     for (const address of namedNodes(node)) if (!this.#peers.has(address)) this.#dial(address);
+    if (this.#listing === "dialed") this.#warnIfUnlisted();
+    this.#listing = this.#listing === "undialed" ? "dialed" : "checked";
+  }
+
+  /** A node with data is exempt: it knows its members, and may have moved to a new ADDRESS. */
+  #warnIfUnlisted(): void {
+    const { node, logger } = this.#parts;
+    const reason = node.group.empty ? whyUnlisted(node, this.#aliases) : undefined;
+    if (reason !== undefined) logger.warn("member.unlisted", { reason });
   }
 
   /** Returns true if this node knew nothing of one of these. */
@@ -137,7 +150,8 @@ export class MembershipCheck {
       address,
       { network, hello: node.hello, refusals: node.refusals },
       {
-        greeted() {
+        greeted: ({ instance }) => {
+          if (instance === node.hello.instance) this.#aliases.add(address);
           peer.heardAtMs = clock.nowMs();
           peer.greeted = true;
           link.send(PRE_VOTE);
@@ -215,6 +229,20 @@ export function namedNodes(node: Node): string[] {
 /** Without ADDRESS, a node's default address differs from the one that its group has stored. */
 function ownAddresses({ settings: { address }, group }: Node): string[] {
   return [address, group.roster.own?.address ?? address];
+}
+
+/** Undefined if MEMBERS is unset, or lists this node under a name that works. */
+function whyUnlisted({ settings }: Node, aliases: ReadonlySet<string>): string | undefined {
+  const { address, members, failoverMs } = settings;
+  if (members === undefined || members.some((one) => isSamePlace(one, address))) return undefined;
+  const alias = members.find((one) => aliases.has(one));
+  const missing = `MEMBERS does not list this node's ADDRESS, ${address}`;
+  if (alias === undefined) {
+    return `${missing}: set ADDRESS to this node's entry, or add it to the end of MEMBERS.`;
+  }
+  // A leader finds a node under any name, but the first one must recognize itself.
+  if (alias !== members[0] || failoverMs === undefined) return undefined;
+  return `${missing}, so this node will not create the group: set ADDRESS to ${alias}.`;
 }
 
 /** Tells the peer this node's address if it expects this node's data directory at another one. */
