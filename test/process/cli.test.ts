@@ -424,7 +424,7 @@ describe("kvnode cluster", () => {
     process.kill(pids[1]!, "SIGKILL");
     await cluster.untilPrinted("exited on SIGKILL");
     expect(cluster.stderr()).toContain(`follower1 (process ${pids[1]}) exited`);
-    expect(cluster.stderr()).toContain("NODE_ID=follower1");
+    expect(cluster.stderr()).not.toContain("NODE_ID=");
     // The node ID is on the command line so that `pkill -f` can find the restarted node.
     expect(cluster.stderr()).toContain("serve --node-id follower1\n");
     expect(cluster.stderr()).toContain(`PORT=${port + 1}`);

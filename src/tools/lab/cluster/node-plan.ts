@@ -21,8 +21,8 @@ export interface NodePlan {
 }
 
 /** In the order in which `settingsOf` prints them. */
-const IDENTITY = ["ROLE", "NODE_ID", "HOST", "PORT", "FOLLOWERS", "CONTROLLER"];
-const OWN = [...IDENTITY, "ADDRESS", "MEMBERS", "WORKERS"];
+const IDENTITY = ["ROLE", "HOST", "PORT", "FOLLOWERS", "CONTROLLER"];
+const OWN = [...IDENTITY, "NODE_ID", "ADDRESS", "MEMBERS", "WORKERS"];
 
 /** Per-node settings, which are never inherited from the command's environment. */
 function isOwn(name: SettingName): boolean {
@@ -90,11 +90,11 @@ export function readPlanned<R extends Role>(
   return settings as Extract<Settings, { readonly role: R }>;
 }
 
-/** The variable assignments needed to restart a node by hand. */
+/** The variable assignments needed to restart a node by hand. Its name goes into `--node-id`. */
 export function settingsOf({ env }: NodePlan): string {
+  const needless: SettingName[] = ["NODE_ID", "LOG_FORMAT"];
   // A node stores its members' addresses, so it needs MEMBERS only with automatic failover.
-  const isListed = env.FAILOVER_TIMEOUT !== undefined;
-  const needless: readonly SettingName[] = isListed ? ["LOG_FORMAT"] : ["MEMBERS", "LOG_FORMAT"];
+  if (env.FAILOVER_TIMEOUT === undefined) needless.push("MEMBERS");
   const others = settingNames().filter((name) => !needless.includes(name));
   return [...new Set([...IDENTITY, ...others])]
     .filter((name) => env[name] !== undefined && env[name] !== "")

@@ -58,6 +58,7 @@ export function planGroup(options: ClusterOptions, followers: number): ClusterPl
   const { host, port } = options;
   const ports = portsAfter(port, followers, `A leader on port ${port} and ${followers} followers`);
   const shared = withDelays(options, sharedEnvironment(options));
+  checkQuorum(shared, { least: 0, followers });
   const MEMBERS = [port, ...ports].map((one) => defaultAddress(host, one)).join(",");
   // The stored data may come from a run on different ports.
   const common = shared.DATA_DIR ? { ...shared, MEMBERS } : shared;
@@ -80,6 +81,7 @@ export function planAutoFailover(
   const { host, port } = options;
   const replicas = followers + 1;
   const ports = portsAfter(port, replicas, `A gateway on port ${port} and ${replicas} nodes`);
+  checkQuorum(options.flags, { least: 1, followers });
   const shared = sharedEnvironment(options);
   const directory = directoryOf(shared);
   const foreign = settingNames().filter((name) => !concerns(name, "leader"));
@@ -125,6 +127,22 @@ export function planPartitioned(
   const first = planNode("controller", { host, port, role: "controller" }, own);
   const controller = readPlanned(first.env, ["controller"]);
   return { ...plan, nodes: [first, ...plan.nodes], controller };
+}
+
+/**
+ * A node would blame FOLLOWERS or REPLICAS, which the plan sets, not the user. `least` is 1 where
+ * the quorum counts the leader.
+ */
+function checkQuorum({ WRITE_QUORUM }: Environment, size: { least: number; followers: number }) {
+  if (WRITE_QUORUM === undefined) return;
+  const { least, followers } = size;
+  const { writeQuorum } = readPlanned({ ROLE: "follower", WRITE_QUORUM }, GROUP_ROLES);
+  if (writeQuorum >= least && writeQuorum <= least + followers) return;
+  const orMore = writeQuorum < least ? "" : `, or --followers ${writeQuorum - least}`;
+  throw new UsageError(
+    `A write quorum of ${writeQuorum} is not possible with --followers ${followers}: use ` +
+      `--write-quorum from ${least} to ${least + followers}${orMore}.`,
+  );
 }
 
 /** Gives the nodes that store keys their Redis ports, and validates their settings. */

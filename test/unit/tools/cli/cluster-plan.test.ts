@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { settingsOf } from "#tools/lab/cluster/node-plan.ts";
-import { planGroup } from "#tools/lab/cluster/plan.ts";
+import { planAutoFailover, planGroup } from "#tools/lab/cluster/plan.ts";
 
 type Texts = Readonly<Record<string, string | undefined>>;
 
@@ -68,6 +68,17 @@ describe("the plan of a local cluster", () => {
     expect(() => plan({ WRITE_QUORUM: "3" }, {}, 2)).toThrow("from 0 to 2");
   });
 
+  test.each([
+    [planGroup, "9", "from 0 to 5, or --followers 9."],
+    [planAutoFailover, "9", "from 1 to 6, or --followers 8."],
+    [planAutoFailover, "0", "from 1 to 6."],
+  ])("refuses an impossible quorum in terms of its own flags (%#)", (planOf, quorum, advice) => {
+    const flags = { WRITE_QUORUM: quorum };
+    expect(() => planOf({ port: 5000, host: "127.0.0.1", flags, environment: {} }, 5)).toThrow(
+      `of ${quorum} is not possible with --followers 5: use --write-quorum ${advice}`,
+    );
+  });
+
   test("rejects ports that are out of range", () => {
     const options = { port: 65_533, host: "127.0.0.1", flags: {}, environment: {} };
     expect(() => planGroup(options, 5)).toThrow("port range 1 to 65535");
@@ -93,7 +104,7 @@ describe("the plan of a local cluster", () => {
   test("gives the settings to restart one node manually", () => {
     const { leader, followers } = plan({}, { SECRET: "s" }, 1);
     expect(settingsOf(followers[0]!)).toBe(
-      "ROLE=follower NODE_ID=follower1 HOST=127.0.0.1 PORT=5001 MIN_DELAY=0.1ms MAX_DELAY=1ms",
+      "ROLE=follower HOST=127.0.0.1 PORT=5001 MIN_DELAY=0.1ms MAX_DELAY=1ms",
     );
     expect(settingsOf(leader)).toContain("FOLLOWERS=http://127.0.0.1:5001");
   });
