@@ -79,6 +79,8 @@ describe("the commands with a partitioned cluster of four", () => {
       const { code, stdout } = await runKvnode(["status", "--node", url]);
       expect(code).toBe(0);
       expect(stdout).toContain("16 partitions with 3 replicas each, writes need 2");
+      expect(stdout).toMatch(/^controller runs release \d+\.\d+\.\d+\.$/m);
+      expect(stdout).toMatch(/^worker1 +\d+% .* \d+\.\d+\.\d+$/m);
       expect(stdout).toContain("16 partitions: 16 ok");
       expect(stdout.match(/^worker\d .* up$/gm)).toHaveLength(4);
     }
@@ -136,7 +138,7 @@ describe("the commands with a partitioned cluster of four", () => {
     const expectedMessage = "All 16 partitions are equal in all 48 replicas: 20 keys.";
     expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining(expectedMessage) });
     expect(stdout).toMatch(/^worker2 +\S+ +0 +0 .* down$/m);
-    expect(cluster.stderr()).toContain("NODE_ID=worker2");
+    expect(cluster.stderr()).toContain("serve --node-id worker2");
   });
 
   test("a drain with no target worker reports it, and outlasts the waiting command", async () => {

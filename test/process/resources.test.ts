@@ -1,5 +1,6 @@
 /** Memory, tombstones and stalls of real nodes, in `/metrics`, INFO and `kvnode status`. */
 import { beforeAll, describe, expect, test } from "bun:test";
+import packageJson from "../../package.json" with { type: "json" };
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { logged } from "../support/processes/guarded-nodes.ts";
@@ -44,6 +45,15 @@ describe("a group", () => {
     ({ leader, follower } = await nodes.pair({ ...LIMIT, WRITE_QUORUM: "0" }));
   });
 
+  test("shows the release of each node", async () => {
+    const { version } = packageJson;
+    const lines = (await status(leader)).stdout.trimEnd().split("\n");
+    const lastColumn = lines.slice(-3).map((line) => line.split(" ").at(-1));
+    expect(lastColumn).toEqual(["RELEASE", version, version]);
+    const { nodes } = JSON.parse((await status(leader, "--json")).stdout);
+    expect(nodes).toMatchObject([{ release: version }, { release: version }]);
+  });
+
   test("shows a stall of 100 ms", async () => {
     const stalledSeconds = async () =>
       Number((await metricsOf(follower)).kvnode_event_loop_stalled_seconds_total);
@@ -55,7 +65,7 @@ describe("a group", () => {
     await waitUntil(async () => (await stalledSeconds()) > before, { what: "the stall to count" });
     expect(Number((await infoOf(follower)).kvnode_longest_stall_usec)).toBeGreaterThan(99_999);
     await waitUntil(() => logged(follower, "node.stalled").length > 0, { what: "a log line" });
-    expect((await status(leader)).stdout).toMatch(/^follower +\d+% of 128 MiB .* m?s$/m);
+    expect((await status(leader)).stdout).toMatch(/^follower +\d+% of 128 MiB .* m?s +\S+$/m);
   });
 
   test("shows the tombstones that it keeps for a node that is down", async () => {

@@ -36,7 +36,7 @@ export interface AppOptions<Service, Measures> {
   readonly madeGarbage?: (bytes: number) => void;
   /** How long another node may take to respond to a forwarded request. */
   readonly forwardTimeoutMs: number;
-  /** The executable's version, shown in the OpenAPI document. */
+  /** The executable's version, shown in `/status` and the OpenAPI document. */
   readonly version: string;
   readonly metrics?: Measures;
   /** The connections of the server that runs this app. Undefined if there is no server. */

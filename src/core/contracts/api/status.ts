@@ -212,8 +212,11 @@ const CAUSE = object(
 );
 export type Cause = TypeOf<typeof CAUSE>;
 
+const RELEASE = optional(text("0.8.0", "The version of kvnode that the process runs."));
+
 /** What the HTTP layer adds to the status of a member or a worker. */
 export const SERVER_STATUS = {
+  release: RELEASE,
   address: orNull(text(LEADER_URL, "The address at which other nodes reach this node.")),
   minDelay: text("0.1ms", "The simulated network delay."),
   maxDelay: text("1ms"),
@@ -331,6 +334,7 @@ export type ElectionStatus = TypeOf<typeof ELECTION>;
 export const CONTROLLER_STATUS = object({
   node: text("controller"),
   role: choice(["controller"]),
+  release: RELEASE,
   cluster: orNull(CLUSTER_IDENTITY, "Null until the first worker registers."),
   mapVersion: whole(7),
   uptimeMs: real(60_000),

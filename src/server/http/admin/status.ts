@@ -48,10 +48,10 @@ export function ownStatus(parts: HttpParts): StatusAnswer {
   return { ...statusFields(parts.service.status(), parts.address), ...serverFields(parts) };
 }
 
-function serverFields({ service, stalls, metrics, redis }: HttpParts) {
+function serverFields({ service, stalls, metrics, redis, version: release }: HttpParts) {
   const readiness = readinessFields(service.readiness());
   const time = new Date().toISOString();
-  return { time, stalls: stalls?.(), redis, traffic: metrics.traffic(), ...readiness };
+  return { release, time, stalls: stalls?.(), redis, traffic: metrics.traffic(), ...readiness };
 }
 
 /** The status fields of the native API. */

@@ -49,7 +49,7 @@ export function cluster(parts: ControllerHttpParts) {
       atLeader(request, () => jsonOf({ workers: service.workers() })),
     ),
     route("GET /status", STATUS_DOC, (request) =>
-      atLeader(request, () => jsonOf({ ...statusOf(service), time: new Date().toISOString() })),
+      atLeader(request, () => jsonOf({ ...statusOf(parts), time: new Date().toISOString() })),
     ),
     route("GET /events", EVENTS_DOC, (request, query) => {
       const after = countOf(query, "after") ?? 0;
@@ -64,12 +64,12 @@ export function cluster(parts: ControllerHttpParts) {
   ];
 }
 
-function statusOf(service: ControllerService): ControllerStatus {
+function statusOf({ service, version }: ControllerHttpParts): ControllerStatus {
   const { partitions, ...rest } = service.status();
   const shown = partitions.map(({ epoch, ...partition }) => {
     return { ...partition, epoch: epoch === null ? null : generationOf(epoch) };
   });
-  return { ...rest, partitions: shown };
+  return { ...rest, release: version, partitions: shown };
 }
 
 function mapOf(service: ControllerService, given: string | undefined, url: string) {

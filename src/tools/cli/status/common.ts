@@ -3,6 +3,7 @@
 import { duration, size } from "#base/words.ts";
 import type { MemoryStatus } from "#core/contracts/api/memory.ts";
 import type { Note } from "#core/contracts/api/overview.ts";
+import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import {
   hasManyTombstones,
   isHigh,
@@ -14,17 +15,35 @@ import {
 import { colors, printable, printLine, printNote, printTable } from "../io/output.ts";
 import { transport } from "../nodes/transport.ts";
 
-const HEADINGS = ["NODE", "MEMORY", "TOMBSTONES", "EVICTED", "REFUSED", "COMMIT", "STALL"];
+const HEADINGS = [
+  "NODE",
+  "MEMORY",
+  "TOMBSTONES",
+  "EVICTED",
+  "REFUSED",
+  "COMMIT",
+  "STALL",
+  "RELEASE",
+];
+
+type Versioned = Pick<StatusAnswer, "release" | "featureLevelMax">;
+
+/** Releases before 0.8 do not report their version, but this level identifies 0.7. */
+const LEVEL_OF_0_7 = 5;
+
+export function releaseOf({ release, featureLevelMax }: Versioned): string {
+  return release ?? (featureLevelMax === LEVEL_OF_0_7 ? "0.7" : "before 0.7");
+}
 
 /** Prints the table after an empty line, unless no node reports these figures. */
-export function printResources(nodes: readonly NodeResources[]): void {
+export function printResources(nodes: readonly (NodeResources & Versioned)[]): void {
   const rows = nodes.flatMap((node) => (node.memory ? [rowOf(node, node.memory)] : []));
   if (rows.length === 0) return;
   printLine("");
   printTable(HEADINGS, rows);
 }
 
-function rowOf(resources: NodeResources, memory: MemoryStatus): string[] {
+function rowOf(resources: NodeResources & Versioned, memory: MemoryStatus): string[] {
   const { node, durable, tombstones = 0, tombstoneBytes = 0, disk, stalls } = resources;
   const { limitBytes, evictedKeys, refusedWrites } = memory;
   const share = `${percentOf(memory)}% of ${size(limitBytes)}`;
@@ -40,6 +59,7 @@ function rowOf(resources: NodeResources, memory: MemoryStatus): string[] {
     String(refusedWrites),
     durable && disk ? mark(disk.slow, duration(disk.commitMs)) : "no disk",
     longestMs === 0 ? "none" : mark(longestMs >= STALL_LONG_MS, duration(longestMs)),
+    releaseOf(resources),
   ];
 }
 
@@ -48,8 +68,9 @@ function mark(needsAttention: boolean, text: string): string {
 }
 
 /** The figures for `--json`. They are null if the node did not report them. */
-export function resourcesJson(node: NodeResources | undefined): Record<string, unknown> {
-  return Object.fromEntries(RESOURCE_FIELDS.map((field) => [field, node?.[field] ?? null]));
+export function resourcesJson(node?: NodeResources & Versioned): Record<string, unknown> {
+  const figures = RESOURCE_FIELDS.map((field) => [field, node?.[field] ?? null]);
+  return { ...Object.fromEntries(figures), release: node ? releaseOf(node) : null };
 }
 
 const WIDTH_MAX = 100;

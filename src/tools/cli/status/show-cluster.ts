@@ -15,7 +15,7 @@ import { note } from "#server/diagnosis/note.ts";
 import type { WorkerReports } from "#server/diagnosis/survey.ts";
 import { colors, count, printable, printJson, printLine, printTable } from "../io/output.ts";
 import type { PartitionedCluster } from "../nodes/discovery.ts";
-import { printNotes, printResources, resourcesJson } from "./common.ts";
+import { printNotes, printResources, releaseOf, resourcesJson } from "./common.ts";
 
 /** The most partitions that are listed without --partitions. */
 const PARTITIONS_SHOWN = 10;
@@ -48,11 +48,12 @@ export function showCluster(
     const notes = advice === undefined ? warnings : [...warnings, note(advice)];
     const { url } = controller;
     const shown = { controller: url, cluster, workers, partitions, moving, refused, upgraded };
-    printJson({ ...shown, election: status.election, notes });
+    printJson({ ...shown, controllerRelease: releaseOf(status), election: status.election, notes });
     return;
   }
   const { leader, etcd, standbys = [] } = status.election ?? {};
   printLine(`${status.node} at ${leader?.address ?? controller.url}: ${describeCluster(status)}`);
+  printLine(printable(`${status.node} runs release ${releaseOf(status)}.`));
   if (etcd !== undefined) {
     const state = etcd.problem === null ? "is working" : "is failing";
     printLine(
