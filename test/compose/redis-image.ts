@@ -125,7 +125,7 @@ test.each<[string, Definition]>([
 );
 
 test(
-  "a service grows into a group of three, as the guide says",
+  "a service grows into a group of three and returns to Redis, as the guide says",
   async () => {
     const environment = { REDISCLI_AUTH: PASSWORD };
     const { up, compose } = serviceOf({ command: `--requirepass ${PASSWORD}`, environment });
@@ -155,6 +155,13 @@ test(
     expect(await cli("sentinel", "get-master-addr-by-name", "mymaster")).toMatch(
       /^redis[23]\n6379$/,
     );
+
+    // The way back, with the files from before the group still in the volume.
+    await up(KVNODE, { redis: member("redis"), ...copies });
+    await compose(...exec, "redis", "kvnode", "check", "--wait", "30s");
+    await compose(...exec, "redis", "kvnode", "export", "/data/dump.rdb");
+    await compose("stop");
+    expect(await inside(await up(REDIS), "redis-cli get greeting")).toBe("hello!?");
   },
   5 * MINUTES,
 );

@@ -3,6 +3,8 @@ import { expect, test } from "bun:test";
 import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fingerprintOf } from "#tools/lab/grade/class/fingerprint.ts";
+import { csvOf, indexOf } from "#tools/lab/grade/class/overview.ts";
+import type { Row } from "#tools/lab/grade/class/roster.ts";
 import { commitOf } from "#tools/lab/grade/commit.ts";
 import { findSubmission } from "#tools/lab/grade/compose-file.ts";
 import { execute } from "#tools/lab/grade/docker.ts";
@@ -98,4 +100,14 @@ test("a page has the commit and date, the notes at the verdict, and no empty tas
   expect(page).toContain("writes.<p>A note.</p>");
   expect(page).toContain("A fix.");
   expect(page).not.toContain("Try it");
+});
+
+test("the index and the CSV show that a pass has notes", () => {
+  const grade = { checks: [], assumptions: [], latency: [], notes: ["The machine is busy."] };
+  const report = { ...grade, verdict: "passed", date: "2026-01-01" } as const;
+  const options = { timeout: 1_000, wait: 1_000, playground: "" };
+  const place = { path: "/lab", target: "/lab", name: "lab", page: "lab.html" };
+  const row: Row = { ...place, ownFlags: {}, options, report };
+  expect(indexOf([row], undefined)).toContain("<b>passed</b> <small>1 note</small>");
+  expect(csvOf([row])).toContain('"1",,"2026-01-01"');
 });

@@ -33,16 +33,24 @@ export function printOverview(rows: readonly Row[]): void {
 
 function detailsOf(row: Row): string {
   const flaws = row.report?.checks.filter(({ result }) => result !== "pass") ?? [];
-  return shortReasonOf(row) || flaws.map(({ name, result }) => `${name}: ${result}`).join(", ");
+  const details = flaws.map(({ name, result }) => `${name}: ${result}`);
+  return shortReasonOf(row) || [...details, noteCountOf(row)].filter(Boolean).join(", ");
+}
+
+/** A note can qualify a pass, for example if the machine was busy. */
+function noteCountOf({ report }: Row): string {
+  return report?.notes.length ? count(report.notes.length, "note") : "";
 }
 
 export function csvOf(rows: readonly Row[]): string {
-  const headings = ["folder", "verdict", ...CHECK_NAMES, "reason", "commit", "date", "page"];
+  const details = ["reason", "notes", "commit", "date", "page"];
+  const headings = ["folder", "verdict", ...CHECK_NAMES, ...details];
   const records = rows.map((row) => [
     showKey(row.name),
     verdictIn(row),
     ...resultsOf(row),
     shortReasonOf(row),
+    row.report?.notes.length,
     row.report?.commit,
     row.report?.date,
     row.report && row.page,
@@ -69,7 +77,8 @@ function rowView(row: Row): string {
   const name = Bun.escapeHTML(showKey(row.name));
   const link = row.report ? `<a href="${encodeURIComponent(row.page)}">${name}</a>` : name;
   const choices = textElement("small", ownChoicesOf(row).join(" "));
-  const verdict = `<td class="${row.report?.verdict ?? "quiet"}"><b>${verdictIn(row)}</b></td>`;
+  const summary = `<b>${verdictIn(row)}</b> ${textElement("small", noteCountOf(row))}`;
+  const verdict = `<td class="${row.report?.verdict ?? "quiet"}">${summary}</td>`;
   return `<tr><th scope="row">${link} ${choices}</th>${verdict}${resultsView(row)}</tr>`;
 }
 
