@@ -91,7 +91,7 @@ export const LISTED = {
     "client/page.test.ts",
     "fuzz/fuzz.test.ts",
     "libraries/cache-beside-queue.test.ts",
-    "process/cli.test.ts",
+    "process/cli/",
     "process/follow/application.test.ts",
     "process/lessons.test.ts",
     "process/members/identity.test.ts",

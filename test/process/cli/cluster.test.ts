@@ -1,0 +1,146 @@
+/** `kvnode cluster` and the processes that it starts. */
+import { describe, expect, test } from "bun:test";
+import { expectExit } from "../../support/checks/expect-outcome.ts";
+import { untilStatus } from "../../support/http/until-answer.ts";
+import { freePort, freePorts } from "../../support/processes/free-port.ts";
+import {
+  isGone,
+  type KvnodeProcess,
+  runKvnode,
+  startKvnode,
+  startNode,
+} from "../../support/processes/kvnode-process.ts";
+import { addressesToOpen } from "../../support/processes/lab-cluster.ts";
+import { startLocalCluster } from "../../support/processes/local-cluster.ts";
+import { startAlone } from "../../support/processes/long-command.ts";
+import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
+
+const newDirectory = temporaryDirectories();
+const REFUSED = /^kvnode: [^\n]+\n$/;
+
+describe("kvnode cluster", () => {
+  /** Starts a leader and two followers. */
+  async function startCluster(args: readonly string[] = []) {
+    const cluster = await startLocalCluster(["--followers", "2", ...args]);
+    return { cluster, port: cluster.port, url: cluster.url, pids: pidsOf(cluster) };
+  }
+
+  function pidsOf(cluster: KvnodeProcess): number[] {
+    const rows = cluster.stdout().matchAll(/^(?:leader|follower\d) +http:\/\/\S+ +(\d+)$/gm);
+    return [...rows].map(([, pid]) => Number(pid));
+  }
+
+  test("accepts a first write, prints next steps and stops all its nodes", async () => {
+    const [port = 0] = freePorts(6);
+    const cluster = startKvnode(["cluster", "--port", String(port)]);
+    const headers = { "content-type": "application/json" };
+    const write = { method: "PUT", headers, body: '{"value":1}' };
+    const isWritten = async () => (await fetch(`http://127.0.0.1:${port}/kv/first`, write)).ok;
+    await waitUntil(isWritten, { what: "the first write", intervalMs: 5 });
+    await cluster.untilPrinted("Ctrl-C");
+    const pids = pidsOf(cluster);
+    expect(pids).toHaveLength(6);
+    expect(addressesToOpen(cluster.stdout())).toHaveLength(1);
+    expect((await cluster.stop("SIGINT")).code).toBe(0);
+    expect(pids.map(isGone)).not.toContain(false);
+  });
+
+  test("reports a node's exit and how to restart it, and keeps running", async () => {
+    const { cluster, port, url, pids } = await startCluster(["--write-quorum", "1"]);
+    process.kill(pids[1]!, "SIGKILL");
+    await cluster.untilPrinted("exited on SIGKILL");
+    expect(cluster.stderr()).toContain(`follower1 (process ${pids[1]}) exited`);
+    expect(cluster.stderr()).not.toContain("NODE_ID=");
+    // The node ID is on the command line so that `pkill -f` can find the restarted node.
+    expect(cluster.stderr()).toContain("serve --node-id follower1\n");
+    expect(cluster.stderr()).toContain(`PORT=${port + 1}`);
+    const put = await runKvnode(["put", "a", "1", "--node", url]);
+    expect(put.code).toBe(0);
+    expect((await cluster.stop()).code).toBe(0);
+    expect(pids.map(isGone)).not.toContain(false);
+  });
+
+  test("leaves no node running after SIGKILL", async () => {
+    const { cluster, pids } = await startCluster();
+    await cluster.stop("SIGKILL");
+    await waitUntil(() => pids.every(isGone), { what: "every node to exit", timeoutMs: 5_000 });
+  });
+
+  test("starts nothing when a port is taken", async () => {
+    const [port = 0] = freePorts(3);
+    using _ = Bun.listen({ hostname: "127.0.0.1", port: port + 2, socket: { data() {} } });
+    const args = ["cluster", "--port", String(port), "--followers", "2"];
+    const { code, stdout, stderr } = await runKvnode(args);
+    expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
+    expect(stderr).toMatch(REFUSED);
+    expect(stderr).toContain(`already listening on port ${port + 2}.`);
+  });
+
+  test("names the process that is using its port", async () => {
+    const port = String(freePort());
+    const node = await startAlone({ PORT: port });
+    const finished = await runKvnode(["cluster", "--port", port, "--followers", "0"]);
+    await node.stop();
+    expectExit(finished, 2, `process ${node.pid} (`);
+  });
+
+  test("reports on exit that a manually started node is still running", async () => {
+    const { cluster, port, pids } = await startCluster();
+    process.kill(pids[2]!, "SIGKILL");
+    await cluster.untilPrinted("exited on SIGKILL");
+    const env = { HOST: "127.0.0.1", PORT: String(port + 2), ROLE: "follower", NODE_ID: "again" };
+    const again = startNode(env);
+    await untilStatus(200, "GET", `${again.url}/health`);
+    const { stderr } = await cluster.stop("SIGINT");
+    expect(stderr).not.toContain("all nodes are stopped");
+    expect(stderr).toContain(`process ${again.pid} (`);
+    expect(stderr).toContain(`on port ${port + 2}. To stop it too: kill ${again.pid}\n`);
+    await again.stop();
+  });
+
+  test("restarts on different ports with its data and original number of followers", async () => {
+    const directory = newDirectory();
+    const first = await startCluster(["--data-dir", directory]);
+    expect((await runKvnode(["put", "a", "1", "--node", first.url])).code).toBe(0);
+    await first.cluster.stop();
+    const again = await startLocalCluster(["--data-dir", directory]);
+    const node = again.url;
+    expect((await runKvnode(["put", "b", "2", "--node", node])).code).toBe(0);
+    expect((await runKvnode(["get", "a", "--node", node])).stdout).toBe("1\n");
+    expect(pidsOf(again)).toHaveLength(3);
+    expect(again.stderr()).toContain("starting a leader and 2 followers");
+    expect(again.stderr()).not.toContain("warn");
+    await again.stop();
+  });
+
+  test("describes the stored members after a restart", async () => {
+    const flags = ["--data-dir", newDirectory()];
+    const first = await startCluster(flags);
+    const remove = () => fetch(`${first.url}/members/follower2`, { method: "DELETE" });
+    await waitUntil(async () => (await remove()).ok, { what: "the removal" });
+    await first.cluster.stop();
+    const { cluster, port } = await startCluster(flags);
+    const [table = "", examples] = cluster.stdout().split("Try from");
+    expect(table).toMatch(/write quorum 1 of 1.*Removed from the group: follower2/s);
+    expect(examples).toContain(`:${port + 1}/kv/greeting`);
+    expect(examples).toContain("# stops follower1");
+    expect(examples).toMatch(/^Start here .*\nFaults page: \S+$/m);
+    expect(addressesToOpen(cluster.stdout())).toHaveLength(1);
+    await cluster.stop();
+  });
+
+  test("exits with 1 when every node has exited", async () => {
+    const { cluster, pids } = await startCluster();
+    for (const pid of pids) process.kill(pid, "SIGKILL");
+    const { code, stderr } = await cluster.finished;
+    expect(code).toBe(1);
+    expect(stderr).toEndWith("kvnode: All nodes have exited.\n");
+  });
+
+  test("shows all log lines with --verbose", async () => {
+    const { cluster } = await startCluster(["--verbose"]);
+    expect(cluster.stderr()).toMatch(/^leader \| info node\.started /m);
+    await cluster.stop();
+  });
+});
