@@ -14,7 +14,8 @@ export async function silentAddresses(nodes: readonly NodeResources[], entry: No
   const silent = (await Promise.all(tried)).flat();
   const warning =
     `warning: Sentinel clients are sent to ${list(silent)}, where no Redis port answers from ` +
-    "here. If clients can't connect either, correct REDIS_ADDRESS or open the port.";
+    "here. If clients can't connect either, open the port, or correct REDIS_ADDRESS " +
+    "(KVNODE_REDIS_ADDRESS for kvnode redis-server).";
   return silent.length > 0 ? [note(warning)] : [];
 }
 
