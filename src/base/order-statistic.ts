@@ -1,4 +1,11 @@
-/** Order statistics: the distribution of the k-th smallest of several random numbers. */
+/** Order statistics: the k-th smallest of several numbers, measured or random. */
+
+/** Returns the quantile for `share` (0 to 1), or 0 if there are no numbers. */
+export function quantile(numbers: readonly number[], share: number): number {
+  const sorted = numbers.toSorted((one, other) => one - other);
+  const index = Math.min(sorted.length - 1, Math.floor(share * sorted.length));
+  return sorted[Math.max(0, index)] ?? 0;
+}
 
 /**
  * The mean of the k-th smallest of `count` independent numbers, each uniform on [from, to]: from +

@@ -1,6 +1,6 @@
 /** Reads a submission's Compose file through `compose config`, of Compose 1 or 2. */
 import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
-import { basename, dirname, isAbsolute, join, relative, sep } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { list } from "#base/words.ts";
 import { showKey } from "../../cli/io/output.ts";
@@ -98,12 +98,6 @@ function composeFoldersIn(folder: string, depth: number): string[] {
 /** Whether git, npm or Python has made the folder. A virtual environment may have any name. */
 export function isToolFolder(path: string): boolean {
   return TOOL_FOLDER_NAME.test(basename(path)) || existsSync(join(path, "pyvenv.cfg"));
-}
-
-/** A folder counts as inside itself. */
-export function isInside(path: string, folder: string): boolean {
-  const way = relative(folder, path);
-  return way.split(sep)[0] !== ".." && !isAbsolute(way);
 }
 
 /** Compose resolves the variables, anchors and relative paths. */

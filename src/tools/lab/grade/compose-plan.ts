@@ -41,6 +41,9 @@ export interface Plan {
 }
 
 export function planOf(services: Services, options: GradeOptions): Plan {
+  if (Object.keys(services).length === 0) {
+    throw untestable("The Compose file has no services. Name the file that starts the nodes.");
+  }
   const nodes = nodesOf(services, options);
   const [leader, ...followers] = nodes;
   const [firstFollower] = followers;

@@ -1,15 +1,9 @@
 /** Rewrites a Compose project to share no name, port or writable file with the original. */
 import { cpSync, existsSync, mkdirSync, realpathSync } from "node:fs";
 import { isAbsolute, join, relative } from "node:path";
-import {
-  type Config,
-  type Environment,
-  isInside,
-  type Service,
-  type Services,
-  type Volume,
-} from "./compose-file.ts";
+import type { Config, Environment, Service, Services, Volume } from "./compose-file.ts";
 import type { Plan } from "./compose-plan.ts";
+import { isInside } from "./paths.ts";
 
 /** Frequent, because every round waits for it, and with enough retries for a slow start. */
 const HEALTH_CHECK_PACE = { interval: "2s", retries: 30 };

@@ -1,5 +1,5 @@
 /** Whether a write that waits for its quorum holds up other requests. */
-import { meanOfKth } from "#base/order-statistic.ts";
+import { meanOfKth, quantile } from "#base/order-statistic.ts";
 import { duration } from "#base/words.ts";
 import { isOk, type Node, type Read } from "./exchange.ts";
 import { fresh, type PendingWrite, type Probe, TRIES } from "./probe.ts";
@@ -100,7 +100,7 @@ async function readsWithoutQuorum(probe: Probe, paused: readonly Node[]): Promis
 async function writesOverlap(probe: Probe): Promise<boolean> {
   const { system, quorum } = probe;
   const delays = { count: system.followers.length, from: 0, to: system.delayMs };
-  const oneWriteMs = Math.min(probe.usualWriteMs, meanOfKth(delays, quorum));
+  const oneWriteMs = Math.min(quantile(probe.healthyWritesMs, 0.5), meanOfKth(delays, quorum));
   const fromMs = performance.now();
   const writes = await Promise.all(Array.from({ length: BURST_WRITES }, () => probe.write()));
   const tookMs = performance.now() - fromMs;

@@ -94,7 +94,7 @@ export async function checkQuorumWithDead(probe: Probe): Promise<void> {
     if (spare.length > 0) await expectNoRefusals(probe, spare);
     await probe.during("kill", lastNeeded, () => expectNoSuccess(probe, "kill", tooMany, usual));
   });
-  probe.hasTriedDeadFollowers = true;
+  findings.hasTriedDeadFollowers = true;
   for (const follower of tooMany) await awaitNode(probe, follower);
 }
 

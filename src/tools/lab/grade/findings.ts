@@ -70,6 +70,9 @@ export class Findings {
   quorum = 0;
   /** The faults that the system allows. */
   faults: readonly string[] = [];
+  /** Whether followers are known to confirm a write before they show it. */
+  hidesWrites = false;
+  hasTriedDeadFollowers = false;
   readonly #found = new Map<CheckName, Finding>();
   /** By subject. */
   readonly #assumptions = new Map<string, string>();
@@ -86,6 +89,8 @@ export class Findings {
   startOver(): void {
     this.#found.clear();
     this.#interruption = undefined;
+    this.hidesWrites = false;
+    this.hasTriedDeadFollowers = false;
     this.notes.length = 0;
     this.latency.length = 0;
   }

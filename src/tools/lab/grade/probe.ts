@@ -72,9 +72,6 @@ export class Probe {
   quorum = 0;
   /** How long each healthy write has taken since the nodes started. */
   healthyWritesMs: number[] = [];
-  /** Whether followers are known to confirm a write before they show it. */
-  hidesWrites = false;
-  hasTriedDeadFollowers = false;
 
   constructor(system: System, { options, findings, signal }: Context) {
     this.system = system;
@@ -88,12 +85,6 @@ export class Probe {
   /** The delay, or the slowest healthy write if that is longer. Waits grow with it. */
   get paceMs(): number {
     return maxOf(this.healthyWritesMs, this.system.delayMs);
-  }
-
-  /** The median of the healthy writes. */
-  get usualWriteMs(): number {
-    const sorted = this.healthyWritesMs.toSorted((one, other) => one - other);
-    return sorted[Math.floor(sorted.length / 2)] ?? 0;
   }
 
   /** A request that takes this long is waiting for something other than the delay. */

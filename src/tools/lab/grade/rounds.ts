@@ -100,8 +100,8 @@ function interrupt(probe: Probe, quorums: number[], reason: string, isEssential:
   probe.findings.interrupt(quorums, reason, isEssential);
 }
 
-function addNotes({ system, findings, hasTriedDeadFollowers }: Probe): void {
-  if (findings.resultOf("quorum") === "pass" && !hasTriedDeadFollowers) {
+function addNotes({ system, findings }: Probe): void {
+  if (findings.resultOf("quorum") === "pass" && !findings.hasTriedDeadFollowers) {
     findings.notes.push(ONLY_PAUSED);
   }
   if (system.quorums.every((quorum) => quorum === system.followers.length)) {
@@ -130,9 +130,9 @@ async function runRound(probe: Probe): Promise<void> {
   if (refusesAtRandom(probe)) return;
 
   if (system.faults.includes("freeze")) {
-    if (thorough || (showedTooFew && !probe.hidesWrites)) await runPauseChecks(probe);
+    if (thorough || (showedTooFew && !findings.hidesWrites)) await runPauseChecks(probe);
     if (!thorough && !findings.resultOf("concurrency")) await checkOverlap(probe);
-    if (showedTooFew) probe.hidesWrites = true;
+    if (showedTooFew) findings.hidesWrites = true;
   } else if (showedTooFew) {
     findings.doubt("quorum", TOO_FEW_COPIES);
   }
@@ -161,7 +161,7 @@ async function runDamagingChecks(probe: Probe): Promise<void> {
     await checkCatchUp(probe);
   }
   if (!findings.resultOf("keys")) await checkKeys(probe);
-  if (canKill && !probe.hasTriedDeadFollowers) await checkQuorumWithDead(probe);
+  if (canKill && !findings.hasTriedDeadFollowers) await checkQuorumWithDead(probe);
 }
 
 function needsConvergenceCheck({ system, findings, quorum }: Probe): boolean {

@@ -1,11 +1,10 @@
-/** The latency of recent writes: runs with equal settings, quantiles, and the chart. */
+/** The latency of recent writes: runs with equal settings, and the chart. */
 
 import { describe, expect, test } from "bun:test";
 import { writesBetween } from "#server/console/lab/quorum/experiment.ts";
 import {
   addSample,
   latencyChart,
-  quantile,
   SAMPLES_MAX,
   type Sample,
   toRuns,
@@ -45,15 +44,6 @@ describe("runs", () => {
     expect(samples).toHaveLength(SAMPLES_MAX);
     expect(samples[0]?.ms).toBe(10);
   });
-});
-
-test.each([
-  [[], 0.5, 0],
-  [[3], 0.95, 3],
-  [[5, 1, 3], 0.5, 3],
-  [[4, 3, 2, 1], 1, 4],
-])("for %p, the quantile %p is %p", (numbers, share, expected) => {
-  expect(quantile(numbers, share)).toBe(expected);
 });
 
 test.each([

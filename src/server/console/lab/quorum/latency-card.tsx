@@ -1,4 +1,5 @@
 import { useEffect } from "preact/hooks";
+import { quantile } from "#base/order-statistic.ts";
 import { duration } from "#base/words.ts";
 import { votingFollowers } from "../../../contracts/quorum-risk.ts";
 import { Button } from "../../parts/controls.tsx";
@@ -7,7 +8,7 @@ import { Answer } from "../../parts/note.tsx";
 import type { NodeStatus } from "../node-status.ts";
 import { LATENCY_KEY, WRITES_PER_RUN } from "./experiment.ts";
 import type { Action } from "./lab-questions.ts";
-import { latencyChart, quantile, type Sample, toRuns } from "./latency-chart.ts";
+import { latencyChart, type Sample, toRuns } from "./latency-chart.ts";
 import { experiment } from "./page-experiment.ts";
 
 const RUNS_LISTED = 8;

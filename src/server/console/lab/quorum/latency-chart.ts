@@ -1,6 +1,7 @@
 /** Lays out the latency of recent writes: a dot for each write and a line at each run's median. */
 
 import { maxOf } from "#base/arrays.ts";
+import { quantile } from "#base/order-statistic.ts";
 import { duration } from "#base/words.ts";
 import { axisTop, tenth } from "../../parts/scale.ts";
 
@@ -54,13 +55,6 @@ export function toRuns(samples: readonly Sample[]): Run[] {
     }
   }
   return runs;
-}
-
-/** Returns the quantile for `share` (0 to 1), or 0 if there are no numbers. */
-export function quantile(numbers: readonly number[], share: number): number {
-  const sorted = numbers.toSorted((one, other) => one - other);
-  const index = Math.min(sorted.length - 1, Math.floor(share * sorted.length));
-  return sorted[Math.max(0, index)] ?? 0;
 }
 
 const HEIGHT = 200;

@@ -5,8 +5,8 @@ import { attempt } from "#base/attempt.ts";
 import { UsageError } from "#base/exit-code.ts";
 import { list } from "#base/words.ts";
 import { printNote, showKey } from "../../../cli/io/output.ts";
-import { isInside } from "../compose-file.ts";
 import type { FolderOptions } from "../compose-runner.ts";
+import { isInside } from "../paths.ts";
 import type { Report } from "../run.ts";
 import { filesIn } from "./fingerprint.ts";
 
