@@ -63,8 +63,12 @@ test("broken submissions stop no other, and the exit code is that of the worst",
   addSubmission("nested");
   cpSync(join(cwd, "nested/compose.yaml"), join(cwd, "nested/deploy/compose.yaml"));
   rmSync(join(cwd, "nested/compose.yaml"));
-  edit("nested/deploy/compose.yaml", "build: .", 'build: ..\n    volumes: ["..:/work"]');
-  edit("nested/Dockerfile", '["bun", "server.mjs"]', "touch /work/x && exec bun /work/server.mjs");
+  edit("nested/deploy/compose.yaml", "build: .", 'build: ..\n    volumes: ["..:/project"]');
+  edit(
+    "nested/Dockerfile",
+    '["bun", "server.mjs"]',
+    "touch /project/x && exec bun /project/server.mjs",
+  );
 
   const { code, stdout } = await start("bad-build", "buggy", "empty", "few", "nested", "two")
     .finished;

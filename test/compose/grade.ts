@@ -110,6 +110,15 @@ test("if the program ignores WRITE_QUORUM, the variable that it uses is found", 
   expect(resultsOf(finished).assumptions.join("\n")).toContain("SYNC_QUORUM sets");
 });
 
+test("if no variable with QUORUM in its name has an effect, it asks for the right one", async () => {
+  const folder = folderOf("node");
+  // The program then uses its default.
+  edit(join(folder, "compose.yaml"), "WRITE_QUORUM:", "UNUSED_QUORUM:");
+  const { code, stderr } = await grade(folder);
+  expect(code).toBe(3);
+  expect(stderr).toContain("Give --quorum-variable NAME.");
+});
+
 test("a timeout in the code that suits the submission's own delay is not a failure", async () => {
   const folder = folderOf("node");
   // This variant gives up after 150 ms, which is half of the delay that the grader sets at first.

@@ -36,6 +36,7 @@ export function startServers(behave: Behavior) {
     return Bun.serve({ hostname: "127.0.0.1", port, idleTimeout: 0, fetch });
   });
   return {
+    ports,
     flags: flagsFor(ports),
     [Symbol.dispose]() {
       for (const server of servers) void server.stop(true);

@@ -7,11 +7,14 @@ import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
 
-/** A class of folders without a Compose file. Of Docker, they need only a successful greeting. */
+/** Answers the greeting, and prints the Compose file as its own configuration. */
+const DOCKER = '#!/bin/sh\ncase "$*" in *config) /bin/cat compose.yaml ;; *) echo 2 ;; esac\n';
+
+/** A class of empty folders. */
 function classOf(names: readonly string[], { hasDocker = true } = {}) {
   const cwd = newDirectory();
   const PATH = newDirectory();
-  if (hasDocker) writeFileSync(join(PATH, "docker"), "#!/bin/sh\necho 2\n", { mode: 0o755 });
+  if (hasDocker) writeFileSync(join(PATH, "docker"), DOCKER, { mode: 0o755 });
   for (const name of names) mkdirSync(join(cwd, name), { recursive: true });
   return {
     cwd,
@@ -77,6 +80,19 @@ describe.concurrent("kvnode grade with several folders", () => {
       reason: expect.stringContaining("install docker"),
     });
     expect(read("index.html")).toMatch(/2 not graded.*install docker/);
+  });
+
+  test("continues after an internal error in one folder", async () => {
+    const { cwd, grade } = classOf(["ana", "bob"]);
+    // A real Compose never prints an empty configuration.
+    writeFileSync(join(cwd, "ana/compose.yaml"), "");
+    writeFileSync(join(cwd, "bob/compose.yaml"), "services: {}");
+    const { code, stdout } = await grade("ana", "bob", "--json");
+    expect(code).toBe(3);
+    expect(JSON.parse(stdout).folders).toMatchObject([
+      { verdict: "untested", reason: expect.stringContaining("Internal error") },
+      { verdict: "untested", reason: expect.stringContaining("has no services") },
+    ]);
   });
 
   test("prints a table without --report", async () => {

@@ -8,9 +8,8 @@ import { expectResults } from "./results.ts";
 import { PYTHON, RunningSubmission } from "./running.ts";
 
 const RUNS = Number(process.env.TEST_GRADE_RUNS ?? 1);
-/** The command promises an answer within three minutes. */
-const RUN_MS_MAX = 180_000;
-const STARTUP_MS_MAX = 60_000;
+/** The command ends itself within three minutes, and then leaves the remaining checks undecided. */
+const HANG_MS = 240_000;
 /** More systems at once would overload two cores. */
 const CONCURRENT_MAX = 5;
 
@@ -32,12 +31,9 @@ async function gradeOnce(name: SubmissionName): Promise<void> {
   await using system = new RunningSubmission(name);
   await system.startAll();
   const flags = system.flags("freeze", "thaw", "kill", "start", ...OTHER_QUORUMS);
-  const startMs = performance.now();
   const finished = await runKvnode(["grade", "--json", ...flags]);
-  const elapsedMs = performance.now() - startMs;
   expect(system.leftovers()).toEqual([]);
   expectResults(finished, SUBMISSIONS[name] as Submission);
-  expect(elapsedMs).toBeLessThan(RUN_MS_MAX);
 }
 
 async function grade(name: SubmissionName): Promise<void> {
@@ -49,6 +45,5 @@ for (const [index, name] of NAMES.entries()) {
   // A serial test divides the concurrent ones.
   const declare = index % (CONCURRENT_MAX + 1) === CONCURRENT_MAX ? test.serial : test.concurrent;
   const title = `${name} fails ${submission.fails?.join(" and ") ?? "no check"}`;
-  const timeoutMs = RUNS * (STARTUP_MS_MAX + RUN_MS_MAX);
-  declare.if(has("curl") && canRun(submission))(title, () => grade(name), timeoutMs);
+  declare.if(has("curl") && canRun(submission))(title, () => grade(name), RUNS * HANG_MS);
 }
