@@ -61,7 +61,7 @@ describe("the command line", () => {
     [["get", "a", "--dir"], "unknown option '--dir'"],
     [["cluster", "--auto-failover", "--followers", "1"], "use --followers 2 or more"],
     [["cluster", "--followers", "31"], "Expected a whole number from 0 to 30"],
-    [["cluster", "--write-quorum", "6"], "is not allowed"],
+    [["cluster", "--write-quorum", "6"], "use --write-quorum from 0 to 5"],
     [["cluster", "--min-delay", "0.0001"], "write 0.1ms"],
   ])("refuses %p with one sentence and exit code 2", async (args, expectedMessage) => {
     const { code, stdout, stderr } = await runKvnode(args);
