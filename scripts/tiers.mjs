@@ -18,8 +18,12 @@ import { dirname, join } from "node:path";
  * @type {Record<Tier, string[]>}
  */
 export const LISTED = {
-  // The only tests of real nodes in `npm test`.
-  quick: ["smoke/"],
+  quick: [
+    // The only tests of real nodes in `npm test`.
+    "smoke/",
+    // Unlike the rest of its folder, this only reads files.
+    "deploy/platforms.test.ts",
+  ],
   slow: [
     "browser/",
     "model/",

@@ -12,11 +12,11 @@ interface Job {
 
 test("the release workflow tries every executable before it publishes", () => {
   const workflow = Bun.YAML.parse(read(".github/workflows/release.yml"));
-  const { jobs } = workflow as { jobs: Record<"try" | "publish", Job> };
+  const { jobs } = workflow as { jobs: Record<"try" | "images" | "publish", Job> };
   const built = read("scripts/release.ts").match(/(?<=")(linux|darwin|windows)-[\w-]+(?=")/g) ?? [];
   const tried = jobs.try.strategy.matrix.include.map(({ file }) => file.replace(".exe", ""));
   expect(tried).toEqual(built.map((platform) => `kvnode-${platform}`));
-  expect(jobs.publish.needs).toBe("try");
+  expect([jobs.images.needs, jobs.publish.needs]).toEqual(["try", "images"]);
 });
 
 interface Resource {
