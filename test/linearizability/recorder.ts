@@ -21,6 +21,8 @@ export interface RecorderOptions {
   /** The total number of operations of all clients. */
   readonly operations: number;
   readonly keys: readonly string[];
+  /** If it returns any keys, the client writes one of those next. */
+  readonly dueKeysOf?: (client: number) => readonly string[];
   readonly random: Random;
   /** After this time the outcome is unknown. It must exceed the nodes' own timeout. */
   readonly timeoutMs: number;
@@ -61,13 +63,17 @@ export function startRecording(options: RecorderOptions): Recording {
   const statuses = new Map<number, number>();
   let left = options.operations;
 
+  const anyOf = (among: readonly string[]) => among[randomBelow(random, among.length)] as string;
   const nextQuestion = (client: number): Question => {
     left -= 1;
-    const key = keys[randomBelow(random, keys.length)] as string;
+    const value = JSON.stringify(`${label}-${left}`);
+    const due = options.dueKeysOf?.(client) ?? [];
+    if (due.length > 0) return { client, key: anyOf(due), kind: "write", value };
+    const key = anyOf(keys);
     const chance = random.next();
     if (chance < READ_SHARE) return { client, key, kind: "read" };
     if (chance < READ_SHARE + DELETE_SHARE) return { client, key, kind: "delete" };
-    return { client, key, kind: "write", value: JSON.stringify(`${label}-${left}`) };
+    return { client, key, kind: "write", value };
   };
 
   const clients = Array.from(

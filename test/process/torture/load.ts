@@ -37,8 +37,8 @@ export class Load {
   /** A message for each response that should never occur. */
   readonly faults: string[] = [];
   readonly #recording: ReturnType<typeof startRecording>;
-  /** Keys with an acknowledged write since `everywhere` was called. */
-  readonly #written = new Set<string>();
+  /** The keys for which `writeAllKeys` still waits. */
+  #unwritten = new Set<string>();
   #acknowledged = 0;
   #confirmedReads = 0;
 
@@ -50,6 +50,8 @@ export class Load {
       clients: CLIENTS,
       operations: Number.MAX_SAFE_INTEGER,
       keys: this.keys,
+      // At a low rate, random choice alone may never try some key.
+      dueKeysOf: (client) => (client % 2 === 0 ? [...this.#unwritten] : []),
       random,
       timeoutMs,
       label,
@@ -81,14 +83,13 @@ export class Load {
 
   /** Waits until every key has been written or deleted again. */
   async writeAllKeys(timeoutMs: number): Promise<void> {
-    this.#written.clear();
-    await waitUntil(() => this.#written.size === this.keys.length, {
+    this.#unwritten = new Set(this.keys);
+    await waitUntil(() => this.#unwritten.size === 0, {
       what: "a write of every key",
       timeoutMs,
       intervalMs: 5,
     }).catch((error: Error) => {
-      const without = this.keys.filter((key) => !this.#written.has(key));
-      throw new Error(`${error.message} (not written: ${without.join(", ")})`);
+      throw new Error(`${error.message} (not written: ${[...this.#unwritten].join(", ")})`);
     });
   }
 
@@ -102,7 +103,7 @@ export class Load {
     if (kind === "read") this.#confirmedReads += 1;
     else {
       this.#acknowledged += 1;
-      this.#written.add(key);
+      this.#unwritten.delete(key);
     }
   }
 }
