@@ -4,6 +4,7 @@ import type { GroupMessage } from "#core/contracts/protocol/messages.ts";
 import { generationOf } from "#core/entries/formats/epoch.ts";
 import { Candidate } from "#core/replication/election/candidate.ts";
 import { PreVote } from "#core/replication/election/pre-vote.ts";
+import { StateMerge } from "#core/replication/election/state-merge.ts";
 import { VoteCount } from "#core/replication/election/vote-count.ts";
 import { GroupFollower } from "#core/replication/follower/group-follower.ts";
 import type { Group } from "#core/replication/group/group.ts";
@@ -61,6 +62,7 @@ function observe(
   using sent = spyOn(world.network, "transmit");
   using polls = spyOn(PreVote.prototype, "onState");
   using votes = spyOn(VoteCount.prototype, "addVote");
+  using merges = spyOn(StateMerge.prototype, "take");
   let hasGivenUp = false;
   const { message } = Candidate.prototype;
   using campaign = spyOn(Candidate.prototype, "message");
@@ -81,7 +83,7 @@ function observe(
     }
     if (NOTICES.includes(frame.type)) return true;
     if (frame.type === "fenced") return group.links !== links || hasGivenUp;
-    if (frame.type === "fetched") return group.leader !== leader || answers.includes("fetch");
+    if (frame.type === "fetched") return merges.mock.calls.length > 0;
     if (frame.type === "vote") return votes.mock.calls.length > 0;
     return polls.mock.calls.length > 0 || leader?.epoch === frame.epoch;
   };
