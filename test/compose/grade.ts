@@ -110,7 +110,7 @@ test("if the program ignores WRITE_QUORUM, the variable that it uses is found", 
   expect(resultsOf(finished).assumptions.join("\n")).toContain("SYNC_QUORUM sets");
 });
 
-test("if no variable with QUORUM in its name has an effect, it asks for the right one", async () => {
+test("if no likely quorum variable has an effect, it asks for the right one", async () => {
   const folder = folderOf("node");
   // The program then uses its default.
   edit(join(folder, "compose.yaml"), "WRITE_QUORUM:", "UNUSED_QUORUM:");
