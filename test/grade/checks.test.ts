@@ -1,4 +1,7 @@
-/** Single checks of `kvnode grade`, in the situations that a whole run reaches only by chance. */
+/**
+ * Single checks of `kvnode grade`, in the situations that a whole run reaches only by chance. The
+ * servers sleep because these checks judge how long replies take.
+ */
 import { describe, expect, test } from "bun:test";
 import { checkOverlap } from "#tools/lab/grade/concurrency-check.ts";
 import { Findings } from "#tools/lab/grade/findings.ts";

@@ -1,6 +1,6 @@
 /** `kvnode cluster` and the processes that it starts. */
 import { describe, expect, test } from "bun:test";
-import { expectExit } from "../../support/checks/expect-outcome.ts";
+import { expectExit, REFUSED } from "../../support/checks/expect-outcome.ts";
 import { untilStatus } from "../../support/http/until-answer.ts";
 import { freePort, freePorts } from "../../support/processes/free-port.ts";
 import {
@@ -17,7 +17,6 @@ import { temporaryDirectories } from "../../support/runner/temporary-directory.t
 import { waitUntil } from "../../support/runner/wait-until.ts";
 
 const newDirectory = temporaryDirectories();
-const REFUSED = /^kvnode: [^\n]+\n$/;
 
 describe("kvnode cluster", () => {
   /** Starts a leader and two followers. */

@@ -1,13 +1,11 @@
 /** Help, usage errors and unreachable nodes, as a user or script sees them. */
 import { describe, expect, test } from "bun:test";
-import { expectExit } from "../../support/checks/expect-outcome.ts";
+import { expectExit, REFUSED } from "../../support/checks/expect-outcome.ts";
 import { freePort } from "../../support/processes/free-port.ts";
 import { runKvnode, startNode } from "../../support/processes/kvnode-process.ts";
 import { startAlone } from "../../support/processes/long-command.ts";
 import { runShell } from "../../support/processes/shell.ts";
 import { startScriptedNode, statusOf } from "../../support/stand-ins/scripted-node.ts";
-
-const REFUSED = /^kvnode: [^\n]+\n$/;
 
 describe("the command line", () => {
   test("prints its version", async () => {

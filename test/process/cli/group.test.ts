@@ -1,6 +1,6 @@
 /** The client commands against a group of real nodes. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { expectExit } from "../../support/checks/expect-outcome.ts";
+import { expectExit, REFUSED } from "../../support/checks/expect-outcome.ts";
 import { freePort } from "../../support/processes/free-port.ts";
 import {
   type Group,
@@ -10,8 +10,6 @@ import {
   waitUntilReady,
 } from "../../support/processes/kvnode-process.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
-
-const REFUSED = /^kvnode: [^\n]+\n$/;
 
 describe("the commands with a group of three", () => {
   let group: Group;

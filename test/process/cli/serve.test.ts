@@ -1,6 +1,6 @@
 /** `kvnode serve` as a real process. */
 import { describe, expect, test } from "bun:test";
-import { expectExit } from "../../support/checks/expect-outcome.ts";
+import { expectExit, REFUSED } from "../../support/checks/expect-outcome.ts";
 import { freePort, freePorts } from "../../support/processes/free-port.ts";
 import { logged } from "../../support/processes/guarded-nodes.ts";
 import {
@@ -9,8 +9,6 @@ import {
   stopAll,
   waitUntilReady,
 } from "../../support/processes/kvnode-process.ts";
-
-const REFUSED = /^kvnode: [^\n]+\n$/;
 
 describe("kvnode serve", () => {
   test("logs the parsed value of every setting", async () => {

@@ -16,3 +16,6 @@ export function expectExit(finished: Finished, code: number, ...texts: (string |
 export function expectAnswer(answer: Answer, status: number, body: object): void {
   expect({ status: answer.status, body: answer.body }).toMatchObject({ status, body });
 }
+
+/** The whole standard error of a command that refuses with one line. */
+export const REFUSED = /^kvnode: [^\n]+\n$/;
