@@ -243,7 +243,7 @@ test("a single node grows into a group that survives it", async () => {
   for (const member of members.slice(1)) {
     expect((await runKvnode(["member", "add", member, "--node", `${members[0]}`])).code).toBe(0);
   }
-  expect((await first.stop()).stdout).toContain("has its data, so remove it");
+  expect((await first.stop()).stdout).toContain("Remove the file: this node has its data");
   expect([await second.ask("SET b 2"), await third.ask("DBSIZE")]).toEqual(["OK", 3]);
   expect(await refusalOf(directory)).toContain("set KVNODE_MEMBERS");
 });

@@ -87,7 +87,7 @@ async function adviseMember(files: FileSettings, input: ServeInput<GroupNodeSett
   if (found === undefined) return;
   const [path, node] = [found.path, input.configured.address].map(shellWord);
   const advice = new Ledger(join(files.directory, DATA_FOLDER)).owns(found)
-    ? "This node has its data, so remove it: Redis would load it without the later writes"
+    ? "Remove the file: this node has its data, and Redis would load it without later writes"
     : `If the group lacks its data, run \`kvnode import ${path} --node ${node}\``;
   const reason = `A member of a group neither loads nor updates ${found.path}. ${advice}.`;
   input.logger.warn("redis.files_unused", { reason });
