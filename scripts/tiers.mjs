@@ -95,7 +95,6 @@ export const LISTED = {
     "client/page.test.ts",
     "fuzz/fuzz.test.ts",
     "libraries/cache-beside-queue.test.ts",
-    "process/cli/",
     "process/follow/application.test.ts",
     "process/lessons.test.ts",
     "process/members/identity.test.ts",

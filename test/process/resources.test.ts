@@ -35,6 +35,7 @@ test("status names Redis settings that differ, and an address that does not answ
   const { stderr } = await status(a);
   expect(stderr).toContain("SENTINEL_NAME: mymaster at node1 and node3; shop at node2.");
   expect(stderr).toContain(`are sent to ${odd.REDIS_ADDRESS} (node2), where no Redis port`);
+  expect(stderr).toContain("KVNODE_REDIS_ADDRESS for kvnode redis-server");
 });
 
 describe("a group", () => {

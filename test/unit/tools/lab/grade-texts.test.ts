@@ -43,3 +43,11 @@ test.each(["status", "message", "detail"])("a reply's %s may be any object", (fi
   const text = JSON.stringify({ [field]: { toString: 1 } });
   expect(outcomeOf({ status: 200, text, tookMs: 1, shown: "" })).toBe("ok");
 });
+
+test("a grader that starts over keeps no conclusion about the followers", () => {
+  const findings = new Findings();
+  findings.hidesWrites = true;
+  findings.hasTriedDeadFollowers = true;
+  findings.startOver();
+  expect(findings).toMatchObject({ hidesWrites: false, hasTriedDeadFollowers: false });
+});
