@@ -162,7 +162,7 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
   const [warning] = httpOnRedisPort(plan.port, plan.settings.redisPort);
   if (hasGateway && warning) printNote(`kvnode cluster: ${warning}`);
   const security = secureCluster((plan.controller ?? plan.settings).security);
-  if (!flags.autoFailover) noteOtherKind(plan);
+  noteOtherKind(plan);
   // The nodes look only in their own subdirectories.
   const advice = plan.directory && adviceForRedisFiles(plan.directory, plan.settings.address);
   if (advice && !existsSync(plan.nodes[0].env.DATA_DIR ?? "")) printNote(advice);

@@ -113,6 +113,27 @@ describe("kvnode cluster", () => {
     await again.stop();
   });
 
+  test("says once that it starts empty beside the data of a single node", async () => {
+    const directory = newDirectory();
+    await (await startAlone({ DATA_DIR: directory })).stop();
+    const flags = ["--auto-failover", "--data-dir", directory];
+    expect((await (await startCluster(flags)).cluster.stop()).stderr).toContain(
+      `the data of a single node. To use that data, run kvnode --data-dir ${directory}\n`,
+    );
+    expect((await (await startCluster(flags)).cluster.stop()).stderr).not.toContain("empty");
+  });
+
+  test.each([
+    { before: [], after: ["--auto-failover"] },
+    { before: ["--auto-failover"], after: ["--partitioned"] },
+    { before: ["--partitioned"], after: [] },
+  ])("names the command for the data of another kind of cluster: %j", async ({ before, after }) => {
+    const directory = ["--data-dir", newDirectory()];
+    await (await startLocalCluster([...before, ...directory])).stop();
+    const { stderr } = await (await startLocalCluster([...after, ...directory])).stop();
+    expect(stderr).toContain(["run kvnode cluster", ...before, ...directory].join(" "));
+  });
+
   test("describes the stored members after a restart", async () => {
     const flags = ["--data-dir", newDirectory()];
     const first = await startCluster(flags);
