@@ -161,6 +161,7 @@ test(
     await compose(...exec, "redis", "kvnode", "check", "--wait", "30s");
     await compose(...exec, "redis", "kvnode", "export", "/data/dump.rdb");
     await compose("stop");
+    await compose("rm", "--force", "-v", ...Object.keys(copies));
     expect(await inside(await up(REDIS), "redis-cli get greeting")).toBe("hello!?");
   },
   5 * MINUTES,
