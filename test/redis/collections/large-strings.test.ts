@@ -36,8 +36,11 @@ test.each([
       const read = await Promise.all(paths.map((path) => ask("GET", path)));
       const heads = await Promise.all(paths.map((path) => ask("HEAD", path)));
       expect(heads).toEqual(read.map((one) => ({ ...one, text: "" })));
+      // Lists are local reads, and a change of the TTL has no version of its own to wait for.
+      const later = await ask("PUT", "/kv/later?db=2", { body: '{"value":1}' });
+      const { version } = JSON.parse(later.text);
+      expect((await ask("GET", `/kv/later?db=2&atleast=${version}`)).status).toBe(200);
       const headers = { "if-none-match": read[0]?.named[0] ?? "" };
-      await ask("GET", `${key}&atleast=${headers["if-none-match"]}`);
       expect((await ask("GET", key, { headers })).status).toBe(304);
       return [read, await Promise.all(lists.map((path) => ask("GET", path)))];
     }
