@@ -2,6 +2,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import type { MemberList } from "#core/contracts/api/members.ts";
 import { OK, Wire } from "../redis/wire.ts";
+import { CuttingProxy } from "../support/faults/cutting-proxy.ts";
 import { call } from "../support/http/call.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort, freePorts } from "../support/processes/free-port.ts";
@@ -130,26 +131,30 @@ describe("without automatic failover", () => {
   });
 
   test("add says how to resume or cancel if the node stalls", async () => {
-    // The simulated delay keeps the learner from catching up before it is killed.
-    const [leader, stalled, next] = await Promise.all([
-      startAlone({ MIN_DELAY: "1s" }),
-      startEmpty("stalled"),
+    const port = freePort();
+    // Only the leader's check of the new node gets through, so the learner can never catch up.
+    using proxy = new CuttingProxy();
+    proxy.connectionsLeft = 1;
+    const stalled = await proxy.listen(port);
+    const [leader, next] = await Promise.all([
+      startAlone(),
       startEmpty("next"),
+      startEmpty("stalled", { PORT: String(port), ADDRESS: stalled }),
     ]);
-    await call("POST", `${leader.url}/members`, { address: stalled.url });
-    stalled.kill("SIGKILL");
-    const cancel = `cancel with kvnode member remove ${stalled.url} --node ${leader.url}.`;
-    const gaveUp = await kvnode(leader, "member", "add", stalled.url, "--wait", "100ms");
+    await call("POST", `${leader.url}/members`, { address: stalled });
+    expect(await rolesAt(leader)).toEqual(["leader leader", "stalled learner"]);
+    const cancel = `cancel with kvnode member remove ${stalled} --node ${leader.url}.`;
+    const gaveUp = await kvnode(leader, "member", "add", stalled, "--wait", "100ms");
     expect([gaveUp.code, gaveUp.stderr]).toEqual([4, expect.stringContaining(cancel)]);
 
-    const waiting = startKvnode(["member", "add", stalled.url, "--node", leader.url]);
+    const waiting = startKvnode(["member", "add", stalled, "--node", leader.url]);
     await waiting.untilPrinted("not connected");
     const interrupted = await waiting.stop("SIGINT");
     expect([interrupted.code, interrupted.stderr]).toEqual([130, expect.stringContaining(cancel)]);
 
     const second = await kvnode(leader, "member", "add", next.url);
     expect([second.code, second.stderr]).toEqual([1, expect.stringContaining("still being added")]);
-    expect((await kvnode(leader, "member", "remove", stalled.url)).code).toBe(0);
+    expect((await kvnode(leader, "member", "remove", stalled)).code).toBe(0);
     expect(await rolesAt(leader)).toEqual(["leader leader"]);
   });
 

@@ -7,12 +7,18 @@ export class CuttingProxy implements Disposable {
   losesReplies = false;
   /** How many more of the clients' bytes are passed on. */
   bytesLeft = Number.POSITIVE_INFINITY;
+  /** How many more connections are passed on. Later ones are closed at once. */
+  connectionsLeft = Number.POSITIVE_INFINITY;
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer();
 
   /** Resolves to the proxy's URL. */
   async listen(port: number): Promise<string> {
     this.#server.on("connection", (client) => {
+      if (this.connectionsLeft-- <= 0) {
+        client.destroy();
+        return;
+      }
       const server = connect({ host: "127.0.0.1", port, noDelay: true });
       client.setNoDelay(true).on("data", (bytes: Buffer) => {
         if (this.bytesLeft > 0) server.write(bytes.subarray(0, this.bytesLeft));
