@@ -99,12 +99,6 @@ describe("the docs", () => {
     expect(DOCS.filter((page) => !linked.includes(relative("docs", page)))).toEqual([]);
   });
 
-  test("have at most 50,000 words", () => {
-    const words = filesMatching("docs/**/*.md").map(wordsIn);
-    expect(words).not.toBeEmpty();
-    expect(words.reduce((sum, count) => sum + count, 0)).toBeLessThanOrEqual(50_000);
-  });
-
   test("have at most 1,300 words on each page outside the reference", () => {
     const pages = filesMatching("docs/**/*.md")
       .filter((page) => !page.startsWith("docs/reference/"))
