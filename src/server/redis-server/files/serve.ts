@@ -47,7 +47,7 @@ export async function serveWithFiles(
   }
   if (isMember) {
     await adviseMember(files, input).catch(refuse);
-    return serveGroupNode({ ...input, stops }, {});
+    return await serveGroupNode({ ...input, stops }, {});
   }
   const start = await prepareStart(files).catch(refuse);
   const node = new NodeWithFiles({ files, start, logger, stack, refuse });
