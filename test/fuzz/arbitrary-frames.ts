@@ -8,9 +8,9 @@ import fc from "fast-check";
 import type { GroupIdentity } from "#core/contracts/protocol/group-record.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { QUORUM_KEY } from "#core/entries/group/quorum-entry.ts";
-import { instanceOf } from "#core/links/builds.ts";
 import { FrameEncoder } from "#server/transport/frames.ts";
 import { arbitraryMessage, arbitraryMessageOf } from "../support/data/arbitrary-messages.ts";
+import { helloOf } from "../support/data/hello.ts";
 import { OPCODE, type WireFrame } from "./web-socket-bytes.ts";
 
 /** What a member knows about its group, and reports in its `state` message. */
@@ -172,15 +172,7 @@ export function greetingOf(session: Session, knowledge: GroupKnowledge): WireFra
   if (session.greeting === "none") return undefined;
   const cluster = session.greeting === "ours" ? knowledge.cluster : `not ${knowledge.cluster}`;
   const address = "http://127.0.0.1:9";
-  return binary(
-    encoder.encode({
-      type: "hello",
-      cluster,
-      instance: instanceOf("fuzz"),
-      node: "fuzz",
-      address,
-    }),
-  );
+  return binary(encoder.encode(helloOf("fuzz", { cluster, address })));
 }
 
 /** Encodes a step for the wire. */

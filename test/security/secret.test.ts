@@ -2,8 +2,15 @@
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
+import { silentLogger } from "#base/logging/log.ts";
+import { connectTo } from "#base/net/dial.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { HANDSHAKE_HEADER } from "#server/security/peer-proof.ts";
+import { SecureDialler } from "#server/security/secure-dialler.ts";
+import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
+import { WebSocketClient } from "#server/transport/web-socket-client.ts";
 import { openingRequest } from "../fuzz/web-socket-bytes.ts";
+import { helloOf } from "../support/data/hello.ts";
 import { statusOf } from "../support/http/raw-http.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
@@ -144,4 +151,35 @@ test("a running group gets TLS, a secret, another secret and tokens, node by nod
       }
     }
   }
+});
+
+test("a node links with a later release, whose hello has more fields", async () => {
+  const { url } = await startFollower({ PEER_SECRET, CLUSTER: "test" });
+  const dialer = new SecureDialler({
+    material: () => ({}),
+    requiresTls: false,
+    secrets: [PEER_SECRET],
+    logger: silentLogger,
+  });
+  const { signal } = new AbortController();
+  const socket = await dialer.open(url, (tls) => connectTo(url, signal, tls), signal);
+  const encoder = new FrameEncoder();
+  const known = encoder.encode(helloOf("later", { address: `http://127.0.0.1:${freePort()}` }));
+  // This length takes several WebSocket fragments.
+  const hello = Buffer.concat([known, Buffer.alloc(40_000, 255)]);
+  const ping = encoder.encode({ type: "ping" });
+  const reply = Promise.withResolvers<PeerMessage>();
+  const link: WebSocketClient = new WebSocketClient(socket, url, {
+    opened: () => link.send(hello),
+    message(bytes) {
+      const message = decodeFrame(bytes);
+      if (message.type === "hello") link.send(ping);
+      else reply.resolve(message);
+    },
+    closed: (reason) => reply.reject(new Error(reason)),
+  });
+  // A dialer closes the link if this count lacks any of the bytes that it sent.
+  const receivedBytes = hello.length + ping.length;
+  expect(await reply.promise).toMatchObject({ type: "pong", receivedBytes });
+  socket.destroy();
 });

@@ -145,10 +145,8 @@ describe("an upgrade from the previous release", () => {
   });
 
   test("is noticed if it completes without a member", () => {
-    const [old, forged] = [`~L${PREVIOUS_LEVEL}~`, `~L${FEATURE_LEVEL_MAX}~`];
     const { violation } = runGroup([2], {
-      tamper: (it) =>
-        it.type === "hello" ? { ...it, instance: it.instance.replace(old, forged) } : it,
+      tamper: (it) => (it.type === "hello" ? { ...it, featureLevelMax: FEATURE_LEVEL_MAX } : it),
     });
     expect(violation?.message).toContain(`the member node2 supports only ${PREVIOUS_LEVEL}`);
   });

@@ -1,7 +1,4 @@
-/**
- * Tracks what the other nodes' builds support. A node accepts only a `hello` with exactly the
- * fields that it knows, so later builds append marks to `instance`, which peers only compare.
- */
+/** Tracks this node's feature level, and what the other nodes' builds support. */
 
 import type { Clock } from "#base/clock.ts";
 import type { LevelStatus } from "../contracts/api/status.ts";
@@ -10,43 +7,6 @@ import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "../contracts/protocol/prot
 
 /** How long a new group or cluster may take to start all of its nodes. */
 const FIRST_START_MS = 60_000;
-
-/** Every release from 0.4 on ends its `instance` like this. They all require the `~4~2`. */
-const LEVEL_MARK = /~L(\d+)~4~2$/;
-
-/** Returns this build's `instance` value for a random ID. */
-export function instanceOf(id: string, levelMax = FEATURE_LEVEL_MAX, durable = false): string {
-  return `${id}${durable ? "~D" : ""}~L${levelMax}~4~2`;
-}
-
-/** The `Build.id` of the sender of this `hello`, which follows its random ID. */
-export function buildOf(hello: HelloMessage | undefined): string | undefined {
-  return hello?.instance.match(/~B(\d+)~/)?.[1];
-}
-
-/** Whether the sender of this `hello` has a disk. */
-export function hasDisk(hello: HelloMessage | undefined): boolean {
-  return hello?.instance.includes("~D~") === true;
-}
-
-/** The highest feature level that the sender of this `hello` supports, or 0 before release 0.4. */
-export function levelMaxOf({ instance }: HelloMessage): number {
-  return Number(LEVEL_MARK.exec(instance)?.[1] ?? 0);
-}
-
-/** A call link forwards requests (routing/calls), and a topic link messages (routing/peers). */
-export type LinkPurpose = "calls" | "topics";
-
-/** Returns the `hello` that opens such a link. The mark is a prefix, as the others must be last. */
-export function helloFor(purpose: LinkPurpose, hello: HelloMessage): HelloMessage {
-  return { ...hello, instance: `${purpose}~${hello.instance}` };
-}
-
-/** Undefined for a replication link. */
-export function purposeOf(hello: HelloMessage): LinkPurpose | undefined {
-  const mark = hello.instance.split("~", 1)[0];
-  return mark === "calls" || mark === "topics" ? mark : undefined;
-}
 
 export interface LevelOptions {
   readonly storedLevel: number;
@@ -122,7 +82,7 @@ export class Builds {
 
   /** Why the sender of this `hello` is too old for a link, if it is. Both nodes may log it. */
   rejectionOf(hello: HelloMessage): string | undefined {
-    if (this.accepts(levelMaxOf(hello))) return undefined;
+    if (this.accepts(hello.featureLevelMax)) return undefined;
     return (
       `${hello.node} runs an older kvnode, which the other nodes no longer accept; ` +
       `upgrade ${hello.node} to the version that they run`
@@ -133,7 +93,8 @@ export class Builds {
     const name = this.#known.get(address)?.node ?? hello.node;
     if (name !== hello.node) this.#formerNames.set(address, name);
     this.#known.set(address, hello);
-    if (levelMaxOf(hello) < this.featureLevelMax) this.#pendingUntilMs = Number.NEGATIVE_INFINITY;
+    if (hello.featureLevelMax < this.featureLevelMax)
+      this.#pendingUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /** The name of the node that another one has replaced at this address, if any. */

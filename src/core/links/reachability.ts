@@ -6,7 +6,6 @@ import type { Logger } from "#base/logging/log.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { HelloMessage } from "../contracts/protocol/messages.ts";
 import { REFUSED } from "../contracts/protocol/protocol.ts";
-import { helloFor } from "./builds.ts";
 import { dialLink } from "./handshake.ts";
 import type { Link, Network } from "./network.ts";
 import { SILENCE_MAX_MS } from "./peer-connection.ts";
@@ -191,7 +190,7 @@ export class Reachability {
     const { failure } = peer;
     const finish = () => this.#dialing.delete(link) && link.close("the check has finished");
     const cancelTimeout = clock.after(ATTEMPT_MS, finish);
-    const parts = { network, hello: helloFor("calls", hello) };
+    const parts = { network, hello: { ...hello, purpose: "calls" } } as const;
     const link: Link = dialLink(address, parts, {
       greeted: (answer) => {
         finish();

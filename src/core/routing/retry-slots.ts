@@ -26,8 +26,7 @@ export class RetrySlots {
   constructor(router: SlotRouter, partition: number, of: "waits" | "writes") {
     this.#router = router;
     this.#partition = partition;
-    // Every record has this name, so it leaves out the marks that follow the random ID.
-    this.#prefix = router.parts.node.hello.instance.split("~")[0] + (of === "waits" ? "/" : ":");
+    this.#prefix = router.parts.node.hello.instance + (of === "waits" ? "/" : ":");
   }
 
   take(): SlotUse {

@@ -18,6 +18,7 @@ import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { CreateEngine } from "#core/contracts/interfaces/engine.ts";
 import { FORWARD_MARGIN_MS } from "#core/contracts/interfaces/forward-port.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
+import { toMarkedInstance } from "#core/contracts/protocol/hello-codec.ts";
 import { SlowLog } from "#core/contracts/requests/slow-log.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import type { AcceptLink } from "#core/links/network.ts";
@@ -279,7 +280,7 @@ function recipientsOf(served: Served, faults: LinkFaults | undefined): Recipient
   const { node, directory, controllers = [] } = served;
   if (directory.isRemoved?.()) return [];
   return [
-    ...directory.addresses().map((address) => ({ address, knownAs: node.hello.instance })),
+    ...directory.addresses().map((address) => ({ address, knownAs: toMarkedInstance(node.hello) })),
     ...controllers.map((address) => ({ address, knownAs: node.settings.nodeId })),
   ].filter(({ address }) => !faults?.isCut(address));
 }

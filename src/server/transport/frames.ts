@@ -23,6 +23,7 @@ import {
   UINT32,
 } from "#base/codec.ts";
 import type { ClockReading } from "#core/contracts/protocol/group-record.ts";
+import { HELLO_MESSAGE } from "#core/contracts/protocol/hello-codec.ts";
 import type {
   AcknowledgeMessage,
   EntriesMessage,
@@ -142,7 +143,7 @@ const POSITIONS = { positions: optional(KNOWN_POSITIONS) };
  * `retired` keeps the position of a kind that is no longer sent.
  */
 const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } & { readonly retired: undefined } = {
-  hello: plain("hello", { cluster: NAME, instance: NAME, node: NAME, address: NAME }),
+  hello: HELLO_MESSAGE,
   refuse: plain("refuse", { reason: NAME }),
   preVote: plain("preVote", {
     group: UINT32,

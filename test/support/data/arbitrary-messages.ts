@@ -129,7 +129,12 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   hello: fc.record({
     type: fc.constant("hello"),
     cluster: name,
-    instance: name,
+    instance: fc.stringMatching(/^[0-9a-f]{16}$/),
+    purpose: fc.constantFrom("replication", "calls", "topics"),
+    isChecking: fc.boolean(),
+    build: fc.option(uint32.map(String), { nil: undefined }),
+    hasDisk: fc.boolean(),
+    featureLevelMax: fc.nat(255),
     node: name,
     address: name,
   }),

@@ -30,17 +30,30 @@ import type {
   VoteState,
 } from "./replica-state.ts";
 
+/** A call link forwards requests (routing/calls), and a topic link messages (routing/peers). */
+export type LinkPurpose = "replication" | "calls" | "topics";
+
 /** The first message on a link in each direction, which identifies the sender. */
 export interface HelloMessage {
   readonly type: "hello";
   readonly cluster: string;
   readonly node: string;
   /**
-   * A random ID, new at each start. It distinguishes two nodes from one node with two addresses.
+   * Identifies the sender's process: a random ID that is new at each start, and the same on all of
+   * its links. It distinguishes two nodes from one node with two addresses.
    */
   readonly instance: string;
   /** The URL at which other nodes reach the sender. */
   readonly address: string;
+  /** What the dialer opens the link for. The reply always says `replication`. */
+  readonly purpose: LinkPurpose;
+  /** Whether the sender is still checking the releases of its members; see ReleaseCheck. */
+  readonly isChecking: boolean;
+  /** The sender's `Build.id`, if it can exchange images. */
+  readonly build: string | undefined;
+  readonly hasDisk: boolean;
+  /** The highest feature level that the sender supports, or 0 before release 0.4. */
+  readonly featureLevelMax: number;
 }
 
 /** Rejects the connection with a reason. The link closes after this message. */

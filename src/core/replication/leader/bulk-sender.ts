@@ -3,7 +3,6 @@
  * ../follower/BULK.md. Whenever this does not apply, page-sender.ts simply goes on.
  */
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
-import { buildOf } from "../../links/builds.ts";
 import { checksumOf } from "../follower/incoming-image.ts";
 import type { OutgoingImage } from "../resources/images.ts";
 import type { LinkRoom } from "./progress.ts";
@@ -132,7 +131,7 @@ export class BulkSender {
 
   #allowsImage(follower: number): boolean {
     const { build, links, images, leadership } = this.#parts;
-    const isEqual = build !== undefined && buildOf(links.peers[follower]?.peer) === build.id;
+    const isEqual = build !== undefined && links.peers[follower]?.peer?.build === build.id;
     return isEqual && this.#suitsRate(follower) && !!images.placeFor(leadership.replica);
   }
 

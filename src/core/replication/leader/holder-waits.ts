@@ -3,7 +3,6 @@
 import type { KvError } from "#base/errors.ts";
 import { type Holders, type HoldersQuestion, summaryOf } from "../../contracts/requests/holders.ts";
 import { WAIT_CANCELED, type WaitAnswer, type Waiting } from "../../contracts/requests/wait.ts";
-import { hasDisk } from "../../links/builds.ts";
 import type { LeaderParts } from "./leadership.ts";
 
 export class HolderWaits {
@@ -54,7 +53,7 @@ export class HolderWaits {
     return leader.followers.flatMap((follower, index) => {
       if (!follower.isPresent) return [];
       const watermark = Math.min(follower.watermark, upTo);
-      return { watermark, durable: hasDisk(links.peers[index]?.peer) };
+      return { watermark, durable: links.peers[index]?.peer?.hasDisk === true };
     });
   }
 

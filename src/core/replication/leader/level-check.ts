@@ -4,7 +4,6 @@
  * quorum: whoever has it tells the others. In a partitioned cluster, only the controller raises it.
  */
 import { minOf } from "#base/arrays.ts";
-import { levelMaxOf } from "../../links/builds.ts";
 import type { LeaderParts } from "./leadership.ts";
 
 interface Joined {
@@ -28,7 +27,7 @@ export class LevelCheck {
   /** Call it before the follower gets any entries, so that it stores the level first. */
   joined(index: number, level: number): void {
     const hello = this.#parts.links.peers[index]?.peer;
-    const levelMax = hello === undefined ? 0 : levelMaxOf(hello);
+    const levelMax = hello?.featureLevelMax ?? 0;
     this.#joined.set(index, { level, levelMax, mayWait: level < levelMax });
     this.check();
   }

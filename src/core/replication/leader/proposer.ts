@@ -19,7 +19,6 @@ import { LEVEL_PENDING } from "../../contracts/protocol/protocol.ts";
 import type { Entry, Write } from "../../entries/formats/entry.ts";
 import { isStable } from "../../entries/group/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
-import { hasDisk } from "../../links/builds.ts";
 import { assertRule } from "../assert-rule.ts";
 import { GroupMemory } from "./group-memory.ts";
 import { Handover } from "./handover.ts";
@@ -118,7 +117,7 @@ export class LeaderProposer implements Proposer {
   holdersOf(sequence: number, onDisk = false): number {
     const { leader, links } = this.#parts;
     if (!onDisk) return leader.holdersOf(sequence);
-    return leader.holdersOf(sequence, (index) => hasDisk(links.peers[index]?.peer));
+    return leader.holdersOf(sequence, (index) => links.peers[index]?.peer?.hasDisk === true);
   }
 
   get levelPending(): KvError | undefined {

@@ -3,7 +3,7 @@
 import type { Clock } from "#base/clock.ts";
 import type { HelloMessage, StateMessage } from "../../contracts/protocol/messages.ts";
 import { hasData } from "../../contracts/protocol/replica-state.ts";
-import { type Builds, levelMaxOf } from "../../links/builds.ts";
+import type { Builds } from "../../links/builds.ts";
 import { dialLink } from "../../links/handshake.ts";
 import type { Network } from "../../links/network.ts";
 import { cannotJoin } from "./refusals.ts";
@@ -63,7 +63,7 @@ export function obstacleOf(
   group: { readonly groupId: string; readonly epoch: number; readonly builds: Builds },
 ): string | undefined {
   const isOurs = state.identity?.groupId === group.groupId;
-  if (!group.builds.accepts(levelMaxOf(hello))) {
+  if (!group.builds.accepts(hello.featureLevelMax)) {
     return "runs an earlier release; upgrade it first";
   }
   if (hasData(state.voteState)) {

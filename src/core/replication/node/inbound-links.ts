@@ -11,9 +11,9 @@ import type { DiskStatus } from "../../contracts/protocol/disk.ts";
 import {
   type HelloMessage,
   isAnswer,
+  type LinkPurpose,
   type PeerMessage,
 } from "../../contracts/protocol/messages.ts";
-import { type LinkPurpose, purposeOf } from "../../links/builds.ts";
 import { answerToProbe, isProbe } from "../../links/mtu-probe.ts";
 import type { Link, LinkEvents } from "../../links/network.ts";
 import type { ConnectionParts } from "../../links/peer-connection.ts";
@@ -38,9 +38,11 @@ interface InboundLink {
   callee?: LinkEvents | undefined;
 }
 
+type HandedOver = Exclude<LinkPurpose, "replication">;
+
 /** Each takes over a call or topic link, or returns undefined to turn it down. */
 export type LinkAcceptors = {
-  [Purpose in LinkPurpose]?: (link: Link, from: HelloMessage) => LinkEvents | undefined;
+  [Purpose in HandedOver]?: (link: Link, from: HelloMessage) => LinkEvents | undefined;
 };
 
 export interface InboundLinksOptions extends Required<Omit<ConnectionParts, "network" | "random">> {
@@ -166,9 +168,8 @@ export class InboundLinks {
     if (this.#rejectsOutdated(inbound.link, hello)) {
       return;
     }
-    const purpose = purposeOf(hello);
-    if (purpose !== undefined) {
-      this.#handOver(inbound, hello, purpose);
+    if (hello.purpose !== "replication") {
+      this.#handOver(inbound, hello, hello.purpose);
       return;
     }
     inbound.hello = hello;
@@ -186,7 +187,7 @@ export class InboundLinks {
   }
 
   /** Such links come and go with the load and may be idle, so they are not logged or timed. */
-  #handOver(inbound: InboundLink, hello: HelloMessage, purpose: LinkPurpose): void {
+  #handOver(inbound: InboundLink, hello: HelloMessage, purpose: HandedOver): void {
     const { link } = inbound;
     inbound.callee = this.#options.acceptors[purpose]?.(link, hello);
     if (inbound.callee === undefined) {

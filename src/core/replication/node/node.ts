@@ -23,7 +23,7 @@ import { emptyRecord } from "../../contracts/protocol/group-record.ts";
 import type { HelloMessage } from "../../contracts/protocol/messages.ts";
 import { FEATURE_LEVEL_MAX, isOldLevel } from "../../contracts/protocol/protocol.ts";
 import type { Replica } from "../../entries/replica.ts";
-import { Builds, instanceOf } from "../../links/builds.ts";
+import { Builds } from "../../links/builds.ts";
 import { CrashProber } from "../../links/crash-prober.ts";
 import { LinkPool } from "../../links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
@@ -118,7 +118,7 @@ export class Node {
     this.clock = new Owner(given.clock);
     const parts = { ...given, clock: this.clock };
     const { settings, storage } = parts;
-    const { nodeId, address, cluster, role } = settings;
+    const { role } = settings;
     this.#parts = parts;
     this.settings = settings;
     this.lab = { minDelayMs: settings.minDelayMs, maxDelayMs: settings.maxDelayMs };
@@ -130,9 +130,8 @@ export class Node {
     this.durable = storage.durable;
     const replicas = () => Array.from(this.#groups.values(), ({ replica }) => replica);
     this.memory = new Memory(settings, parts.logger, parts.residentBytes, replicas);
-    const { featureLevelMax = FEATURE_LEVEL_MAX } = settings;
-    const id = randomId(parts.random) + (parts.build ? `~B${parts.build.id}` : "");
-    const instance = instanceOf(id, featureLevelMax, this.durable);
+    this.hello = createHello(parts);
+    const { featureLevelMax } = this.hello;
     this.#stored = new Map([...storage.load()].map((stored) => [stored.group, stored]));
     const builds = new Builds({
       storedLevel: storedLevelOf(this.takeStored(LEVEL_GROUP), featureLevelMax),
@@ -143,7 +142,6 @@ export class Node {
       },
     });
     this.builds = builds;
-    this.hello = { type: "hello", cluster, node: nodeId, instance, address };
     const silenceMs = silenceFor(settings.failoverMs);
     const disk = new DiskMonitor({
       windowMs: settings.failoverMs ?? DISK_WINDOW_MS,
@@ -508,5 +506,20 @@ function partitionLogger(logger: Logger, partition: number): Logger {
     info: (event, fields) => logger.debug(event, { partition, ...fields }),
     warn: (event, fields) => logger.warn(event, { partition, ...fields }),
     error: (event, fields) => logger.error(event, { partition, ...fields }),
+  };
+}
+
+function createHello({ settings, storage, random, build }: NodeParts): HelloMessage {
+  return {
+    type: "hello",
+    cluster: settings.cluster,
+    node: settings.nodeId,
+    address: settings.address,
+    instance: randomId(random),
+    purpose: "replication",
+    isChecking: false,
+    build: build?.id,
+    hasDisk: storage.durable,
+    featureLevelMax: settings.featureLevelMax ?? FEATURE_LEVEL_MAX,
   };
 }

@@ -19,15 +19,11 @@ import {
   type ReleaseReport,
 } from "../../contracts/protocol/old-release.ts";
 import { FEATURE_LEVEL_MIN, isOldLevel } from "../../contracts/protocol/protocol.ts";
-import { levelMaxOf } from "../../links/builds.ts";
 import { dialLink } from "../../links/handshake.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import { addressesIn } from "../election/pre-vote.ts";
 import { PRE_VOTE } from "../membership/probe.ts";
 import type { Node } from "./node.ts";
-
-/** Precedes the `instance` of a node whose own check is still running. */
-const CHECKING_MARK = "checking~";
 
 export interface ReleaseCheckParts {
   readonly node: Pick<Node, "settings" | "hello" | "builds" | "accept">;
@@ -92,7 +88,7 @@ export class ReleaseCheck {
       message: (message) => {
         if (this.hasPassed || message.type !== "hello" || message.cluster !== node.hello.cluster) {
           events.message(message);
-        } else if (message.instance.startsWith(CHECKING_MARK)) {
+        } else if (message.isChecking) {
           link.close("this node is starting too");
         } else {
           // A dialer sends nothing else until its `hello` is answered.
@@ -130,7 +126,7 @@ export class ReleaseCheck {
     if (isSamePlace(address, node.hello.address)) return;
     this.#asked.add(address);
     this.#awaited.add(address);
-    const hello = { ...node.hello, instance: CHECKING_MARK + node.hello.instance };
+    const hello = { ...node.hello, isChecking: true };
     let report: ReleaseReport | undefined;
     const link = dialLink(
       address,
@@ -199,7 +195,7 @@ export class ReleaseCheck {
 
 /** A node of this release uses a link only after its own check, so it has at least level 5. */
 function reportIn(hello: HelloMessage): ReleaseReport {
-  const featureLevelMax = levelMaxOf(hello);
+  const { featureLevelMax } = hello;
   const featureLevel = featureLevelMax > FEATURE_LEVEL_MIN ? FEATURE_LEVEL_MIN : 0;
   return { name: hello.node, featureLevelMax, featureLevel };
 }

@@ -5,7 +5,6 @@
 
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { CallSender, KeyForward, Sent } from "../../contracts/interfaces/forward-port.ts";
-import { helloFor } from "../../links/builds.ts";
 import type { Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node/node.ts";
 import { EXECUTE, type Method, READ, SETTLE } from "./methods.ts";
@@ -33,7 +32,7 @@ export function linkedForward(options: CallerOptions): KeyForward {
     return new OutgoingCalls({
       ...options,
       address,
-      hello: helloFor("calls", node.hello),
+      hello: { ...node.hello, purpose: "calls" },
       greeted(peer, handshakeMs) {
         node.builds.met(address, peer);
         node.reachability.noteHandshake(address, handshakeMs);

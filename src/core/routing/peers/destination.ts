@@ -87,8 +87,7 @@ export class Destination {
   /** Called when this process has opened a link from the address, which is therefore not silent. */
   dialedBy(instance: string): void {
     const linked = this.instance;
-    // A dialer puts a mark before its instance.
-    if (linked !== undefined && instance.endsWith(linked)) return;
+    if (linked === instance) return;
     this.#silent = false;
     if (linked !== undefined) this.#link?.close("the node has restarted");
   }

@@ -13,7 +13,6 @@ import type {
   TopicHandler,
 } from "../../contracts/interfaces/peers.ts";
 import type { HelloMessage } from "../../contracts/protocol/messages.ts";
-import { helloFor } from "../../links/builds.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node/node.ts";
 import { holdTooMuch, LINKS_MAX } from "../calls/callee.ts";
@@ -54,7 +53,7 @@ export class Mesh implements Peers {
     this.#options = options;
     this.#parts = {
       ...options,
-      hello: helloFor("topics", node.hello),
+      hello: { ...node.hello, purpose: "topics" },
       timeoutMs: node.settings.replicationTimeoutMs,
       bytesMax: peerBytesOf(node.settings),
       isReached: (instance) =>

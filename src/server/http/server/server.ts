@@ -4,6 +4,7 @@ import type { BunRequest, Server, WebSocketHandler } from "bun";
 import { Listeners, PortError } from "#base/net/listeners.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { PEER_PATH, PROGRESS_HEADER } from "#core/contracts/interfaces/forward-port.ts";
+import { fromMarkedInstance } from "#core/contracts/protocol/hello-codec.ts";
 import type { Access } from "../../security/access.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import { refuseBrowserLink } from "../access/cross-site.ts";
@@ -113,7 +114,7 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
 function takeProgressReport({ headers }: Request): Response | undefined {
   const peer = headers.get(PROGRESS_HEADER);
   if (peer === null || peer.length > PEER_NAME_MAX) return undefined;
-  systemClock.longWork.reported(peer);
+  systemClock.longWork.reported(fromMarkedInstance(peer).instance);
   return new Response(null, { status: 204, headers: { "cache-control": NO_STORE } });
 }
 

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test } from "bun:test";
 import { type Logger, silentLogger } from "#base/logging/log.ts";
 import type { GroupMessage, HelloMessage, PeerMessage } from "#core/contracts/protocol/messages.ts";
-import { Builds, instanceOf } from "#core/links/builds.ts";
+import { Builds } from "#core/links/builds.ts";
 import { LinkPool } from "#core/links/link-pool.ts";
 import { answerToProbe, isProbe } from "#core/links/mtu-probe.ts";
 import type { Link, LinkEvents } from "#core/links/network.ts";
@@ -10,18 +10,13 @@ import type { Member } from "#core/links/peer-link.ts";
 import { PeerLinks } from "#core/links/peer-links.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
+import { helloOf } from "../../../support/data/hello.ts";
 import { StallableNetwork } from "../../../support/faults/stallable-network.ts";
 import { MemoryCluster, startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 import { createMemoryNetwork } from "../../../support/in-process/memory-network.ts";
 
 const HEARTBEAT_EVERY_MS = 500;
-const HELLO: HelloMessage = {
-  type: "hello",
-  cluster: "test",
-  node: "w1",
-  instance: instanceOf("one"),
-  address: "http://w1",
-};
+const HELLO = helloOf("w1", { instance: "one" });
 
 /** The remote end. It answers link-level messages like a real node and records all others. */
 class OtherNode {
@@ -34,7 +29,7 @@ class OtherNode {
 
   constructor(network: StallableNetwork, name: string, instance = name) {
     this.address = `http://${name}`;
-    const hello = { ...HELLO, node: name, instance: instanceOf(instance), address: this.address };
+    const hello = { ...HELLO, node: name, instance, address: this.address };
     network.listen(this.address, (link) => this.#accept(link, hello));
   }
 

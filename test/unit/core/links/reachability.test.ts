@@ -1,6 +1,5 @@
 /** A node finds out by itself whom it can't dial, and is not ready if that is its leader. */
 import { describe, expect, test } from "bun:test";
-import { purposeOf } from "#core/links/builds.ts";
 import type { Link } from "#core/links/network.ts";
 import { Callee } from "#core/routing/calls/callee.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";
@@ -121,7 +120,8 @@ describe("a follower that hears its leader", () => {
       return {
         closed: events.closed,
         message(message) {
-          if (message.type === "hello" && !purposeOf(message)) busy.push(events.transferring!);
+          if (message.type === "hello" && message.purpose === "replication")
+            busy.push(events.transferring!);
           events.message(message);
         },
       };

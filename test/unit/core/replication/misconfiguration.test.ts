@@ -1,8 +1,8 @@
 /** Common mistakes in setting up a group, and entries that were inserted manually. */
 
 import { describe, expect, test } from "bun:test";
-import { instanceOf } from "#core/links/builds.ts";
 import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { helloOf } from "../../../support/data/hello.ts";
 import { MemoryCluster, startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 
 describe("a follower that is listed under two names", () => {
@@ -54,10 +54,9 @@ describe("a manually inserted entry", () => {
 describe("an unknown node that sends a generation to a group without a controller", () => {
   test("does not disturb the leader", async () => {
     const group = await startMemoryCluster({ followers: 1, writeQuorum: 1 });
-    const hello = { cluster: "test", node: "x", instance: instanceOf("x"), address: "http://x" };
     const link = group.network.connect(group.leader.settings.address, {
       opened: () => {
-        link.send({ type: "hello", ...hello });
+        link.send(helloOf("x"));
         link.send({ type: "preVote", group: 0, copy: 0, generation: 9 });
       },
       message: () => {},

@@ -7,9 +7,9 @@ import {
   StorageError,
 } from "#core/contracts/interfaces/storage.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
-import { instanceOf } from "#core/links/builds.ts";
 import type { Link } from "#core/links/network.ts";
 import { createGroupService } from "#core/routing/group/service.ts";
+import { helloOf } from "../../../support/data/hello.ts";
 import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 
 /** Records only the order of the calls. */
@@ -65,8 +65,7 @@ function openFollower() {
   const node = group.follower(0).create({ nodeId: "follower", address: "http://follower" });
   const open = (link: Link, ...messages: PeerMessage[]) => {
     const events = node.accept(link);
-    const instance = instanceOf("one");
-    const hello = { type: "hello", cluster: "test", node: "leader", instance } as const;
+    const hello = helloOf("leader");
     for (const message of [{ ...hello, address: "http://leader" }, ...messages]) {
       events.message(message);
     }

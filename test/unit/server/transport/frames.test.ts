@@ -8,6 +8,7 @@ import { storedKey } from "#core/entries/keys/databases.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
 import { unpackedMessage } from "../../../support/checks/unpacked-message.ts";
 import { arbitraryMessage } from "../../../support/data/arbitrary-messages.ts";
+import { helloOf } from "../../../support/data/hello.ts";
 import { forAll } from "../../../support/runner/for-all.ts";
 import { cases } from "../../../support/runner/tier.ts";
 
@@ -66,6 +67,36 @@ describe("a frame", () => {
   });
 });
 
+describe("hello", () => {
+  /** The frame of releases 0.1 to 0.8, which refuse a longer one. */
+  function releasedFrame(instance: string) {
+    const texts = ["test", instance, "n", "http://n"];
+    return Uint8Array.of(3, 0, ...texts.flatMap((it) => [it.length, 0, 0, 0, ...Buffer.from(it)]));
+  }
+
+  test.each([
+    ["1f~L6~4~2", {}],
+    ["calls~1f~B123~D~L6~4~2", { purpose: "calls", build: "123", hasDisk: true }],
+    ["topics~1f~B123~L6~4~2", { purpose: "topics", build: "123" }],
+    ["checking~1f~D~L6~4~2", { isChecking: true, hasDisk: true }],
+  ] as const)("has the bytes of release 0.8: %s", (marked, facts) => {
+    const hello = helloOf("n", { instance: "1f", featureLevelMax: 6, ...facts });
+    expect(encode(hello)).toEqual(releasedFrame(marked));
+    expect(decodeFrame(releasedFrame(marked))).toEqual(hello);
+  });
+
+  test.each(["1f", "1f~2", "1f~4~2"])("has level 0 if it is from before 0.4: %s", (marked) => {
+    const hello = helloOf("n", { instance: "1f", featureLevelMax: 0 });
+    expect(decodeFrame(releasedFrame(marked))).toEqual(hello);
+  });
+
+  test("may end with fields that this release does not know", () => {
+    forAll(100, [fc.uint8Array({ minLength: 1 })], (rest) => {
+      expect(decodeFrame(Buffer.concat([encode(helloOf("n")), rest]))).toEqual(helloOf("n"));
+    });
+  });
+});
+
 describe("invalid frames", () => {
   test("are refused when truncated anywhere", () => {
     forAll(cases(2_000), [arbitraryMessage, fc.nat()], (message, cut) => {
@@ -74,8 +105,9 @@ describe("invalid frames", () => {
     });
   });
 
-  test("are refused when they have trailing bytes", () => {
-    forAll(cases(500), [arbitraryMessage, fc.uint8Array({ minLength: 1 })], (message, rest) => {
+  test("are refused when they have trailing bytes, except for hello", () => {
+    const others = arbitraryMessage.filter(({ type }) => type !== "hello");
+    forAll(cases(500), [others, fc.uint8Array({ minLength: 1 })], (message, rest) => {
       const frame = Buffer.concat([encode(message), rest]);
       expect(decodesOrRefuses(frame)).toBeUndefined();
     });

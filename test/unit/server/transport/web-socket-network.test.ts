@@ -16,6 +16,7 @@ import {
 import { rawServer } from "../../../fuzz/raw-server.ts";
 import { openingAnswer, openingRequest } from "../../../fuzz/web-socket-bytes.ts";
 import { unpackedMessage } from "../../../support/checks/unpacked-message.ts";
+import { helloOf } from "../../../support/data/hello.ts";
 import { openBlackHole } from "../../../support/faults/black-hole.ts";
 import { createMovingName } from "../../../support/faults/moving-name.ts";
 import { freePort } from "../../../support/processes/free-port.ts";
@@ -60,7 +61,7 @@ test.each([
   const { handlers } = createPeerSockets(() => accepted);
   const socket = { remoteAddress, data: {} } as ServerWebSocket<PeerSocketData>;
   handlers.open(socket);
-  const hello = { type: "hello", cluster: "c", node: "n", instance: "i" } as const;
+  const hello = helloOf("n");
   const frame = new FrameEncoder().encode({ ...hello, address: "http://127.0.0.1:5000" });
   handlers.message(socket, Buffer.from(frame));
   expect(accepted.messages).toEqual([{ ...hello, address }]);

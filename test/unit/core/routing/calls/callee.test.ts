@@ -4,7 +4,6 @@ import fc from "fast-check";
 import { ByteWriter } from "#base/codec.ts";
 import type { CallsMessage } from "#core/contracts/protocol/messages.ts";
 import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
-import { helloFor } from "#core/links/builds.ts";
 import { CALL_PIECE_BYTES, WINDOW_BYTES } from "#core/routing/calls/batch-stream.ts";
 import { SILENCE_MS } from "#core/routing/calls/incoming-calls.ts";
 import { EXECUTE } from "#core/routing/calls/methods.ts";
@@ -22,7 +21,7 @@ function batchOf(...ids: number[]): Uint8Array {
 function dialByHand(world: CallWorld, cluster = "test") {
   const peer = { closed: undefined as string | undefined, receivedBytes: 0, refused: false, send };
   const link = world.network.connect(TO, {
-    opened: (opened) => opened.send({ ...helloFor("calls", world.node.hello), cluster }),
+    opened: (opened) => opened.send({ ...world.node.hello, purpose: "calls", cluster }),
     message(message) {
       if (message.type === "calls") peer.receivedBytes += message.bytes.length;
       peer.refused ||= message.type === "refuse";

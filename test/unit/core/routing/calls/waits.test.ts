@@ -3,7 +3,6 @@ import { expect, test } from "bun:test";
 import type { ForwardPort } from "#core/contracts/interfaces/forward-port.ts";
 import type { RedisCall } from "#core/contracts/requests/operations.ts";
 import { WAIT_CANCELED, type Wait, type WaitAnswer } from "#core/contracts/requests/wait.ts";
-import { instanceOf } from "#core/links/builds.ts";
 import { RoutedWaits } from "#core/routing/blocking/routed-waits.ts";
 import { UNANSWERED_MAX } from "#core/routing/calls/records.ts";
 import { Router } from "#core/routing/router.ts";
@@ -85,6 +84,16 @@ test("a callee cancels the waits of a silent caller, which repeats them in doubt
   expect(attempt?.doubtMs).toBeLessThan(60_000);
 });
 
+test("a callee keeps the waits of a caller that reports a long command", async () => {
+  const world = new WaitWorld();
+  world.routed.start(0, WAIT);
+  await world.arrived();
+  world.network.stall(TO);
+  world.clock.every(100, () => world.clock.longWork.reported(world.node.hello.instance));
+  await world.clock.advance(2 * TIMEOUT_MS);
+  expect(world.held.size).toBe(1);
+});
+
 test("a wait outlasts an hour without a leader", async () => {
   const world = new WaitWorld();
   const { answer } = world.routed.start(0, WAIT);
@@ -143,7 +152,7 @@ test("a forwarded wait is blocked when its leader says so, or when 0.7 gets it",
 
 test("a caller of 0.7 is not told that its wait is blocked", async () => {
   const world = new WaitWorld();
-  Object.assign(world.node.hello, { instance: instanceOf("old", 5) });
+  Object.assign(world.node.hello, { featureLevelMax: 5 });
   world.routed.start(0, WAIT);
   expect((await world.arrived()).onBlocked).toBeUndefined();
 });

@@ -1,0 +1,65 @@
+/**
+ * Encodes `hello`. Releases up to 0.8 accept exactly four texts in it, so most of its facts travel
+ * as marks around the instance:
+ *
+ *   [checking~][calls~ or topics~]INSTANCE[~B<build>][~D]~L<level>~4~2
+ *
+ * A new fact needs no mark. Append it as a field, and read it only if bytes are left, because a
+ * node ignores whatever follows the fields that it knows. Release 0.8 refuses such a `hello`, so
+ * no release that runs beside 0.8 may send one.
+ */
+
+import type { Codec } from "#base/codec.ts";
+import type { HelloMessage, LinkPurpose } from "./messages.ts";
+
+type MarkedFacts = Omit<HelloMessage, "type" | "cluster" | "node" | "address">;
+
+const START = /^(checking~)?(?:(calls|topics)~)?([^~]*)/;
+const BUILD_MARK = /~B(\d+)~/;
+/** Every release from 0.4 on ends the text like this. They all require the `~4~2`. */
+const LEVEL_MARK = /~L(\d+)~4~2$/;
+
+/** Progress reports name their sender by this text too, because 0.8 compares all of it. */
+export function toMarkedInstance(facts: MarkedFacts): string {
+  return [
+    facts.isChecking ? "checking~" : "",
+    facts.purpose === "replication" ? "" : `${facts.purpose}~`,
+    facts.instance,
+    facts.build === undefined ? "" : `~B${facts.build}`,
+    facts.hasDisk ? "~D" : "",
+    `~L${facts.featureLevelMax}~4~2`,
+  ].join("");
+}
+
+/** Accepts any text, so that a node of any release can be told why it is refused. */
+export function fromMarkedInstance(text: string): MarkedFacts {
+  const [, checking, purpose = "replication", instance = ""] = START.exec(text) ?? [];
+  return {
+    instance,
+    purpose: purpose as LinkPurpose,
+    isChecking: checking !== undefined,
+    build: BUILD_MARK.exec(text)?.[1],
+    hasDisk: text.includes("~D~"),
+    featureLevelMax: Number(LEVEL_MARK.exec(text)?.[1] ?? 0),
+  };
+}
+
+export const HELLO_MESSAGE: Codec<HelloMessage> = {
+  write(to, hello) {
+    to.text(hello.cluster);
+    to.text(toMarkedInstance(hello));
+    to.text(hello.node);
+    to.text(hello.address);
+  },
+  read(from) {
+    const hello: HelloMessage = {
+      type: "hello",
+      cluster: from.name(),
+      ...fromMarkedInstance(from.name()),
+      node: from.name(),
+      address: from.name(),
+    };
+    from.skip(from.left);
+    return hello;
+  },
+};
