@@ -106,7 +106,7 @@ test.each<[string, Definition]>([
         await job?.moveToCompleted("sent", "token", false);
         done.push(job?.name ?? "");
       }
-      return queue.getJobCounts("waiting", "delayed", "completed");
+      return await queue.getJobCounts("waiting", "delayed", "completed");
     }
 
     await up(REDIS);
