@@ -14,6 +14,8 @@ import type { ProcessClock } from "#base/scheduling/process-clock.ts";
  * leader at the same moment, and the delay usually lets one win before the next starts.
  */
 const SPREAD = 0.1;
+/** The limit after a handover, because a stopping leader waits only 2 s for its successor. */
+const HANDOVER_SPREAD_MS_MAX = 1_000;
 /**
  * After a failure, the voters campaign in order of their `rank` instead, at most this far apart.
  * The first then need not wait, and no two start together by chance.
@@ -46,7 +48,7 @@ export class ElectionTimer {
 
   /** The leader has announced that it stepped down. */
   left(): void {
-    this.#dueAtMs = this.#clock.nowMs() + this.#spreadMs();
+    this.#dueAtMs = this.#clock.nowMs() + this.#spreadMs(HANDOVER_SPREAD_MS_MAX);
   }
 
   /** Restarts the timer from the last message of a leader that may still be running. */
@@ -80,8 +82,8 @@ export class ElectionTimer {
     this.#cancel = this.#clock.after(this.leftMs, run, this.#owner);
   }
 
-  #spreadMs(): number {
-    return this.#random.next() * SPREAD * this.#timeoutMs;
+  #spreadMs(limitMs = Number.POSITIVE_INFINITY): number {
+    return this.#random.next() * Math.min(limitMs, SPREAD * this.#timeoutMs);
   }
 
   #staggerMs(rank: number): number {

@@ -33,6 +33,14 @@ describe("a leader that is gone", () => {
 });
 
 describe("a leader that is shutting down", () => {
+  test("has a successor before it exits, however long FAILOVER_TIMEOUT is", async () => {
+    const group = await startWithKey({ followers: 2, writeQuorum: 1, failoverMs: 600_000 });
+    const handedOver = group.leader.node.handOver(2_000);
+    await group.clock.advance(2_000);
+    expect(group.followers.filter(leads)).toHaveLength(1);
+    await handedOver;
+  });
+
   test("is not counted on by its successor, even though it is still connected", async () => {
     const group = await cluster(2, 1);
     const { node } = group.leader;
