@@ -11,6 +11,7 @@ import { attempt } from "#base/attempt.ts";
 import type { LinkRule } from "#server/contracts/link-rules.ts";
 import { LINK_RULES, STOP_WITH_STDIN } from "#tools/cli/parent.ts";
 import { type WaitOptions, waitUntil } from "../runner/wait-until.ts";
+import { asRedisServer } from "./as-redis-server.ts";
 import { freePorts } from "./free-port.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
@@ -27,6 +28,9 @@ const JIT_THRESHOLDS = Object.fromEntries(
 
 /** Lets a test inject faults into a node's links, as `kvnode cluster` does. */
 export const LINK_FAULTS = { [STOP_WITH_STDIN]: "1", [LINK_RULES]: "[]" };
+
+/** Among the settings of `startNode`, this runs the node under `kvnode redis-server`. */
+export const AS_REDIS_SERVER = { TEST_REDIS_SERVER: "1" };
 
 export interface Launch {
   /** Runs another command instead of the kvnode under test. */
@@ -216,7 +220,8 @@ export function startNode(
   command = KVNODE_COMMAND,
 ): GroupNode {
   const limit = env.TEST_OPEN_FILES ? ["prlimit", `--nofile=${env.TEST_OPEN_FILES}`] : [];
-  const node = startKvnode(["serve"], { env, command: [...limit, ...command] });
+  const { args, ...launch } = env.TEST_REDIS_SERVER ? asRedisServer(env) : { args: ["serve"], env };
+  const node = startKvnode(args, { ...launch, command: [...limit, ...command] });
   return { ...node, id: env.NODE_ID ?? "", url: `http://127.0.0.1:${env.PORT}`, env };
 }
 
