@@ -105,13 +105,15 @@ child.once("exit", (code, signal) => {
   process.exit(code ?? 128 + constants.signals[signal ?? "SIGTERM"]);
 });
 
-/** Whether the program has received a stop signal. A second one would make it exit immediately. */
+/** Whether the program has received a stop signal. A second one makes some commands abort. */
 let stopping = false;
 // A terminal sends Ctrl-C to all foreground processes, so the program has already received it.
 const inTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor));
+// A node must also stop if only this process gets the signal, and a second copy does it no harm.
+const runsNodes = /^(serve|cluster|(redis|valkey)-server|--.*)$/.test(process.argv[2] ?? "serve");
 for (const signal of /** @type {const} */ (["SIGTERM", "SIGINT", "SIGHUP"])) {
   process.on(signal, () => {
-    if (signal === "SIGTERM" || !inTerminal) child.kill(signal);
+    if (signal === "SIGTERM" || !inTerminal || runsNodes) child.kill(signal);
     stopping = true;
   });
 }

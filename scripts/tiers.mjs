@@ -138,6 +138,7 @@ export const EXTENDED = [
   "test/process/slow-links.test.ts",
   "test/process/slow-recovery.test.ts",
   "test/process/stop/stop.test.ts",
+  "test/process/stop/ways.test.ts",
   "test/process/torture/overload/torture.test.ts",
   "test/process/torture/torture.test.ts",
   "test/redis/bits.test.ts",

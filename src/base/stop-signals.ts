@@ -12,6 +12,20 @@ export function stopSignals(): readonly NodeJS.Signals[] {
   return catchesHangup() ? ["SIGTERM", "SIGINT", "SIGHUP"] : ["SIGTERM", "SIGINT"];
 }
 
+let firstSignal: Promise<NodeJS.Signals> | undefined;
+
+/**
+ * Resolves at the first stop signal since the first call, so that none is lost between the phases
+ * of a start. Later signals have no effect: if a service manager signals all processes, a node
+ * also gets the copy that its parent forwards, and must still finish its handover and last save.
+ */
+export function catchStopSignals(): Promise<NodeJS.Signals> {
+  firstSignal ??= new Promise((resolve) => {
+    for (const signal of stopSignals()) process.on(signal, resolve);
+  });
+  return firstSignal;
+}
+
 /**
  * If the system does not expose the disposition (macOS), SIGHUP is left alone: the process ignores
  * it or is killed by it, as its parent chose.

@@ -6,7 +6,7 @@ import { constants } from "node:os";
 import { untilReady } from "../support/http/until-answer.ts";
 import { freePort, freePorts } from "../support/processes/free-port.ts";
 import { KVNODE_COMMAND, startGroup } from "../support/processes/kvnode-process.ts";
-import { has, succeeds } from "../support/runner/needs.ts";
+import { AS_PID_1, CAN_BE_PID_1, childOf } from "./stop/process-one.ts";
 
 const ENVIRONMENT = { PATH: process.env.PATH ?? "", HOME: process.env.HOME ?? "" };
 
@@ -59,13 +59,6 @@ test.each([
   expect(await started.exited).toBe(0);
 });
 
-/** The kernel drops unhandled signals only for PID 1. This needs root or a capability. */
-const AS_PID_1 = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"];
-const canBePid1 =
-  process.env.KVNODE_BINARY !== undefined &&
-  process.platform === "linux" &&
-  has("root", succeeds(...AS_PID_1, "true"));
-
 /** Whether the process `pid` is a kvnode that has a handler for this signal. */
 function hasHandler(pid: string, signal: "SIGTERM" | "SIGINT"): boolean {
   const status = pid === "" ? "" : readFileSync(`/proc/${pid}/status`, "utf8");
@@ -74,17 +67,16 @@ function hasHandler(pid: string, signal: "SIGTERM" | "SIGINT"): boolean {
   return status.startsWith("Name:\tkvnode\n") && (BigInt(`0x${caught}`) & mask) !== 0n;
 }
 
-describe.skipIf(!canBePid1)("process 1 of a container", () => {
+describe.skipIf(!CAN_BE_PID_1 || !process.env.KVNODE_BINARY)("process 1 of a container", () => {
   test.each([
     ["SIGTERM", 143],
     ["SIGINT", 130],
   ] as const)("is stopped by %s before the program has started", async (signal, code) => {
     const command = [...AS_PID_1, ...KVNODE_COMMAND, "serve", "--port", String(freePort())];
     const parent = Bun.spawn(command, { env: ENVIRONMENT, stdout: "ignore", stderr: "ignore" });
-    const children = `/proc/${parent.pid}/task/${parent.pid}/children`;
     let pid = "";
     // Poll without sleeping. A moment later the program would handle the signal and exit with 0.
-    while (!hasHandler(pid, signal)) pid = readFileSync(children, "utf8").trim();
+    while (!hasHandler(pid, signal)) pid = childOf(parent);
     process.kill(Number(pid), signal);
     expect(await parent.exited).toBe(code);
   });

@@ -7,7 +7,7 @@ import type { Listeners } from "#base/net/listeners.ts";
 import { checkMemory } from "#base/progress.ts";
 import { Owner } from "#base/scheduling/owner.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { stopSignals } from "#base/stop-signals.ts";
+import { catchStopSignals } from "#base/stop-signals.ts";
 import type { ReadStalls } from "#core/contracts/api/status.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { version } from "../../../package.json";
@@ -33,8 +33,6 @@ export interface ServeInput<S> {
   readonly logger: CountingLogger;
   /** Set if the node is one of several in this process. It then ignores signals. */
   readonly embedder?: Embedder | undefined;
-  /** Set by a caller that handles the stop signals itself. */
-  readonly stops?: Promise<unknown>;
   /** Supplies link faults, if fault injection is enabled. */
   readonly onLinkRules?: OnLinkRules | undefined;
   /** Called once it serves clients. */
@@ -98,7 +96,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   const { configured, described, logger, embedder, start, whileStarting, ...others } = options;
   const { host, port, idleTimeoutMs, maxConnections, dropIn } = configured;
   // Before the port opens, so that whoever has seen the node can stop it gracefully.
-  const stopSignal = options.stops ?? embedder?.stops ?? nextStopSignal();
+  const stopSignal = embedder?.stops ?? catchStopSignals();
   const connections = new Connections({ connectionsMax: maxConnections, logger });
   const started = Promise.withResolvers<void>();
   let answer: Application["fetch"] = (request) =>
@@ -158,12 +156,6 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   }
   logger.flush();
   logger.info("node.stopped");
-}
-
-function nextStopSignal(): Promise<NodeJS.Signals> {
-  return new Promise((resolve) => {
-    for (const signal of stopSignals()) process.once(signal, resolve);
-  });
 }
 
 /** Waits briefly for the last responses, and then closes all remaining connections. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { poll, unlessAborted } from "#base/clock.ts";
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { stopSignals } from "#base/stop-signals.ts";
+import { catchStopSignals } from "#base/stop-signals.ts";
 import { shellWord } from "#base/words.ts";
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
 import { clockOriginOf, inheritClockOrigin } from "#core/engine/wall-clock.ts";
@@ -38,7 +38,8 @@ export async function serveWithFiles(
     throw error instanceof CommandError ? error : new UsageError(explain(error, files));
   };
   using stack = new DisposableStack();
-  const stops = input.embedder?.stops ?? catchSignals(stack);
+  // A signal during the recovery takes effect once the node starts.
+  if (input.embedder === undefined) void catchStopSignals();
   const isLocking =
     (persists(files) && !isMember) || (await Promise.try(wasUsed, files).catch(refuse));
   if (isLocking) {
@@ -47,28 +48,18 @@ export async function serveWithFiles(
   }
   if (isMember) {
     await adviseMember(files, input).catch(refuse);
-    return await serveGroupNode({ ...input, stops }, {});
+    return await serveGroupNode(input, {});
   }
   const start = await prepareStart(files).catch(refuse);
   const node = new NodeWithFiles({ files, start, logger, stack, refuse });
   try {
-    await serveGroupNode({ ...input, stops }, node);
+    await serveGroupNode(input, node);
   } finally {
     // The next start repeats it.
     if (isLocking) await recover(files, logger).catch(() => {});
   }
   const { failure } = node;
   if (failure !== undefined) throw new CommandError(`Redis's files lack writes. ${failure}`);
-}
-
-/** Resolves at the first signal. Later ones must not end the last save. */
-function catchSignals(stack: DisposableStack): Promise<string> {
-  return new Promise((resolve) => {
-    for (const signal of stopSignals()) {
-      process.on(signal, resolve);
-      stack.defer(() => void process.off(signal, resolve));
-    }
-  });
 }
 
 /** The lock of the data directory would come too late, and move with that directory. */

@@ -10,7 +10,7 @@
 import { timeoutSignal } from "#base/clock.ts";
 import { countingLogger, type Logger, silentLogger } from "#base/logging/log.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { stopSignals } from "#base/stop-signals.ts";
+import { catchStopSignals } from "#base/stop-signals.ts";
 import { readSettings, servesRedis } from "../../config/read-settings.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../../config/settings.ts";
 import { serveGroupNode } from "../group-node.ts";
@@ -42,7 +42,7 @@ export async function warmUp(
   const { warmUpMs: forMs } = real;
   if (!forMs) return true;
   const stopRequest = new AbortController();
-  for (const signal of stopSignals()) process.once(signal, () => stopRequest.abort());
+  void catchStopSignals().then(() => stopRequest.abort());
   log.info("node.warming", { forMs });
   const follows = real.role === "follower";
   let endsMs = performance.now();

@@ -20,6 +20,8 @@ const READY_POLL_MS = 20;
 export const READY_TIMEOUT_MS = 15_000;
 const ASK_TIMEOUT_MS = 1_000;
 const STOP_TIMEOUT_MS = 5_000;
+/** A signal this soon after the first is a copy that a launcher has forwarded. */
+const SAME_SIGNAL_MS = 1_000;
 const HOPELESS_POLL_MS = 500;
 const STARTUP_NOISE = [
   /"msg":"(controller\.(lost|refuses)|heartbeat\.refused|follower\.unreachable)"/,
@@ -45,6 +47,7 @@ export class RunningCluster {
   readonly #allEnded = Promise.withResolvers<void>();
   readonly #stopAsked = Promise.withResolvers<void>();
   #stopping = false;
+  #firstSignalMs: number | undefined;
   #ready = false;
 
   constructor(plan: ClusterPlan, options: RunningClusterOptions) {
@@ -172,9 +175,10 @@ export class RunningCluster {
     return new Promise(() => {});
   }
 
-  /** The first signal shuts the nodes down gracefully, and a second one kills them. */
+  /** The first signal shuts the nodes down gracefully, and a later one kills them. */
   #onStopSignal(): void {
-    if (this.#stopping) this.#signalAll("SIGKILL");
+    this.#firstSignalMs ??= performance.now();
+    if (performance.now() - this.#firstSignalMs > SAME_SIGNAL_MS) this.#signalAll("SIGKILL");
     this.#stopping = true;
     this.#stopAsked.resolve();
   }
