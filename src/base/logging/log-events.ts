@@ -49,6 +49,7 @@ const OF_NODES_AND_WORKERS = [
   "call.failed",
   "redis.ready",
   "redis.failed",
+  "storage.other_data",
   "redis.files_ignored",
   "redis.files_unused",
   "redis.files_loaded",

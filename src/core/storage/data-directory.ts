@@ -17,6 +17,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
+import { DATABASE_FILE } from "#base/data-names.ts";
 import { StorageError } from "../contracts/interfaces/storage.ts";
 import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
 import { toOpeningError } from "./disk-error.ts";
@@ -25,7 +26,6 @@ import { checkAccess, withAdvice } from "./refused-access.ts";
 import { migrate, NODE_SCHEMA, type Schema } from "./schema.ts";
 import { removeWal } from "./wal.ts";
 
-export const DATABASE_FILE = "kvnode.db";
 export const SNAPSHOT_PREFIX = "kvnode.snapshot-";
 /** Exactly the names that a node gives. Any other file may be an operator's. */
 const SNAPSHOT_NAME = /^kvnode\.snapshot-(image-)?[1-9]\d*$/;

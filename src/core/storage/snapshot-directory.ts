@@ -2,10 +2,11 @@
 import { closeSync, constants, existsSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
+import { DATABASE_FILE } from "#base/data-names.ts";
 import { openFile } from "#base/net/open-files.ts";
 import { type Directory, StorageError } from "../contracts/interfaces/storage.ts";
 import { COMMIT_ROOM_BYTES, freeDiskBytes } from "./compaction.ts";
-import { DATABASE_FILE, removeQuietly, SNAPSHOT_PREFIX, snapshotsIn } from "./data-directory.ts";
+import { removeQuietly, SNAPSHOT_PREFIX, snapshotsIn } from "./data-directory.ts";
 import { RECOVERY_ADVICE, toStorageError } from "./disk-error.ts";
 import { own, syncDirectory, syncFile } from "./drive.ts";
 

@@ -4,13 +4,14 @@ import type { Database } from "bun:sqlite";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
+import { DATABASE_FILE } from "#base/data-names.ts";
 import type {
   ControllerStore,
   RecordChange,
   RecordKind,
   StoredRecord,
 } from "../contracts/interfaces/controller-store.ts";
-import { DATABASE_FILE, openDataDirectory } from "./data-directory.ts";
+import { openDataDirectory } from "./data-directory.ts";
 import { type DirectoryOptions, openDatabase } from "./database.ts";
 import { DamagedRow, toOpeningError, toStorageError } from "./disk-error.ts";
 import { CONTROLLER_SCHEMA, raise, versionOf } from "./schema.ts";

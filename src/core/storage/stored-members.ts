@@ -2,7 +2,7 @@
 import { Database } from "bun:sqlite";
 import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
-import { DATABASE_FILE } from "./data-directory.ts";
+import { DATABASE_FILE } from "#base/data-names.ts";
 import { recordFromJson } from "./record-json.ts";
 
 /**

@@ -3,8 +3,10 @@
 import { writeSync } from "node:fs";
 import { resolve } from "node:path";
 import { attempt } from "#base/attempt.ts";
+import { DATA_FOLDER } from "#base/data-names.ts";
 import { CommandError } from "#base/exit-code.ts";
 import { writeLine } from "#base/logging/log-output.ts";
+import { adviceForOtherData } from "../config/other-data.ts";
 import { SettingError } from "../config/setting.ts";
 import { startLog } from "../serving/log.ts";
 import { type RedisConfig, readConfig } from "./config/read.ts";
@@ -57,9 +59,12 @@ async function serve(
   translation: Translation,
   output: Parameters<typeof startLog>[1],
 ): Promise<void> {
-  const { settings, described, isOpen } = translation;
+  const { settings, described, isOpen, files } = translation;
   const logger = startLog(translation, output);
   if (isOpen) logger.warn("access.open", { reason: OPEN });
+  const usesDir = settings.dataDirectory === resolve(files.directory, DATA_FOLDER);
+  const reason = usesDir && adviceForOtherData(files.directory, "redis-server");
+  if (reason) logger.warn("storage.other_data", { reason });
   if (settings.warmUpMs) {
     const { warmUp } = await import("../serving/warm-up/warm-up.ts");
     if (!(await warmUp(settings, logger))) return;
@@ -74,7 +79,7 @@ async function serve(
     if (socket !== undefined) notifySystemd(socket);
   };
   const input = { configured: settings, described, logger, onStarted };
-  await serveWithFiles(input, translation.files, translation);
+  await serveWithFiles(input, files, translation);
 }
 
 function systemdSocket({ values: { supervised } }: RedisConfig): string | undefined {

@@ -18,9 +18,6 @@ export interface FileSettings {
   readonly loadsTruncated: boolean;
 }
 
-/** The node's DATA_DIR, inside `dir`. */
-export const DATA_FOLDER = "kvnode-data";
-
 /** Whether Redis would store anything by itself. */
 export function persists({ saveRules, appendOnly }: FileSettings): boolean {
   return appendOnly || saveRules.length > 0;

@@ -3,10 +3,11 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { DATABASE_FILE } from "#base/data-names.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { Replica } from "#core/entries/replica.ts";
-import { DATABASE_FILE, imagePathOf } from "#core/storage/data-directory.ts";
+import { imagePathOf } from "#core/storage/data-directory.ts";
 import { toStorageError } from "#core/storage/disk-error.ts";
 import { type ImageContext, readImage, writeImage } from "#core/storage/image-file.ts";
 import { NoImage } from "#core/storage/image-stream.ts";

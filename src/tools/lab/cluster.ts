@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { type Command, Option } from "commander";
 import { UsageError } from "#base/exit-code.ts";
 import { FOLLOWERS_MAX } from "#server/config/address.ts";
+import { adviceForOtherData } from "#server/config/other-data.ts";
 import { adviceForRedisFiles } from "#server/config/redis-files.ts";
 import { httpOnRedisPort } from "#server/config/redis-habits.ts";
 import { PARTITIONS_MAX, REPLICAS_MAX, variablesOf } from "#server/config/table.ts";
@@ -22,7 +23,7 @@ import { planWithController, welcomeWithController } from "./cluster/legacy/cont
 import { DEFAULT_FOLLOWERS, planAutoFailover, planGroup, planPartitioned } from "./cluster/plan.ts";
 import { refuseTakenPorts } from "./cluster/ports.ts";
 import { READY_TIMEOUT_MS, RunningCluster } from "./cluster/running-cluster.ts";
-import { noteOtherKind, type StoredMembers, withStoredSize } from "./cluster/stored-data.ts";
+import { type StoredMembers, withStoredSize } from "./cluster/stored-data.ts";
 import {
   printWelcome,
   welcomeToAutoFailover,
@@ -162,7 +163,8 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
   const [warning] = httpOnRedisPort(plan.port, plan.settings.redisPort);
   if (hasGateway && warning) printNote(`kvnode cluster: ${warning}`);
   const security = secureCluster((plan.controller ?? plan.settings).security);
-  noteOtherKind(plan);
+  const otherData = plan.directory && adviceForOtherData(plan.directory, plan.kind);
+  if (otherData) printNote(`kvnode cluster: ${otherData}`);
   // The nodes look only in their own subdirectories.
   const advice = plan.directory && adviceForRedisFiles(plan.directory, plan.settings.address);
   if (advice && !existsSync(plan.nodes[0].env.DATA_DIR ?? "")) printNote(advice);

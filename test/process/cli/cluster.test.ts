@@ -3,12 +3,15 @@ import { describe, expect, test } from "bun:test";
 import { expectExit, REFUSED } from "../../support/checks/expect-outcome.ts";
 import { untilStatus } from "../../support/http/until-answer.ts";
 import { freePort, freePorts } from "../../support/processes/free-port.ts";
+import { logged } from "../../support/processes/guarded-nodes.ts";
 import {
+  AS_REDIS_SERVER,
   isGone,
   type KvnodeProcess,
   runKvnode,
   startKvnode,
   startNode,
+  waitUntilReady,
 } from "../../support/processes/kvnode-process.ts";
 import { addressesToOpen } from "../../support/processes/lab-cluster.ts";
 import { startLocalCluster } from "../../support/processes/local-cluster.ts";
@@ -118,7 +121,7 @@ describe("kvnode cluster", () => {
     await (await startAlone({ DATA_DIR: directory })).stop();
     const flags = ["--auto-failover", "--data-dir", directory];
     expect((await (await startCluster(flags)).cluster.stop()).stderr).toContain(
-      `the data of a single node. To use that data, run kvnode --data-dir ${directory}\n`,
+      `the data of a single node, run \`kvnode --data-dir ${directory}\``,
     );
     expect((await (await startCluster(flags)).cluster.stop()).stderr).not.toContain("empty");
   });
@@ -131,7 +134,25 @@ describe("kvnode cluster", () => {
     const directory = ["--data-dir", newDirectory()];
     await (await startLocalCluster([...before, ...directory])).stop();
     const { stderr } = await (await startLocalCluster([...after, ...directory])).stop();
-    expect(stderr).toContain(["run kvnode cluster", ...before, ...directory].join(" "));
+    expect(stderr).toContain(["run `kvnode cluster", ...before, ...directory].join(" "));
+  });
+
+  test("a single node says once which commands use the other data in its directory", async () => {
+    const DATA_DIR = newDirectory();
+    const adviceOf = async (env = {}) => {
+      const node = startNode({ HOST: "127.0.0.1", PORT: `${freePort()}`, DATA_DIR, ...env });
+      await waitUntilReady(node);
+      await node.stop();
+      return logged(node, "storage.other_data")[0]?.reason;
+    };
+    await (await startLocalCluster(["--followers", "0", "--data-dir", DATA_DIR])).stop();
+    const asRedis = { ...AS_REDIS_SERVER, REDIS_PORT: `${freePort()}` };
+    expect(await adviceOf(asRedis)).toContain(`kvnode cluster --data-dir ${DATA_DIR}`);
+    const advice = await adviceOf();
+    expect(advice).toContain(`kvnode cluster --data-dir ${DATA_DIR}`);
+    expect(advice).toContain(`kvnode redis-server --dir ${DATA_DIR}`);
+    expect(advice).toContain("kvnode restore");
+    expect(await adviceOf()).toBeUndefined();
   });
 
   test("describes the stored members after a restart", async () => {

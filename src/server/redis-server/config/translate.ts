@@ -1,13 +1,14 @@
 /** Turns Redis's configuration and the KVNODE_ variables into the settings of an ordinary node. */
 
 import { join } from "node:path";
+import { DATA_FOLDER } from "#base/data-names.ts";
 import { dataLimitOf } from "#core/replication/resources/memory.ts";
 import { availableMemory } from "../../config/max-memory.ts";
 import { type ReadSettings, readSettings } from "../../config/read-settings.ts";
 import { type Environment, SettingError } from "../../config/setting.ts";
 import type { DropIn, GroupNodeSettings } from "../../config/settings.ts";
 import type { Parsed, SettingName } from "../../config/table.ts";
-import { DATA_FOLDER, type FileSettings, persists } from "../file-settings.ts";
+import { type FileSettings, persists } from "../file-settings.ts";
 import { limitsOf, SCRIPT_MS } from "./limits.ts";
 import { accessOf, bindOf, DEFAULT_PORT, networkOf, placesOf } from "./network.ts";
 import { parametersOf } from "./parameters.ts";

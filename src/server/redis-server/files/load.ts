@@ -1,6 +1,7 @@
 /** Writes all that Redis's files hold to a node that has just started empty, or fails. */
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
+import { DATA_FOLDER } from "#base/data-names.ts";
 import { KvError } from "#base/errors.ts";
 import { UsageError } from "#base/exit-code.ts";
 import type { Logger } from "#base/logging/log.ts";
@@ -13,7 +14,7 @@ import { readAppendOnly } from "../../redis-files/aof/read.ts";
 import { readRdb } from "../../redis-files/rdb/read.ts";
 import { RedisFileError, type RedisRecord } from "../../redis-files/records.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
-import { DATA_FOLDER, type FileSettings } from "../file-settings.ts";
+import type { FileSettings } from "../file-settings.ts";
 import { type Found, manifestOf } from "./found.ts";
 import type { Contents } from "./ledger.ts";
 import { LoadBatch } from "./load-batch.ts";

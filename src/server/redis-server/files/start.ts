@@ -1,10 +1,11 @@
 /** Decides whether a start uses kvnode's data or loads Redis's files; see ../DESIGN.md. */
 import { accessSync, constants, existsSync } from "node:fs";
 import { join } from "node:path";
+import { DATA_FOLDER, DATABASE_FILE } from "#base/data-names.ts";
 import { UsageError } from "#base/exit-code.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { DATABASE_FILE, MARKS } from "#core/storage/data-directory.ts";
-import { DATA_FOLDER, type FileSettings, persists } from "../file-settings.ts";
+import { MARKS } from "#core/storage/data-directory.ts";
+import { type FileSettings, persists } from "../file-settings.ts";
 import { disk, namesIn, stamped } from "./disk.ts";
 import { FORMATS, type Found, find, formatOf, hasOriginals, preserve } from "./found.ts";
 import { Ledger } from "./ledger.ts";

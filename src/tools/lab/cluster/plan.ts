@@ -1,5 +1,6 @@
 /** Plans a local cluster. All settings are validated here, before any process starts. */
 import { join } from "node:path";
+import { GROUP_DIRECTORY } from "#base/data-names.ts";
 import { formatDuration } from "#base/duration.ts";
 import { UsageError } from "#base/exit-code.ts";
 import { invariant } from "#base/invariant.ts";
@@ -42,8 +43,6 @@ export interface ClusterPlan extends ClusterOptions {
 }
 
 export const DEFAULT_FOLLOWERS = 5;
-/** A subdirectory that separates that group's data from that of a cluster with a controller. */
-export const GROUP_DIRECTORY = "group";
 
 const DEFAULT_FAILOVER = "2s";
 /** The minimum FAILOVER_TIMEOUT that a node accepts. */

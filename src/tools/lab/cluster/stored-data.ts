@@ -1,9 +1,6 @@
 /** Checks what a local cluster's data directory holds from an earlier run. */
-import { existsSync } from "node:fs";
-import { join } from "node:path";
-import { shellWord } from "#base/words.ts";
 import { count, printNote } from "../../cli/io/output.ts";
-import { type ClusterPlan, GROUP_DIRECTORY, planAutoFailover, planGroup } from "./plan.ts";
+import { type ClusterPlan, planAutoFailover, planGroup } from "./plan.ts";
 
 /** Returns the member URLs stored in a node's directory, or undefined if it has no group yet. */
 export type StoredMembers = (directory: string) => readonly string[] | undefined;
@@ -25,35 +22,4 @@ export function withStoredSize(plan: ClusterPlan, storedMembers: StoredMembers):
     return (plan.kind === "group" ? planGroup : planAutoFailover)(plan, members.length - 1);
   }
   return plan;
-}
-
-/** Each way to run kvnode, by an entry that only it creates in the data directory. */
-const LAYOUTS = {
-  node: { entry: "kvnode.db", owner: "a single node", command: "kvnode" },
-  group: { entry: "leader", owner: "a group with manual failover", command: "kvnode cluster" },
-  "auto-failover": {
-    entry: GROUP_DIRECTORY,
-    owner: "a group with automatic failover",
-    command: "kvnode cluster --auto-failover",
-  },
-  partitioned: {
-    entry: "worker1",
-    owner: "a partitioned cluster",
-    command: "kvnode cluster --partitioned",
-  },
-};
-
-/**
- * Warns when a new cluster starts next to data of another kind. The kinds can share a directory
- * without seeing each other's data, so the user may have meant the other one.
- */
-export function noteOtherKind({ kind, directory }: ClusterPlan): void {
-  if (directory === undefined) return;
-  const found = Object.values(LAYOUTS).filter(({ entry }) => existsSync(join(directory, entry)));
-  const [other] = found;
-  if (other === undefined || found.includes(LAYOUTS[kind])) return;
-  printNote(
-    `kvnode cluster: starting a new, empty cluster in ${directory}, which also holds the data of ` +
-      `${other.owner}. To use that data, run ${other.command} --data-dir ${shellWord(directory)}`,
-  );
 }

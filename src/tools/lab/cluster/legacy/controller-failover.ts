@@ -4,16 +4,11 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { GROUP_DIRECTORY } from "#base/data-names.ts";
 import { colors, count } from "../../../cli/io/output.ts";
 import { FailoverWatch, type LeaderFinder } from "../failover-watch.ts";
 import { directoryOf, sharedEnvironment } from "../node-plan.ts";
-import {
-  type ClusterOptions,
-  type ClusterPlan,
-  GROUP_DIRECTORY,
-  planPartitioned,
-  withDelays,
-} from "../plan.ts";
+import { type ClusterOptions, type ClusterPlan, planPartitioned, withDelays } from "../plan.ts";
 import { controllerStatus } from "../refusal-watch.ts";
 import type { RunningCluster } from "../running-cluster.ts";
 import { delayOf, failoverExamples, type Welcome } from "../welcome.ts";
