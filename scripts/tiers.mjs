@@ -152,6 +152,7 @@ export const EXTENDED = [
   "test/redis/notifications.test.ts",
   "test/redis/overload.test.ts",
   "test/redis/shortcuts.test.ts",
+  "test/rehearsal/redis-server.test.ts",
   "test/rehearsal/rehearsal.test.ts",
   "test/rehearsal/wide-network.test.ts",
   "test/unit/core/entries/formats/image.test.ts",

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { DATA_FOLDER } from "#base/data-names.ts";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { partitionSeed, scoreOf, workerSeed } from "#core/contracts/protocol/placement.ts";
 import { Credentials } from "../support/processes/credentials.ts";
@@ -98,6 +99,11 @@ export class Deployment implements AsyncDisposable {
 
   processOf(machine: Machine): GroupNode {
     return this.#running.get(machine) ?? assert.fail(`${machine.id} was never started`);
+  }
+
+  /** Where the node keeps its own files. */
+  dataDirectoryOf({ directory }: Machine): string {
+    return this.#env.TEST_REDIS_SERVER ? join(directory, DATA_FOLDER) : directory;
   }
 
   async kill(...machines: readonly Machine[]): Promise<void> {

@@ -35,7 +35,10 @@ async function inspect(deployment: Deployment): Promise<void> {
 }
 
 /** upgrade.md */
-async function rollingRestart(deployment: Deployment, application: Application): Promise<void> {
+export async function rollingRestart(
+  deployment: Deployment,
+  application: Application,
+): Promise<void> {
   const leader = await deployment.leader();
   for (const machine of [...deployment.all.filter((each) => each !== leader), leader]) {
     application.conditions.leaving.add(machine);
@@ -83,7 +86,7 @@ async function replaceMember(deployment: Deployment, application: Application): 
   const [old, added] = [await deployment.leader(), deployment.newMachine("db4")];
   const others = deployment.machines.filter((machine) => machine !== old);
   application.conditions.leaving.add(old);
-  using files = watchSnapshotFiles(added.directory);
+  using files = watchSnapshotFiles(deployment.dataDirectoryOf(added));
   deployment.start(added);
   if (deployment.controller) {
     await deployment.until(added, "/ready");
