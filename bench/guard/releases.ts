@@ -7,6 +7,7 @@ export const RELEASES = {
   "0.5": "e7eb7e23",
   "0.6": "e07af5e2",
   "0.7": "4a6292cc",
+  "0.8": "bcdcccc8",
 } as const;
 
 export type Version = keyof typeof RELEASES;

@@ -40,8 +40,6 @@ const READS_MESSAGE =
 
 /** Where a node's code may do so. */
 const READS_MESSAGE_IN = [
-  // To understand a node of 0.7.
-  "src/core/contracts/requests/transaction.ts",
   // The errors are etcd's.
   "src/core/storage/etcd/",
   // The first word of a Redis error is its code.

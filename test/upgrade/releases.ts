@@ -6,15 +6,15 @@ import { has, succeeds } from "../support/runner/needs.ts";
 import { byTier } from "../support/runner/tier.ts";
 
 /** The only release from which a rolling upgrade works. */
-export const PREVIOUS: Version = "0.7";
+export const PREVIOUS: Version = "0.8";
 
 /** The newest release that is too old for one. */
-export const TOO_OLD: Version = "0.6";
+export const TOO_OLD: Version = "0.7";
 
 /** The releases before PREVIOUS. The tests of each push use only the first and the last. */
 export const OLDER = byTier<Version[]>({
   all: ["0.1", TOO_OLD],
-  long: ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6"],
+  long: ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7"],
 });
 
 /** The highest feature level of each release. */
@@ -26,6 +26,7 @@ export const LEVELS: Readonly<Record<Version, number>> = {
   "0.5": 3,
   "0.6": 4,
   "0.7": 5,
+  "0.8": 6,
 };
 
 const BUILD_MS = 300_000;

@@ -1,20 +1,29 @@
 /** Rolling upgrades from the previous release, under load. */
 import { describe, expect, test } from "bun:test";
+import type { ControllerStatus } from "#core/contracts/api/status.ts";
+import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import { OK, Wire } from "../redis/wire.ts";
-import { runCommands } from "../support/data/redis-dataset.ts";
 import { call } from "../support/http/call.ts";
+import { untilBody, untilStatus } from "../support/http/until-answer.ts";
 import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
 import { LONG_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { Contents } from "./contents.ts";
-import { clusterOf, failoverGroupOf, groupOf, QUICK_HEARTBEATS, useFleets } from "./deployments.ts";
+import {
+  clusterOf,
+  failoverGroupOf,
+  groupOf,
+  PARTITIONS,
+  QUICK_HEARTBEATS,
+  useFleets,
+} from "./deployments.ts";
 import type { Place } from "./fleet.ts";
-import { commandOf, LEVELS, PREVIOUS, useReleases } from "./releases.ts";
+import { commandOf, LEVELS, PREVIOUS, TOO_OLD, useReleases } from "./releases.ts";
 import { promote, RollingUpgrade, UPGRADE_MS } from "./rolling-upgrade.ts";
 
 useFleets();
 
-const isAvailable = useReleases([PREVIOUS]);
+const isAvailable = useReleases([TOO_OLD, PREVIOUS]);
 
 describe.if(isAvailable)("a rolling upgrade, with the way back,", () => {
   test(
@@ -60,6 +69,10 @@ describe.if(isAvailable)("a node of the previous release without data", () => {
     const contents = new Contents();
     await contents.add(fleet, PREVIOUS);
     await contents.check(fleet);
+    // This wipes every kind of node but the controller, which has a directory.
+    await fleet.restart(fleet.place(id), commandOf(PREVIOUS));
+    await fleet.untilLevel(LEVELS[PREVIOUS]);
+    await contents.check(fleet);
   });
 
   test.each(cases.slice(0, LONG_SUITE ? 2 : 1))(
@@ -89,38 +102,33 @@ describe.if(isAvailable)("a node of the previous release without data", () => {
   );
 });
 
-test.if(isAvailable)("expiresAtMs works or is refused beside an old node", async () => {
-  const fleet = failoverGroupOf("in memory", { FAILOVER_TIMEOUT: "3s" });
-  const [old, upgraded] = [fleet.place("node1"), fleet.place("node2")];
-  await fleet.startAll((place) => (place === old ? commandOf(PREVIOUS) : KVNODE_COMMAND));
-  await fleet.untilLevel(LEVELS[PREVIOUS]);
-  for (const leader of [old, upgraded]) {
-    if ((await fleet.leader()) !== leader) await promote(leader);
-    await waitUntil(async () => (await fleet.leader()) === leader);
-    for (const entry of [old, upgraded]) await checkUnixTimes(entry, old, leader.id + entry.id);
-  }
-});
+test.if(isAvailable && LONG_SUITE)(
+  "a new primary answers the polls of 0.8 at level 5",
+  async () => {
+    // A lost worker keeps the controller at level 5, and no shared partition spreads level 6.
+    const fleet = clusterOf("on disk", { ...QUICK_HEARTBEATS, REPLICAS: "1", WRITE_QUORUM: "1" });
+    const [upgraded, old, lost] = [fleet.place("w1"), fleet.place("w2"), fleet.place("w4")];
+    await fleet.startAll(commandOf(TOO_OLD));
+    const isPlaced = ({ workers, partitions }: ControllerStatus) =>
+      workers.filter(({ primaries }) => primaries > 0).length === fleet.replicas.length &&
+      partitions.every(({ state }) => state === "ok");
+    const { partitions } = await untilBody(`${fleet.place("controller").url}/status`, isPlaced);
+    await fleet.untilLevel(LEVELS[TOO_OLD]);
+    await fleet.killAll();
+    for (const place of fleet.without(lost).places) {
+      fleet.start(place, place === upgraded ? KVNODE_COMMAND : commandOf(PREVIOUS));
+    }
+    let key = "key";
+    const primaryOfKey = () => partitions[partitionIn({ partitions: PARTITIONS }, key)].primary;
+    while (primaryOfKey() !== upgraded.id) key += "-";
+    await untilStatus(200, "PUT", `${old.url}/kv/${key}`, { value: 0 });
 
-/** The status, the outcome, and the answer for a missing key. */
-const CLEAN_REFUSALS = [400, 409].map((status) => [status, "refused", -2]);
-
-/** Sends each form of `expiresAtMs` to `entry`, and looks at the result through `reader`. */
-async function checkUnixTimes(entry: Place, reader: Place, prefix: string): Promise<void> {
-  const expiresAtMs = Date.now() + 3_600_000;
-  const [string, set, hash] = [`${prefix}/string`, `${prefix}/set`, `${prefix}/hash`];
-  const field = { field: "f", value: "1", expiresAtMs };
-  const cases = [
-    [{ put: string, value: 1, expiresAtMs }, ["PEXPIRETIME", string]],
-    [{ load: set, type: "set", members: [{ member: "a" }], expiresAtMs }, ["PEXPIRETIME", set]],
-    [{ load: hash, type: "hash", members: [field] }, ["HPEXPIRETIME", hash, "FIELDS", 1, "f"]],
-  ] as const;
-  for (const [operation, question] of cases) {
-    const { status, text, body } = await call("POST", `${entry.url}/batch`, { do: [operation] });
-    const [answer] = (await runCommands(reader.redisPort, [question])).flat();
-    if (status === 200) expect(answer).toBeWithin(expiresAtMs - 1_000, expiresAtMs + 1_000);
-    else expect([status, body.outcome, answer], text).toBeOneOf(CLEAN_REFUSALS);
-  }
-}
+    using wire = new Wire(old.redisPort);
+    expect(await wire.ask(`SET ${key} 1`)).toBe(OK);
+    expect(await wire.ask("WAITAOF 1 0 10000")).toBe("*2\r\n:1\r\n:0\r\n");
+    expect((await call("GET", `${old.url}/status`)).body.featureLevel).toBe(LEVELS[TOO_OLD]);
+  },
+);
 
 /** Resolves to a RESP3 connection as soon as the node accepts one. */
 function connectTo({ redisPort }: Place): Promise<Wire> {

@@ -327,6 +327,22 @@ const FUNCTIONS: Sample = {
   },
 };
 
+const UNIX_TIMES: Sample = {
+  async store(at, name) {
+    await FUNCTIONS.store(at, name);
+    const members = [{ field: "dated", value: "1", expiresAtMs: Date.now() + 3_600_000 }];
+    const batch = { do: [{ load: keyOf(name, "imported"), type: "hash", members }] };
+    expect(await call("POST", `${at.url}/batch`, batch)).toMatchObject({ status: 200 });
+  },
+  async check(at, name, writer) {
+    await FUNCTIONS.check(at, name, writer);
+    await untilReplies(at, {
+      [`HTTL ${keyOf(name, "imported")} FIELDS 1 dated`]:
+        expect.stringMatching(/^\*1\r\n:3\d{3}\r/),
+    });
+  },
+};
+
 /** What each release can store. */
 export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.1": PLAIN,
@@ -336,4 +352,5 @@ export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.5": CHUNKS,
   "0.6": FIELD_TTLS,
   "0.7": FUNCTIONS,
+  "0.8": UNIX_TIMES,
 };

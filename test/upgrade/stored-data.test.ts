@@ -155,6 +155,7 @@ describe.if(isAvailable && LONG_SUITE)("directories of different releases open w
     ["0.4", "0.5"],
     ["0.5", "0.6"],
     ["0.6", "0.7"],
+    ["0.7", "0.8"],
   ];
   const cases = KINDS.flatMap((kind) => pairs.map((pair) => [kind, ...pair] as const));
 

@@ -30,7 +30,7 @@ export function redisWrite(port: () => number): Write {
   };
 }
 
-/** Above 4 MiB, a node of 0.7 needs reports while the value crosses its link. */
+/** Such a value crosses a link in many fragments. */
 const LARGE = byTier({
   all: { bytes: 200_000, every: 5 },
   long: { bytes: 5_000_000, every: 50 },

@@ -95,7 +95,7 @@ export class Controller implements ControllerPort {
   #startedMs: number;
   #state: ClusterState | undefined;
   readonly #rounds: Readonly<Rounds>;
-  /** The last worker of a release before 0.7 that has sent a heartbeat. */
+  /** The last worker of a release before 0.8 that has sent a heartbeat. */
   #oldWorker: Heartbeat | undefined;
   #cancelTimer: Cancel = () => {};
 

@@ -17,7 +17,7 @@ export function movedRecord(value: Moved): RecordChange {
 
 /**
  * A release that lacks the level would admit workers that the others reject, so it must refuse the
- * file. Levels 1 to 6 have the file versions 3 to 8. In etcd, nothing stops an older standby from
+ * file. Levels 1 to 7 have the file versions 3 to 9. In etcd, nothing stops an older standby from
  * leading. That is safe, because the workers keep their own level.
  */
 export function levelRecord(featureLevel: number): RecordChange {

@@ -12,7 +12,7 @@ export function levelMaxOf({ featureLevelMax = 0, instance }: Heartbeat): number
 }
 
 /**
- * Whether the cluster has left the releases before 0.7 behind. A worker of this release shows that
+ * Whether the cluster has left the releases before 0.8 behind. A worker of this release shows that
  * too, because it has raised its own level before it sends a heartbeat.
  */
 export function hasLeftOldReleases(state: ClusterState | undefined): boolean {
@@ -29,7 +29,7 @@ export function reachableLevel(state: ClusterState, granted: number, levelMax: n
   if (state.behind !== undefined) return state.featureLevel;
   if (state.unplaced.size > 0) return granted;
   const isSupported = (level: number) => !state.workers.some((one) => isAwaited(one, level));
-  // Workers of the previous release hold some requests until they get their level.
+  // Workers of the previous release refuse some requests until they get their level.
   return [levelMax, FEATURE_LEVEL_MIN].find(isSupported) ?? granted;
 }
 

@@ -229,7 +229,7 @@ const ATTEMPT = optional(
 );
 const COLLECTION_TYPE = oneOf(COLLECTION_TYPES);
 const TIMEOUT = optional(NUMBER);
-/** It follows an empty list of awaited keys, at which a node of 0.7 closes the link. */
+/** It follows an empty list of awaited keys. */
 const HOLDERS = fields<HoldersQuestion>({ partition: COUNT, upTo: COUNT, seen: TEXT });
 
 export const WAIT: Codec<Wait> = {

@@ -97,10 +97,6 @@ export class Service {
     this.#shared = router && new SharedWrites(router, this.#execute);
   }
 
-  get featureLevel(): number {
-    return this.#node.builds.featureLevel;
-  }
-
   get warning(): string | undefined {
     return this.#node.warning;
   }

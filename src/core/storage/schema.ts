@@ -125,6 +125,7 @@ export const CONTROLLER_SCHEMA: Schema = {
     "",
     "",
     "",
+    "",
   ],
   atStart: 1,
   recoveryAdvice:

@@ -129,8 +129,6 @@ export interface KvService {
   readonly warning?: string | undefined;
   /** The default read level. If undefined, it is local, or linearizable on a worker. */
   readonly readLevel?: ReadLevel | undefined;
-  /** The feature level of the group or cluster, as far as this node knows. */
-  readonly featureLevel: number;
   /**
    * Resolves when this node has every write up to this version, so that a local read reflects it.
    * Rejects with `recovering` on timeout. `key` is the key that was written.

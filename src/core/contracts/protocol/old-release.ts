@@ -1,4 +1,4 @@
-/** What keeps a process away from releases before 0.7; see replication/node/release-check.ts. */
+/** What keeps a process away from releases before 0.8; see replication/node/release-check.ts. */
 
 /** How long silent members may delay the node. A leader redials each member within this time. */
 export const CHECK_MS = 3_000;
@@ -18,9 +18,9 @@ export class OldReleaseError extends Error {
 
   constructor(member: string, address: string) {
     super(
-      `${member} (${address}) runs a release before 0.7, from which this kvnode cannot upgrade ` +
+      `${member} (${address}) runs a release before 0.8, from which this kvnode cannot upgrade ` +
         "node by node. This node's data is unchanged, so start its previous release again; then " +
-        "either upgrade every node to 0.7 first, or stop all nodes and start them with this " +
+        "either upgrade every node to 0.8 first, or stop all nodes and start them with this " +
         "release (without DATA_DIR, take a backup first and restore it). See " +
         "docs/operate/upgrade.md#from-an-older-release.",
     );

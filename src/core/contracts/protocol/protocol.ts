@@ -5,14 +5,13 @@ import { KvError, refusal } from "#base/errors.ts";
  * The feature levels that this build runs at; see src/core/links/DESIGN.md. A group or cluster uses
  * the entries, frames and files of a level only when all of its nodes support them.
  *
- *   5  release 0.7. A node raises a lower stored level to this one when it starts.
- *   6  release 0.8: controller file 8, waits for followers, `advancing` in heartbeats,
- *      the reply `blocked` and `followsGap` on call links, Unix times for the fields of a `load`
+ *   6  release 0.8. A node raises a lower stored level to this one when it starts.
+ *   7  release 0.9: controller file 9
  */
-export const FEATURE_LEVEL_MIN = 5;
-export const FEATURE_LEVEL_MAX = 6;
+export const FEATURE_LEVEL_MIN = 6;
+export const FEATURE_LEVEL_MAX = 7;
 
-/** Whether this is a level of the releases before 0.7, at which this build cannot run. */
+/** Whether this is a level of the releases before 0.8, at which this build cannot run. */
 export function isOldLevel(level: number): boolean {
   return level < FEATURE_LEVEL_MIN;
 }

@@ -17,7 +17,7 @@ export interface Holders extends Ancestry {
   readonly followers: readonly { readonly watermark: number; readonly durable: boolean }[];
 }
 
-/** The reply is the JSON text of `Holders`. A node of 0.7 can't be asked. */
+/** The reply is the JSON text of `Holders`. */
 export interface HoldersQuestion {
   readonly partition: number;
   /** The highest sequence number that any client waits for. */

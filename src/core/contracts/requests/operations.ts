@@ -139,7 +139,7 @@ export interface Browse extends Omit<ReadMembers, "do"> {
 }
 
 export interface LoadedMember extends CollectionMember {
-  /** Only for a hash's field. Nodes of 0.7 can't read a Unix time here. */
+  /** Only for a hash's field. */
   readonly ttlMs?: ExpiryTime | undefined;
 }
 

@@ -42,7 +42,7 @@ const HISTORY: Codec<LoadedHistory | undefined> = {
 
 /**
  * A "timed hash" is followed by the TTL of each field, or 0. A "dated hash" has Unix times among
- * them, and needs feature level 6.
+ * them.
  */
 const TYPES = [...COLLECTION_TYPES, "timed hash", "dated hash"] as const;
 const TTLS = listCodec(NUMBER, 8);

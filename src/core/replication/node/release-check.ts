@@ -1,10 +1,10 @@
 /**
- * Keeps a node that has not stored feature level 5 away from members that run a release before 0.7.
+ * Keeps a node that has not stored feature level 6 away from members that run a release before 0.8.
  * Joining them would raise the level of some and lock out the others, and the node's first commit
  * would migrate its directory. So the node first asks each member which level it supports, and
  * answers no link until that check has passed.
  *
- * The check passes as soon as any node shows that the group has reached level 5, and otherwise if
+ * The check passes as soon as any node shows that the group has reached level 6, and otherwise if
  * no member turns out to be too old. A node that knows no members, such as an empty follower, asks
  * those that dial it, and the members that they name.
  */
@@ -134,7 +134,7 @@ export class ReleaseCheck {
       {
         greeted: (peer) => {
           report = reportIn(peer);
-          // A member of release 0.7 may be at any level. In a cluster, the controller reports it.
+          // A member of release 0.8 may be at any level. In a cluster, the controller reports it.
           const isUnclear = report.featureLevelMax === FEATURE_LEVEL_MIN;
           if (isUnclear && node.settings.role !== "worker") link.send(PRE_VOTE);
           else this.#answered(address, report);
@@ -193,7 +193,7 @@ export class ReleaseCheck {
   }
 }
 
-/** A node of this release uses a link only after its own check, so it has at least level 5. */
+/** A node of this release uses a link only after its own check, so it has at least level 6. */
 function reportIn(hello: HelloMessage): ReleaseReport {
   const { featureLevelMax } = hello;
   const featureLevel = featureLevelMax > FEATURE_LEVEL_MIN ? FEATURE_LEVEL_MIN : 0;

@@ -427,7 +427,7 @@ describe("events", () => {
 
 describe("the feature level", () => {
   const NEW = { featureLevelMax: FEATURE_LEVEL_MAX };
-  const TOO_OLD = { featureLevelMax: 4 };
+  const TOO_OLD = { featureLevelMax: 5 };
 
   /** Three workers of the previous release, with placed partitions. */
   async function oldCluster(options: ConstructorParameters<typeof World>[0] = {}) {
@@ -444,19 +444,19 @@ describe("the feature level", () => {
     const store = openControllerStore({ directory, nodeId: "controller" });
     const { world, w1, w2, w3, waitsFor } = await oldCluster({ store });
     await world.sendHeartbeat(w1, NEW);
-    expect(await world.sendHeartbeat(w2, NEW)).toMatchObject({ featureLevel: 5 });
+    expect(await world.sendHeartbeat(w2, NEW)).toMatchObject({ featureLevel: 6 });
     expect(waitsFor()).toEqual(["w3"]);
-    expect(await world.sendHeartbeat(w3, NEW)).toMatchObject({ featureLevel: 6 });
+    expect(await world.sendHeartbeat(w3, NEW)).toMatchObject({ featureLevel: 7 });
     world.restart();
-    expect(await world.sendHeartbeat(w1, NEW)).toMatchObject({ featureLevel: 6 });
+    expect(await world.sendHeartbeat(w1, NEW)).toMatchObject({ featureLevel: 7 });
     expect(await world.sendHeartbeat(w2)).toMatchObject({
       code: "upgrade_first",
       message: expect.stringContaining("upgrade w2"),
     });
-    expect(await world.sendHeartbeat(w2, { instance: "" })).toMatchObject({ featureLevel: 6 });
+    expect(await world.sendHeartbeat(w2, { instance: "" })).toMatchObject({ featureLevel: 7 });
     store.close();
     using file = new Database(join(directory, "kvnode.db"));
-    expect(versionOf(file)).toBe(8);
+    expect(versionOf(file)).toBe(9);
   });
 
   test("waits for workers that are stopping, or unheard since a restart", async () => {
@@ -465,7 +465,7 @@ describe("the feature level", () => {
     world.restart();
     await world.sendHeartbeat(w1, { ...NEW, stopping: true });
     await world.sendHeartbeat(w2, NEW);
-    expect([world.controller.state?.featureLevel, waitsFor()]).toEqual([5, ["w1", "w3"]]);
+    expect([world.controller.state?.featureLevel, waitsFor()]).toEqual([6, ["w1", "w3"]]);
   });
 
   test("waits for a worker that is down only while it has replicas", async () => {
@@ -488,21 +488,21 @@ describe("the feature level", () => {
     expect(waitsFor()).toEqual(["w2", "w3", "w4"]);
   });
 
-  test("rises to 5 at once in a new cluster whose workers run the previous release", async () => {
+  test("rises to 6 at once in a new cluster whose workers run the previous release", async () => {
     const world = new World({});
     world.add("w1", "w2", "w3");
     await world.live(5);
-    expect(world.controller.state?.featureLevel).toBe(5);
+    expect(world.controller.state?.featureLevel).toBe(6);
   });
 
-  test("rises to 5 after one heartbeat timeout, and then rejects older workers", async () => {
+  test("rises to 6 after one heartbeat timeout, and then rejects older workers", async () => {
     const world = new World({});
     // These are too few for a placement.
     world.add("w1", "w2");
     await world.live(5);
     expect(world.controller.state?.featureLevel).toBe(0);
     await world.live(2);
-    expect(world.controller.state?.featureLevel).toBe(5);
+    expect(world.controller.state?.featureLevel).toBe(6);
     const answer = await world.sendHeartbeat(new ScriptedWorker("late"), TOO_OLD);
     expect(answer).toMatchObject({ code: "upgrade_first" });
     await world.live(10);
@@ -510,7 +510,7 @@ describe("the feature level", () => {
   });
 
   test.each([[[]], [["w1", "w2"]]])(
-    "is not stored beside a worker before 0.7, which ends the controller; others: %j",
+    "is not stored beside a worker before 0.8, which ends the controller; others: %j",
     async (others) => {
       const world = new World({});
       world.add(...others);
@@ -518,7 +518,7 @@ describe("the feature level", () => {
       expect(answer).toMatchObject({ code: "controller_unavailable" });
       await world.live(5);
       await world.clock.advance(10_000);
-      expect(world.fatal?.message).toMatch(/^old \(.*to 0\.7 first, or stop all nodes/);
+      expect(world.fatal?.message).toMatch(/^old \(.*to 0\.8 first, or stop all nodes/);
       const stored = [...world.store.load()];
       expect(stored.filter(({ kind, id }) => kind === "upgrade" || id === "old")).toEqual([]);
     },
@@ -531,7 +531,7 @@ describe("the feature level", () => {
     await world.sendHeartbeat(new ScriptedWorker("new"), NEW);
     expect(await world.sendHeartbeat(old, TOO_OLD)).toMatchObject({ code: "upgrade_first" });
     await world.clock.advance(10_000);
-    expect([world.fatal, world.controller.state?.featureLevel]).toEqual([undefined, 5]);
+    expect([world.fatal, world.controller.state?.featureLevel]).toEqual([undefined, 6]);
   });
 
   test("is not set in a new cluster before its workers are known", async () => {

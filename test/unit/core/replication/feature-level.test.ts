@@ -19,7 +19,7 @@ const newStorages = keptStorages();
 
 const [NOW, NEXT] = [FEATURE_LEVEL_MIN, FEATURE_LEVEL_MAX];
 /** The highest level of each release. */
-const RELEASES = { "0.6": 4, old: NOW, new: NEXT };
+const RELEASES = { "too old": NOW - 1, old: NOW, new: NEXT };
 
 /** A group of three on disk, whose nodes can support the levels of different releases. */
 class Mixed extends MemoryCluster {
@@ -95,11 +95,11 @@ test.each([1, 2, 3, 4])("a stored level of %d becomes 5 with the first commit", 
   expect(stored.find((each) => each.group === LEVEL_GROUP)?.record.featureLevel).toBe(NOW);
 });
 
-test("a node before 0.7 is rejected even while the upgrade is incomplete", async () => {
+test("a node before 0.8 is rejected even while the upgrade is incomplete", async () => {
   const group = new Mixed();
   group.leader.start();
   group.restart(group.follower(0), "old");
-  group.restart(group.follower(1), "0.6");
+  group.restart(group.follower(1), "too old");
   await group.clock.advance(10_000);
   expect([group.synced, group.leader.node.featureLevel]).toEqual([1, NOW]);
   expect(group.lines).toContainEqual(expect.stringContaining("follower2 runs an older kvnode"));

@@ -12,7 +12,7 @@ import { OwnWrites, Written } from "#server/redis/session/own-writes.ts";
 const SECOND = { epoch: 2, forcedEpoch: 2, history: [{ epoch: 1, complete: 10, last: 10 }] };
 const ANSWER: TransactionAnswer = { version: null, results: [], acks: 2, required: 0 };
 
-function createNode(featureLevel = 6, hasReplica = true) {
+function createNode() {
   const clock = new VirtualClock();
   const asked: (PromiseWithResolvers<WaitAnswer> & { wait: Wait; isCanceled?: true })[] = [];
   const service = {
@@ -26,8 +26,7 @@ function createNode(featureLevel = 6, hasReplica = true) {
       };
     },
   };
-  const ancestryOf = () => (hasReplica ? SECOND : undefined);
-  const counts = new HolderCounts({ service, peers: { featureLevel }, clock, ancestryOf });
+  const counts = new HolderCounts({ service, clock });
   function watch(...versions: Version[]) {
     const written = new Written();
     for (const version of versions) written.add(version);
@@ -69,9 +68,9 @@ test("a count falls when a follower or the leader is gone", () => {
   expect(seen).toEqual([2, 1, 0, 1]);
 });
 
-test.each([5, 6])("at level %d, a new leader counts only if it has kept each write", (level) => {
+test("a new leader counts only if it has kept each write", () => {
   const firstCount = (...versions: [epoch: number, sequence: number][]) => {
-    const { watch, answer } = createNode(level);
+    const { watch, answer } = createNode();
     const { seen } = watch(...versions.map(([epoch, sequence]) => ({ epoch, sequence })));
     answer([50, 50]);
     return seen[0];
@@ -81,10 +80,6 @@ test.each([5, 6])("at level %d, a new leader counts only if it has kept each wri
   expect(firstCount([1, 11], [2, 20])).toBe("lost");
   expect(firstCount([1.5, 5])).toBe("lost");
   expect(firstCount([3, 5])).toBe(0);
-});
-
-test("a worker without the replica can't tell what a new leader of 0.7 has kept", () => {
-  expect(createNode(5, false).watch({ epoch: 1, sequence: 10 }).seen).toEqual(["lost"]);
 });
 
 test("a write older than the leader's history is kept, unless an election was forced since", () => {

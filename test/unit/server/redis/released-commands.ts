@@ -1,7 +1,7 @@
 /** The Redis commands of the previous release, as its COMMAND LIST names them. */
 
 /** That release's feature level. */
-export const RELEASED_LEVEL = 5;
+export const RELEASED_LEVEL = 6;
 
 /** Change this only after a release. A new command does not belong here. */
 export const RELEASED_COMMANDS: ReadonlySet<string> = new Set(

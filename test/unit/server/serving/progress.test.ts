@@ -42,17 +42,6 @@ test("neither short turns nor a wait for the disk are long work", () => {
   expect(work.sharedClock.nowMs()).toBe(clock.nowMs());
 });
 
-test("a transfer is reported while it advances", () => {
-  const { clock, calls, watch, during, work } = setUp();
-  during(5_000, () => {
-    work.transferredAtMs = clock.nowMs();
-    watch.tick();
-  });
-  expect(calls).toEqual(["start"]);
-  during(500, () => watch.tick());
-  expect(calls).toEqual(["start", "stop"]);
-});
-
 test("a peer's reports excuse only that peer, and nothing forever", () => {
   const { clock, calls, during, work } = setUp();
   const heardAtMs = work.ownClock.nowMs();

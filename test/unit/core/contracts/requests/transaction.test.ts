@@ -1,7 +1,7 @@
 /** How a node recognizes the refusal after which it sends a smaller request. */
 import { expect, test } from "bun:test";
 import { ByteReader, ByteWriter } from "#base/codec.ts";
-import { KvError, refusal } from "#base/errors.ts";
+import { type KvError, refusal } from "#base/errors.ts";
 import { isTouchesTooMuch, touchesTooMuch } from "#core/contracts/requests/transaction.ts";
 import { readReply, writeReply } from "#core/routing/calls/records.ts";
 
@@ -12,15 +12,9 @@ function forwarded(error: KvError): unknown {
   return reply.kind === "error" ? reply.error : reply;
 }
 
-const { code, message, details } = touchesTooMuch(1_000, 2_000);
+const { code, details } = touchesTooMuch(1_000, 2_000);
 
 test("a leader's refusal is recognized whatever its wording", () => {
   expect(isTouchesTooMuch(forwarded(refusal(code, "Ask for less.", details)))).toBe(true);
   expect(isTouchesTooMuch(forwarded(refusal(code, "The value is too large.")))).toBe(false);
-});
-
-test("that of a leader of 0.7 is recognized too, and 0.7 recognizes ours", () => {
-  const old = new KvError({ code, message: "These values exceed 4 MiB in total, with at least…" });
-  expect(isTouchesTooMuch(forwarded(old))).toBe(true);
-  expect(message).toStartWith("These values exceed");
 });

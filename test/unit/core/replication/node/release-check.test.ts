@@ -1,10 +1,12 @@
 /** What a node without a stored level finds out before it joins. test/upgrade has real releases. */
 import { expect, test } from "bun:test";
 import { CHECK_MS } from "#core/contracts/protocol/old-release.ts";
+import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
 import { ReleaseCheck } from "#core/replication/node/release-check.ts";
 import { type Member, MemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
 
-const [RELEASE_6, RELEASE_7] = [{ featureLevelMax: 4 }, { featureLevelMax: 5 }];
+const TOO_OLD = { featureLevelMax: FEATURE_LEVEL_MIN - 1 };
+const PREVIOUS = { featureLevelMax: FEATURE_LEVEL_MIN };
 
 function newGroup() {
   const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
@@ -36,17 +38,17 @@ test("nodes that start together pass without waiting for each other", async () =
 
 test("nodes that start together do not vouch for each other beside an old member", async () => {
   const { group, addresses, checked } = newGroup();
-  group.follower(1).start(RELEASE_6);
+  group.follower(1).start(TOO_OLD);
   const all = [group.leader, group.follower(0)].map(checked);
   for (const { check } of all) void check.run(addresses);
   await group.clock.advance(CHECK_MS + 1);
   for (const { result } of all) expect(result).toStartWith("follower2 (http://follower2) runs");
 });
 
-test("a member at level 5 outweighs an old one", async () => {
+test("a member at the lowest supported level outweighs an old one", async () => {
   const { group, addresses, checked } = newGroup();
-  group.follower(0).start(RELEASE_6);
-  group.follower(1).start(RELEASE_7);
+  group.follower(0).start(TOO_OLD);
+  group.follower(1).start(PREVIOUS);
   const seen = checked(group.leader);
   void seen.check.run(addresses);
   await group.clock.advance(50);
@@ -70,7 +72,7 @@ test("an empty follower checks when it is dialed, and then answers that link", a
   group.follower(0).node.start();
   await group.clock.advance(2 * CHECK_MS);
   expect(seen.result).toBe("open");
-  group.leader.start(RELEASE_7);
+  group.leader.start(PREVIOUS);
   group.follower(1).start();
   await group.clock.advance(500);
   expect([seen.result, group.synced]).toEqual(["passed", 2]);
@@ -83,7 +85,7 @@ test("an empty follower refuses an old leader without having stored anything", a
   let commits = 0;
   node.journal.observer = { committed: () => commits++, failed() {} };
   node.start();
-  group.leader.start(RELEASE_6);
+  group.leader.start(TOO_OLD);
   await group.clock.advance(2 * CHECK_MS);
   expect([seen.result, commits]).toEqual([expect.stringMatching(/^leader \(/), 0]);
 });

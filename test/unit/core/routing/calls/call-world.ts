@@ -60,8 +60,8 @@ export class CallWorld extends VirtualWorld {
   }
 
   /** Starts a node that listens at TO, replacing any earlier one. */
-  startCallee(name = "callee", featureLevelMax?: number): Callee {
-    const node = this.#createNode(name, featureLevelMax);
+  startCallee(name = "callee"): Callee {
+    const node = this.#createNode(name);
     const { service, clock } = this;
     const logger = this.#logger();
     const callee = new Callee({ node, service, clock, logger, maxValueBytes: MAX_VALUE_BYTES });
@@ -75,12 +75,11 @@ export class CallWorld extends VirtualWorld {
     return (await this.outcome(this.caller.execute(TO, put(key)))).kind;
   }
 
-  #createNode(nodeId: string, featureLevelMax?: number): Node {
+  #createNode(nodeId: string): Node {
     return new Node({
       settings: {
         ...PLAIN_SETTINGS,
         nodeId,
-        featureLevelMax,
         address: `http://${nodeId}`,
         cluster: "test",
         role: "follower",

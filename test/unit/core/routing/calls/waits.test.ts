@@ -133,7 +133,7 @@ test("a node needs only as many records as it has waits at one time", async () =
   expect(slots.size).toBe(1);
 });
 
-test("a forwarded wait is blocked when its leader says so, or when 0.7 gets it", async () => {
+test("a forwarded wait is blocked when its leader says so", async () => {
   let reports = 0;
   const wait = { ...WAIT, onBlocked: () => void reports++ };
   const world = new WaitWorld();
@@ -142,17 +142,4 @@ test("a forwarded wait is blocked when its leader says so, or when 0.7 gets it",
   expect(reports).toBe(0);
   held.onBlocked?.();
   await world.untilHolds(() => reports === 1);
-
-  const mixed = new WaitWorld();
-  mixed.startCallee("old", 5);
-  mixed.routed.start(0, wait);
-  await mixed.arrived();
-  expect(reports).toBe(2);
-});
-
-test("a caller of 0.7 is not told that its wait is blocked", async () => {
-  const world = new WaitWorld();
-  Object.assign(world.node.hello, { featureLevelMax: 5 });
-  world.routed.start(0, WAIT);
-  expect((await world.arrived()).onBlocked).toBeUndefined();
 });
