@@ -162,6 +162,7 @@ export const EXTENDED = [
   "test/unit/core/storage/snapshot-files.test.ts",
   "test/upgrade/first-start.test.ts",
   "test/upgrade/older-nodes.test.ts",
+  "test/upgrade/redis-server.test.ts",
   "test/upgrade/rolling.test.ts",
   "test/upgrade/stored-data.test.ts",
 ];

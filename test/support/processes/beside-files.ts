@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { runCommands } from "../data/redis-dataset.ts";
 import { freePort, HOST } from "./free-port.ts";
-import { type KvnodeProcess, type Launch, startKvnode } from "./kvnode-process.ts";
+import { KVNODE_COMMAND, type KvnodeProcess, type Launch, startKvnode } from "./kvnode-process.ts";
 
 export interface Server extends KvnodeProcess, AsyncDisposable {
   readonly port: number;
@@ -13,7 +13,7 @@ export interface Server extends KvnodeProcess, AsyncDisposable {
   info(field: string): Promise<string | undefined>;
 }
 
-export interface ServerOptions extends Pick<Launch, "env"> {
+export interface ServerOptions extends Pick<Launch, "env" | "command"> {
   /** A real server. By default, it is kvnode. */
   readonly program?: string;
 }
@@ -24,12 +24,12 @@ export function launch(
   flags: string[] = [],
   options: ServerOptions = {},
 ): Server {
-  const { program, env = {} } = options;
+  const { program, env = {}, command = KVNODE_COMMAND } = options;
   const port = freePort();
   const args = ["--bind", HOST, "--port", `${port}`, "--dir", directory, ...flags];
   const server = program
     ? startKvnode([], { command: [program, ...args] })
-    : startKvnode(["redis-server", ...args], { env });
+    : startKvnode(["redis-server", ...args], { env, command });
   const ask = async (command: string) => (await runCommands(port, [command.split(" ")]))[0];
   return {
     ...server,

@@ -1,0 +1,78 @@
+/** This release starts on a directory that `kvnode redis-server` of an earlier release has used. */
+import { describe, expect, test } from "bun:test";
+import { renameSync } from "node:fs";
+import { join } from "node:path";
+import { dumpServer, fillServer } from "../support/data/redis-dataset.ts";
+import {
+  foldersIn,
+  launch,
+  redisFilesIn,
+  start,
+  visit,
+} from "../support/processes/beside-files.ts";
+import { hasReference, REFERENCES } from "../support/processes/references.ts";
+import { SEED } from "../support/runner/seed.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
+import { commandOf, useReleases } from "./releases.ts";
+
+/** The first release that has the command. */
+const VERSION = "0.8";
+const REDIS = { program: REFERENCES["Redis 7.4"].program };
+const SIZES = byTier({ all: { keysPerType: 1, largeSize: 150 }, long: {} });
+const FORMATS: [string, string[]][] = [
+  ["an RDB file", []],
+  ["append-only files", ["--appendonly", "yes"]],
+];
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+const isAvailable = hasReference() && useReleases([VERSION]);
+
+/** The old release takes over from Redis, and writes both before and after a save. */
+async function usedDirectory(flags: string[], signal: NodeJS.Signals) {
+  const directory = newDirectory();
+  await using redis = await start(directory, flags, REDIS);
+  await fillServer(redis.port, { seed: SEED, hasFieldTtls: true, ...SIZES });
+  await redis.stop();
+  await using old = await start(directory, flags, { command: commandOf(VERSION) });
+  const commands = ["MSET saved 1 deleted 1", "SAVE", "DEL deleted", "RPUSH unsaved a b"];
+  for (const command of commands) await old.ask(command);
+  const dump = await dumpServer(old.port);
+  await old.stop(signal);
+  return { directory, dump };
+}
+
+describe.if(isAvailable).each(FORMATS)("a directory of redis-server 0.8 with %s", (_, flags) => {
+  test.each(["SIGTERM", "SIGKILL"] as const)(
+    "opens whole after %s, and then in Redis",
+    async (signal) => {
+      const { directory, dump } = await usedDirectory(flags, signal);
+      await using node = await start(directory, flags);
+      expect(await dumpServer(node.port)).toEqual(dump);
+      // No client writes here, so only the old release's marks tell whether a save is due.
+      expect(await node.stop()).toMatchObject({ code: 0 });
+      // Files that counted as another program's would have replaced the data, or been preserved.
+      expect(foldersIn(directory, "kvnode-data-")).toEqual([]);
+      expect(foldersIn(directory, "kvnode-originals-")).toHaveLength(1);
+      await using redis = await start(directory, flags, REDIS);
+      expect(await dumpServer(redis.port)).toEqual(dump);
+    },
+  );
+
+  test.if(LONG_SUITE)("returns to 0.8 only through Redis's files", async () => {
+    const old = { flags, command: commandOf(VERSION) };
+    const { directory, dump } = await usedDirectory(flags, "SIGKILL");
+    await visit(directory, ["SET newer 1"], { flags, signal: "SIGKILL" });
+    const files = redisFilesIn(directory);
+    const refusal = { code: 2, stderr: expect.stringContaining("newer kvnode") };
+    await using refused = launch(directory, flags, old);
+    expect(await refused.finished).toMatchObject(refusal);
+    expect(redisFilesIn(directory)).toEqual(files);
+
+    expect(await visit(directory, ["GET newer"], { flags })).toEqual(["1"]);
+    renameSync(join(directory, "kvnode-data"), join(newDirectory(), "kvnode-data"));
+    await using node = await start(directory, flags, old);
+    expect(await node.ask("GETDEL newer")).toBe("1");
+    expect(await dumpServer(node.port)).toEqual(dump);
+  });
+});
