@@ -61,7 +61,9 @@ export function playLargeValue<M extends NodeMachine>(
   const weight = BYTES_PER_MS * logUniform(random, 4_000, 12_000);
   let copies = 0;
   network.bandwidth.weigh = ({ bytes }) => {
-    if (!Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(mark)) return 0;
+    const frame = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    // The value alone is not enough, because w4 also begins the recovery's later write w40.
+    if (!frame.includes(mark) || !frame.includes(key)) return 0;
     copies += 1;
     return weight;
   };
