@@ -97,3 +97,55 @@ test("a cluster replaces a worker while its name server refuses", async () => {
   expect(via.body.node).toBe("db1");
   await controller.until(() => namesIn(controller, "dns.failed").includes(nameOf("db1")));
 });
+
+test("a stranger at a remembered address gets nothing, and the member is taken back", async () => {
+  const { names, ports, places, env, ...rest } = setUp();
+  await using nodes = rest.nodes;
+  const leader = { ...env, PORT: `${ports[0]}`, FOLLOWERS: `${places[1]}`, WRITE_QUORUM: "0" };
+  const follower = { ...env, PORT: `${ports[1]}`, ROLE: "follower", DATA_DIR: newDirectory() };
+  const [leading, first] = [nodes.start(leader), nodes.start(follower)];
+  await nodes.ready(leading, first);
+  await untilWritten(nodes, leading, "owner");
+  names.fail("refusing");
+  await first.stop();
+
+  // Its names resolve, and it has the member's NODE_ID, certificate and secret.
+  const elsewhere = { ...follower, ...new FailingNames(newDirectory()).env };
+  const stranger = nodes.start({ ...elsewhere, DATA_DIR: newDirectory() });
+  await stranger.untilPrinted("node.started");
+  await leading.until(() => namesIn(leading, "dns.stranger").includes(nameOf("db1")));
+  expect((await nodes.ask(stranger, "GET /status")).body).toMatchObject({ groupId: null });
+  expect((await nodes.ask(leading, "GET /status")).body.refusals).toEqual({});
+  expect((await stranger.stop()).stdout).not.toContain("peer.connected");
+
+  const byAddress = { DATA_DIR: newDirectory(), ADDRESS: `http://${places[1]}` };
+  for (const returning of [elsewhere, { ...elsewhere, ...byAddress }]) {
+    const member = nodes.start(returning);
+    await nodes.ready(member);
+    expect((await nodes.ask(member, "GET /kv/owner")).status).toBe(200);
+    await member.stop();
+  }
+});
+
+test("a worker sends nothing to another controller at a remembered address", async () => {
+  const { names, ports, env, ...rest } = setUp();
+  await using nodes = rest.nodes;
+  const cluster = { PARTITIONS: "1", REPLICAS: "1", WRITE_QUORUM: "1" };
+  const shared = { ...env, ...cluster, HEARTBEAT_INTERVAL: "100ms" };
+  const own = { ROLE: "controller", PORT: String(ports[0]), DATA_DIR: newDirectory() };
+  const controller = { ...shared, ...own, ...new FailingNames(newDirectory()).env };
+  const first = nodes.start(controller);
+  const CONTROLLER = first.url.replace("127.0.0.1", nameOf("ctl"));
+  const worker = nodes.start({ ...shared, NODE_ID: "db1", CONTROLLER });
+  await nodes.ready(worker);
+  names.fail("refusing");
+  await first.stop();
+
+  const stranger = nodes.start({ ...controller, DATA_DIR: newDirectory() });
+  await worker.until(() => namesIn(worker, "dns.stranger").includes(nameOf("ctl")));
+  expect((await nodes.ask(stranger, "GET /status")).body.workers).toEqual([]);
+  await stranger.stop();
+  const again = nodes.start(controller);
+  const stateOf = async () => (await nodes.ask(again, "GET /map")).body.partitions[0].state;
+  await again.until(async () => (await stateOf()) === "ok");
+});

@@ -32,6 +32,7 @@ const OF_ALL = [
   "peer.untrusted",
   "dns.failed",
   "dns.recovered",
+  "dns.stranger",
   "http.failed",
 ] as const;
 

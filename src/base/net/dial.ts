@@ -9,7 +9,7 @@
 
 import { connect, isIP, type LookupFunction, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
-import { timeoutSignal } from "../clock.ts";
+import { timeoutSignal, unlessAborted } from "../clock.ts";
 import { hostnameOf, withoutMapping } from "../loopback.ts";
 import { systemRandom } from "../random.ts";
 import type { TimeoutClock } from "../scheduling/long-work.ts";
@@ -37,6 +37,10 @@ export function takeDetour(next: Detour): void {
 export interface Resolver {
   /** Returns the addresses to try, in order. Rejects if there are none. */
   resolve(name: string): Promise<readonly string[]>;
+  /** Whether `resolve` has just returned remembered addresses, for lack of a current answer. */
+  isRemembered?(name: string): boolean;
+  /** Rejects unless this connection to a remembered address leads to the node at this URL. */
+  verify?(address: string, socket: Socket): Promise<void>;
   reached?(name: string, ip: string): void;
   dialedBy?(name: string, ip: string): void;
 }
@@ -59,14 +63,22 @@ export function noteDialedBy(address: string, ip: string): void {
   if (URL.canParse(address)) resolver?.dialedBy?.(hostnameOf(address), withoutMapping(ip));
 }
 
+/** The connections to remembered addresses, which any other node may have been given since. */
+const REMEMBERED = new WeakSet<Socket>();
+
 /** Sockets ask for all addresses, and try one after another. */
-const lookup: LookupFunction = (name, _, found) => {
+function lookupFor(socket: () => Socket): LookupFunction {
   const entryOf = (address: string) => ({ address, family: isIP(address) });
-  resolver?.resolve(name).then(
-    (addresses) => found(null, addresses.map(entryOf)),
-    (error) => found(error, []),
-  );
-};
+  return (name, _, found) => {
+    resolver?.resolve(name).then(
+      (addresses) => {
+        if (resolver?.isRemembered?.(name)) REMEMBERED.add(socket());
+        found(null, addresses.map(entryOf));
+      },
+      (error) => found(error, []),
+    );
+  };
+}
 
 /** Opens one connection to the node, using TLS if options are given. */
 export type Connect = (tls: ConnectionOptions | undefined) => Promise<Socket>;
@@ -106,6 +118,12 @@ export function dial(address: string, signal: AbortSignal): Promise<Socket> {
 /** Like `dial`, but ignores any detour. */
 export async function dialDirectly(address: string, signal: AbortSignal): Promise<Socket> {
   const socket = await dialer.open(address, (tls) => connectTo(address, signal, tls), signal);
+  if (REMEMBERED.has(socket) && resolver?.verify) {
+    await unlessAborted(signal, resolver.verify(address, socket)).catch((error) => {
+      socket.destroy();
+      throw error;
+    });
+  }
   noteReached(address, socket);
   return socket;
 }
@@ -119,8 +137,9 @@ export function connectTo(
   if (signal.aborted) return Promise.reject(signal.reason);
   const { promise, resolve, reject } = Promise.withResolvers<Socket>();
   const port = Number(new URL(address).port || 80);
+  const lookup = lookupFor(() => socket);
   const place = { host: hostnameOf(address), port, ...(resolver && { lookup }) };
-  const socket = tls === undefined ? connect(place) : connectTls({ ...tls, ...place });
+  const socket: Socket = tls === undefined ? connect(place) : connectTls({ ...tls, ...place });
   // Whatever the other end does, its socket must not keep a stopped process alive.
   socket.once(
     "close",

@@ -97,6 +97,11 @@ export class Builds {
       this.#pendingUntilMs = Number.NEGATIVE_INFINITY;
   }
 
+  /** The process that last replied at this address or advertised it. */
+  instanceAt(address: string): string | undefined {
+    return this.#known.get(address)?.instance;
+  }
+
   /** The name of the node that another one has replaced at this address, if any. */
   formerNameAt(address: string): string | undefined {
     return this.#formerNames.get(address);

@@ -40,10 +40,11 @@ export function serveController(options: ServeInput<ControllerSettings>): Promis
       const settings = withListeningPort(configured, port);
       if (configured.etcd !== undefined) security.certificates.watchEtcd(configured.etcd);
       const parts = { settings, logger, closeLast, onOldRelease: fail };
-      const { service, peers, end } =
+      const { service, peers, end, clusterId } =
         configured.etcd === undefined
           ? startupStep(() => startEmbedded(parts))
           : await unlessAborted(stopping, startOnEtcd(parts, configured.etcd)).catch(failStartup);
+      security.identity.source = { groupId: clusterId };
       const { fetch } = createControllerApp({
         service,
         logger,
@@ -71,6 +72,7 @@ interface StartParts {
 
 interface Started extends Pick<Application, "peers" | "end"> {
   readonly service: ControllerService;
+  clusterId(): string | undefined;
 }
 
 function startEmbedded(parts: StartParts): Started {
@@ -79,6 +81,7 @@ function startEmbedded(parts: StartParts): Started {
   return {
     service: new ControllerView(controller),
     peers: () => controller.state?.workers.map(({ record }) => record.address) ?? [],
+    clusterId: () => controller.state?.identity.id,
     end: () => controller.stop(),
   };
 }
@@ -95,6 +98,7 @@ async function startOnEtcd(parts: StartParts, etcd: EtcdSettings): Promise<Start
   return {
     service,
     peers: () => [...etcd.endpoints, ...service.addresses()],
+    clusterId: () => service.clusterId,
     end: () => atMost(systemClock, STEP_DOWN_MS, service.stop()),
   };
 }

@@ -42,6 +42,7 @@ import { RedisListener, type RedisListenerOptions } from "../redis/connection/li
 import type { RedisParts } from "../redis/session/parts.ts";
 import { injectFaults } from "../transport/detour.ts";
 import type { LinkFaults } from "../transport/link-faults.ts";
+import type { IdentitySource } from "../transport/peer-identity.ts";
 import {
   createPeerSockets,
   createWebSocketNetwork,
@@ -62,8 +63,6 @@ import { sharpenSleeps } from "./timer-slack.ts";
 export const DRAIN_MS = 1_500;
 /** How long it then waits for the last replies to Redis clients and to other nodes. */
 const LAST_REPLIES_MS = 500;
-
-const SYSTEM = { clock: systemClock, random: systemRandom, residentBytes };
 
 type PeerSettings = GroupNodeSettings | WorkerSettings;
 
@@ -149,12 +148,12 @@ async function startNode<S extends PeerSettings>(
   const engine: CreateEngine = (leader) =>
     createEngine(leader, { ...interpreter, wrote: extension?.wrote });
   const files = { storage: metrics.storage.measure(storage), createFile: filesIn(directory) };
-  const build = { id: String(buildId()), crc32 };
-  const parts = { ...SYSTEM, ...files, build, settings, network, logger, createEngine: engine };
+  const parts = { ...systemParts(), ...files, settings, network, logger, createEngine: engine };
   const served = startupStep(() => create(parts));
   const { node, here, anyKey } = served;
   const { clock } = node;
   closeLast(node);
+  security.identity.source = identityOf(served);
   const releases = new ReleaseCheck({ ...parts, node, clock });
   releases.outcome.catch(fail);
   closeLast(releases);
@@ -259,6 +258,20 @@ function warnOfRedisFiles(settings: PeerSettings, served: Served, logger: Logger
   const places = [dataDirectory, servesRedis(settings) && role !== "follower" && "."];
   const reason = places.map((place) => place && adviceForRedisFiles(place, address)).find(Boolean);
   if (reason && served.here.status().keys === 0) logger.warn("redis.files_ignored", { reason });
+}
+
+function systemParts() {
+  const build = { id: String(buildId()), crc32 };
+  return { clock: systemClock, random: systemRandom, residentBytes, build };
+}
+
+function identityOf({ node, directory }: Served): IdentitySource {
+  return {
+    instance: node.hello.instance,
+    // A removed member is no longer in the directory, but still holds the group's data.
+    groupId: () => (node.removed ? node.group.record.identity?.groupId : directory.identity()?.id),
+    instanceAt: (address) => node.builds.instanceAt(address),
+  };
 }
 
 function contactsOf(served: Served, faults: LinkFaults | undefined) {

@@ -104,9 +104,9 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   const fetch = (request: Request) => answer(request);
   const boundPort = (): number => server?.port ?? port;
   using security = startupStep(() => startSecurity(configured, logger, boundPort));
-  const { certificates, access } = security;
+  const { certificates, access, identity } = security;
   const http = { ...others, host, port, idleTimeoutMs, connections, certificates, access, fetch };
-  const open = () => listen({ ...http, isProtected: dropIn?.isProtected });
+  const open = () => listen({ ...http, identity, isProtected: dropIn?.isProtected });
   const server = dropIn?.opensHttp === false ? undefined : startupStep(open);
   const stalls = new StallMonitor({ clock: systemClock, logger });
   using checking = new Owner(systemClock);

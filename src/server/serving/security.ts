@@ -15,6 +15,7 @@ import { type DialCredentials, SecureDialler } from "../security/secure-dialler.
 import { Tokens } from "../security/tokens.ts";
 import { loginsOf } from "../security/users.ts";
 import { Names } from "../transport/names.ts";
+import { PeerIdentity } from "../transport/peer-identity.ts";
 
 /** The share of MAX_CONNECTIONS that delayed authentication failures may occupy. */
 const WAITING_SHARE = 0.25;
@@ -32,7 +33,8 @@ export function startSecurity(configured: CommonSettings, logger: Logger, port: 
   const secrets = peerSecrets ?? (tokens && [""]);
   const material = () => certificates.material;
   useDialer(new SecureDialler({ material, requiresTls, secrets, logger }));
-  const names = new Names({ clock, logger, lookUp });
+  const identity = new PeerIdentity(() => withListeningPort(configured, port()).address);
+  const names = new Names({ clock, logger, lookUp, recognizes: identity.recognizes });
   useResolver(names);
   const waitingMax = Math.floor(WAITING_SHARE * configured.maxConnections);
   const access: Access | undefined = secrets && {
@@ -49,6 +51,7 @@ export function startSecurity(configured: CommonSettings, logger: Logger, port: 
   return {
     certificates,
     names,
+    identity,
     /** Undefined if authentication is disabled. */
     access,
     credentials: (): DialCredentials => ({ material: material(), requiresTls, secrets }),

@@ -1,10 +1,11 @@
 /**
  * Remembers where host names led, so that a DNS outage changes nothing for a running node. Every
- * dial still asks, because a node may have moved. A remembered address gets no more trust than an
- * answer: certificates and identities are checked against the name.
+ * dial still asks, because a node may have moved. A name also fails when its container is removed,
+ * and any other node may then get its IP address. So the peer at a remembered address must show who
+ * it is before the connection is used; see peer-identity.ts.
  */
 
-import { isIP } from "node:net";
+import { isIP, type Socket } from "node:net";
 import { atMost, type Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { hostnameOf } from "#base/loopback.ts";
@@ -27,6 +28,8 @@ interface Host {
   reached?: string;
   /** Where its last link to this node came from. A gateway may have changed that address. */
   origin?: string;
+  /** The remembered address at which another node has last answered. */
+  stranger?: string | undefined;
   /** Why the last lookup has no answer. */
   error?: Error | undefined;
   /** Whether the last lookup outlasted a dial's patience, so that the next dial does not wait. */
@@ -40,6 +43,8 @@ export interface NamesParts {
   readonly clock: Clock;
   readonly logger: Logger;
   lookUp(name: string): Promise<readonly string[]>;
+  /** Whether this connection leads to the node at this URL. Rejects if the peer does not answer. */
+  recognizes(address: string, socket: Socket): Promise<boolean>;
 }
 
 export class Names implements Resolver {
@@ -64,8 +69,33 @@ export class Names implements Resolver {
     return addresses;
   }
 
+  isRemembered(name: string): boolean {
+    const host = this.#hosts.get(name);
+    return (host?.error ?? host?.lookup) !== undefined;
+  }
+
+  async verify(address: string, socket: Socket): Promise<void> {
+    const { logger, recognizes } = this.#parts;
+    const { remoteAddress: ip = "" } = socket;
+    if (await recognizes(address, socket)) return;
+    const host = this.#host(hostnameOf(address));
+    // A name server that is only slow may still confirm the address.
+    await host.lookup;
+    if (host.error === undefined && host.answer.includes(ip)) return;
+    const reason =
+      `The server at ${ip}, where ${host.name} was, is not recognized as that node, and is not ` +
+      "used. Restore the name, or remove the node if it is gone for good.";
+    if (host.stranger !== ip) logger.warn("dns.stranger", { name: host.name, reason });
+    host.stranger = ip;
+    // The node counts as absent, because a mismatch would ask the operator to fix the stranger.
+    throw host.error ?? new Error(reason);
+  }
+
   reached(name: string, ip: string): void {
-    if (isIP(name) === 0) this.#host(name).reached = ip;
+    if (isIP(name) !== 0) return;
+    const host = this.#host(name);
+    host.reached = ip;
+    if (host.stranger === ip) host.stranger = undefined;
   }
 
   dialedBy(name: string, ip: string): void {
@@ -151,7 +181,9 @@ export class Names implements Resolver {
 }
 
 /** The addresses to try, in order. */
-function addressesOf({ answer, reached, origin, error }: Host): readonly string[] {
+function addressesOf({ answer, reached, origin, stranger, error }: Host): readonly string[] {
   if (error === undefined && answer.length > 0) return answer;
-  return [...new Set([reached, ...answer, origin])].filter((ip) => ip !== undefined);
+  const known = [...new Set([reached, ...answer, origin])].filter((ip) => ip !== undefined);
+  // A dial ends at the first address that accepts it, so a stranger would hide the others.
+  return known.sort((one, other) => Number(one === stranger) - Number(other === stranger));
 }

@@ -28,6 +28,8 @@ import type {
 
 /** The path for links and handshakes between nodes. */
 export const PEER_PATH = "/peer";
+/** On a request to PEER_PATH, asks who the server is. */
+export const IDENTIFY_HEADER = "x-kvnode-identify";
 /** On a request to PEER_PATH, names a node that is making progress with a long command. */
 export const PROGRESS_HEADER = "x-kvnode-progress";
 

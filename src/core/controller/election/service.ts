@@ -45,6 +45,11 @@ export class ElectedController implements ControllerService {
     return this.#election.stop();
   }
 
+  /** Undefined on a standby. */
+  get clusterId(): string | undefined {
+    return this.#election.term?.controller.state?.identity.id;
+  }
+
   election(): ElectionStatus {
     const { term, other, problem } = this.#election;
     const { address, store } = this.#parts;

@@ -3,7 +3,11 @@
 import type { BunRequest, Server, WebSocketHandler } from "bun";
 import { Listeners, PortError } from "#base/net/listeners.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { PEER_PATH, PROGRESS_HEADER } from "#core/contracts/interfaces/forward-port.ts";
+import {
+  IDENTIFY_HEADER,
+  PEER_PATH,
+  PROGRESS_HEADER,
+} from "#core/contracts/interfaces/forward-port.ts";
 import { fromMarkedInstance } from "#core/contracts/protocol/hello-codec.ts";
 import type { Access } from "../../security/access.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
@@ -29,6 +33,8 @@ export interface ListenOptions<Data> {
   readonly connections: Connections;
   /** Undefined on a controller, which accepts no links. */
   readonly peers?: PeerSockets<Data>;
+  /** What a node is told that dials a remembered address. */
+  readonly identity?: { readonly own: object };
   readonly certificates?: Certificates;
   /** Undefined if access control is off. */
   readonly access?: Access | undefined;
@@ -68,6 +74,9 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
         (access && gatePeer(request, access, connections)) ??
         (wantsLink ? connections.refuseLink(request) : takeProgressReport(request));
       if (answered !== undefined) return answered;
+      if (options.identity && request.headers.has(IDENTIFY_HEADER)) {
+        return Response.json(options.identity.own, { headers: { "cache-control": NO_STORE } });
+      }
       if (wantsLink && peers.upgrade(received, server)) return undefined;
     }
     const { params } = received as Partial<BunRequest>;

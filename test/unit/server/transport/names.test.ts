@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import type { Socket } from "node:net";
 import { delay } from "#base/clock.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { Names } from "#server/transport/names.ts";
@@ -18,7 +19,7 @@ function setUp() {
     if (answer === undefined) throw NOT_FOUND;
     return [answer];
   }
-  const names = new Names({ clock, logger: log.logger, lookUp });
+  const names = new Names({ clock, logger: log.logger, lookUp, recognizes: async () => false });
   async function dial() {
     const startMs = clock.nowMs();
     let result: { found: unknown; waitedMs: number } | undefined;
@@ -102,4 +103,35 @@ test("names that strangers send neither fill the log nor push out the peers", as
   expect(names.known.size).toBeLessThan(4_200);
   expect(names.known.get("db")).toEqual([OLD]);
   expect(log.events()).toEqual([]);
+});
+
+const AT_OLD = { remoteAddress: OLD } as Socket;
+
+test("a stranger fails as its lookup did, is logged once, and hides no other address", async () => {
+  const { log, server, names, dial } = setUp();
+  await dial();
+  expect(names.isRemembered("db")).toBe(false);
+  server.answer = undefined;
+  names.dialedBy("db", NEW);
+  expect((await dial()).found).toEqual([OLD, NEW]);
+  expect(names.isRemembered("db")).toBe(true);
+  await expect(names.verify("http://db:1", AT_OLD)).rejects.toBe(NOT_FOUND);
+  await expect(names.verify("http://db:1", AT_OLD)).rejects.toBe(NOT_FOUND);
+  expect(log.reasons("warn", "dns.stranger")).toHaveLength(1);
+  expect((await dial()).found).toEqual([NEW, OLD]);
+});
+
+test.each([
+  [OLD, "fulfilled"],
+  [NEW, "rejected"],
+  [undefined, "rejected"],
+])("the late answer %s decides about a peer that is not recognized", async (answer, status) => {
+  const { clock, server, names, dial } = setUp();
+  await dial();
+  Object.assign(server, { answer, delayMs: 1_500 });
+  expect((await dial()).found).toEqual([OLD]);
+  expect(names.isRemembered("db")).toBe(true);
+  const verified = Promise.allSettled([names.verify("http://db:1", AT_OLD)]);
+  await clock.advance(1_500);
+  expect(await verified).toMatchObject([{ status }]);
 });

@@ -1,0 +1,73 @@
+/**
+ * Asks the peer at a remembered IP address who it is, and answers that question. The question
+ * precedes all else on a connection, so a stranger gets no `hello`, heartbeat or forwarded request.
+ */
+
+import type { Socket } from "node:net";
+import { tryParse } from "#base/json-text.ts";
+import { isSamePlace, withoutHttps } from "#base/loopback.ts";
+import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
+import { IDENTIFY_HEADER, PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
+
+/** An upper limit. Callers time out sooner by closing the socket. */
+const ANSWER_MS_MAX = 10_000;
+
+export interface Identity {
+  /** The address that it advertises. */
+  readonly address: string;
+  /** The ID of its group or partitioned cluster, once it has one. */
+  readonly groupId: string | undefined;
+  /** See HelloMessage. A controller has none. */
+  readonly instance: string | undefined;
+}
+
+/** What a process knows once it has loaded its data. */
+export interface IdentitySource {
+  readonly instance?: string;
+  groupId(): string | undefined;
+  /** The process with which this one last had a link at this address. */
+  instanceAt?(address: string): string | undefined;
+}
+
+export class PeerIdentity {
+  source: IdentitySource | undefined;
+  readonly #address: () => string;
+
+  constructor(address: () => string) {
+    this.#address = address;
+  }
+
+  get own(): Identity {
+    const { source } = this;
+    return { address: this.#address(), groupId: source?.groupId(), instance: source?.instance };
+  }
+
+  /** Names and secrets prove nothing here, because deployments from one template share them. */
+  readonly recognizes = async (address: string, socket: Socket): Promise<boolean> => {
+    const peer = await identityOf(address, socket);
+    return (
+      (peer.instance !== undefined && peer.instance === this.source?.instanceAt?.(address)) ||
+      (peer.groupId !== undefined && peer.groupId === this.source?.groupId()) ||
+      isSamePlace(peer.address, withoutHttps(address))
+    );
+  };
+}
+
+async function identityOf(address: string, socket: Socket): Promise<Identity> {
+  const connection = new HttpConnection(socket);
+  async function get(path: string, ...headers: string[]) {
+    const request = requestTo(address, { method: "GET", path, headers });
+    const exchange = await connection.exchange(request, ANSWER_MS_MAX);
+    if (exchange.kind !== "answer") throw new Error(`${address} did not say who it is`);
+    return exchange.status === 200 ? tryParse(exchange.body) : undefined;
+  }
+  // Release 0.8 does not know the question. Its status has all but the process.
+  const answer: Partial<Identity> & { cluster?: { id?: string } } =
+    (await get(PEER_PATH, `${IDENTIFY_HEADER}: 1`)) ?? (await get("/status?data=false")) ?? {};
+  connection.release();
+  return {
+    address: withoutHttps(String(answer.address)),
+    groupId: answer.groupId ?? answer.cluster?.id,
+    instance: answer.instance,
+  };
+}

@@ -1,0 +1,38 @@
+import { expect, test } from "bun:test";
+import { connectTo } from "#base/net/dial.ts";
+import { PeerIdentity } from "#server/transport/peer-identity.ts";
+
+const DIALED = "http://db2:5000";
+const STRANGER = { address: "http://test2:5000", groupId: "other", instance: "new" };
+
+/** The peer answers at this path, and with 404 at any other. */
+async function recognizes(path: string, answer: unknown, groupId: string | undefined) {
+  await using server = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: ({ url }) =>
+      Response.json(answer, { status: URL.parse(url)?.pathname === path ? 200 : 404 }),
+  });
+  const identity = new PeerIdentity(() => "http://db1:5000");
+  identity.source = { groupId: () => groupId, instanceAt: () => groupId && "known" };
+  const socket = await connectTo(server.url.origin, new AbortController().signal);
+  return await identity.recognizes(DIALED, socket).finally(() => socket.destroy());
+}
+
+test.each([
+  ["the same process", true, "/peer", { ...STRANGER, instance: "known" }],
+  ["a node of this group", true, "/peer", { ...STRANGER, groupId: "own" }],
+  ["a node that advertises the dialed address", true, "/peer", { address: DIALED }],
+  ["a node of another group", false, "/peer", STRANGER],
+  ["a member of 0.8", true, "/status", { groupId: "own" }],
+  ["a worker of 0.8", true, "/status", { cluster: { id: "own" } }],
+  ["a node of 0.8 with TLS and that address", true, "/status", { address: "https://db2:5000" }],
+  ["an empty node of 0.8", false, "/status", { address: STRANGER.address, groupId: null }],
+  ["another program", false, "/peer", "hello"],
+])("%s is recognized: %p", async (_, isRecognized, path, answer) => {
+  expect(await recognizes(path, answer, "own")).toBe(isRecognized);
+});
+
+test("two nodes without a group do not recognize each other by that", async () => {
+  expect(await recognizes("/peer", { address: STRANGER.address }, undefined)).toBe(false);
+});
