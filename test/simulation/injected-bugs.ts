@@ -28,6 +28,8 @@ const GROUP_BUGS = {
   "stands-unasked": "a node starts an election although other nodes still have a leader",
   "timer-outlives-term": "a leader counts its time without a quorum from an earlier term",
   "first-start-stuck": "the empty nodes of an interrupted first start count as having lost data",
+  "admission-forgotten": "a founder that is being refilled creates a group when its own is silent",
+  "copy-leads": "a copy of a single node's directory leads although MEMBERS names another founder",
   "busy-unaware": "a node's own slow commands hide a silent leader, and go on during an election",
   "laggard-leads": "a node that lags far behind campaigns although an up-to-date one could",
   "arrival-order": BUG_EFFECTS["arrival-order"],

@@ -27,6 +27,7 @@ import { groupStageOf } from "./losses/group-stage.ts";
 import { playLoss } from "./losses/random-loss.ts";
 import { watchCommittedQuorums } from "./members/committed-quorums.ts";
 import { concludeChanges, haveMembersChanged } from "./members/conclusion.ts";
+import { makeMistake } from "./members/mistakes.ts";
 import type { Parameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { judge, resultOf, type SimulatedRun } from "./result.ts";
@@ -36,6 +37,8 @@ import { Stage } from "./schedules/stage.ts";
 import { TransactionClients } from "./transactions/clients.ts";
 import { evictRecords } from "./transactions/eviction.ts";
 import { cacheDecoding } from "./world/decoding-cache.ts";
+import type { LateStage } from "./world/late-writer.ts";
+import type { Member } from "./world/member.ts";
 import { type Sabotage, World } from "./world/world.ts";
 
 export interface RunOptions {
@@ -166,8 +169,17 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   stopLooking();
   const unjudged = judge(world, world.keys, values);
   stopReviving();
+  const late = lateStageOf(world, recovery);
+  restoreDisks(late);
+  makeMistake(world, late);
+  world.bulk.conclude();
+  return undecided + unjudged;
+}
+
+function lateStageOf(world: World, recovery: Recovery): LateStage<Member> {
+  const { parameters } = world;
   const sites = world.machines.filter(({ counts, retired }) => counts && !retired);
-  restoreDisks({
+  return {
     world,
     sites,
     keyOf: (name) => name,
@@ -176,9 +188,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
       if (parameters.failoverMs === undefined) recovery.promote(pick(random, world.processes));
     },
     converge: () => recovery.untilEqual(),
-  });
-  world.bulk.conclude();
-  return undecided + unjudged;
+  };
 }
 
 function startMembers(world: World, clients: Clients): void {

@@ -25,6 +25,8 @@ export type InjectedBug =
   | "stands-unasked"
   | "timer-outlives-term"
   | "first-start-stuck"
+  | "admission-forgotten"
+  | "copy-leads"
   | "busy-unaware"
   | "laggard-leads"
   | "arrival-order"

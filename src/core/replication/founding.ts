@@ -5,8 +5,8 @@
  */
 
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
-import type { GroupIdentity } from "../contracts/protocol/group-record.ts";
-import type { StateMessage } from "../contracts/protocol/messages.ts";
+import type { GroupIdentity, KnownPositions } from "../contracts/protocol/group-record.ts";
+import type { DialerMessage, StateMessage } from "../contracts/protocol/messages.ts";
 import type { VoteState } from "../contracts/protocol/replica-state.ts";
 
 /**
@@ -25,6 +25,29 @@ export function isUnused(
     const isCovered = empty || lost <= quorum.writes;
     return sequence === 0 && provenance?.rolledBack === undefined && isCovered;
   });
+}
+
+/** Whether some member is known to have stored an entry. */
+export function hasWrites(positions: KnownPositions | undefined): boolean {
+  return positions?.members.some(({ sequence }) => sequence > 0) === true;
+}
+
+/** Whether this message of a leader shows that its group is past its first start. */
+export function showsWrites(message: DialerMessage): boolean {
+  switch (message.type) {
+    case "lead":
+      return (
+        message.sharedUpTo > 0 || message.membership !== undefined || hasWrites(message.positions)
+      );
+    case "positions":
+      return hasWrites(message.positions);
+    case "heartbeat":
+      return message.commitWatermark > 0;
+    case "page":
+      return message.page.entries.length > 0;
+    default:
+      return false;
+  }
 }
 
 /** A node's report about itself, as in `state`. */

@@ -282,12 +282,12 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
     else this.#retry(error);
   }
 
-  /** Fails if there is no time for another attempt. */
+  /** Fails if there is no time for another attempt, or if only an operator can help. */
   #retry(last: KvError): void {
-    const { clock, topology } = this.#router.parts;
+    const { clock, topology, node } = this.#router.parts;
     this.#router.outages.failed(this.#partition, this.#sentAtMs);
     const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** this.#retries, PAUSE_MS_MAX);
-    if (clock.longWork.sharedClock.nowMs() + pauseMs > this.#deadlineMs) {
+    if (clock.longWork.sharedClock.nowMs() + pauseMs > this.#deadlineMs || node.awaitedStep) {
       // A refusal says nothing about a lost attempt, and a library would send the write again.
       this.#reject(INJECTED_BUG === "refused-in-doubt" ? last : (this.#doubt?.error ?? last));
       return;

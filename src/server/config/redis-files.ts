@@ -2,17 +2,38 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { shellWord } from "#base/words.ts";
+import type { GroupNodeSettings } from "./settings.ts";
 
 /** The append-only files come first, because they are more recent than a snapshot. */
 const NAMES = ["appendonlydir", "appendonly.aof", "dump.rdb"];
 
 /** Says how to load them into the node at `url`. Undefined if there are none. */
 export function adviceForRedisFiles(directory: string, url: string): string | undefined {
-  const name = NAMES.find((each) => existsSync(resolve(directory, each)));
-  if (name === undefined) return undefined;
-  const path = resolve(directory, name);
+  const path = redisFileIn(directory);
+  if (path === undefined) return undefined;
   return (
     `${path} holds Redis data, which is not loaded. Load it with \`kvnode import ` +
     `${shellWord(path)} --node ${shellWord(url)}\`, or run kvnode redis-server instead.`
   );
+}
+
+/** Why an empty node of `kvnode serve` with MEMBERS founds no group, if it has such files. */
+export function unloadedInDataDirectory(settings: GroupNodeSettings): string | undefined {
+  const { dataDirectory, members } = settings;
+  const path = members && dataDirectory && redisFileIn(dataDirectory);
+  if (!path) return undefined;
+  return whyNoGroup(path, `without MEMBERS, and run \`kvnode import ${shellWord(path)}\``);
+}
+
+/** The node may be a member that has lost its data, and the files may be months old. */
+export function whyNoGroup(path: string, howToStart: string): string {
+  return (
+    `This node is empty and creates no group, because that group would lack the data in ${path}. ` +
+    "If this node's group already exists, start its other members. Otherwise, to keep the data, " +
+    `start this node once ${howToStart}; to begin without the data, remove Redis's files.`
+  );
+}
+
+function redisFileIn(directory: string): string | undefined {
+  return NAMES.map((name) => resolve(directory, name)).find(existsSync);
 }

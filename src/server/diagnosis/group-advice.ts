@@ -210,6 +210,17 @@ function notReadyNotes(nodes: readonly StatusAnswer[], flags: TlsFlags): Note[] 
   ];
 }
 
+/** No member lists these nodes, so the survey does not reach them. */
+function waitingNote({ leader }: Group, flags: TlsFlags): Note | undefined {
+  const waiting = leader?.status?.waiting ?? [];
+  if (leader === undefined || waiting.length === 0) return undefined;
+  const verb = waiting.length === 1 ? "is not a member, and waits" : "are not members, and wait";
+  return note(
+    `${list(waiting)} ${verb} to be added:`,
+    ...waiting.map((address) => memberCommand({ ...flags, node: leader.url }, "add", address)),
+  );
+}
+
 /** Names the members that an incomplete upgrade waits for. */
 export function upgradeNote({ members, leader }: Group): Note | undefined {
   // Releases 0.1 and 0.2 report nothing, and 0.3 only `upgraded`.
@@ -281,6 +292,7 @@ export function notesOf(group: Group, flags: TlsFlags): Note[] {
     ),
     ...pairWarningsOf(group),
     ...clockWarnings(nodes),
+    waitingNote(group, flags),
     upgradeNote(group),
     ...sharedNameWarnings(group),
     ...resourceWarnings(nodes),

@@ -11,6 +11,8 @@ import type { ProcessParts } from "./process.ts";
 
 export interface Extension extends Pick<Interpreter, "wrote">, Pick<RedisParts, "persistence"> {
   wrap?(storage: NodeStorage): NodeStorage;
+  /** See MembershipCheckParts. */
+  readonly unloadedData?: () => string | undefined;
   /** Called once the node has started. No client is served before it resolves. */
   start?(parts: ExtensionParts): Promise<void>;
   /** Called after the last write, and before the storage is closed. */

@@ -1,10 +1,12 @@
 /** Runs a leader or follower process until it is asked to stop. */
 
 import { poll } from "#base/clock.ts";
+import { checkLoneData } from "#core/replication/node/lone-data.ts";
 import { MembershipCheck, namedNodes } from "#core/replication/node/membership-check.ts";
 import { Node } from "#core/replication/node/node.ts";
 import { createForwardingService, createRedirectingService } from "#core/routing/group/service.ts";
 import { groupDirectory } from "#core/routing/peers/directory.ts";
+import { unloadedInDataDirectory } from "../config/redis-files.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
 import type { Extension } from "./extension.ts";
 import { createForward } from "./forward.ts";
@@ -32,7 +34,10 @@ export function serveGroupNode(
       const forward = createForward(node, parts.network);
       const anyKey = createForwardingService(node, { forward, clock });
       const overTls = configured.security.tls.TLS_CERT !== undefined;
-      const membership = new MembershipCheck({ ...parts, node, clock, overTls });
+      const unloadedData = extension
+        ? extension.unloadedData
+        : () => unloadedInDataDirectory(parts.settings);
+      const membership = new MembershipCheck({ ...parts, node, clock, overTls, unloadedData });
       return {
         node,
         directory: groupDirectory(node),
@@ -40,6 +45,7 @@ export function serveGroupNode(
         service: autoFailover ? anyKey : createRedirectingService(node, anyKey),
         anyKey,
         async prepare(releases) {
+          checkLoneData(node);
           anyKey.watchOutages();
           const members = namedNodes(node);
           if (members.length > 0) await releases.run(members);

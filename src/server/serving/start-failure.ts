@@ -9,6 +9,7 @@ import { SocketFileError } from "#base/net/unix-socket.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { OldReleaseError } from "#core/contracts/protocol/old-release.ts";
 import { ClusterSettingError } from "#core/controller/identity.ts";
+import { LoneDataError } from "#core/replication/node/lone-data.ts";
 import { OtherClusterError } from "#core/worker/other-cluster.ts";
 import { CertificateDateError, CertificateError } from "../security/certificates.ts";
 
@@ -20,6 +21,7 @@ const EXPECTED = [
   ClusterSettingError,
   OtherClusterError,
   OldReleaseError,
+  LoneDataError,
 ];
 
 /**

@@ -3,6 +3,8 @@
  * traces.
  */
 import { memberAt } from "#core/entries/group/membership.ts";
+import type { InspectedDisk } from "../world/inspected-disk.ts";
+import { ALONE, addressOf } from "../world/member.ts";
 import type { Stage } from "./stage.ts";
 
 /** Long enough for several round trips. */
@@ -115,4 +117,41 @@ export function slotGivenTwice(stage: Stage): void {
   elect(stage, 1, [2]);
   stage.addMember(1, 4);
   stage.pass(SETTLE_MS);
+}
+
+/** Node 0 lists only itself and loses its disk. It is cut off and restarts during its refill. */
+export function refillInterrupted(stage: Stage): void {
+  stage.until("the write is acknowledged", stage.ask(0, "write", "k0"));
+  elect(stage, 1, [0, 2]);
+  stage.until("the write is acknowledged", stage.ask(1, "write", "k0"));
+  const founder = stage.at(0);
+  founder.configured = ALONE;
+  stage.wipe(0);
+  let isAdmitted = false;
+  stage.onceSent("recordIncarnation", 1, 2, () => {
+    isAdmitted = true;
+  });
+  stage.until("0 is being admitted", () => isAdmitted);
+  stage.cut([0], [1, 2]);
+  stage.kill(0);
+  stage.start(0);
+  founder.configured = undefined;
+  stage.pass(5_000);
+  tryToWrite(stage, 0);
+}
+
+/** The spare machine starts with a copy of the only node's directory, and is second in MEMBERS. */
+export function volumeCopied(stage: Stage): void {
+  stage.until("the write is acknowledged", stage.ask(0, "write", "k0"));
+  const copy = stage.at(1);
+  stage.kill(1);
+  copy.restoreDisk((stage.at(0).disk as InspectedDisk).copy());
+  copy.configured = { members: [addressOf(0), addressOf(1)] };
+  stage.start(1);
+  copy.configured = undefined;
+  stage.pass(1_000);
+  tryToWrite(stage, 1);
+  stage.until("the read is answered", stage.ask(0, "read", "k0"));
+  stage.wipe(1);
+  copy.counts = false;
 }

@@ -216,6 +216,16 @@ export const SCHEDULES = {
     play: members.learnerConfirms,
   },
   "joint-unheard": { finds: "joint-skipped", needs: CHANGING, play: members.jointUnheard },
+  "refill-interrupted": {
+    finds: "admission-forgotten",
+    needs: THREE,
+    play: members.refillInterrupted,
+  },
+  "volume-copied": {
+    finds: "copy-leads",
+    needs: { ...CHANGING, nodes: 1, writeQuorum: 0 },
+    play: members.volumeCopied,
+  },
   "holder-leaves": {
     finds: "joint-left-early",
     needs: { ...CHANGING, ...SLOW_REPLICATION },

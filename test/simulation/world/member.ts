@@ -3,6 +3,7 @@
  * once members change.
  */
 
+import { checkLoneData, LoneDataError } from "#core/replication/node/lone-data.ts";
 import { MembershipCheck } from "#core/replication/node/membership-check.ts";
 import type { Node, NodeParts } from "#core/replication/node/node.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
@@ -61,6 +62,8 @@ export class Member extends GroupMachine {
   aliases = 0;
   /** The lowest `wallErrorMs` that the reading on its disk may contain. */
   storedWallErrorMs = 0;
+  /** What an operator has configured for its next starts, which then run every check of a start. */
+  configured: Partial<NodeSettings> | undefined;
 
   constructor(world: Surroundings, slot: number) {
     super(world, slot, `node${slot}`);
@@ -109,15 +112,29 @@ export class Member extends GroupMachine {
         world.proposals.observe(leader);
         return world.forwarded.observe(world.collections.createEngine(leader, gate));
       },
-      settings: settingsOf(world, this),
+      settings: { ...settingsOf(world, this), ...this.configured },
       logger,
     };
   }
 
   protected override run(node: Node, parts: NodeParts): void {
-    super.run(node, parts);
-    if (this.#world.parameters.membership)
-      new MembershipCheck({ ...parts, node, clock: node.clock }).start();
+    const createCheck = () => new MembershipCheck({ ...parts, node, clock: node.clock });
+    if (this.configured === undefined) {
+      super.run(node, parts);
+      if (this.#world.parameters.membership) createCheck().start();
+      return;
+    }
+    try {
+      checkLoneData(node);
+    } catch (error) {
+      if (!(error instanceof LoneDataError)) throw error;
+      this.#world.trace?.log(`${this.id} refuses to start: ${error.message}`);
+      this.kill("process");
+      return;
+    }
+    const check = createCheck();
+    check.start();
+    void check.listen().then(() => node.start());
   }
 
   protected override createDisk(): DiskWithFiles {
@@ -130,6 +147,9 @@ export class Member extends GroupMachine {
     this.#world.died(this);
   }
 }
+
+/** The settings of a node that was the first of its group, and still lists only itself. */
+export const ALONE = { role: "leader", followers: [], writeQuorum: 0 } as const;
 
 export function addressOf(slot: number): string {
   return `http://node${slot}`;

@@ -122,6 +122,7 @@ export const MEMBER_STATUS = {
   members: texts([LEADER_URL, FOLLOWER_URL], "The voters. Empty until the node joins a group."),
   learners: optional(texts([], "The members that are joining or read-only, and do not vote.")),
   readOnly: optional(texts([], "The read-only members.")),
+  waiting: optional(texts([], "On the leader, the empty nodes that wait to be added.")),
   removed: optional(flag(false, "Whether the node was removed from its group.")),
   names: optional(
     textsByName({ [FOLLOWER_URL]: "follower1" }, "The other members' names, if known."),

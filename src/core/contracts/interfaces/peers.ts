@@ -54,6 +54,8 @@ export interface Peers {
   readonly isolation: Isolation | undefined;
   /** Whether it has yet to learn its group or cluster. Until then, it exchanges no messages. */
   readonly isJoining: boolean;
+  /** What an operator must do before this node can join, if anything. */
+  readonly awaitedStep?: string | undefined;
   /** Whether the feature level may rise in a moment, because the node or group has just started. */
   readonly isLevelPending: boolean;
   /** The feature level of the group or cluster, as far as this node knows. */

@@ -108,6 +108,11 @@ export interface GroupRecord {
   readonly history?: readonly EndedEpoch[] | undefined;
   /** Set while it counts as empty because it was rolled back. Its entries are still stored. */
   readonly rolledBack?: RolledBackState | undefined;
+  /**
+   * The members of a group with writes whose leader has begun to fill this empty node. The node
+   * then founds no other group. This is the only field that an empty node keeps across a restart.
+   */
+  readonly admittedTo?: readonly string[] | undefined;
   /** Only in the record of LEVEL_GROUP. */
   readonly featureLevel?: number;
   /** Only in the record of FILES_GROUP. */

@@ -23,6 +23,7 @@ import { isRemoved } from "../../entries/group/membership.ts";
 import type { Link } from "../../links/network.ts";
 import { assertRule } from "../assert-rule.ts";
 import type { FlowMessage } from "../follower/group-follower.ts";
+import { showsWrites } from "../founding.ts";
 import { inPlace, ownSlot } from "../members.ts";
 import { forkOf } from "../rollback/history.ts";
 import { grantVote, see, withIncarnationRecords } from "../votes.ts";
@@ -88,6 +89,17 @@ export class Acceptor {
         this.#inbox.push({ link, message });
         this.#state.schedule();
     }
+  }
+
+  /** Called after `message`. An empty node records a group with writes that it is joining. */
+  noteAdmission(link: Link, message: DialerMessage): void {
+    const state = this.#state;
+    const { follower, options } = state;
+    if (!follower.core.empty || follower.leadership?.link !== link || options.copy > 0) return;
+    const isKnown = state.record.admittedTo !== undefined && message.type !== "lead";
+    if (isKnown || !showsWrites(message) || INJECTED_BUG === "admission-forgotten") return;
+    const admittedTo = state.roster.members.map(({ address }) => address);
+    state.update({ ...state.record, admittedTo });
   }
 
   /**
@@ -296,10 +308,16 @@ export class Acceptor {
       voteState,
       building: leads ? undefined : follower.core.building,
       leader: leads || wins ? options.address : (follower.leadership?.address ?? ""),
-      witness: this.#state.sightings.witness,
+      witness: this.#witness,
       featureLevel: options.builds.featureLevel,
       clock: this.#state.clock.report(),
     });
+  }
+
+  /** An empty node that was admitted to a group is itself a witness of that group. */
+  get #witness(): string | undefined {
+    const { sightings, record, roster, options } = this.#state;
+    return sightings.witness ?? (record.admittedTo && (roster.own?.address ?? options.address));
   }
 
   /** Returns true and sends `fenced` if this node has already seen a higher epoch. */

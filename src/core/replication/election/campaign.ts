@@ -75,11 +75,11 @@ export function campaignAmong(
  */
 export function automaticCampaign(state: GroupView, isDue: boolean): Campaign | undefined {
   const { address, bootstrap } = state.options;
-  const { slot, led } = state.record;
+  const { led } = state.record;
   const synced = state.kept.epoch;
   if (synced > 0) {
     const campaigns = (led === synced || isDue) && mayLead(state);
-    return campaigns ? campaignAmong(state, { members: state.roster.electors, slot }) : undefined;
+    return campaigns ? campaignAmong(state, state.roster.place) : undefined;
   }
   if (bootstrap === undefined) {
     return undefined;

@@ -150,7 +150,7 @@ export class CandidateRole {
       this.fail(refusal("not_member", REMOVED));
     } else if (campaign !== undefined) {
       this.stop();
-      this.start({ ...campaign, members: roster.electors });
+      this.start({ ...campaign, ...roster.place });
     }
   }
 

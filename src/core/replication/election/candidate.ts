@@ -285,18 +285,18 @@ export class Candidate {
     return membership !== undefined && this.#widens();
   }
 
-  /** Ends the campaign if there are voters that it has no link to, or if this node was removed. */
+  /** Ends the campaign if it lacks a link to a voter, or if this node no longer has its slot. */
   #widens(): boolean {
-    const { roster, record } = this.#state;
+    const { roster, record, kept } = this.#state;
     const { assigned, members, slot } = this.campaign;
-    if (assigned !== undefined || record.slot !== slot || record.identity === undefined) {
-      return false;
-    }
+    if (assigned !== undefined || record.identity === undefined) return false;
+    if (kept.epoch === 0 && record.slot !== slot) return false;
+    const hasOtherSlot = kept.epoch > 0 && roster.place.slot !== slot;
     const isLinked = (elector: Member) =>
       members.some((member) => member.slot === elector.slot && member.address === elector.address);
     const isRemoved = roster.removed && INJECTED_BUG !== "removed-gets-votes";
     const mayRestart = this.#phase === "pre-vote" || this.#phase === "voting";
-    const ends = mayRestart && (isRemoved || !roster.electors.every(isLinked));
+    const ends = mayRestart && (isRemoved || hasOtherSlot || !roster.electors.every(isLinked));
     if (ends) {
       this.#options.onOutcome({ step: "widen" });
     }
@@ -364,7 +364,8 @@ export class Candidate {
     const promised = grantVote(state.record, { epoch });
     invariant(promised !== undefined, "a candidate's epoch is not below any that it has seen");
     state.follower.unfollow();
-    state.update(promised);
+    // Not earlier, because the pre-vote detects a rollback by the stored slot; see Roster.place.
+    state.update({ ...promised, slot: this.campaign.slot });
     state.afterwards(() => {
       if (this.#phase === "voting" && this.#epoch === epoch) {
         this.#voteCount = newVoteCount(this.#options);

@@ -19,13 +19,13 @@ import { givesWay } from "../founding.ts";
 import { HANDOVER_MS, slowDiskAllowanceMs } from "../leader/handover.ts";
 import { notEnoughReplicas } from "../leader/refusals.ts";
 import { inPlace } from "../members.ts";
+import { type Answers, decideBootstrap, emptyNeeded, obstacleToBootstrap } from "./bootstrap.ts";
 import { type Campaign, copyOf } from "./campaign.ts";
 import { Deferral } from "./deferral.ts";
 import type { GroupView } from "./hosts.ts";
 import {
   anotherLeads,
   conflict,
-  groupExists,
   ledWithoutThisNode,
   notMember,
   notVoter,
@@ -261,11 +261,11 @@ export class PreVote {
   #begin(): PreVoteResult | undefined {
     const { campaign, state } = this.#options;
     const { address } = state.options;
-    const required = this.#emptyNeeded;
+    const required = emptyNeeded(campaign, state);
     const decision = decideBootstrap(this.#answers, required);
-    const witness = this.#witness;
-    if (witness !== undefined && (decision.step === "bootstrap" || decision.step === "wait")) {
-      return { step: "wait", reason: groupExists(witness) };
+    const obstacle = obstacleToBootstrap(campaign, state, this.#answers);
+    if (obstacle !== undefined && (decision.step === "bootstrap" || decision.step === "wait")) {
+      return { step: "wait", reason: obstacle };
     }
     switch (decision.step) {
       case "conflict": {
@@ -300,24 +300,6 @@ export class PreVote {
         return { step: "join", identity, slot: own.slot };
       }
     }
-  }
-
-  /** A node with data that this node or an empty member is connected to; see Sightings. */
-  get #witness(): string | undefined {
-    const reported = [...this.#answers.values()].find(({ witness }) => witness !== undefined);
-    return this.#options.state.sightings.witness ?? reported?.witness;
-  }
-
-  /**
-   * How many other members must be empty before this node bootstraps the group. An unreachable
-   * member may have acknowledged writes on disk, so W empty members are enough only if no write has
-   * been acknowledged yet or the nodes have no disks.
-   */
-  get #emptyNeeded(): number {
-    const { campaign, state } = this.#options;
-    const { assigned, members, bootstrap } = campaign;
-    const all = assigned?.begun === true && state.options.durable;
-    return all ? members.length - 1 : (bootstrap?.writeQuorum ?? 0);
   }
 
   #tooFewEmpty(connected: number, required: number): KvError {
@@ -393,9 +375,6 @@ export function addressesOf({ members }: Campaign, slots: readonly number[]): st
   return slots.map((at) => members.find(({ slot }) => slot === at)?.address ?? "?");
 }
 
-/** The members' replies, by slot. */
-export type Answers = ReadonlyMap<number, StateMessage>;
-
 /**
  * Returns the URL of another node that some member reports as the current leader of this node's
  * group.
@@ -412,42 +391,4 @@ export function livingLeader(answers: Answers, ownAddress: string): string | und
 export function addressesIn({ identity, voteState }: StateMessage): readonly string[] {
   const { membership } = voteState.quorum;
   return membership?.members.map(({ address }) => address) ?? identity?.members ?? [];
-}
-
-export type BootstrapDecision =
-  /** Some member has stored this group, so the candidate recovers it from the other replicas. */
-  | { readonly step: "recover"; readonly identity: GroupIdentity }
-  /** Members have stored different groups; an operator must resolve that. */
-  | { readonly step: "conflict"; readonly groups: readonly (readonly number[])[] }
-  | { readonly step: "bootstrap" }
-  | { readonly step: "wait"; readonly empty: number };
-
-/**
- * Decides what an empty node does when it is configured to lead. It creates a new group only if
- * that overwrites no data: every member that replies must be empty, and at least W + 1 nodes,
- * including this one, must be present. The remaining members then cannot hold an acknowledged write
- * of an earlier group, unless more nodes were lost than the write quorum tolerates.
- */
-export function decideBootstrap(answers: Answers, writeQuorum: number): BootstrapDecision {
-  const groups = new Map<string, { identity: GroupIdentity; slots: number[] }>();
-  answers.forEach((reply, slot) => {
-    if (hasData(reply.voteState) && reply.identity !== undefined) {
-      const { groupId } = reply.identity;
-      groups.getOrInsert(groupId, { identity: reply.identity, slots: [] }).slots.push(slot);
-    }
-  });
-  const holders = [...answers.values()].filter(({ voteState }) => hasData(voteState));
-  const prevailing = groups.values().find(({ identity }) => {
-    return holders.every((one) => {
-      return one.identity?.groupId === identity.groupId || givesWay(one, identity);
-    });
-  });
-  if (prevailing !== undefined) {
-    return { step: "recover", identity: prevailing.identity };
-  }
-  if (groups.size > 0) {
-    return { step: "conflict", groups: [...groups.values()].map(({ slots }) => slots) };
-  }
-  const empty = answers.size - holders.length;
-  return empty >= writeQuorum ? { step: "bootstrap" } : { step: "wait", empty };
 }

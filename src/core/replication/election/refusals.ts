@@ -160,6 +160,17 @@ export function groupExists(witness: string): KvError {
   );
 }
 
+/** This empty node, or the one at `node`, was being filled by a group that is now out of reach. */
+export function refillInterrupted(node: string, members: readonly string[] = []): KvError {
+  const group = members.length === 0 ? "an existing group" : `the group of ${members.join(", ")}`;
+  return refusal(
+    "recovering",
+    `No new group is created, because ${node} has joined ${group} and still waits for its data. ` +
+      "Start or reconnect the members that have the data; to start over without it, restart " +
+      `${node} with an empty DATA_DIR.`,
+  );
+}
+
 /** The other nodes have stored different groups. `groups` holds the URLs of each group's nodes. */
 export function conflict(groups: readonly (readonly string[])[]): KvError {
   const sides = groups.map((names) => names.join(", ")).join(" and ");

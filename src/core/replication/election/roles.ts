@@ -128,20 +128,17 @@ export class Roles {
     if (state.leader !== undefined) {
       return Promise.resolve();
     }
-    const { identity, slot } = state.record;
-    if (state.kept.epoch === 0 || identity === undefined) {
+    if (state.kept.epoch === 0 || state.record.identity === undefined) {
       throw emptyElection(state.roster.voterAddresses);
     }
-    const { removed, own, electors } = state.roster;
+    const { removed, own, place } = state.roster;
     if (removed && INJECTED_BUG !== "removed-gets-votes") {
       throw refusal("not_member", REMOVED);
     }
     if (own?.role === "read-only") {
       throw notVoter();
     }
-    return this.#candidateRole.promote(
-      campaignAmong(state, { members: electors, slot }, { manual }),
-    );
+    return this.#candidateRole.promote(campaignAmong(state, place, { manual }));
   }
 
   /** Called when the leader has named the slot of its successor, and is about to step down. */
@@ -155,10 +152,9 @@ export class Roles {
 
   /** Campaigns at once because the leader has asked for it. If that fails, the leader resumes. */
   #succeed(): void {
-    const { record, roster, leader, empty } = this.#state;
+    const { roster, leader, empty } = this.#state;
     if (leader === undefined && !empty && !this.#stopped && !this.#leaderRole.retired) {
-      const place = { members: roster.electors, slot: record.slot };
-      const campaign = campaignAmong(this.#state, place, { manual: { force: false } });
+      const campaign = campaignAmong(this.#state, roster.place, { manual: { force: false } });
       this.#candidateRole.promote({ ...campaign, successor: true }).catch(() => {});
     }
   }

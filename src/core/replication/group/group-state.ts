@@ -101,9 +101,9 @@ export class GroupState {
     const remembers = (known.rolledBack ?? known).syncedEpoch > 0 && known.copy === copy;
     // A rolled-back node counts as empty, so it gets a new incarnation at each start.
     const { incarnation } = known.syncedEpoch > 0 ? known : empty;
-    this.#keeper = new RecordKeeper(remembers ? { ...known, incarnation } : empty, () =>
-      this.clock.toStore(),
-    );
+    const admission = known.admittedTo && { admittedTo: known.admittedTo };
+    const record = remembers ? { ...known, incarnation } : { ...empty, ...admission };
+    this.#keeper = new RecordKeeper(record, () => this.clock.toStore());
     const holding = remembers && stored ? holdingOf(stored) : undefined;
     this.#follower = this.#createFollower(holding);
     this.#onDisk = new WeakSet(holding || stored === undefined ? [this.replica] : []);

@@ -296,6 +296,7 @@ export class Group implements Participant {
       if (link === this.follower.leadership?.link) this.#cache?.received(address, message);
     } else {
       this.#acceptor.message(link, address, message);
+      this.#acceptor.noteAdmission(link, message);
     }
   }
 

@@ -113,7 +113,7 @@ export class RecordKeeper {
 
   /** Returns the record without what described the previous state. */
   #succeeded(epoch: number): GroupRecord {
-    const { history: _history, rolledBack: _rolledBack, ...record } = this.#record;
+    const { history: _history, rolledBack: _rolledBack, admittedTo: _, ...record } = this.#record;
     const history = this.successor?.epoch === epoch ? this.successor.history : [];
     return history.length === 0 ? record : { ...record, history };
   }

@@ -17,6 +17,7 @@ import {
 } from "../../entries/group/membership.ts";
 import type { QuorumState } from "../../entries/group/quorum-entry.ts";
 import type { Member } from "../../links/peer-link.ts";
+import { ownSlot } from "../members.ts";
 import { founders } from "./steps.ts";
 
 export const REMOVED =
@@ -121,6 +122,18 @@ export class Roster {
     return electors.filter(({ address }, at) =>
       electors.slice(at + 1).every((later) => later.address !== address),
     );
+  }
+
+  /**
+   * The members and the slot with which this node campaigns. Until the members change, a slot
+   * belongs to an address. After two directories are swapped, a candidate with its stored slot
+   * would dial itself, and never the other node.
+   */
+  get place(): { readonly members: Member[]; readonly slot: number } {
+    const { record, options } = this.#state;
+    const members = this.electors;
+    const own = { address: options.address, dialer: "" };
+    return { members, slot: this.newest ? record.slot : ownSlot(members, record.slot, own) };
   }
 
   /** Takes note of the membership of another node in this group. */

@@ -14,6 +14,8 @@ export class Sightings {
    * not have tried again yet.
    */
   listening = false;
+  /** Why this node must not found a group even if all other nodes are empty, with advice. */
+  obstacle: string | undefined;
   readonly #leads = new Set<string>();
   readonly #holders = new Set<string>();
 

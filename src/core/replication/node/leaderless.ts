@@ -70,8 +70,9 @@ export function whyLeaderless({ address, leaderAddress, record }: LeaderlessStat
   }
   if (record.identity === undefined) {
     const reason =
-      "No leader has contacted this node. Start the leader; if the group is already running, " +
-      "check that this node is one of its members, or add it with kvnode member add.";
+      "No leader has contacted this node. Start the leader with MEMBERS or FOLLOWERS; if the " +
+      "group is already running, check that this node is one of its members, or add it with " +
+      "kvnode member add.";
     return { reason };
   }
   const leader =

@@ -19,7 +19,9 @@ import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
 import { addressesIn } from "../election/pre-vote.ts";
 import { PRE_VOTE } from "../membership/probe.ts";
 import { hasMoved } from "../membership/roster.ts";
+import { Applicants } from "./applicants.ts";
 import type { Explanation } from "./leaderless.ts";
+import { hasOnlyBeenAlone } from "./lone-data.ts";
 import type { Node } from "./node.ts";
 
 /** Short enough that the peer does not close the link as silent. */
@@ -40,12 +42,16 @@ export interface MembershipCheckParts {
   readonly logger: Logger;
   /** Whether the nodes use TLS, so that the printed command must too. */
   readonly overTls?: boolean;
+  /** Returns advice for as long as there is data beside this node that a new group would hide. */
+  readonly unloadedData?: (() => string | undefined) | undefined;
 }
 
 interface Peer {
   readonly link: Link;
   greeted: boolean;
   answered: boolean;
+  /** Whether the peer is another process that is at this node's address, and advertises it too. */
+  hasOwnAddress?: boolean;
   /** When it was dialed or last sent a message. */
   heardAtMs: number;
   /** Why this node is not a member of the peer's group, according to the peer's last reply. */
@@ -62,11 +68,13 @@ export class MembershipCheck {
   #listing: "undialed" | "dialed" | "checked" = "undialed";
   /** The addresses at which this node has reached itself. */
   readonly #aliases = new Set<string>();
+  readonly #applicants: Applicants;
   #cancel: Cancel = () => {};
 
   constructor(parts: MembershipCheckParts) {
     this.#parts = parts;
     const { node } = parts;
+    this.#applicants = new Applicants(node);
     node.dialed = (address) => {
       const { empty, roster } = node.group;
       const mayBeSecond = empty ? node.settings.role === "leader" : roster.recorded === undefined;
@@ -77,6 +85,7 @@ export class MembershipCheck {
   start(): void {
     const { clock, node } = this.#parts;
     node.group.sightings.listening = true;
+    node.group.sightings.obstacle = this.#obstacle();
     this.#listenUntilMs = clock.nowMs() + LISTEN_MS;
     this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
     this.#cancel = clock.every(ASK_EVERY_MS, () => this.#tick());
@@ -85,14 +94,21 @@ export class MembershipCheck {
   /**
    * Resolves when the node may start. An empty node whose settings name no other would bootstrap a
    * group at once, so it first gives the members of a group that has grown from it time to dial.
+   * A node that has only been alone would lead at once, so it first asks the nodes in its settings
+   * whether its directory is an old copy.
    */
   async listen(): Promise<void> {
     const { clock, node } = this.#parts;
     const { empty, follower, sightings } = node.group;
-    if (!empty || node.settings.role !== "leader" || node.settings.followers.length > 0) return;
     const isFound = () => (follower.leadership ?? sightings.witness) !== undefined;
-    const timeoutMs = isLoopback(node.settings.address) ? LISTEN_LOCALLY_MS : LISTEN_MS;
-    await poll(clock, isFound, { timeoutMs });
+    if (hasOnlyBeenAlone(node)) {
+      this.#dialNew(namedNodes(node));
+    } else if (empty && node.settings.role === "leader" && node.settings.followers.length === 0) {
+      const timeoutMs = isLoopback(node.settings.address) ? LISTEN_LOCALLY_MS : LISTEN_MS;
+      await poll(clock, isFound, { timeoutMs });
+    } else {
+      return;
+    }
     const haveAnswered = () => this.#peers.values().every(({ answered }) => answered);
     await poll(clock, () => isFound() || haveAnswered(), { timeoutMs: LISTEN_MS });
   }
@@ -105,6 +121,8 @@ export class MembershipCheck {
   #tick(): void {
     const { node, clock } = this.#parts;
     const { leader, follower, roster, sightings } = node.group;
+    node.applicants = this.#applicants.update();
+    this.#report();
     if ((leader ?? follower.leadership) !== undefined || roster.removed) {
       this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
       this.#hangUp();
@@ -120,7 +138,7 @@ export class MembershipCheck {
     for (const { link, heardAtMs } of this.#peers.values()) {
       if (clock.nowMs() - heardAtMs > SILENCE_MAX_MS) link.close("the peer does not respond");
     }
-    for (const address of namedNodes(node)) if (!this.#peers.has(address)) this.#dial(address);
+    this.#dialNew(namedNodes(node));
     if (this.#listing === "dialed") this.#warnIfUnlisted();
     this.#listing = this.#listing === "undialed" ? "dialed" : "checked";
   }
@@ -140,18 +158,24 @@ export class MembershipCheck {
       (address) =>
         !known.some((one) => isSamePlace(one, address)) && node.group.sightings.follow(address),
     );
-    for (const address of strangers) if (!this.#peers.has(address)) this.#dial(address);
+    this.#dialNew(strangers);
     return strangers.length > 0;
+  }
+
+  #dialNew(addresses: readonly string[]): void {
+    for (const address of addresses) if (!this.#peers.has(address)) this.#dial(address);
   }
 
   #dial(address: string): void {
     const { node, network, clock } = this.#parts;
+    const own = node.settings.address;
     const link = dialLink(
       address,
       { network, hello: node.hello, refusals: node.refusals },
       {
-        greeted: ({ instance }) => {
-          if (instance === node.hello.instance) this.#aliases.add(address);
+        greeted: (hello) => {
+          if (hello.instance === node.hello.instance) this.#aliases.add(address);
+          else peer.hasOwnAddress = address === own && hello.address === own;
           peer.heardAtMs = clock.nowMs();
           peer.greeted = true;
           link.send(PRE_VOTE);
@@ -163,6 +187,8 @@ export class MembershipCheck {
             this.#checkForOriginal(message);
             node.group.overheard(message);
             if (node.group.empty) node.group.sightings.saw(address, message.voteState);
+            // A node that finds itself under another name may have been given another's ADDRESS.
+            if (node.group.empty && this.#aliases.has(address)) this.#dialNew([own]);
             announceMove(link, message, node);
             peer.verdict = whyNotMember(message, this.#parts);
             this.#report();
@@ -203,9 +229,25 @@ export class MembershipCheck {
     for (const { link } of this.#peers.values()) link.close("the membership check has finished");
   }
 
+  /** See Sightings.obstacle. */
+  #obstacle(): string | undefined {
+    const { node, unloadedData } = this.#parts;
+    const { address } = node.settings;
+    if (!node.group.empty) return undefined;
+    if (!this.#peers.get(address)?.hasOwnAddress) return unloadedData?.();
+    const [alias] = this.#aliases;
+    return `Another node is running at this node's ADDRESS, ${address}; set ADDRESS to ${alias}.`;
+  }
+
   #report(): void {
     const { node, logger } = this.#parts;
-    node.notMember = [...this.#peers.values()].find(({ verdict }) => verdict)?.verdict;
+    const { sightings, record } = node.group;
+    const obstacle = this.#obstacle();
+    sightings.obstacle = obstacle;
+    const verdict = [...this.#peers.values()].find(({ verdict }) => verdict)?.verdict;
+    // A node that has found its group needs no advice on founding one.
+    const isBlocked = obstacle !== undefined && !(record.identity ?? record.admittedTo);
+    node.notMember = verdict ?? (isBlocked ? { reason: obstacle } : undefined);
     const reason = node.notMember?.reason;
     if (reason === undefined || reason === this.#logged) return;
     this.#logged = reason;
@@ -219,7 +261,8 @@ export function namedNodes(node: Node): string[] {
   const { members = [], followers, role } = settings;
   // The members that it has stored may all have been replaced while it was away.
   const known = [...group.roster.members, ...group.roster.electors];
-  const stored = [...known.map(({ address }) => address), ...group.sightings.leads];
+  const heard = [...(group.record.admittedTo ?? []), ...group.sightings.leads];
+  const stored = [...known.map(({ address }) => address), ...heard];
   const own = ownAddresses(node);
   return [...new Set([...members, ...(role === "leader" ? followers : []), ...stored])].filter(
     (other) => !own.some((one) => isSamePlace(one, other)),

@@ -101,6 +101,8 @@ export class Node {
   notMember: Explanation | undefined;
   /** Why this node's group must take no more writes, if it is a second one; set by the same. */
   secondGroup: string | undefined;
+  /** The addresses of the nodes that wait to be added, if this node leads; set by the same. */
+  applicants: readonly string[] = [];
   /** Called with the address of each node that opens a link to this one. */
   dialed: (address: string) => void = () => {};
   readonly #prober: CrashProber;
@@ -233,6 +235,13 @@ export class Node {
     if (this.settings.role === "worker") return false;
     const { leader, follower, roster } = this.group;
     return leader === undefined && follower.leadership === undefined && roster.removed;
+  }
+
+  /** What an operator must do before this empty node can serve. No request waits for that. */
+  get awaitedStep(): string | undefined {
+    if (this.notMember === undefined) return undefined;
+    const { empty, follower } = this.group;
+    return empty && follower.leadership === undefined ? this.notMember.reason : undefined;
   }
 
   /** Why this node's data may be stale, if it may be. */

@@ -45,6 +45,7 @@ export function statusOf(node: Node): NodeStatus {
     members: group.roster.voterAddresses,
     learners: addressesOf(members.filter((member) => !isVoter(member))),
     readOnly: addressesOf(members.filter(({ role }) => role === "read-only")),
+    waiting: node.applicants.filter((one) => !members.some(({ address }) => address === one)),
     removed: group.roster.removed,
     names: node.builds.namesOf(addressesOf(members)),
     refusals: refusalsOf(node),

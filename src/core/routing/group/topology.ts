@@ -118,6 +118,8 @@ export class GroupTopology implements Topology {
       const advice = "try again, or see kvnode status.";
       return refusal("recovering", `The leader at ${primary} can't be reached; ${advice}`);
     }
+    const { awaitedStep } = this.#node;
+    if (awaitedStep !== undefined) return refusal("recovering", awaitedStep);
     const readiness = readinessOf(this.#node);
     const why = readiness.ready ? "Try again." : readiness.reason;
     return refusal("recovering", `No leader is available. ${why}`);

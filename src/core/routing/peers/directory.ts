@@ -19,6 +19,8 @@ export interface PeerDirectory {
   hasRemoved(slot: number): boolean;
   /** Whether this node is such a member. */
   isRemoved?(): boolean;
+  /** See Node.awaitedStep. */
+  awaitedStep?(): string | undefined;
   /** Whether replication already shows that another node is reachable. */
   isInContact?(): boolean;
 }
@@ -28,7 +30,8 @@ export function admits(directory: PeerDirectory, { id, slot }: Identity): boolea
 }
 
 /** The members of a group without a controller, in any role. */
-export function groupDirectory({ group }: Pick<Node, "group">): PeerDirectory {
+export function groupDirectory(node: Pick<Node, "group" | "awaitedStep">): PeerDirectory {
+  const { group } = node;
   return {
     identity() {
       const { identity, slot } = group.record;
@@ -48,6 +51,7 @@ export function groupDirectory({ group }: Pick<Node, "group">): PeerDirectory {
     },
     hasRemoved: (slot) => isRemoved(group.roster.newest, slot),
     isRemoved: () => group.roster.removed,
+    awaitedStep: () => node.awaitedStep,
     isInContact() {
       const { leader, follower } = group;
       if (leader === undefined) return follower.leadership !== undefined;

@@ -73,6 +73,10 @@ export class Mesh implements Peers {
     return directory.identity() === undefined && !directory.isRemoved?.();
   }
 
+  get awaitedStep(): string | undefined {
+    return this.#options.directory.awaitedStep?.();
+  }
+
   get featureLevel(): number {
     return this.#options.node.builds.featureLevel;
   }

@@ -6,7 +6,6 @@ import { DATA_FOLDER, DATABASE_FILE } from "#base/data-names.ts";
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { catchStopSignals } from "#base/stop-signals.ts";
-import { shellWord } from "#base/words.ts";
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
 import { clockOriginOf, inheritClockOrigin } from "#core/engine/wall-clock.ts";
 import { lockDirectory } from "#core/storage/directory-lock.ts";
@@ -19,9 +18,9 @@ import type { ServeInput } from "../../serving/process.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import { commandsFor } from "./commands.ts";
 import { explain } from "./errors.ts";
-import { find, formatOf } from "./found.ts";
-import { Ledger } from "./ledger.ts";
+import { formatOf } from "./found.ts";
 import { load } from "./load.ts";
+import { prepareMember } from "./member.ts";
 import { draftsIn } from "./save.ts";
 import { Saves } from "./saves.ts";
 import { StagingStorage } from "./staging-storage.ts";
@@ -47,8 +46,8 @@ export async function serveWithFiles(
     await recover(files, logger).catch(refuse);
   }
   if (isMember) {
-    await adviseMember(files, input).catch(refuse);
-    return await serveGroupNode(input, {});
+    const member = await prepareMember(files, input).catch(refuse);
+    return await serveGroupNode(input, member);
   }
   const start = await prepareStart(files).catch(refuse);
   const node = new NodeWithFiles({ files, start, logger, stack, refuse });
@@ -71,17 +70,6 @@ function lock(files: FileSettings, nodeId: string): () => void {
     removeLeftovers(join(directory, DATA_FOLDER, DATABASE_FILE));
   };
   return lockDirectory(directory, nodeId, makeRoom).release;
-}
-
-async function adviseMember(files: FileSettings, input: ServeInput<GroupNodeSettings>) {
-  const found = (await find(files, formatOf(files))) ?? (await find(files, "rdb"));
-  if (found === undefined) return;
-  const [path, node] = [found.path, input.configured.address].map(shellWord);
-  const advice = new Ledger(join(files.directory, DATA_FOLDER)).owns(found)
-    ? "Remove the file: this node has its data, and Redis would load it without later writes"
-    : `If the group lacks its data, run \`kvnode import ${path} --node ${node}\``;
-  const reason = `A member of a group neither loads nor updates ${found.path}. ${advice}.`;
-  input.logger.warn("redis.files_unused", { reason });
 }
 
 interface Parts {
@@ -150,9 +138,12 @@ class NodeWithFiles implements Extension {
 
 async function leaderOf({ node }: ExtensionParts) {
   const { group } = node;
-  const isMember = () => group.roster.members.length > 1;
+  const members = () =>
+    group.record.admittedTo ?? group.roster.members.map(({ address }) => address);
+  const isMember = () => members().length > 1;
   await poll(node.clock, () => isMember() || group.leader !== undefined, { everyMs: 1 });
   if (group.leader !== undefined && !isMember()) return group.leader.proposer;
-  const members = group.roster.members.map(({ address }) => address).join();
-  throw new UsageError(`This node is a member of a group; set KVNODE_MEMBERS to ${members}.`);
+  throw new UsageError(
+    `This node is a member of a group; set KVNODE_MEMBERS to ${members().join()}.`,
+  );
 }

@@ -28,17 +28,19 @@ export async function hold(
   client: Client,
   refuse: (error: ReplyError) => Reply = errorReply,
 ): Promise<Reply> {
-  const { clock, counts, requestTimeoutMs } = client.server;
+  const { clock, counts, peers, requestTimeoutMs } = client.server;
   const { command } = client;
   const subscribes = command?.kind === "node" && command.subscription !== undefined;
   const timeoutMs = subscribes ? Number.POSITIVE_INFINITY : requestTimeoutMs;
   client.started = false;
-  const isOver = () => !isEarly(error, client) || client.ended;
+  const isOver = () => !isEarly(error, client) || client.ended || peers.awaitedStep !== undefined;
   await poll(clock, isOver, { timeoutMs, everyMs: CHECK_EVERY_MS });
   if (isEarly(error, client)) {
     if (client.command?.needs === "write") client.writeRefused();
+    // Only a new connection makes a library subscribe again.
+    if (subscribes) client.quits = true;
     const { message } = error === JOINING ? JOINING : LEVEL_PENDING;
-    return refuse(new ReplyError(`LOADING ${message}`));
+    return refuse(new ReplyError(`LOADING ${peers.awaitedStep ?? message}`));
   }
   counts.commands -= 1;
   following.putBack(args);

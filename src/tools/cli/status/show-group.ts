@@ -93,6 +93,7 @@ function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
   if (own.role === "leader") return colors.yellow("in an older epoch");
   const progress = follower?.catchUp ? `: ${progressInWords(follower.catchUp)}` : "";
   if (own.rolledBack) return colors.red(`rolled back${progress && `, rebuilding${progress}`}`);
+  if (own.cause?.joinAt) return colors.yellow("waiting to be added");
   if (own.role === "candidate") return colors.yellow("requesting votes");
   if (own.rebuilding) return colors.yellow(`rebuilding${progress}`);
   if (own.cause?.cannotForward) return colors.red("can't forward");

@@ -15,7 +15,7 @@ const STORED =
   '[{"slot":0,"memory":"other","promised":7,"synced":4,"sequence":9}]},' +
   '"history":[{"epoch":4,"complete":8,"last":9}],' +
   '"rolledBack":{"synced":4,"watermark":6,"commitWatermark":5},"featureLevel":4,' +
-  '"files":[{"group":0,"name":"1","bytes":512,"checksum":7}]}';
+  '"files":[{"group":0,"name":"1","bytes":512,"checksum":7}],"admittedTo":["http://a:1"]}';
 const RECORD: Required<GroupRecord> = {
   identity: {
     groupId: "group",
@@ -45,6 +45,7 @@ const RECORD: Required<GroupRecord> = {
   rolledBack: { syncedEpoch: 4, watermark: 6, commitWatermark: 5 },
   featureLevel: 4,
   files: [{ group: 0, name: "1", bytes: 512, checksum: 7 }],
+  admittedTo: ["http://a:1"],
 };
 
 test("a group record is read and written with the field names of every node file", () => {

@@ -3,7 +3,8 @@ import { describe, expect, test } from "bun:test";
 import type { GroupIdentity } from "#core/contracts/protocol/group-record.ts";
 import type { StateMessage } from "#core/contracts/protocol/messages.ts";
 import { stableQuorum } from "#core/entries/group/quorum-entry.ts";
-import { decideBootstrap, livingLeader } from "#core/replication/election/pre-vote.ts";
+import { decideBootstrap } from "#core/replication/election/bootstrap.ts";
+import { livingLeader } from "#core/replication/election/pre-vote.ts";
 
 const SELF = "http://self";
 const identity = (groupId: string): GroupIdentity => ({ groupId, members: [SELF], firstQuorum: 1 });

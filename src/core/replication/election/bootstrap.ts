@@ -1,0 +1,81 @@
+/** Decides whether an empty node that is configured to lead creates a new group. */
+
+import { type KvError, refusal } from "#base/errors.ts";
+import type { GroupIdentity } from "../../contracts/protocol/group-record.ts";
+import type { StateMessage } from "../../contracts/protocol/messages.ts";
+import { hasData } from "../../contracts/protocol/replica-state.ts";
+import { givesWay, hasWrites } from "../founding.ts";
+import type { Campaign } from "./campaign.ts";
+import type { GroupView } from "./hosts.ts";
+import { groupExists, refillInterrupted } from "./refusals.ts";
+
+/** The members' replies, by slot. */
+export type Answers = ReadonlyMap<number, StateMessage>;
+
+export type BootstrapDecision =
+  /** Some member has stored this group, so the candidate recovers it from the other replicas. */
+  | { readonly step: "recover"; readonly identity: GroupIdentity }
+  /** Members have stored different groups; an operator must resolve that. */
+  | { readonly step: "conflict"; readonly groups: readonly (readonly number[])[] }
+  | { readonly step: "bootstrap" }
+  | { readonly step: "wait"; readonly empty: number };
+
+/**
+ * Decides what an empty node does when it is configured to lead. It creates a new group only if
+ * that overwrites no data: every member that replies must be empty, and at least W + 1 nodes,
+ * including this one, must be present. The remaining members then cannot hold an acknowledged write
+ * of an earlier group, unless more nodes were lost than the write quorum tolerates.
+ */
+export function decideBootstrap(answers: Answers, writeQuorum: number): BootstrapDecision {
+  const groups = new Map<string, { identity: GroupIdentity; slots: number[] }>();
+  answers.forEach((reply, slot) => {
+    if (hasData(reply.voteState) && reply.identity !== undefined) {
+      const { groupId } = reply.identity;
+      groups.getOrInsert(groupId, { identity: reply.identity, slots: [] }).slots.push(slot);
+    }
+  });
+  const holders = [...answers.values()].filter(({ voteState }) => hasData(voteState));
+  const prevailing = groups.values().find(({ identity }) => {
+    return holders.every((one) => {
+      return one.identity?.groupId === identity.groupId || givesWay(one, identity);
+    });
+  });
+  if (prevailing !== undefined) {
+    return { step: "recover", identity: prevailing.identity };
+  }
+  if (groups.size > 0) {
+    return { step: "conflict", groups: [...groups.values()].map(({ slots }) => slots) };
+  }
+  const empty = answers.size - holders.length;
+  return empty >= writeQuorum ? { step: "bootstrap" } : { step: "wait", empty };
+}
+
+/**
+ * How many other members must be empty before this node bootstraps the group. An unreachable member
+ * may have acknowledged writes, so W empty members are enough only if no write is known, or if a
+ * partition has no disks.
+ */
+export function emptyNeeded({ assigned, members, bootstrap }: Campaign, state: GroupView): number {
+  const needsAll = assigned
+    ? assigned.begun && state.options.durable
+    : hasWrites(state.knownPositions) || state.roster.recorded !== undefined;
+  return needsAll ? members.length - 1 : (bootstrap?.writeQuorum ?? 0);
+}
+
+/** Why this node creates no group, however many members are empty; see ../membership/DESIGN.md. */
+export function obstacleToBootstrap(
+  { members }: Campaign,
+  { sightings, record, options }: GroupView,
+  answers: Answers,
+): KvError | undefined {
+  if (record.admittedTo !== undefined) return refillInterrupted("this node", record.admittedTo);
+  const reported = [...answers.values()].flatMap(({ witness }) => witness ?? []);
+  const hasReplied = (node: string) =>
+    members.some(({ slot, address }) => address === node && answers.has(slot));
+  const holder = sightings.witness ?? reported.find((witness) => !hasReplied(witness));
+  if (holder !== undefined) return groupExists(holder);
+  // Without disks, no data can turn up once every member has replied.
+  const mayTurnUp = options.durable || answers.size < members.length - 1;
+  if (reported[0] !== undefined && mayTurnUp) return refillInterrupted(reported[0]);
+  return sightings.obstacle === undefined ? undefined : refusal("recovering", sightings.obstacle);
+}

@@ -1,0 +1,44 @@
+/**
+ * Finds the nodes that wait to be added to this leader's group. Such a node keeps a link open to
+ * each member (membership-check.ts), but so does any other node without a leader. The leader
+ * therefore checks each one as `kvnode member add` would.
+ */
+
+import { isSamePlace } from "#base/loopback.ts";
+import { obstacleOf } from "../membership/probe.ts";
+import type { Node } from "./node.ts";
+
+export class Applicants {
+  readonly #node: Node;
+  /** By address, whether each connected node that is no member could be added. */
+  readonly #canJoin = new Map<string, boolean>();
+
+  constructor(node: Node) {
+    this.#node = node;
+  }
+
+  /** Call it periodically. Returns the addresses of the nodes that have passed the check so far. */
+  update(): string[] {
+    const { group, dialers, settings } = this.#node;
+    const members = [settings.address, ...group.roster.members.map(({ address }) => address)];
+    const isOutsider = (dialer: string) => !members.some((one) => isSamePlace(one, dialer));
+    const outsiders = new Set(group.leader === undefined ? [] : dialers.filter(isOutsider));
+    for (const address of this.#canJoin.keys()) {
+      if (!outsiders.has(address)) this.#canJoin.delete(address);
+    }
+    for (const address of outsiders) {
+      if (!this.#canJoin.has(address)) void this.#check(address);
+    }
+    return [...outsiders].filter((address) => this.#canJoin.get(address)).sort();
+  }
+
+  async #check(address: string): Promise<void> {
+    const { group, builds } = this.#node;
+    this.#canJoin.set(address, false);
+    const probed = await this.#node.probe(address).catch(() => undefined);
+    const { identity, promised: epoch } = group.record;
+    if (probed === undefined || identity === undefined) return;
+    const obstacle = obstacleOf(probed, { groupId: identity.groupId, epoch, builds });
+    this.#canJoin.set(address, obstacle === undefined);
+  }
+}
