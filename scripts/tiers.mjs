@@ -132,6 +132,7 @@ export const EXTENDED = [
   "test/process/long-commands.test.ts",
   "test/process/max-memory.test.ts",
   "test/process/member-command.test.ts",
+  "test/process/members/guides.test.ts",
   "test/process/members/under-load.test.ts",
   "test/process/runaway-scripts.test.ts",
   "test/process/shrinking.test.ts",
