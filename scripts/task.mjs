@@ -12,7 +12,7 @@ import { runChecks } from "./checks.mjs";
 import { BUN, installMissing } from "./install.mjs";
 import { runInForeground, secondsSince } from "./steps.mjs";
 import { chooseSeed, printTotals, runInParallel, runTests } from "./tests.mjs";
-import { EXTENDED, filesOf } from "./tiers.mjs";
+import { EXTENDED, filesOf, filesWithLinks } from "./tiers.mjs";
 
 const EXECUTABLE = join("dist", "kvnode");
 const BUILD_INPUTS = ["src", "scripts", "package.json", "package-lock.json"];
@@ -31,6 +31,7 @@ const TASKS = {
   test: (args) => test("quick", args),
   "test:all": (args) => test("all", args),
   "test:long": (args) => test("long", args),
+  "test:lag": testWithLag,
   async check() {
     return printTotals([await runChecks()]);
   },
@@ -90,9 +91,23 @@ async function test(name, args) {
   }
   const files = name === "quick" ? filesOf("quick") : filesOf("quick", "slow");
   const audit = runAudit();
-  const checks = runChecks({ yields: true });
+  const checks = runChecks({ yields: true, includesSlow: name === "all" });
   const tests = await runInParallel({ name, files, env });
   return printTotals([audit, await checks, tests]);
+}
+
+/**
+ * Runs the tests of real nodes with one lagging follower in each group; see
+ * test/support/faults/lagging-follower.ts.
+ *
+ * @param {string[]} args for `bun test`
+ */
+async function testWithLag(args) {
+  process.env.TEST_LAG_MS ??= "300";
+  if (args.length > 0) return test("all", args);
+  if ((await buildIfStale()) !== 0) return printTotals([{ passed: 0, failed: 1, skipped: 0 }]);
+  const env = { KVNODE_BINARY: EXECUTABLE, TEST_TIER: "all" };
+  return printTotals([await runInParallel({ name: "lag", files: filesWithLinks(), env })]);
 }
 
 /** Resolves to the exit code of the build, or 0 if the executable is up to date. */

@@ -204,6 +204,14 @@ export function expectedSecondsOf(file) {
 
 /** The helper through which tests start real nodes. */
 const NODE_STARTER = "test/support/processes/kvnode-process.ts";
+/** The helper that gives real links to the nodes in a test's own process. */
+const NODE_SERVER = "test/support/in-process/http-server.ts";
+
+/** The files of `npm run test:lag`: those of each push whose nodes can have real links. */
+export function filesWithLinks() {
+  const files = filesOf("quick", "slow");
+  return files.filter((file) => reaches(file, NODE_STARTER) || reaches(file, NODE_SERVER));
+}
 
 /** @param {Tier[]} tiers */
 export function filesOf(...tiers) {
@@ -222,20 +230,21 @@ function tierOf(file) {
     .filter(({ entry }) => file.startsWith(`test/${entry}`))
     .sort((one, other) => other.entry.length - one.entry.length);
   if (best !== undefined) return /** @type {Tier} */ (best.tier);
-  return canStartNodes(file) ? "slow" : "quick";
+  return reaches(file, NODE_STARTER) ? "slow" : "quick";
 }
 
 /**
  * Follows the file's imports within `test`, except those of types.
  *
  * @param {string} file
+ * @param {string} helper
  */
-function canStartNodes(file) {
+function reaches(file, helper) {
   const reached = new Set([file]);
   for (const each of reached) {
     for (const path of importsOf(each)) reached.add(path);
   }
-  return reached.has(NODE_STARTER);
+  return reached.has(helper);
 }
 
 /** @type {Map<string, string[]>} */

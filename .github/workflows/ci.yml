@@ -1,5 +1,6 @@
 # A push or pull request runs test:all. The nightly run adds the long and the Compose tests, the
-# simulator and the model, with random seeds. A manual run and a release add them too.
+# tests with a lagging follower, the simulator and the model, with random seeds. A manual run and a
+# release add them too.
 name: ci
 on:
   push:
@@ -25,11 +26,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        script: ["test:all", "test:long"]
+        script: ["test:all", "test:long", "test:lag"]
         everything:
           - ${{ github.ref_type == 'tag' || !contains(fromJSON('["push", "pull_request"]'), github.event_name) }}
         exclude:
           - { script: "test:long", everything: false }
+          - { script: "test:lag", everything: false }
     runs-on: ubuntu-latest
     # The privileges are for the tests that mount disks and create namespaces.
     container:

@@ -11,6 +11,7 @@ import { createGroupService } from "#core/routing/group/service.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { createApp } from "#server/http/app.ts";
+import type { LinkFaults } from "#server/transport/link-faults.ts";
 import { createWebSocketNetwork } from "#server/transport/web-socket-network.ts";
 import { waitUntil } from "../runner/wait-until.ts";
 import { firstEpochClock } from "../stand-ins/first-epoch-clock.ts";
@@ -42,6 +43,8 @@ export interface HttpGroupOptions {
   readonly writeQuorum: number;
   readonly replicationTimeoutMs?: number;
   readonly maxMemoryBytes?: number;
+  /** Applies to the messages that a leader sends. */
+  readonly faults?: LinkFaults;
 }
 
 interface HttpNodeOptions extends Omit<HttpGroupOptions, "followers"> {
@@ -90,7 +93,7 @@ export function startHttpNode(options: HttpNodeOptions): HttpNode {
     },
     clock: firstEpochClock,
     random: systemRandom,
-    network: createWebSocketNetwork(),
+    network: createWebSocketNetwork(undefined, options.faults),
     storage: options.storage ?? createMemoryStorage(),
     logger,
   });
@@ -119,7 +122,7 @@ export async function waitUntilReady({ id, url }: Pick<HttpNode, "id" | "url">):
   await waitUntil(async () => (await fetch(`${url}/ready`)).ok, { what: `${id} to be ready` });
 }
 
-/** Waits until every node has the leader's digest, and returns it. */
+/** Checks that the nodes converge, and returns their digest. A read needs `untilReplicated`. */
 export async function waitUntilEqual(group: HttpGroup): Promise<string> {
   return await waitUntil(
     async () => {

@@ -1,5 +1,6 @@
 /** Real nodes with TLS, tokens or a peer secret, and requests to them with a chosen token. */
 import { type Answer, answerOf } from "../http/call.ts";
+import { untilReplicated } from "../http/until-replicated.ts";
 import { waitUntil } from "../runner/wait-until.ts";
 import type { Credentials, Holder } from "./credentials.ts";
 import { freePorts } from "./free-port.ts";
@@ -88,6 +89,11 @@ export class GuardedNodes implements AsyncDisposable {
       };
       await node.until(isReady, { what: `${node.url} to be ready` });
     }
+  }
+
+  /** `untilReplicated` with these nodes' credentials. */
+  replicated(...nodes: readonly GroupNode[]): Promise<void> {
+    return untilReplicated(nodes, (node, path) => this.ask(node, `GET ${path}`, { as: "read" }));
   }
 
   /** Waits until each of these nodes knows that all others support its features. */

@@ -10,6 +10,7 @@ import type { FileSink, Subprocess } from "bun";
 import { attempt } from "#base/attempt.ts";
 import type { LinkRule } from "#server/contracts/link-rules.ts";
 import { LINK_RULES, STOP_WITH_STDIN } from "#tools/cli/parent.ts";
+import { withLag } from "../faults/lagging-follower.ts";
 import { type WaitOptions, waitUntil } from "../runner/wait-until.ts";
 import { asRedisServer } from "./as-redis-server.ts";
 import { freePorts } from "./free-port.ts";
@@ -97,7 +98,7 @@ export function startKvnode(args: readonly string[], launch: Launch = {}): Kvnod
   const errorFile = logFile && `${logFile}.stderr`;
   const child = Bun.spawn([...(launch.command ?? KVNODE_COMMAND), ...args], {
     cwd: launch.cwd ?? ROOT,
-    env: { ...JIT_THRESHOLDS, PATH, HOME, ...launch.env },
+    env: withLag({ ...JIT_THRESHOLDS, PATH, HOME, ...launch.env }),
     stdin: launch.stdin === undefined ? noInput : new Blob([launch.stdin]),
     stdout: logFile ? Bun.file(logFile) : "pipe",
     stderr: errorFile ? Bun.file(errorFile) : "pipe",
