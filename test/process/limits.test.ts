@@ -159,14 +159,15 @@ test("many runs of kvnode check at once all succeed, and leave no work behind", 
 
 describe("one connection", () => {
   test("has at most one write in flight, and a pipelined write is never applied", async () => {
-    await using group = await startGroup({
-      followers: 1,
-      env: { WRITE_QUORUM: "1", MIN_DELAY: "50ms" },
-    });
+    await using group = await startGroup({ followers: 1, env: { WRITE_QUORUM: "1" } });
+    // The first write stays in flight while the node reads the second.
+    const [follower] = group.followers as [GroupNode];
+    follower.kill("SIGSTOP");
     const write = (key: string) =>
       `PUT /kv/${key} HTTP/1.1\r\nHost: node\r\nContent-Length: 11\r\n\r\n{"value":1}`;
     const client = await openSlowClients(portOf(group.leader), 1, () => write("a") + write("b"));
     await waitUntil(() => client.open() === 0, { what: "the connection to be closed" });
+    follower.kill("SIGCONT");
     expect((await call("GET", `${group.leader.url}/kv/b`)).status).toBe(404);
   });
 });
