@@ -5,11 +5,11 @@
 import { afterAll, afterEach, beforeEach, describe, expect, test } from "bun:test";
 import { call } from "../support/http/call.ts";
 import { sendRaw, statusOf } from "../support/http/raw-http.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
 import {
   type HttpNode,
   MAX_VALUE_BYTES,
   startHttpGroup,
-  waitUntilEqual,
 } from "../support/in-process/http-group.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
@@ -21,7 +21,7 @@ afterAll(() => group.stop());
 
 /** Returns all state that an invalid request could have changed. */
 async function everything(): Promise<unknown> {
-  await waitUntilEqual(group);
+  await untilReplicated(group.nodes);
   const texts = group.nodes.map(async ({ url }) => [
     (await call("GET", `${url}/digest`)).text,
     (await call("GET", `${url}/dump`)).text,

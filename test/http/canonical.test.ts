@@ -3,6 +3,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { expectAnswer } from "../support/checks/expect-outcome.ts";
 import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
 import {
   type HttpNode,
   startHttpGroup,
@@ -168,7 +169,7 @@ describe("the key list", () => {
 
 describe("the cluster endpoints", () => {
   test("status reports each node's role and its view of the others", async () => {
-    await waitUntilEqual(group);
+    await untilReplicated(group.nodes);
     const { status, body } = await call("GET", `${leader.url}/status`);
     expect(status).toBe(200);
     expect(body).toMatchObject({

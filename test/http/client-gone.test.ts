@@ -6,11 +6,8 @@ import { TimeSlice } from "#base/scheduling/time-slice.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { PROGRESS_EVERY_MS } from "#server/http/kv/progress.ts";
 import { call } from "../support/http/call.ts";
-import {
-  type HttpGroup,
-  startHttpGroup,
-  waitUntilEqual,
-} from "../support/in-process/http-group.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
+import { type HttpGroup, startHttpGroup } from "../support/in-process/http-group.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const LINES = { accept: "application/x-ndjson" };
@@ -24,7 +21,7 @@ beforeAll(async () => {
     const puts = keys.map((key) => ({ put: key, value: "x".repeat(80) }));
     expect((await call("POST", `${group.leader.url}/batch`, { do: puts })).status).toBe(200);
   }
-  await waitUntilEqual(group);
+  await untilReplicated(group.nodes);
 });
 afterAll(() => group.stop());
 

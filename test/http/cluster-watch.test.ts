@@ -3,6 +3,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { isDeepStrictEqual as isDeepEqual } from "node:util";
 import { call } from "../support/http/call.ts";
 import { type ServerEvent, watches } from "../support/http/event-stream.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
 import { placesOf, startHttpWorkers } from "../support/in-process/http-workers.ts";
 import { FULL_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -40,6 +41,7 @@ describe("a watcher of the whole cluster", () => {
       const operations = [{ add: `{empty${tag}}/1` }, { add: `{empty${tag}}/2` }];
       expect((await call("POST", `${urlOf(0)}/batch`, { do: operations })).status).toBe(200);
     }
+    await untilReplicated(cluster.workers);
     const events = await watch(urlOf(1), `prefix={empty&after=${id}`).upTo("caught-up");
     expect(new Set(events.map(({ event }) => event))).toEqual(
       new Set(["catching-up", "batch", "caught-up"]),
@@ -49,6 +51,7 @@ describe("a watcher of the whole cluster", () => {
 
   test("gets the current state and then each change, on every worker", async () => {
     for (const key of KEYS) await put(`all/${key}`, 1);
+    await untilReplicated(cluster.workers);
     const watching = cluster.workers.map(({ url }) => watch(url, "prefix=all/"));
     for (const reader of watching) {
       const state = await reader.upTo("caught-up");
@@ -69,6 +72,7 @@ describe("a watcher of the whole cluster", () => {
 
   test("resumes on another worker with the changes it missed", async () => {
     for (const key of KEYS) await put(`on/${key}`, 1);
+    await untilReplicated(cluster.workers);
     const before = watch(urlOf(0), "prefix=on/");
     await before.upTo("caught-up");
     await put("on/k1", 2);
@@ -76,6 +80,7 @@ describe("a watcher of the whole cluster", () => {
     before.close();
     await put("on/k2", 3);
     await call("DELETE", `${urlOf(0)}/kv/on%2Fk3`);
+    await untilReplicated(cluster.workers);
     for (const { url } of cluster.workers) {
       const after = watch(url, "prefix=on/&after=now", { "last-event-id": id });
       const events = await after.upTo("caught-up");
@@ -90,6 +95,7 @@ describe("a watcher of the whole cluster", () => {
 
   test("gets a batch as one event, and no existing keys with after=now", async () => {
     await put("{b}/old", 1);
+    await untilReplicated(cluster.workers);
     const watching = cluster.workers.map(({ url }) => watch(url, "prefix={b}/&after=now"));
     for (const reader of watching) expect(await reader.upTo("caught-up")).toHaveLength(1);
     const operations = [{ put: "{b}/1", value: 1 }, { add: "{b}/2" }, { delete: "{b}/old" }];
@@ -102,6 +108,7 @@ describe("a watcher of the whole cluster", () => {
 
   test("gets a reset if its position is from another store", async () => {
     await put("known", 1);
+    await untilReplicated(cluster.workers);
     for (const after of ["4f1c.43", "AQAAAAAAAAAHCA"]) {
       const events = await watch(urlOf(0), `prefix=known&after=${after}`).upTo("caught-up");
       expect(events.map(({ event }) => event)).toEqual([
@@ -135,6 +142,7 @@ test.each([
 describe("a blocking read", () => {
   test("returns the next value on every worker", async () => {
     const { version } = (await put("awaited", 1)).body;
+    await untilReplicated(cluster.workers);
     const known = { "if-none-match": `"${version}"` };
     const waiting = cluster.workers.map(({ url }) =>
       call("GET", `${url}/kv/awaited?wait=1m`, undefined, known),
@@ -148,6 +156,7 @@ describe("a blocking read", () => {
   test("times out on a worker that has no replica", async () => {
     const { others } = placesOf(cluster, "same");
     const { version } = (await put("same", 1)).body;
+    await untilReplicated(cluster.workers);
     const known = { "if-none-match": `"${version}"` };
     const wait = `${others[0]!.url}/kv/same?wait=100ms`;
     expect((await call("GET", wait, undefined, known)).status).toBe(304);

@@ -3,7 +3,8 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { expectAnswer } from "../support/checks/expect-outcome.ts";
 import { type Answer, call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
-import { type HttpNode, startHttpGroup, waitUntilEqual } from "../support/in-process/http-group.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
+import { type HttpNode, startHttpGroup } from "../support/in-process/http-group.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const group = await startHttpGroup({ followers: 3, writeQuorum: 3 });
@@ -53,7 +54,7 @@ describe("a client of /set and /get", () => {
 
   test("reads node_type, data_count and data in the status", async () => {
     await post(leader, "/set", { key: "shown", value: { deep: [1.5] } });
-    await waitUntilEqual(group);
+    await untilReplicated(group.nodes);
     for (const node of group.nodes) {
       const { body } = await get(node, "/status");
       expect(body.node_type).toBe(node === leader ? "leader" : "follower");

@@ -8,6 +8,7 @@ import { BackupCheck } from "#tools/cli/transfer/backup-format.ts";
 import { connect } from "#tools/client/connect.ts";
 import { call } from "../support/http/call.ts";
 import { EventReader, type ServerEvent } from "../support/http/event-stream.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
 import { startHttpGroup } from "../support/in-process/http-group.ts";
 import { startHttpWorkers } from "../support/in-process/http-workers.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -44,6 +45,7 @@ describe.each(["group", "cluster"] as const)("in a %s", (kind) => {
   }
   const put = (db: number, key: string, value: unknown = db) =>
     ask(`PUT /kv/${key}?db=${db}`, { value });
+  const replicated = () => untilReplicated(store.urls.map((url) => ({ url })));
   const keysOf = async (query: string) =>
     (await ask(`GET /kv?${query}`)).body.items.map(({ key }: { key: string }) => key);
 
@@ -54,6 +56,7 @@ describe.each(["group", "cluster"] as const)("in a %s", (kind) => {
       await waitUntil(async () => (await put(1, `k${at}`)).status === 200, { what: "the marker" });
     }
     await ask("DELETE /kv?all=true&db=1");
+    await replicated();
   });
   afterAll(() => store.stop());
 
@@ -72,6 +75,7 @@ describe.each(["group", "cluster"] as const)("in a %s", (kind) => {
     expect((await ask("POST /restore")).status).toBe(200);
     const keys = [..."abcdefghijkl"];
     for (const key of keys) await put(15, key);
+    await replicated();
     expect((await ask("POST /restore")).body.error).toBe("not_empty");
     for (const query of ["", "?level=local"]) {
       const lines = await linesOf(query);

@@ -1,6 +1,7 @@
 /** Preconditions, increments, TTLs and batches, over HTTP on a group of real nodes. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/http/call.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
 import { startHttpGroup } from "../support/in-process/http-group.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
@@ -142,10 +143,8 @@ describe("a batch", () => {
 test("no reader sees half a batch, even if replication messages are reordered", async () => {
   const configure = (delay: object) => call("PATCH", `${url}/config`, delay);
   const accounts = ["x", "y", "z"].map((name) => `shared-${name}`);
-  const { body } = await batch({ do: accounts.map((key) => ({ put: key, value: 100 })) });
-  for (const follower of group.followers) {
-    await call("GET", `${follower.url}/kv/shared-x?atleast=${body.version}`);
-  }
+  await batch({ do: accounts.map((key) => ({ put: key, value: 100 })) });
+  await untilReplicated(group.nodes);
   await configure({ minDelay: "0ms", maxDelay: "20ms" });
   let moving = accounts.length;
   const movers = accounts.map(async (from, at) => {

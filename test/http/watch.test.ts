@@ -3,6 +3,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { expectAnswer } from "../support/checks/expect-outcome.ts";
 import { call } from "../support/http/call.ts";
 import { watches } from "../support/http/event-stream.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
 import { startHttpGroup } from "../support/in-process/http-group.ts";
 
 const watch = watches();
@@ -23,9 +24,8 @@ describe.each(["leader", "follower"])("a watcher on a %s", (where) => {
   test("gets the whole state, and then each change as it is committed", async () => {
     const version = await put(`${prefix}one`, { a: [1, "ü\n"] });
     await put(`${prefix}gone`, 0);
-    const removed = await remove(`${prefix}gone`);
-    // The other follower may have completed the quorum.
-    await call("GET", `${url()}/kv/${prefix}gone?atleast=${removed.body.version}`);
+    await remove(`${prefix}gone`);
+    await untilReplicated(group.nodes);
     const reader = watch(url(), `prefix=${prefix}`);
     const state = await reader.upTo("caught-up");
     expect(state.map(({ event, data }) => [event, data.key])).toEqual([
@@ -65,6 +65,7 @@ describe.each(["leader", "follower"])("a watcher on a %s", (where) => {
     before.close();
     await put(`${prefix}on/b`, 2);
     await remove(`${prefix}on/a`);
+    await untilReplicated(group.nodes);
     const after = watch(url(), `prefix=${prefix}on/&after=now`, { "last-event-id": id });
     const changes = [];
     for (const { event, data } of await after.upTo("caught-up")) {
@@ -80,6 +81,7 @@ describe.each(["leader", "follower"])("a watcher on a %s", (where) => {
 
   test("gets a reset if its position is from another group", async () => {
     await put(`${prefix}kept`, 1);
+    await untilReplicated(group.nodes);
     const reader = watch(url(), `prefix=${prefix}kept&after=another.7`);
     expect((await reader.upTo("caught-up")).map(({ event }) => event)).toEqual([
       "catching-up",
@@ -107,7 +109,7 @@ describe("a blocking read", () => {
 
   test("returns on the next value, but not on a renewed TTL", async () => {
     const known = await put("awaited", 1);
-    await call("GET", `${follower}/kv/awaited?atleast=${known}`);
+    await untilReplicated(group.nodes);
     const waiting = wait("awaited", "1m", known);
     await call("PATCH", `${leader}/kv/awaited`, { ttl: "1h" });
     const next = await put("awaited", 2);
@@ -116,7 +118,7 @@ describe("a blocking read", () => {
 
   test("returns 304 on timeout, or 404 if the key is absent", async () => {
     const known = await put("same", 1);
-    await call("GET", `${follower}/kv/same?atleast=${known}`);
+    await untilReplicated(group.nodes);
     expect((await wait("same", "50ms", known)).status).toBe(304);
     expect((await wait("nothing", "50ms")).status).toBe(404);
   });

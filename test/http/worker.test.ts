@@ -4,8 +4,8 @@ import { expectAnswer } from "../support/checks/expect-outcome.ts";
 import { call } from "../support/http/call.ts";
 import { expectDescribed } from "../support/http/described-routes.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
 import { placesOf, startHttpWorkers } from "../support/in-process/http-workers.ts";
-import { waitUntil } from "../support/runner/wait-until.ts";
 
 const cluster = await startHttpWorkers({ workers: 4 });
 afterAll(() => cluster.stop());
@@ -170,14 +170,9 @@ describe("a worker's own endpoints", () => {
     await put(cluster.workers[0]!.url, "compared", 1);
     const { partition, primary, replicas, others } = placesOf(cluster, "compared");
     const digestOf = (url: string) => call("GET", `${url}/digest?partition=${partition}`);
-    await waitUntil(
-      async () => {
-        const all = await Promise.all([primary, ...replicas].map(({ url }) => digestOf(url)));
-        return all.every(({ text }) => text === all[0]?.text);
-      },
-      { what: "equal digests" },
-    );
-    const { body } = await digestOf(primary.url);
+    await untilReplicated(cluster.workers);
+    const { body, text } = await digestOf(primary.url);
+    for (const { url } of replicas) expect((await digestOf(url)).text).toBe(text);
     expect(body).toMatchObject({ partition, generation: 1, keys: expect.any(Number) });
     const dump = await call("GET", `${replicas[0]!.url}/dump?partition=${partition}`);
     expect(dump.body.compared).toMatchObject({ value: 1, epoch: 1 });

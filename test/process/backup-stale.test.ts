@@ -1,7 +1,8 @@
 /** Backup and export through one node, with and without a leader. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/http/call.ts";
-import { startHttpGroup, waitUntilEqual } from "../support/in-process/http-group.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
+import { startHttpGroup } from "../support/in-process/http-group.ts";
 import { startHttpWorkers } from "../support/in-process/http-workers.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { processFleet } from "../support/processes/process-fleet.ts";
@@ -47,7 +48,7 @@ describe("--stale", () => {
     stores.push(group.followers[0]!);
     const { url } = group.followers[0]!;
     await fill(group.leader.url);
-    await waitUntilEqual(group);
+    await untilReplicated(group.nodes);
     expect((await exportFrom(url, "--stale")).stderr).toBe("Exported 31 entries.\n");
 
     await group.leader.stop();

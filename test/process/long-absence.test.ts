@@ -5,6 +5,7 @@ import type { NodeStatus, ReplicaUpkeep } from "#core/contracts/api/status.ts";
 import { storedBytes } from "#core/storage/data-directory.ts";
 import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
 import { type GroupNode, waitUntilReady } from "../support/processes/kvnode-process.ts";
 import { DEPLOYMENTS, processFleet } from "../support/processes/process-fleet.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
@@ -45,7 +46,7 @@ test.each(byTier({ all: [DEPLOYMENTS[1]], long: [...DEPLOYMENTS] }))(
     });
     const old = Array.from({ length: 20 }, (_, index) => `old${index}`);
     await Promise.all(old.map((key) => change(first, "PUT", key, { value: 1 })));
-    await waitUntil(async () => (await digestOf(away)) === (await digestOf(first)));
+    await untilReplicated([first, second, away]);
     away.kill("SIGSTOP");
     const isMissed = (node: GroupNode) => node.stdout().includes('"follower.lost"');
     await waitUntil(() => isMissed(first) || isMissed(second), { what: "the link to close" });
@@ -89,7 +90,7 @@ test.if(LONG_SUITE)("a full node is rebuilt without holding two states in memory
     return keys;
   };
   const old = await fill("old");
-  await waitUntil(async () => (await digestOf(away)) === (await digestOf(leader)));
+  await untilReplicated([leader, away]);
   await away.stop("SIGKILL");
   for (const key of old) await change(leader, "DELETE", key);
   await fill("new");

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { startCluster } from "../browser/cluster-processes.ts";
 import { restartable, startFaultServer } from "../support/faults/fault-server.ts";
 import { call } from "../support/http/call.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
 import {
   type Group,
   runKvnode,
@@ -36,6 +37,7 @@ describe("kvnode prove, with faults", () => {
     expect(desk.done.slice(0, 2)).toEqual(["kill leader", "start leader"]);
     expect(desk.done.filter((deed) => deed.startsWith("kill")).length * 2).toBe(desk.done.length);
     expect(readFileSync(report, "utf8")).toContain("leader killed, up to date again after");
+    await untilReplicated([group.leader, ...group.followers]);
     expect(await keysAt(group.leader.url)).toEqual([]);
     await Promise.all([desk.stop(), stop()]);
   });
@@ -50,6 +52,7 @@ describe("kvnode prove, with faults", () => {
     const { code, stdout } = await proving.stop("SIGINT");
     expect([code, stdout]).toEqual([130, expect.stringContaining("guarantees held")]);
     expect(desk.done).toEqual(["freeze leader", "thaw leader"]);
+    await untilReplicated([group.leader, ...group.followers]);
     expect(await keysAt(group.leader.url)).toEqual([]);
     await Promise.all([desk.stop(), stop()]);
   });

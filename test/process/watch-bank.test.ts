@@ -4,6 +4,7 @@ import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { connect } from "#tools/client/connect.ts";
 import { ACCOUNTS, BALANCE, Ledger, TOTAL, transfer } from "../support/data/bank.ts";
 import { call } from "../support/http/call.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
 import { freePorts } from "../support/processes/free-port.ts";
 import { startKvnode, startNode, waitUntilReady } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -36,14 +37,11 @@ test("outside gaps, watchers of bank transfers always see the same total", async
   const leader = nodes[roles.findIndex(({ role }) => role === "leader")]!;
   const [paused, other] = nodes.filter((node) => node !== leader);
   const kv = connect([other!.url, leader.url]);
-  const { version } = await kv.batch({ do: ACCOUNTS.map((put) => ({ put, value: BALANCE })) });
+  await kv.batch({ do: ACCOUNTS.map((put) => ({ put, value: BALANCE })) });
 
   const end = new AbortController();
   const ledgers = nodes.map(() => new Ledger());
-  for (const url of urls) {
-    // A follower may not know yet that the accounts are committed.
-    await fetch(`${url}/kv/${encodeURIComponent(ACCOUNTS[0]!)}?atleast=${version}&wait=10s`);
-  }
+  await untilReplicated(nodes);
   const watching = nodes.map(async ({ url }, at) => {
     for await (const { type, changes } of connect([url, ...urls]).watch({ signal: end.signal })) {
       ledgers[at]!.take(type, changes);

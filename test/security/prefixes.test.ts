@@ -27,8 +27,8 @@ const run = (line: string) => runKvnode(line.split(" "), { env: envOf("write") }
 
 beforeEach(async () => {
   const body = { do: KEYS.map((key) => ({ put: key, value: 1 })) };
-  const { version } = (await nodes.ask(follower, "POST /batch", { as: "write", body })).body;
-  await ask(`GET /kv/app/a?atleast=${version}`, "read");
+  await nodes.ask(follower, "POST /batch", { as: "write", body });
+  await nodes.replicated(leader, follower);
 });
 
 test("a token with a prefix sees, counts and deletes only its own keys", async () => {

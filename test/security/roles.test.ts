@@ -11,11 +11,13 @@ import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 const makeDirectory = temporaryDirectories();
 const nodes = new GuardedNodes(new Credentials(makeDirectory()));
 const at = {} as Record<"leader" | "follower" | "worker" | "controller", GroupNode>;
+const replicas = {} as Record<"group" | "cluster", readonly GroupNode[]>;
 
 beforeAll(async () => {
   const [group, cluster] = await Promise.all([nodes.group(), nodes.cluster(makeDirectory())]);
   [at.leader, at.follower] = group;
   [at.controller, at.worker] = [cluster.controller, cluster.workers[0]];
+  [replicas.group, replicas.cluster] = [group, cluster.workers];
 });
 afterAll(() => nodes[Symbol.asyncDispose]());
 
@@ -88,12 +90,9 @@ describe.each(["leader", "follower", "worker"] as const)(
 
     beforeAll(async () => {
       for (const key of ["app", "app/mine", "app0", "secret"]) {
-        const { body } = await nodes.ask(at[kind], `PUT /kv/${key}`, {
-          as: "write",
-          body: { value: key },
-        });
-        await nodes.ask(at[kind], `GET /kv/${key}?atleast=${body.version}`, { as: "read" });
+        await nodes.ask(at[kind], `PUT /kv/${key}`, { as: "write", body: { value: key } });
       }
+      await nodes.replicated(...replicas[kind === "worker" ? "cluster" : "group"]);
     });
 
     test("can't access other keys, however they are specified", async () => {

@@ -4,6 +4,7 @@ import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import { canMount, mountSmallDisk } from "../../support/faults/small-disk.ts";
 import { call } from "../../support/http/call.ts";
 import { untilStatus } from "../../support/http/until-answer.ts";
+import { untilReplicated } from "../../support/http/until-replicated.ts";
 import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { commandsUnder, Machines } from "./machines.ts";
@@ -34,6 +35,10 @@ async function allReady(group: Machines): Promise<void> {
     return answers.every(({ ok }) => ok);
   };
   await waitUntil(ready, { what: "all machines to be ready", timeoutMs: 30_000 });
+}
+
+function allReplicated(group: Machines): Promise<void> {
+  return untilReplicated(group.names.map((name) => ({ url: group.urlOf(name) })));
 }
 
 /** Writes the key, retrying until it succeeds. */
@@ -72,6 +77,7 @@ describe("the documented three-machine deployment", () => {
       await put(group, "db1", keys.at(-1) ?? "");
       await group.run([line]);
     }
+    await allReplicated(group);
     await expectKeys(group, "db1", keys);
   });
 
@@ -83,6 +89,7 @@ describe("the documented three-machine deployment", () => {
     const [lines = []] = commandsUnder("A lost machine");
     const output = await group.run(lines);
     expect(output).toContain("unreachable");
+    await allReplicated(group);
     await expectKeys(group, "db1", ["kept", "after"]);
   });
 
@@ -143,6 +150,7 @@ test.if(canMount())(
       expect(lines.some(isVacuum)).toBe(true);
       rmSync(filling);
       await group.run(lines.slice(-1));
+      await allReplicated(group);
       await expectKeys(group, "db2", ["meanwhile"]);
     } finally {
       await group.end();

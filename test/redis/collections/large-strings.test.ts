@@ -1,21 +1,17 @@
 /** Strings in chunks, over HTTP. compare.test.ts has their Redis commands. */
 import { beforeAll, expect, test } from "bun:test";
+import { untilReplicated } from "../../support/http/until-replicated.ts";
 import type { GroupNode } from "../../support/processes/kvnode-process.ts";
 import { dial, redisNodes } from "../nodes.ts";
 
 const { nodes, directory } = redisNodes();
 let group: readonly [GroupNode, GroupNode, GroupNode];
-let worker: GroupNode;
+let workers: typeof group;
 
 beforeAll(async () => {
   // Delays leave gaps at the follower that is not needed for the quorum.
   const delayed = nodes.group({ WRITE_QUORUM: "1", MIN_DELAY: "0ms", MAX_DELAY: "30ms" });
-  [
-    group,
-    {
-      workers: [worker],
-    },
-  ] = await Promise.all([delayed, nodes.cluster(directory(), {})]);
+  [group, { workers }] = await Promise.all([delayed, nodes.cluster(directory(), {})]);
 });
 
 test.each([
@@ -23,7 +19,10 @@ test.each([
   ["a JSON array", "", `{"value":[${"1.0, ".repeat(9_000)}"é"]}`],
   ["raw bytes", "&raw", "x".repeat(40_000)],
 ])("a TTL changes nothing else about %s, nor does HEAD", async (_, raw, body) => {
-  for (const node of [group[1], worker]) {
+  for (const { node, all } of [
+    { node: group[1], all: group },
+    { node: workers[0], all: workers },
+  ]) {
     const ask = async (method: string, path: string, init?: RequestInit) => {
       const answer = await fetch(node.url + path, { method, ...init });
       const named = ["etag", "content-type", "content-length"].map((it) => answer.headers.get(it));
@@ -36,10 +35,7 @@ test.each([
       const read = await Promise.all(paths.map((path) => ask("GET", path)));
       const heads = await Promise.all(paths.map((path) => ask("HEAD", path)));
       expect(heads).toEqual(read.map((one) => ({ ...one, text: "" })));
-      // Lists are local reads, and a change of the TTL has no version of its own to wait for.
-      const later = await ask("PUT", "/kv/later?db=2", { body: '{"value":1}' });
-      const { version } = JSON.parse(later.text);
-      expect((await ask("GET", `/kv/later?db=2&atleast=${version}`)).status).toBe(200);
+      await untilReplicated(all);
       const headers = { "if-none-match": read[0]?.named[0] ?? "" };
       expect((await ask("GET", key, { headers })).status).toBe(304);
       return [read, await Promise.all(lists.map((path) => ask("GET", path)))];
@@ -61,7 +57,8 @@ test("no read, event or backup has a change without those before it", async () =
   // The changes go round three chunks, and each leaves one more "x".
   const offsetOf = (change: number) => 9_000 * (change % 3) + change;
   const states = ["-".repeat(20_000)];
-  await writer.oneByOne([["SET", "hot", states[0] as string], "WAIT 2 0"]);
+  await writer.ask(["SET", "hot", states[0] as string]);
+  await untilReplicated(group);
   const watch = await nodes.open(follower, "GET /watch?prefix=hot");
   const paths = ["/kv/hot?level=local", "/kv", "/dump", "/backup", "/backup?level=local"];
   const texts: Promise<string>[] = [];
