@@ -1,5 +1,6 @@
 /** Clients of a surviving node, while real leaders are frozen and killed. */
 import { expect, test } from "bun:test";
+import { NO_LAG } from "../support/faults/lagging-follower.ts";
 import { freePorts } from "../support/processes/free-port.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { dial, redisNodes } from "./nodes.ts";
@@ -33,7 +34,8 @@ test("forwarded writes are applied once and get their replies, through two failo
   const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
   // The timeout is longer than the test, so only a new leader can end a call to the frozen one.
   const env = { MEMBERS, FAILOVER_TIMEOUT: "2s", REPLICATION_TIMEOUT: "5m" };
-  let alive = ports.map((port) => nodes.start({ ...env, PORT: String(port) }));
+  // The last quorum needs every survivor, so hundreds of writes in a row would wait for a lag.
+  let alive = ports.map((port) => nodes.start({ ...env, ...NO_LAG, PORT: String(port) }));
   await nodes.ready(...alive);
   for (const signal of ["SIGSTOP", "SIGKILL"] as const) {
     await nodes.upgraded(...alive);
