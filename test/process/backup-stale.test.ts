@@ -70,6 +70,7 @@ describe("--stale", () => {
     stores.push(asked!);
     const { url } = asked!;
     await fill(url);
+    await untilReplicated(workers);
     // Without the controller, no primary can be replaced.
     await controller.stop();
     await third!.stop();
