@@ -105,10 +105,12 @@ test("a new node that was given the first one's address founds no group", async 
   const own = machines.address(1).replace(HOST, nameOf("db1"));
   const twin = await machines.restart(1, ALL, {
     ...new FailingNames(fleet.newDirectory()).env,
+    KVNODE_PROTECTED_MODE: "no",
     KVNODE_ADDRESS: machines.address(0),
     KVNODE_MEMBERS: [machines.address(0), own, machines.address(2)].join(),
   });
   await twin.until(() => /set KVNODE_ADDRESS to.*takeover.waits/.test(twin.stdout()));
+  await machines.stop(0);
   await expect(twin.ask("INCR invoice")).rejects.toThrow(`ADDRESS to ${own}`);
 });
 

@@ -166,8 +166,8 @@ export function refillInterrupted(node: string, members: readonly string[] = [])
   return refusal(
     "recovering",
     `No new group is created, because ${node} has joined ${group} and still waits for its data. ` +
-      "Start or reconnect the members that have the data; to start over without it, restart " +
-      `${node} with an empty DATA_DIR.`,
+      "Start the members that have the data, and check them with kvnode status; to start over " +
+      `without the data, restart ${node} with an empty DATA_DIR.`,
   );
 }
 

@@ -8,6 +8,9 @@ import { isSamePlace } from "#base/loopback.ts";
 import { obstacleOf } from "../membership/probe.ts";
 import type { Node } from "./node.ts";
 
+/** The pause before a node is checked again that did not answer. */
+const RETRY_MS = 5_000;
+
 export class Applicants {
   readonly #node: Node;
   /** By address, whether each connected node that is no member could be added. */
@@ -33,11 +36,14 @@ export class Applicants {
   }
 
   async #check(address: string): Promise<void> {
-    const { group, builds } = this.#node;
+    const { group, builds, clock } = this.#node;
     this.#canJoin.set(address, false);
     const probed = await this.#node.probe(address).catch(() => undefined);
     const { identity, promised: epoch } = group.record;
-    if (probed === undefined || identity === undefined) return;
+    if (probed === undefined || identity === undefined) {
+      clock.after(RETRY_MS, () => this.#canJoin.delete(address));
+      return;
+    }
     const obstacle = obstacleOf(probed, { groupId: identity.groupId, epoch, builds });
     this.#canJoin.set(address, obstacle === undefined);
   }

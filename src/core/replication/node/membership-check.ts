@@ -50,8 +50,6 @@ interface Peer {
   readonly link: Link;
   greeted: boolean;
   answered: boolean;
-  /** Whether the peer is another process that is at this node's address, and advertises it too. */
-  hasOwnAddress?: boolean;
   /** When it was dialed or last sent a message. */
   heardAtMs: number;
   /** Why this node is not a member of the peer's group, according to the peer's last reply. */
@@ -68,6 +66,8 @@ export class MembershipCheck {
   #listing: "undialed" | "dialed" | "checked" = "undialed";
   /** The addresses at which this node has reached itself. */
   readonly #aliases = new Set<string>();
+  /** Whether another process has answered at this node's address, and has advertised it too. */
+  #isAddressTaken = false;
   readonly #applicants: Applicants;
   #cancel: Cancel = () => {};
 
@@ -175,7 +175,7 @@ export class MembershipCheck {
       {
         greeted: (hello) => {
           if (hello.instance === node.hello.instance) this.#aliases.add(address);
-          else peer.hasOwnAddress = address === own && hello.address === own;
+          else this.#isAddressTaken ||= address === own && hello.address === own;
           peer.heardAtMs = clock.nowMs();
           peer.greeted = true;
           link.send(PRE_VOTE);
@@ -234,7 +234,7 @@ export class MembershipCheck {
     const { node, unloadedData } = this.#parts;
     const { address } = node.settings;
     if (!node.group.empty) return undefined;
-    if (!this.#peers.get(address)?.hasOwnAddress) return unloadedData?.();
+    if (!this.#isAddressTaken) return unloadedData?.();
     const [alias] = this.#aliases;
     return `Another node is running at this node's ADDRESS, ${address}; set ADDRESS to ${alias}.`;
   }

@@ -7,7 +7,7 @@ import { count, duration, list } from "#base/words.ts";
 import type { MemberChange, MemberList, MemberStatus } from "#core/contracts/api/members.ts";
 import { memberCommand } from "#server/diagnosis/note.ts";
 import { printJson, printLine, printNote } from "../io/output.ts";
-import { asFailure } from "../nodes/errors.ts";
+import { asFailure, NeverSentError } from "../nodes/errors.ts";
 import { POLL_MS } from "../nodes/retry.ts";
 import type { ClientOptions } from "../options/client-options.ts";
 import { MemberClient } from "./member-client.ts";
@@ -20,7 +20,7 @@ export interface AddOptions extends ClientOptions {
 
 export async function add(url: string, options: AddOptions): Promise<void> {
   const client = new MemberClient(options);
-  await client.connect();
+  await client.connect().catch(adviseSingleNode);
   const added = await join(client, url, options);
   report(added, describeAdded(added), options);
 }
@@ -53,6 +53,14 @@ export async function replace(node: string, url: string, options: AddOptions): P
   const removed = await client.remove(old.address);
   const change = { ...removed, changed: added.changed || removed.changed, address: added.address };
   report(change, describeRemoved(node, removed, before), options);
+}
+
+/** A single `kvnode redis-server` runs, but has no HTTP port. */
+function adviseSingleNode(error: unknown): never {
+  // The subclasses name other causes.
+  if (!(error instanceof NeverSentError) || error.constructor !== NeverSentError) throw error;
+  const advice = "If the node runs kvnode redis-server, first restart it with KVNODE_MEMBERS.";
+  throw new NeverSentError(`${error.message} ${advice}`);
 }
 
 /** Adds the node and waits until it has caught up. */
