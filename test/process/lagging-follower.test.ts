@@ -1,5 +1,6 @@
 /** The lag of `npm run test:lag` applies to every kind of group, and the barrier covers it. */
 import { expect, test } from "bun:test";
+import { redisNodes } from "../redis/nodes.ts";
 import { LAG_MS } from "../support/faults/lagging-follower.ts";
 import { call } from "../support/http/call.ts";
 import { untilReplicated } from "../support/http/until-replicated.ts";
@@ -7,10 +8,10 @@ import { startHttpGroup } from "../support/in-process/http-group.ts";
 import { PATIENT } from "../support/processes/guarded-nodes.ts";
 import { startGroup } from "../support/processes/kvnode-process.ts";
 import { startLocalCluster } from "../support/processes/local-cluster.ts";
-import { processFleet } from "../support/processes/process-fleet.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
-const { startThree } = processFleet();
+const { nodes: fleet, directory } = redisNodes();
+fleet.endWith("each test");
 
 const IS_LAG_RUN = LAG_MS > 0;
 const EXPECTED_MS = LAG_MS || 300;
@@ -39,8 +40,13 @@ async function expectLagAndBarrier(nodes: readonly { readonly url: string }[]): 
   for (const { status } of await readAll()) expect(status).toBe(404);
 }
 
-test.each(["group", "cluster"] as const)("a follower lags in a %s with failover", async (kind) => {
-  await expectLagAndBarrier(await startThree([kind, "memory"], ENV));
+test("a follower lags in a group with MEMBERS", async () => {
+  await expectLagAndBarrier(await fleet.group(ENV));
+});
+
+test("a replica lags in a partitioned cluster", async () => {
+  const { workers } = await fleet.cluster(directory(), { ...ENV, REPLICAS: "3" });
+  await expectLagAndBarrier(workers);
 });
 
 test.if(IS_LAG_RUN)("a follower lags in a group with FOLLOWERS", async () => {
