@@ -16,6 +16,8 @@ export interface Setting {
   readonly bytes: number;
   readonly isSecure: boolean;
   readonly kind: "group" | "cluster";
+  /** How many workers of a cluster hold the keys. */
+  readonly replicas?: number;
 }
 
 /** Call it once in a test file. The nodes and their lines end with each test. */
@@ -31,7 +33,7 @@ export function slowNodes() {
 
   /** Three nodes with the same keys, each behind a line of its own. The leader is first. */
   async function start(
-    { mbits, isSecure, kind }: Setting,
+    { mbits, isSecure, kind, replicas = 3 }: Omit<Setting, "bytes">,
     failover: "automatic" | "manual" = "automatic",
   ) {
     const { tls, access } = nodes.credentials;
@@ -46,7 +48,7 @@ export function slowNodes() {
       }),
     );
     const addresses = places.map(({ address }) => address).join();
-    const shape = { PARTITIONS: "1", REPLICAS: "3" };
+    const shape = { PARTITIONS: "1", REPLICAS: String(replicas) };
     const ofController = { ...shared, ...shape, ROLE: "controller", DATA_DIR: directory() };
     const controller = kind === "cluster" && nodes.start({ ...ofController, WORKERS: addresses });
     const all = places.map(({ port, line, address }, at) => {

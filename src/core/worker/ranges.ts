@@ -106,7 +106,7 @@ export function clusterRanges(parts: RangeParts, own: Ranges) {
       return primary === undefined ? [] : [primary];
     });
     const options = { clock, partitions: partitions.length, id, watch, primaries, ask };
-    return { watch: new ClusterMoment(options), format };
+    return { watch: new ClusterMoment(options), format, onProgress: watch.onProgress };
   }
 
   async function ask(to: string, call: HoldCall): Promise<Held | undefined> {

@@ -41,7 +41,7 @@ export function watchOverHttp(
 /** Reads only on demand, so that a slow client's backpressure reaches the other worker. */
 async function* readEvents(
   to: string,
-  { after, requireLeader, ...asked }: ReplicasWatchOptions,
+  { after, requireLeader, transferring, ...asked }: ReplicasWatchOptions,
   { mark, timeoutMs }: HttpSender,
   connection: AbortController,
 ): AsyncGenerator<readonly ReplicaEvent[], void> {
@@ -57,6 +57,7 @@ async function* readEvents(
     if (done) {
       return;
     }
+    if (lines.length === 0) transferring?.();
     const events = lines.filter((line) => line !== "").map(readEvent);
     if (events.length > 0) {
       yield events;

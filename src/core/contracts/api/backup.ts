@@ -19,7 +19,8 @@
  *
  * Entries appear in write order, and the last entry for a key wins. The file therefore represents
  * the state at one moment (here 4,000 ms after the start), even though writes continued. The
- * checksum in the last line covers all bytes before that line.
+ * checksum in the last line covers all bytes before that line. While a worker receives a large
+ * value, it sends spaces: after `{"in":`, or at the end of another line that is not a reset.
  *
  * If a leader was read, "unixMs" precedes each "ends": the same time as PEXPIRETIME shows it. Only
  * an export to an RDB file uses it, and earlier releases ignore it.
@@ -48,6 +49,9 @@ export const FORMAT_HEADER = "x-kvnode-backup-format";
 
 /** Present if the backup is `partial`, also in the response to a HEAD request. */
 export const PARTIAL_HEADER = "x-kvnode-backup-partial";
+
+/** This line invalidates all entries before it. */
+export const RESET = '{"reset":true}';
 
 export function isEntryLine(line: string): boolean {
   return line.startsWith('{"key":') || line.startsWith('{"db":') || isBinaryKeyLine(line);

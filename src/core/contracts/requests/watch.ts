@@ -53,6 +53,8 @@ export interface Moment {
   readonly watch: Watch;
   /** The backup format that the data needed at the start. */
   readonly format: number;
+  /** Has `listener` called whenever data that the watch is waiting for arrives. */
+  readonly onProgress?: (listener: () => void) => void;
 }
 
 /** An event that a worker receives when it watches another worker's replicas. */
@@ -83,6 +85,8 @@ export interface ReplicasWatchOptions
   extends Pick<WatchOptions, "prefix" | "exact" | "requireLeader"> {
   /** The starting point in each partition. */
   readonly after: ReadonlyMap<number, ReplicaStart>;
+  /** Called when another part of a large event has arrived from the other worker. */
+  readonly transferring?: () => void;
 }
 
 /** The position after which a watch resumes, or ALL or NOW for a new watch. */

@@ -107,6 +107,16 @@ export class ClusterWatch implements Watch, WatchProgress {
     return !this.#behind.has(partition);
   }
 
+  transferring(partitions: ReadonlySet<number>): void {
+    const awaited = partitions.values().find((partition) => this.#behind.has(partition));
+    if (awaited !== undefined) this.#behind.advance(awaited);
+  }
+
+  /** See Moment. Writes to partitions that have caught up do not count: they would hide a stall. */
+  readonly onProgress = (listener: () => void): void => {
+    this.#behind.onProgress = listener;
+  };
+
   #resume(after: string): void {
     const { partitions } = this.#options;
     const known = readClusterToken(after);

@@ -28,6 +28,8 @@ export interface WatchProgress {
   startIn(partition: number): ReplicaStart;
   /** Whether only future writes remain to be sent for this partition. */
   isCaughtUp(partition: number): boolean;
+  /** Called while a large event arrives, which the next events of these partitions are behind. */
+  transferring(partitions: ReadonlySet<number>): void;
 }
 
 interface Stream {
@@ -172,7 +174,8 @@ export class Sources {
     const after = new Map(
       [...partitions].map((partition) => [partition, this.#progress.startIn(partition)]),
     );
-    const watch = open(to, { prefix, ...(exact && { exact }), requireLeader, after });
+    const transferring = () => this.#progress.transferring(partitions);
+    const watch = open(to, { prefix, ...(exact && { exact }), requireLeader, after, transferring });
     const stream: Stream = { to, watch, partitions, events: undefined };
     this.#streams.add(stream);
     this.#read(stream);

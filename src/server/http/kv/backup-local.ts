@@ -14,7 +14,7 @@ import {
   PARTIAL_HEADER,
 } from "#core/contracts/api/backup.ts";
 import type { KvService, PartitionedService } from "#core/contracts/interfaces/service.ts";
-import type { WatchEvent } from "#core/contracts/requests/watch.ts";
+import type { Moment, WatchEvent } from "#core/contracts/requests/watch.ts";
 import type { ReadEntry } from "#core/entries/formats/reading.ts";
 import { PAGE_BUDGET } from "#core/entries/version-scan.ts";
 import type { ProxyRequest } from "../forwarding/proxy.ts";
@@ -27,17 +27,15 @@ export type SourceEvent =
   /** Part of another worker's backup, which began at this reading of `performance.now()`. */
   | { readonly type: "lines"; readonly lines: readonly string[]; readonly beganAtMs: number };
 
-/** Like a Moment. */
-export interface Source {
+export interface Source extends Omit<Moment, "watch"> {
   readonly watch: { next(): Promise<readonly SourceEvent[]>; close(): void };
-  readonly format: number;
   readonly isPartial?: boolean;
 }
 
 type Pages = Iterable<SourceEvent> | AsyncIterable<SourceEvent>;
 
 /** One replica's share of a backup. */
-interface Copy extends Required<Omit<Source, "watch">> {
+interface Copy extends Required<Pick<Source, "format" | "isPartial">> {
   readonly pages: Pages;
 }
 

@@ -2,7 +2,6 @@
  * `GET /backup` streams a point-in-time backup. `POST /restore` checks that a restore is allowed.
  */
 
-import { createHash } from "node:crypto";
 import { isBinaryKey } from "#base/binary-keys.ts";
 import { refusal } from "#base/errors.ts";
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
@@ -17,6 +16,7 @@ import {
   isMemberLine,
   isReplacingLine,
   PARTIAL_HEADER,
+  RESET,
 } from "#core/contracts/api/backup.ts";
 import { HELD, HOLD_CALL, HOLD_MS_MAX } from "#core/contracts/api/hold.ts";
 import type { PartitionedService } from "#core/contracts/interfaces/service.ts";
@@ -40,6 +40,7 @@ import { ResponseMemory } from "../response/response-memory.ts";
 import { route } from "../route.ts";
 import { delayedLine, keyLine, libraryLine, MemberLines } from "./backup-lines.ts";
 import { localBackup, type Source, type SourceEvent } from "./backup-local.ts";
+import { BackupOutput } from "./backup-output.ts";
 import { PARTITION_IN_QUERY } from "./contents.ts";
 import { databasesInUse, FIRST_KEY } from "./list.ts";
 
@@ -57,8 +58,6 @@ const CHUNK_UNITS = 64 * 1024;
 const BACKUP_BYTES = 6 * 1024 * 1024;
 
 const NO_LINES = { entries: 0, others: 0, binary: 0, members: 0, groups: 0, replaced: 0 };
-
-const encoder = new TextEncoder();
 
 export function backup(parts: HttpParts) {
   const { service, connections, responses, forwardTimeoutMs } = parts;
@@ -79,7 +78,7 @@ export function backup(parts: HttpParts) {
     // During an outage, the other requests are retries that fail anyway, so it does not rest.
     const isRescue = stale && !service.readiness().ready;
     const slice = isRescue ? parts.scheduler.slice(clientGone(request)) : undefined;
-    const text = new BackupText(moment, parts, slice);
+    const text = new BackupText(source, parts, slice);
     const head = { format, ...(stale && { stale }), ...(partial && { partial }) };
     return new Response(text.stream(head), { headers });
   }
@@ -137,7 +136,7 @@ function readQuery(query: Query) {
 /** Writes the lines that src/core/contracts/api/backup.ts describes. */
 class BackupText {
   readonly #moment: Source["watch"];
-  readonly #checksum = createHash("sha256");
+  readonly #output: BackupOutput;
   readonly #memberLines = new MemberLines(() => this.#sinceMs());
   readonly #beganAtMs = performance.now();
   /** Any lines beyond these are what clients have written since the start. */
@@ -150,11 +149,13 @@ class BackupText {
   /** The text that the current step still owes. */
   #owedUnits = 0;
 
-  constructor(moment: Source["watch"], parts: HttpParts, slice: TimeSlice | undefined) {
+  constructor(source: Source, parts: HttpParts, slice: TimeSlice | undefined) {
     this.#parts = parts;
+    this.#output = new BackupOutput(parts.clock);
     this.#slice = slice;
     this.#firstLines = parts.service.backupLines();
-    this.#moment = moment;
+    this.#moment = source.watch;
+    source.onProgress?.(() => this.#output.keepAlive());
   }
 
   /** The stream aborts without its last line if the node can't continue. */
@@ -162,25 +163,25 @@ class BackupText {
     const made = new Date().toISOString();
     const head: BackupHead = { kvnode: "backup", format, made, ...caveats };
     return new ReadableStream<Uint8Array>({
-      start: (controller) => controller.enqueue(this.#bytes(`${JSON.stringify(head)}\n`)),
-      pull: async (controller) => {
+      start: (controller) => this.#output.start(controller, head),
+      pull: async () => {
         let text = "";
         let events: readonly SourceEvent[];
         const isLast = () => events.some(({ type }) => type === "caught-up");
         do {
           if (this.#owedUnits <= 0) await this.#turn();
           events = await this.#moment.next();
-          // Passing a reason would make the runtime print a stack trace to the log.
-          if (events.length === 0) return controller.error();
+          if (events.length === 0) return this.#output.abort();
           const page = events.map((event) => this.#lines(event)).join("");
           this.#owedUnits -= Math.max(page.length, PAGE_BUDGET);
           text += page;
         } while (text.length < CHUNK_UNITS && !isLast());
-        controller.enqueue(this.#bytes(text));
+        // Each large value has been copied several times by now.
+        this.#parts.madeGarbage?.(text.length);
+        this.#output.write(text);
         if (isLast()) {
           this.#moment.close();
-          controller.enqueue(encoder.encode(`${JSON.stringify(this.#end())}\n`));
-          controller.close();
+          this.#output.end(this.#end());
         }
       },
       cancel: () => this.#moment.close(),
@@ -202,26 +203,19 @@ class BackupText {
     this.#owedUnits = Math.min(PAGE_BUDGET_MAX, added * CHASE.units);
   }
 
-  #bytes(text: string): Uint8Array {
-    // Each large value has been copied several times by now.
-    this.#parts.madeGarbage?.(text.length);
-    const bytes = encoder.encode(text);
-    this.#checksum.update(bytes);
-    return bytes;
-  }
-
   #lines(event: SourceEvent): string {
     switch (event.type) {
       case "changes":
         return event.entries.map((entry) => this.#line(entry, event.partition)).join("");
       case "lines": {
+        this.#output.keepAlive();
         const byMs = event.beganAtMs - this.#beganAtMs;
         return event.lines.map((line) => this.#counted(delayedLine(line, byMs))).join("");
       }
       case "reset":
         this.#counts.entries += 1;
         this.#resets += 1;
-        return '{"reset":true}\n';
+        return `${RESET}\n`;
       case "catching-up":
       case "caught-up":
         return "";
@@ -267,12 +261,11 @@ class BackupText {
     return `${line}\n`;
   }
 
-  #end(): BackupEnd {
+  #end(): Omit<BackupEnd, "sha256"> {
     const moment = Math.floor(this.#sinceMs());
-    const sha256 = this.#checksum.digest("hex");
     const { entries, ...rest } = this.#counts;
     const present = Object.fromEntries(Object.entries(rest).filter(([, count]) => count > 0));
-    return { moment, entries, ...present, resets: this.#resets, sha256 };
+    return { moment, entries, ...present, resets: this.#resets };
   }
 
   #sinceMs(): number {

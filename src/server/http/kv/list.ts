@@ -191,7 +191,8 @@ function contentFields(entry: ReadEntry, withValue: boolean): string {
   return valueBytes === undefined ? valueField(entry) : `"bytes":${valueBytes}`;
 }
 
-export const FIRST_KEY = { prefix: "", after: null, limit: 1 };
+/** Without its value, which might take minutes to arrive from another worker. */
+export const FIRST_KEY = { prefix: "", after: null, limit: 1, values: false };
 
 export function databases(parts: HttpParts) {
   const { service } = parts;

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
 import { size } from "#base/words.ts";
-import { type BackupEnd, isLibraryLine, isMemberLine } from "#core/contracts/api/backup.ts";
+import { type BackupEnd, isLibraryLine, isMemberLine, RESET } from "#core/contracts/api/backup.ts";
 import { linesOf } from "../io/input.ts";
 import { count, Progress, printable, printJson, printLine, printNote } from "../io/output.ts";
 import { isIndeterminate } from "../nodes/errors.ts";
@@ -15,7 +15,6 @@ import {
   BackupCheck,
   type BackupEntry,
   countsOf,
-  RESET,
   readBackupEntry,
   ttlAt,
   withLibraries,

@@ -5,7 +5,12 @@ import { keyIn } from "#base/binary-keys.ts";
 import type { CollectionType } from "#base/collection-types.ts";
 import { UsageError } from "#base/exit-code.ts";
 import { memberTexts } from "#base/json-text.ts";
-import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "#core/contracts/api/backup.ts";
+import {
+  BACKUP_FORMAT,
+  type BackupEnd,
+  type BackupHead,
+  RESET,
+} from "#core/contracts/api/backup.ts";
 import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { AFTER_CHUNK } from "#core/entries/collections/member-chunks.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
@@ -48,9 +53,6 @@ export interface BackupMember {
 
 export type Ending = { readonly [Time in "endsMs" | "unixMs"]?: number | null | undefined };
 export type EndingMember = CollectionMember & Ending;
-
-/** This line invalidates all entries before it. */
-export const RESET = '{"reset":true}';
 
 export function readBackupEntry(line: string): BackupEntry {
   const members = memberTexts(line);

@@ -104,7 +104,7 @@ async function listedEntries(client: NodeClient, { prefix, stale }: ReadOptions)
   // read.
   if (first !== undefined) {
     const path = pathOfListed(first.key, { level: "linearizable" });
-    const reply = await requestAtLeader(client, { path });
+    const reply = await requestAtLeader(client, { path, isLong: true });
     if (isLeaderless(reply) && !stale) throw new NoLeaderError(client, reply);
     if (isLeaderless(reply)) warnStale(client);
   }
@@ -120,7 +120,8 @@ async function readCollection(client: NodeClient, item: string): Promise<StoredE
   const { type } = JSON.parse(item) as { type: Contents["type"] };
   const members: string[] = [];
   for (let after: string | undefined; ; ) {
-    const reply = await requestKeys(client, { path: pathOfListed(key, { limit: 1000, after }) });
+    const path = pathOfListed(key, { limit: 1000, after });
+    const reply = await requestKeys(client, { path, isLong: true });
     if (reply.status === 404) return undefined;
     if (!reply.ok) throw refusal(reply);
     if (reply.body.type === undefined) return entryOf(reply.text);

@@ -4,7 +4,7 @@
  */
 import { Database } from "bun:sqlite";
 import { bytesOfKey } from "#base/binary-keys.ts";
-import { isEntryLine, isMemberLine } from "#core/contracts/api/backup.ts";
+import { isEntryLine, isMemberLine, RESET } from "#core/contracts/api/backup.ts";
 import { parentOf, parseRecord } from "#core/entries/collections/group-records.ts";
 import { type CollectionMember, shortName } from "#core/entries/collections/member-entry.ts";
 import { isRecord, memberFromJson } from "#core/entries/collections/member-json.ts";
@@ -12,7 +12,6 @@ import { nameOfId, splitId } from "#core/entries/collections/stream-entry.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import {
   type EndingMember,
-  RESET,
   readBackupEntry,
   readBackupMember,
   typeOfBackupId,
