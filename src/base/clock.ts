@@ -13,7 +13,10 @@ export interface Clock {
    * Wall-clock time in milliseconds since 1970. It may be wrong and may jump in either direction.
    */
   timeOfDayMs(): number;
-  /** Runs once after at least `delayMs`. The resolution is 1 ms; `at` is more precise. */
+  /**
+   * Runs once after at least `delayMs`, which may be negative or infinite. The resolution is 1 ms;
+   * `at` is more precise.
+   */
   after(delayMs: number, run: () => void): Cancel;
   /**
    * Runs once when `nowMs()` reaches `deadlineMs`. On an idle machine it is accurate to a few

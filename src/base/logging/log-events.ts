@@ -12,6 +12,7 @@ const OF_ALL = [
   "node.stopped",
   "node.stalled",
   "progress.failed",
+  "runtime.warning",
   "settings.ignored",
   "address.misleading",
   "settings.differ",

@@ -9,6 +9,9 @@ const WAKE_UP_MS = 0.06;
 /** Closer to the deadline than this, a sleep would be late, so each event loop turn polls. */
 const POLL_WITHIN_MS = 0.03;
 
+/** For a longer delay, or a negative one, the runtime prints a warning and waits 1 ms. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
 /** Never changed or notified, so a wait on it always times out. */
 const never = new Int32Array(new SharedArrayBuffer(4));
 
@@ -41,7 +44,7 @@ function wakeAt(deadlineMs: number, run: () => void): Cancel {
   };
   const wait = (leftMs: number) => {
     if (leftMs > FINE_WITHIN_MS) {
-      timer = setTimeout(check, leftMs - FINE_WITHIN_MS);
+      timer = setTimeout(check, timerMs(leftMs - FINE_WITHIN_MS));
     } else if (leftMs > POLL_WITHIN_MS) {
       sleep(leftMs - WAKE_UP_MS, check);
     } else {
@@ -54,6 +57,11 @@ function wakeAt(deadlineMs: number, run: () => void): Cancel {
     cancelled = true;
     clearTimeout(timer);
   };
+}
+
+/** The time that is left until a deadline is negative after a stall. */
+function timerMs(delayMs: number): number {
+  return delayMs > 0 ? Math.min(delayMs, TIMER_MS_MAX) : 0;
 }
 
 /** The shortest sleep. A timeout of 0 would return at once, without yielding to the event loop. */
@@ -73,12 +81,13 @@ export const systemClock = new Owner({
   nowMs: () => performance.now(),
   timeOfDayMs: () => Date.now(),
   after(delayMs, run) {
-    const timer = setTimeout(run, delayMs);
+    if (delayMs > TIMER_MS_MAX) return wakeAt(performance.now() + delayMs, run);
+    const timer = setTimeout(run, timerMs(delayMs));
     return () => clearTimeout(timer);
   },
   at: wakeAt,
   every(intervalMs, run) {
-    const timer = setInterval(run, intervalMs);
+    const timer = setInterval(run, timerMs(intervalMs));
     return () => clearInterval(timer);
   },
   endOfTurn(run) {

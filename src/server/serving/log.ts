@@ -21,6 +21,9 @@ export function startLog(read: ReadSettings, output: Output = {}): CountingLogge
   const lines = createLogger(options, (line) => write(hasTls ? withHttps(line) : line));
   const logger = countingLogger(lines, systemClock);
   process.on("exit", logger.flush);
+  // The runtime's own listener prints plain text, which would break a log of JSON lines.
+  process.removeAllListeners("warning");
+  process.on("warning", (warning) => logger.warn("runtime.warning", { reason: String(warning) }));
   for (const reason of ignored) logger.warn("settings.ignored", { reason });
   if (misleading !== undefined) logger.warn("address.misleading", { reason: misleading });
   return logger;

@@ -47,7 +47,7 @@ export function within<T>(
   const { signal } = connection;
   const late = () => connection.abort(new DOMException("The time is up.", "TimeoutError"));
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(late, Math.min(limitMs, TIMER_MS_MAX));
+    const timer = setTimeout(late, Math.max(0, Math.min(limitMs, TIMER_MS_MAX)));
     const fail = () => reject(signal.reason);
     signal.addEventListener("abort", fail);
     if (signal.aborted) fail();

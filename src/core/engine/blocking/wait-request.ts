@@ -18,9 +18,6 @@ import { type KeyFilter, type Request, type RequestOutcome, UNWRITTEN } from "..
 import { absent } from "../results.ts";
 import type { View } from "../view.ts";
 
-/** A timer with a longer delay would fire at once. */
-const DELAY_MS_MAX = 2 ** 31 - 1;
-
 /** What a request needs of the lists that it waits in. */
 export interface WaitLists {
   park(request: WaitRequest): void;
@@ -218,10 +215,7 @@ export class WaitRequest implements Request, Waiting {
 
   #startTimer(): void {
     const leftMs = Math.max(0, Math.ceil(this.#deadlineMs - this.#leader.monotonicMs()));
-    this.#cancelTimer =
-      leftMs > DELAY_MS_MAX
-        ? this.#leader.after(DELAY_MS_MAX, () => this.#startTimer())
-        : this.#leader.after(leftMs, () => this.#timeOut());
+    this.#cancelTimer = this.#leader.after(leftMs, () => this.#timeOut());
   }
 
   #timeOut(): void {
