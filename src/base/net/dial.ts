@@ -14,10 +14,12 @@ import { hostnameOf, withoutMapping } from "../loopback.ts";
 import { systemRandom } from "../random.ts";
 import type { TimeoutClock } from "../scheduling/long-work.ts";
 import { systemClock } from "../scheduling/system-clock.ts";
+import { HANDSHAKE_STEP_MS, startWatchdog } from "../watchdog.ts";
 import { tlsFailureOf } from "./tls-failure.ts";
 
 /** The most concurrent connection attempts to a reachable address. */
 export const DIALS_MAX = 16;
+const CONNECT_MS_MAX = 1_000;
 const PROBE_MS = 500;
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 500;
@@ -80,12 +82,20 @@ function lookupFor(socket: () => Socket): LookupFunction {
   };
 }
 
+/** Called after each step of a handshake. There are few, so a trickle extends no timeout. */
+export type Advanced = () => void;
+
 /** Opens one connection to the node, using TLS if options are given. */
 export type Connect = (tls: ConnectionOptions | undefined) => Promise<Socket>;
 
 /** Sets up each connection to another node (TLS, authentication) before it is used. */
 export interface Dialer {
-  open(address: string, connect: Connect, signal: AbortSignal): Promise<Socket>;
+  open(
+    address: string,
+    connect: Connect,
+    signal: AbortSignal,
+    advanced?: Advanced,
+  ): Promise<Socket>;
   /** Returns undefined if this node is not configured to verify certificates. */
   tlsFor(address: string): ConnectionOptions | undefined;
 }
@@ -108,21 +118,28 @@ export function tlsFor(address: string): ConnectionOptions | undefined {
 }
 
 /** Connects to the host and port of this URL. A failed attempt leaves no socket open. */
-export function dial(address: string, signal: AbortSignal): Promise<Socket> {
+export function dial(address: string, signal: AbortSignal, advanced?: Advanced): Promise<Socket> {
   const via = detour;
-  if (via === undefined) return dialDirectly(address, signal);
-  const connect: Connect = async (tls) => connectTo(await via(address, signal), signal, tls);
-  return dialer.open(address, connect, signal);
+  if (via === undefined) return dialDirectly(address, signal, advanced);
+  const connect: Connect = async (tls) =>
+    connectTo(await via(address, signal), signal, tls, advanced);
+  return dialer.open(address, connect, signal, advanced);
 }
 
 /** Like `dial`, but ignores any detour. */
-export async function dialDirectly(address: string, signal: AbortSignal): Promise<Socket> {
-  const socket = await dialer.open(address, (tls) => connectTo(address, signal, tls), signal);
+export async function dialDirectly(
+  address: string,
+  signal: AbortSignal,
+  advanced?: Advanced,
+): Promise<Socket> {
+  const connect: Connect = (tls) => connectTo(address, signal, tls, advanced);
+  const socket = await dialer.open(address, connect, signal, advanced);
   if (REMEMBERED.has(socket) && resolver?.verify) {
     await unlessAborted(signal, resolver.verify(address, socket)).catch((error) => {
       socket.destroy();
       throw error;
     });
+    advanced?.();
   }
   noteReached(address, socket);
   return socket;
@@ -133,6 +150,7 @@ export function connectTo(
   address: string,
   signal: AbortSignal,
   tls?: ConnectionOptions,
+  advanced?: Advanced,
 ): Promise<Socket> {
   if (signal.aborted) return Promise.reject(signal.reason);
   const { promise, resolve, reject } = Promise.withResolvers<Socket>();
@@ -152,6 +170,7 @@ export function connectTo(
   signal.addEventListener("abort", abort, { once: true });
   // This listener outlives the handover of the socket: an unhandled error would crash the node.
   socket.on("error", reject);
+  for (const step of ["connect", "secureConnect"]) socket.once(step, () => advanced?.());
   socket.once(tls === undefined ? "connect" : "secureConnect", () => {
     socket.setNoDelay(true);
     resolve(socket);
@@ -163,8 +182,12 @@ export function connectTo(
  * Returns the node's URL with its host name replaced by an IP address that currently accepts
  * connections, for clients that open their own.
  */
-export async function locate(url: string, signal: AbortSignal): Promise<string> {
-  const socket = await dial(url, signal);
+export async function locate(
+  url: string,
+  signal: AbortSignal,
+  advanced?: Advanced,
+): Promise<string> {
+  const socket = await dial(url, signal, advanced);
   const { remoteAddress = "", remoteFamily, remotePort } = socket;
   socket.destroy();
   const host = remoteFamily === "IPv6" ? `[${remoteAddress}]` : remoteAddress;
@@ -221,6 +244,8 @@ export class DialBackoff {
   #pauseEndsMs = 0;
   /** Why the last attempt failed, if the operator has to fix the cause. */
   refusal: DialError | undefined;
+  /** How long the last successful attempt took. */
+  handshakeMs = 0;
   #located: Promise<string | undefined> | undefined;
 
   constructor(address: string) {
@@ -239,7 +264,7 @@ export class DialBackoff {
       : this.#inFlight < DIALS_MAX;
   }
 
-  /** Resolves to undefined if no connection is made in time. Call it only while `free` is true. */
+  /** Resolves to undefined if a step fails or times out. Call it only while `free` is true. */
   dial(
     timeoutMs: number,
     clock: TimeoutClock = systemClock.longWork.sharedClock,
@@ -251,9 +276,9 @@ export class DialBackoff {
    * Like `locate`, but concurrent callers share one attempt. Resolves to undefined on failure, on
    * timeout and during the backoff.
    */
-  locate(timeoutMs: number): Promise<string | undefined> {
+  locate(): Promise<string | undefined> {
     if (this.#located === undefined && this.free) {
-      const located = this.#attempt(locate, timeoutMs, systemClock.longWork.sharedClock);
+      const located = this.#attempt(locate, HANDSHAKE_STEP_MS, systemClock.longWork.sharedClock);
       this.#located = located.finally(() => {
         this.#located = undefined;
       });
@@ -262,16 +287,19 @@ export class DialBackoff {
   }
 
   async #attempt<T>(
-    open: (address: string, signal: AbortSignal) => Promise<T>,
+    open: (address: string, signal: AbortSignal, advanced: Advanced) => Promise<T>,
     timeoutMs: number,
     clock: TimeoutClock,
   ): Promise<T | undefined> {
     const timeout = new AbortController();
-    const cancelTimer = clock.after(timeoutMs, () => timeout.abort());
+    const timer = startWatchdog(clock, Math.min(CONNECT_MS_MAX, timeoutMs), () => timeout.abort());
+    const advanced = () => timer.restart(Math.min(HANDSHAKE_STEP_MS, timeoutMs));
     const failures = this.#failures;
+    const beganAtMs = clock.nowMs();
     this.#inFlight += 1;
     try {
-      const connected = await open(this.#address, timeout.signal);
+      const connected = await open(this.#address, timeout.signal, advanced);
+      this.handshakeMs = clock.nowMs() - beganAtMs;
       this.#failures = 0;
       this.refusal = undefined;
       return connected;
@@ -283,7 +311,7 @@ export class DialBackoff {
       this.#pauseEndsMs = performance.now() + pauseMs * (0.5 + systemRandom.next() / 2);
       return undefined;
     } finally {
-      cancelTimer();
+      timer.cancel();
       this.#inFlight -= 1;
     }
   }

@@ -9,6 +9,7 @@
 import type { Socket } from "node:net";
 import type { TimeoutClock } from "../scheduling/long-work.ts";
 import { systemClock } from "../scheduling/system-clock.ts";
+import { startWatchdog } from "../watchdog.ts";
 
 export type Exchange =
   | {
@@ -130,14 +131,11 @@ export class HttpConnection {
       return Promise.resolve({ kind: "unsent" });
     }
     const { promise, resolve } = Promise.withResolvers<Exchange>();
-    let cancelTimer = clock.after(timeoutMs, () => this.close());
-    this.#extend = () => {
-      cancelTimer();
-      cancelTimer = clock.after(timeoutMs, () => this.close());
-    };
+    const timer = startWatchdog(clock, timeoutMs, () => this.close());
+    this.#extend = timer.restart;
     this.#finish = (exchange) => {
       this.#finish = undefined;
-      cancelTimer();
+      timer.cancel();
       resolve(exchange);
     };
     writeRequest(this.#socket, request);

@@ -11,7 +11,6 @@ const CONNECTIONS_MAX = 128;
 /** How long an idle connection stays reusable. Servers close theirs after ten seconds or more. */
 const IDLE_MS_MAX = 4_000;
 const IDLE_CHECK_INTERVAL_MS = 1_000;
-const CONNECT_TIMEOUT_MS = 1_000;
 
 /** Called when a queued request may proceed, or with undefined if it can't do so in time. */
 type Turn = (connection: HttpConnection | "open one" | undefined) => void;
@@ -114,7 +113,7 @@ export class HttpPool {
       return turn;
     }
     peer.open += 1;
-    const socket = await backoff.dial(Math.min(CONNECT_TIMEOUT_MS, timeoutMs), this.#clock);
+    const socket = await backoff.dial(timeoutMs, this.#clock);
     if (socket === undefined) {
       peer.open -= 1;
       // The node is unreachable, so fail the queued requests immediately.

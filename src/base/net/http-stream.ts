@@ -4,12 +4,29 @@
  */
 
 import type { Socket } from "node:net";
-import { dial } from "./dial.ts";
+import { systemClock } from "../scheduling/system-clock.ts";
+import { startWatchdog, type Watchdog } from "../watchdog.ts";
+import { type Advanced, dial } from "./dial.ts";
 import { ChunkedDecoder, type HttpRequest, requestTo, writeRequest } from "./http-connection.ts";
 
 const LINE_END = "\r\n";
 const HEAD_END = "\r\n\r\n";
 const STREAMED = /^HTTP\/1\.1 200 .*\r\ntransfer-encoding: *chunked\r\n/is;
+
+/** The connection of one stream, which is aborted if it is silent while its reader waits. */
+export class StreamConnection extends AbortController {
+  #timer: Watchdog | undefined;
+
+  open(to: string, request: HttpRequest): AsyncGenerator<Buffer, void> {
+    return streamFrom(to, request, this.signal, () => this.#timer?.restart());
+  }
+
+  /** Awaits a read. The limit starts again with each step of the handshake. */
+  within<T>(limitMs: number, read: Promise<T>): Promise<T> {
+    this.#timer = startWatchdog(systemClock.longWork.sharedClock, limitMs, () => this.abort());
+    return read.finally(this.#timer.cancel);
+  }
+}
 
 /**
  * Yields the body as it arrives, with backpressure. Throws if the server is unreachable, does not
@@ -19,9 +36,10 @@ export async function* streamFrom(
   to: string,
   request: HttpRequest,
   signal: AbortSignal,
+  advanced?: Advanced,
 ): AsyncGenerator<Buffer, void> {
   signal.throwIfAborted();
-  const socket = await dial(to, signal);
+  const socket = await dial(to, signal, advanced);
   const close = () => socket.destroy();
   signal.addEventListener("abort", close, { once: true });
   try {

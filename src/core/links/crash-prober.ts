@@ -4,6 +4,7 @@
  */
 
 import type { Cancel, Clock } from "#base/clock.ts";
+import { startWatchdog } from "#base/watchdog.ts";
 import type { HelloMessage } from "../contracts/protocol/messages.ts";
 import { LOADING, REFUSED } from "../contracts/protocol/protocol.ts";
 import type { Link, Network } from "./network.ts";
@@ -51,16 +52,18 @@ export class CrashProber {
 
   #dial(address: string, retries: number): void {
     const { network, clock, timeoutMs, hello, awaited, crashed } = this.#parts;
-    const cancelTimeout = clock.after(timeoutMs, () => this.#close(link));
+    const timer = startWatchdog(clock, timeoutMs, () => this.#close(link));
     const link: Link = network.connect(address, {
+      advanced: timer.restart,
       opened: () => {
+        timer.restart();
         this.#refusing.delete(address);
         if (hello === undefined) this.#close(link);
         else link.send(hello);
       },
       message() {},
       closed: (reason) => {
-        cancelTimeout();
+        timer.cancel();
         if (!this.#dialing.delete(link) || !awaited().includes(address)) return;
         // A process that was restarted at once may need a long time to load its data.
         const hasCrashed = reason === REFUSED || reason === LOADING;

@@ -7,6 +7,8 @@ import type { LinkRefusals } from "./refusals.ts";
 export type LinkTraffic = Exclude<PeerMessage, { type: "hello" | "refuse" }>;
 
 export interface DialEvents {
+  /** Called after each step of the handshake, the last time just before `greeted`. */
+  readonly advanced: () => void;
   /** Called once. */
   greeted(peer: HelloMessage, helloBytes: number): void;
   message(message: LinkTraffic): void;
@@ -32,7 +34,9 @@ export function dialLink(
   let isGreeted = false;
   let refusal: string | undefined;
   const link = network.connect(address, {
+    advanced: events.advanced,
     opened(opened) {
+      events.advanced();
       helloBytes = opened.send(hello);
     },
     message(message) {
@@ -42,6 +46,7 @@ export function dialLink(
         link.close(`refused: ${refusal}`);
       } else if (message.type === "hello" && !isGreeted) {
         isGreeted = true;
+        events.advanced();
         events.greeted(message, helloBytes);
       } else if (message.type !== "hello" && isGreeted) {
         events.message(message);

@@ -6,6 +6,7 @@
 
 import type { Cancel } from "#base/clock.ts";
 import { silentLogger } from "#base/logging/log.ts";
+import { HANDSHAKE_STEP_MS, startWatchdog } from "#base/watchdog.ts";
 import {
   type AnswerMessage,
   type GroupMessage,
@@ -16,7 +17,7 @@ import { type ConnectionParts, PeerConnection, type PeerEvents } from "./peer-co
 
 /** How long an unused connection stays open. */
 const LINGER_MS = 1_000;
-/** How long a node has to identify itself during `check`. */
+/** How long a node has to accept the connection of `check`, and the pause after a check. */
 const CHECK_MS = 1_000;
 
 /** A group that uses a connection. */
@@ -137,7 +138,9 @@ export class LinkPool {
     }
     const parts = { ...this.parts, logger: silentLogger };
     const found = new PeerConnection(address, parts, {
+      advanced: () => timer.restart(HANDSHAKE_STEP_MS),
       up() {
+        timer.restart();
         if (connection.connected && connection.peer?.instance !== found.peer?.instance) {
           connection.redial();
         }
@@ -148,7 +151,7 @@ export class LinkPool {
     });
     this.#checks.set(address, found);
     found.start();
-    this.parts.clock.after(CHECK_MS, () => {
+    const timer = startWatchdog(this.parts.clock, CHECK_MS, () => {
       this.#checks.delete(address);
       found.stop("the identity check timed out");
     });

@@ -31,6 +31,8 @@ export interface LinkEvents {
 }
 
 export interface ConnectEvents extends LinkEvents {
+  /** Called after each of the few steps that precede `opened`, such as the TLS handshake. */
+  readonly advanced?: (() => void) | undefined;
   opened(link: Link): void;
   /** Precedes `closed` if a server is there, but an operator has to correct a mismatch. */
   refused?(reason: string): void;

@@ -138,6 +138,11 @@ export class PeerLink implements LinkSubscriber {
     return this.#pooled?.connection.roundTripMs;
   }
 
+  /** Whether the connection is new, and its handshake has advanced within this time. */
+  hasAdvancedWithin(durationMs: number): boolean {
+    return this.#isRecent(this.#pooled?.connection.advancedAtMs, durationMs);
+  }
+
   /**
    * Subscribes to the connection. `peerUp` is called when it comes up, but not if it is already up.
    */
@@ -243,8 +248,8 @@ export class PeerLink implements LinkSubscriber {
     }
   }
 
-  #isRecent(atMs = Number.NEGATIVE_INFINITY): boolean {
-    return this.#options.pool.parts.clock.longWork.ownClock.nowMs() - atMs < ADVANCING_MS;
+  #isRecent(atMs = Number.NEGATIVE_INFINITY, withinMs = ADVANCING_MS): boolean {
+    return this.#options.pool.parts.clock.longWork.ownClock.nowMs() - atMs < withinMs;
   }
 
   /** Takes the link down, and brings it up again after roughly this time. */

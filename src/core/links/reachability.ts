@@ -192,6 +192,10 @@ export class Reachability {
     const cancelTimeout = clock.after(ATTEMPT_MS, finish);
     const parts = { network, hello: { ...hello, purpose: "calls" } } as const;
     const link: Link = dialLink(address, parts, {
+      // The first handshake with a distant peer would be overdue before it could be measured.
+      advanced() {
+        peer.handshakeMs = Math.max(peer.handshakeMs, clock.nowMs() - dialedAtMs);
+      },
       greeted: (answer) => {
         finish();
         this.noteHandshake(address, clock.nowMs() - dialedAtMs);

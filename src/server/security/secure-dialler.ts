@@ -5,7 +5,14 @@ import { isIP, type Socket } from "node:net";
 import { type ConnectionOptions, checkServerIdentity } from "node:tls";
 import type { Logger } from "#base/logging/log.ts";
 import { hostnameOf } from "#base/loopback.ts";
-import { type Connect, DialError, type Dialer, overTls, whyClosed } from "#base/net/dial.ts";
+import {
+  type Advanced,
+  type Connect,
+  DialError,
+  type Dialer,
+  overTls,
+  whyClosed,
+} from "#base/net/dial.ts";
 import { HttpConnection, headerIn, requestTo, signRequests } from "#base/net/http-connection.ts";
 import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "#base/net/tls-failure.ts";
 import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
@@ -49,14 +56,19 @@ export class SecureDialler implements Dialer {
     };
   }
 
-  async open(address: string, connect: Connect, signal: AbortSignal): Promise<Socket> {
+  async open(
+    address: string,
+    connect: Connect,
+    signal: AbortSignal,
+    advanced?: Advanced,
+  ): Promise<Socket> {
     const { secrets, logger } = this.#options;
     let socket: Socket | undefined;
     const destroy = () => socket?.destroy();
     signal.addEventListener("abort", destroy);
     try {
       socket = await this.#connect(address, connect);
-      if (secrets !== undefined) await shakeHands(socket, address, secrets);
+      if (secrets !== undefined) await shakeHands(socket, address, secrets, advanced);
       return socket;
     } catch (error) {
       destroy();
@@ -105,6 +117,7 @@ async function shakeHands(
   socket: Socket,
   target: string,
   secrets: readonly string[],
+  advanced: Advanced | undefined,
 ): Promise<void> {
   const connection = new HttpConnection(socket);
   const { host } = new URL(target);
@@ -112,6 +125,7 @@ async function shakeHands(
     const call = { method: "GET", path: PEER_PATH, headers: [`${HANDSHAKE_HEADER}: ${message}`] };
     const exchange = await connection.exchange(requestTo(target, call), STEP_MS_MAX);
     if (exchange.kind !== "answer") throw await whyClosed(target, socket);
+    advanced?.();
     return { message: headerIn(exchange.head, HANDSHAKE_HEADER), body: exchange.body };
   }
 

@@ -2,11 +2,10 @@
 
 import { keyIn } from "#base/binary-keys.ts";
 import { endOfCompleteMembers, memberTexts } from "#base/json-text.ts";
-import { streamFrom } from "#base/net/http-stream.ts";
+import { StreamConnection } from "#base/net/http-stream.ts";
 import type { Sent } from "#core/contracts/interfaces/forward-port.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import type { HttpSender } from "./http-sender.ts";
-import { within } from "./http-watch.ts";
 
 /** See ForwardPort.dump. */
 export async function* dumpOverHttp(
@@ -15,12 +14,12 @@ export async function* dumpOverHttp(
   http: HttpSender,
 ): AsyncGenerator<Sent<readonly Entry[]>> {
   const request = { method: "GET", path: `/dump?partition=${partition}` };
-  const connection = new AbortController();
-  const stream = streamFrom(to, { ...request, headers: [http.mark] }, connection.signal);
+  const connection = new StreamConnection();
+  const stream = connection.open(to, { ...request, headers: [http.mark] });
   const reader = new DumpReader();
   try {
     for (;;) {
-      const { done, value: bytes } = await within(http.timeoutMs, stream.next(), connection);
+      const { done, value: bytes } = await connection.within(http.timeoutMs, stream.next());
       yield { kind: "answer", answer: reader.take(bytes ?? undefined) };
       if (done) return;
     }

@@ -1,9 +1,8 @@
 /** Watches another worker's replicas over a single line-delimited stream (`POST /watch`). */
 
 import { elementTexts, memberTexts } from "#base/json-text.ts";
-import { streamFrom } from "#base/net/http-stream.ts";
+import { StreamConnection } from "#base/net/http-stream.ts";
 import { linesOf } from "#base/net/lines.ts";
-import { systemClock } from "#base/scheduling/system-clock.ts";
 import type {
   ReplicaEvent,
   ReplicasWatch,
@@ -22,7 +21,7 @@ export function watchOverHttp(
   asked: ReplicasWatchOptions,
   http: HttpSender,
 ): ReplicasWatch {
-  const connection = new AbortController();
+  const connection = new StreamConnection();
   const events = readEvents(to, asked, http, connection);
   return {
     async next() {
@@ -43,7 +42,7 @@ async function* readEvents(
   to: string,
   { after, requireLeader, transferring, ...asked }: ReplicasWatchOptions,
   { mark, timeoutMs }: HttpSender,
-  connection: AbortController,
+  connection: StreamConnection,
 ): AsyncGenerator<readonly ReplicaEvent[], void> {
   const isOfAll = asked.prefix === EVERY_DATABASE;
   const prefix = isOfAll ? "" : asked.prefix;
@@ -51,9 +50,9 @@ async function* readEvents(
   const flags = [...(requireLeader ? [] : ["stale=true"]), ...(isOfAll ? ["all=true"] : [])];
   const path = flags.length === 0 ? "/watch" : `/watch?${flags.join("&")}`;
   const request = { method: "POST", path, headers: [mark], body };
-  const stream = linesOf(streamFrom(to, request, connection.signal));
+  const stream = linesOf(connection.open(to, request));
   for (let limitMs = timeoutMs; ; limitMs = SILENCE_MS_MAX) {
-    const { done, value: lines } = await within(limitMs, stream.next(), connection);
+    const { done, value: lines } = await connection.within(limitMs, stream.next());
     if (done) {
       return;
     }
@@ -87,18 +86,4 @@ function readItem(text: string): ReadEntry {
   const stored = { ...parseFoundEntry(members), ...readAtMs };
   const entry = type === undefined ? stored : { ...stored, type: JSON.parse(type) };
   return members.has("initial") ? { ...entry, isInitial: true } : entry;
-}
-
-/** Awaits the promise, and closes the connection if that takes longer than the limit. */
-export async function within<T>(
-  limitMs: number,
-  promise: Promise<T>,
-  connection: AbortController,
-): Promise<T> {
-  const cancelTimer = systemClock.longWork.sharedClock.after(limitMs, () => connection.abort());
-  try {
-    return await promise;
-  } finally {
-    cancelTimer();
-  }
 }

@@ -188,7 +188,7 @@ export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: Lin
       const link = new SocketLink(searching(search), encoder, meter);
       link.events = events;
       // Links apply faults in their own sockets, so bypass the HTTP detour.
-      const dial = () => dialDirectly(address, search.signal);
+      const dial = () => dialDirectly(address, search.signal, events.advanced);
       const dialed = faults?.canDial(address, search.signal).then(dial) ?? dial();
       const fail = (error: Error) => {
         if (error instanceof DialError) events.refused?.(error.message);

@@ -19,6 +19,8 @@ interface Lane {
 export class SlowLine implements Disposable {
   /** It may be changed at any time. */
   bytesPerSecond: number;
+  /** How long the first bytes of a connection wait, in place of TCP's own handshake. */
+  connectMs = 0;
   readonly #delayMs: number;
   readonly #inward: Lane = { freeAtMs: 0, bytes: 0 };
   readonly #outward: Lane = { freeAtMs: 0, bytes: 0 };
@@ -47,7 +49,7 @@ export class SlowLine implements Disposable {
         this.#sockets.add(socket);
         socket.on("error", () => {}).on("close", () => this.#sockets.delete(socket));
       }
-      void this.#carry(client, server, this.#inward);
+      void this.#carry(client, server, this.#inward, this.connectMs);
       void this.#carry(server, client, this.#outward);
     });
     await once(this.#server.listen(ownPort, "127.0.0.1"), "listening");
@@ -60,7 +62,8 @@ export class SlowLine implements Disposable {
   }
 
   /** Reads only what it can send, so the rest waits in the buffers of the OS. */
-  async #carry(from: Socket, to: Socket, lane: Lane): Promise<void> {
+  async #carry(from: Socket, to: Socket, lane: Lane, waitMs = 0): Promise<void> {
+    if (waitMs > 0) await Bun.sleep(waitMs);
     try {
       for await (const bytes of from as AsyncIterable<Buffer>) {
         for (let at = 0; at < bytes.length && !to.destroyed; ) {

@@ -6,7 +6,7 @@
 
 import type { Clock } from "#base/clock.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
-import type { AcceptLink, Link, LinkEvents } from "#core/links/network.ts";
+import type { AcceptLink, ConnectEvents, Link, LinkEvents } from "#core/links/network.ts";
 import { FrameEncoder } from "#server/transport/frames.ts";
 import type { MemoryNetwork } from "../in-process/memory-network.ts";
 
@@ -157,7 +157,7 @@ export class StallableNetwork implements MemoryNetwork {
     });
   }
 
-  connect(address: string, events: LinkEvents & { opened(link: Link): void }): Link {
+  connect(address: string, events: ConnectEvents): Link {
     const way = this.#way(address);
     const end = new StallableEnd(way, events);
     way.links.add(end);
@@ -165,6 +165,7 @@ export class StallableNetwork implements MemoryNetwork {
       message: (message) => end.message(message),
       transferring: (readBytes) => end.transferring(readBytes),
       closed: (reason) => end.closed(reason),
+      advanced: () => way.stalled || events.advanced?.(),
       opened: () => end.opened(() => events.opened(end)),
     });
     return end;

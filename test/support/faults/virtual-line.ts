@@ -55,11 +55,15 @@ export class VirtualLane {
 }
 
 export class VirtualLine {
+  /** How many round trips it takes to open a link. */
+  handshakeSteps = 0;
+  readonly roundTripMs: number;
   /** Toward the address, on the links that others have dialed. */
   readonly inward: VirtualLane;
   readonly outward: VirtualLane;
 
   constructor(clock: Clock, bytesPerSecond: number, roundTripMs = 40) {
+    this.roundTripMs = roundTripMs;
     this.inward = new VirtualLane(clock, bytesPerSecond, roundTripMs);
     this.outward = new VirtualLane(clock, bytesPerSecond, roundTripMs);
   }

@@ -95,8 +95,14 @@ export function createMemoryNetwork(
     connect(address, events) {
       const near = new MemoryLink(clock);
       near.events = events;
-      clock.endOfTurn(() => {
+      const line = lines?.get(address);
+      const step = (done: number) => {
         if (near.closed) {
+          return;
+        }
+        if (line !== undefined && done < line.handshakeSteps && listeners.has(address)) {
+          if (done > 0) events.advanced?.();
+          clock.after(line.roundTripMs, () => step(done + 1));
           return;
         }
         const accept = listeners.get(address);
@@ -111,7 +117,8 @@ export function createMemoryNetwork(
         far.other = near;
         far.events = accept(far);
         events.opened(near);
-      });
+      };
+      clock.endOfTurn(() => step(0));
       return near;
     },
   };

@@ -125,6 +125,13 @@ export class Candidate {
     return this.voting && (isFetching || this.#awaited.some((peer) => peer.isDelayed));
   }
 
+  /** Whether the handshake with a member is advancing. */
+  get isConnecting(): boolean {
+    return this.links.peers.some(
+      (peer) => !peer.isReachable && peer.hasAdvancedWithin(ADVANCING_MS),
+    );
+  }
+
   /** The error that clients get while this node is not leader yet. */
   get reason(): KvError {
     return this.manual || this.voting ? electionInProgress() : this.#waitsFor;

@@ -6,6 +6,7 @@
 
 import { maxOf } from "#base/arrays.ts";
 import type { KvError } from "#base/errors.ts";
+import { HANDSHAKE_STEP_MS } from "#base/watchdog.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { GroupIdentity } from "../../contracts/protocol/group-record.ts";
 import type { StateMessage } from "../../contracts/protocol/messages.ts";
@@ -158,6 +159,7 @@ export class PreVote {
   decide(): PreVoteResult | undefined {
     const { campaign, state } = this.#options;
     const result = this.#decideAlone();
+    if (result?.step === "fail" && this.#awaitsHandshake(HANDSHAKE_STEP_MS)) return undefined;
     if (result?.step !== "vote" || campaign.automatic !== true) {
       this.#deferral.end();
       return result;
@@ -228,7 +230,13 @@ export class PreVote {
   /** Whether a member has not replied yet and still has time to. */
   get #waitsForMore(): boolean {
     const { allRepliesMs } = electionTimeouts(this.#options.state.options.failoverMs);
-    return this.#elapsedMs < allRepliesMs && this.#silent.length > 0;
+    if (this.#elapsedMs < allRepliesMs) return this.#silent.length > 0;
+    return this.#awaitsHandshake(allRepliesMs);
+  }
+
+  /** Whether the handshake with a member that has not replied has advanced within this time. */
+  #awaitsHandshake(withinMs: number): boolean {
+    return this.#silent.some((slot) => this.#options.links.at(slot)?.hasAdvancedWithin(withinMs));
   }
 
   get #elapsedMs(): number {

@@ -248,10 +248,9 @@ export class Group implements Participant {
   }
 
   report(): ReplicaReport {
-    return reportOf(
-      this.#state,
-      (this.leader?.awaitsTransfer ?? this.roles.candidate?.isAdvancing) === true,
-    );
+    const { candidate } = this.roles;
+    const electionAdvances = candidate?.isAdvancing || candidate?.isConnecting;
+    return reportOf(this.#state, (this.leader?.awaitsTransfer ?? electionAdvances) === true);
   }
 
   /** Starts a manual election; see KvService.promote. */

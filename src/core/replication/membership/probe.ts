@@ -1,6 +1,7 @@
 /** Checks that the node at an address can join a group, without changing anything there. */
 
 import type { Clock } from "#base/clock.ts";
+import { startWatchdog } from "#base/watchdog.ts";
 import type { HelloMessage, StateMessage } from "../../contracts/protocol/messages.ts";
 import { hasData } from "../../contracts/protocol/replica-state.ts";
 import type { Builds } from "../../links/builds.ts";
@@ -35,6 +36,7 @@ export function probe(address: string, parts: ProbeParts): Promise<Probed> {
       `can't be reached from the leader (${reason}); start it, or check the URL and PEER_SECRET`,
     );
   const link = dialLink(address, parts, {
+    advanced: () => timer.restart(),
     greeted(peer) {
       hello = peer;
       link.send(PRE_VOTE);
@@ -47,12 +49,12 @@ export function probe(address: string, parts: ProbeParts): Promise<Probed> {
       else fail(`refuses the leader (${refusal}); check the URL and its settings`);
     },
   });
-  const cancel = parts.clock.after(TIMEOUT_MS, () => {
+  const timer = startWatchdog(parts.clock, TIMEOUT_MS, () => {
     if (hello === undefined) unreachable("no reply");
     else fail("belongs to a partitioned cluster; check the URL");
   });
   return promise.finally(() => {
-    cancel();
+    timer.cancel();
     link.close("the check of a new member has finished");
   });
 }

@@ -34,6 +34,8 @@ const DIAL_AFTER_MS = 2_000;
 const LISTEN_MS = DIAL_AFTER_MS + 2 * ASK_EVERY_MS;
 /** The same on one machine, where the members were refused and therefore dial every 100 ms. */
 const LISTEN_LOCALLY_MS = 300;
+/** How long a start waits for nodes whose handshakes are advancing. */
+const ANSWERS_MS_MAX = 12_000;
 
 export interface MembershipCheckParts {
   readonly node: Node;
@@ -109,8 +111,9 @@ export class MembershipCheck {
     } else {
       return;
     }
-    const haveAnswered = () => this.#peers.values().every(({ answered }) => answered);
-    await poll(clock, () => isFound() || haveAnswered(), { timeoutMs: LISTEN_MS });
+    const isAwaited = (peer: Peer) => !peer.answered && clock.nowMs() - peer.heardAtMs < LISTEN_MS;
+    const isOver = () => isFound() || !this.#peers.values().some(isAwaited);
+    await poll(clock, isOver, { timeoutMs: ANSWERS_MS_MAX });
   }
 
   stop(): void {
@@ -173,10 +176,12 @@ export class MembershipCheck {
       address,
       { network, hello: node.hello, refusals: node.refusals },
       {
+        advanced: () => {
+          peer.heardAtMs = clock.nowMs();
+        },
         greeted: (hello) => {
           if (hello.instance === node.hello.instance) this.#aliases.add(address);
           else this.#isAddressTaken ||= address === own && hello.address === own;
-          peer.heardAtMs = clock.nowMs();
           peer.greeted = true;
           link.send(PRE_VOTE);
         },

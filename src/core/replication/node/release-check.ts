@@ -9,9 +9,10 @@
  * those that dial it, and the members that they name.
  */
 
-import type { Cancel, Clock } from "#base/clock.ts";
+import type { Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { isSamePlace } from "#base/loopback.ts";
+import { startWatchdog, type Watchdog } from "#base/watchdog.ts";
 import type { HelloMessage } from "../../contracts/protocol/messages.ts";
 import {
   CHECK_MS,
@@ -45,7 +46,7 @@ export class ReleaseCheck {
   /** For each link that waits, a function that delivers its `hello` to the node. */
   readonly #held = new Map<Link, () => void>();
   #old: OldReleaseError | undefined;
-  #cancel: Cancel = () => {};
+  #timer: Watchdog | undefined;
 
   constructor(parts: ReleaseCheckParts) {
     this.#parts = parts;
@@ -115,7 +116,7 @@ export class ReleaseCheck {
   #begin(): boolean {
     if (this.#state === "idle") {
       this.#state = "running";
-      this.#cancel = this.#parts.clock.after(CHECK_MS, () => this.#timeOut());
+      this.#timer = startWatchdog(this.#parts.clock, CHECK_MS, () => this.#timeOut());
     }
     return this.isRunning;
   }
@@ -132,6 +133,7 @@ export class ReleaseCheck {
       address,
       { network, hello },
       {
+        advanced: () => this.#timer?.restart(),
         greeted: (peer) => {
           report = reportIn(peer);
           // A member of release 0.8 may be at any level. In a cluster, the controller reports it.
@@ -188,7 +190,7 @@ export class ReleaseCheck {
 
   #end(state: "passed" | "stopped"): void {
     this.#state = state;
-    this.#cancel();
+    this.#timer?.cancel();
     for (const link of this.#dialed.splice(0)) link.close("the check of releases has finished");
   }
 }

@@ -66,6 +66,7 @@ export class OutgoingLink {
     this.#work = clock.longWork;
     this.#quietSinceMs = this.#work.ownClock.nowMs();
     this.#link = dialLink(address, parts, {
+      advanced: () => this.#heard(),
       greeted: (peer) => {
         this.#greeted = peer;
       },

@@ -7,8 +7,6 @@ import { systemClock } from "#base/scheduling/system-clock.ts";
 import { FORMAT_HEADER, PARTIAL_HEADER } from "#core/contracts/api/backup.ts";
 import { holding, NO_STORE, READS } from "../response/answers.ts";
 
-const CONNECT_MS_MAX = 1_000;
-
 const REQUEST_HEADERS = [
   "content-type",
   "content-encoding",
@@ -62,7 +60,7 @@ export function createProxy(forwardTimeoutMs: number, bodyMsMax = BODY_MS_MAX): 
   return async (request, target, path) => {
     const { method } = request;
     const way = ways.getOrInsertComputed(target.address, (address) => new DialBackoff(address));
-    const location = await way.locate(CONNECT_MS_MAX);
+    const location = await way.locate();
     if (location === undefined) throw notReached(target, method);
     const headers = chosen(request.headers, REQUEST_HEADERS);
     headers.set("host", new URL(target.address).host);
@@ -73,7 +71,9 @@ export function createProxy(forwardTimeoutMs: number, bodyMsMax = BODY_MS_MAX): 
     if (isUnlimited && request.signal.aborted) throw notReached(target, method);
     if (isUnlimited) request.signal.addEventListener("abort", abort);
     const release = systemClock.onEnd(abort);
-    const cancelTimer = systemClock.longWork.sharedClock.after(forwardTimeoutMs + MARGIN_MS, abort);
+    // The relay has a connection of its own, and does not report the steps of its handshake.
+    const timeoutMs = way.handshakeMs + forwardTimeoutMs + MARGIN_MS;
+    const cancelTimer = systemClock.longWork.sharedClock.after(timeoutMs, abort);
     const { signal } = connection;
     const sent = { method, headers, body: method === "GET" ? null : request.body, signal };
     const answer = await relay(`${location}/${path}`, sent, tlsFor(target.address));
