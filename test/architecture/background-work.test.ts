@@ -25,7 +25,8 @@ const SLICES = {
   "server/redis-server/files/write-snapshot.ts": 1,
 };
 
-const TIMER = /([cC]lock|leader|owner)\.(after|at|every|endOfTurn)\(|\b(delay|afterInput|poll)\(/;
+const TIMER =
+  /([cC]lock|leader|owner)\.(after|at|every|endOfTurn)\(|\b(delay|afterInput|poll|startWatchdog)\(/;
 
 const HANDLES_DATA = [
   ...["engine", "entries", "storage", "watching", "replication"].map((name) => `core/${name}`),
@@ -53,7 +54,7 @@ const TIMERS = {
   "core/replication/follower/snapshot-loader.ts": 1,
   "core/replication/rollback/lost-writes.ts": 1,
   // Timeouts, retries and reports.
-  "core/engine/blocking/wait-request.ts": 2,
+  "core/engine/blocking/wait-request.ts": 1,
   "core/replication/election/candidate.ts": 3,
   "core/replication/election/election-timer.ts": 1,
   "core/replication/group/group-cache.ts": 1,
