@@ -12,7 +12,7 @@ import { slowNodes } from "./slow-nodes.ts";
 const ROUND_TRIP_MS = 600;
 const TEST_MS = 180_000;
 
-const { nodes, leaderAmong, connectTo, ask, untilReplies } = slowNodes();
+const { nodes, directory, leaderAmong, connectTo, ask, untilReplies } = slowNodes();
 
 /** The settings of a node that the others reach through a long line. */
 async function distantPlace() {
@@ -61,7 +61,7 @@ test(
     ];
     const shape = { PARTITIONS: "1", REPLICAS: "1" };
     const WORKERS = places.map(({ ADDRESS }) => ADDRESS).join();
-    nodes.start({ ...controller, ...shape, ROLE: "controller", WORKERS });
+    nodes.start({ ...controller, ...shape, ROLE: "controller", DATA_DIR: directory(), WORKERS });
     const workers = places.map((place, at) =>
       nodes.start({ ...place, ...shape, NODE_ID: `w${at}`, CONTROLLER: controller.ADDRESS }),
     );

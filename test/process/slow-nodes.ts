@@ -111,6 +111,7 @@ export function slowNodes() {
 
   return {
     nodes,
+    directory,
     lines,
     start,
     leaderAmong,

@@ -29,6 +29,7 @@ export interface MemoryPartitionedOptions {
   readonly writeQuorum?: number;
   readonly seed?: number;
   readonly pendingBytes?: number;
+  readonly heartbeatTimeoutMs?: number;
   readonly linkQueueBytes?: number;
   /** Unlimited by default. */
   readonly tombstoneMaxAgeMs?: number;
@@ -170,7 +171,7 @@ export class MemoryPartitioned extends VirtualWorld {
       ...cluster,
       nodeId: "controller",
       workers: this.workers.map(({ settings }) => settings.address),
-      heartbeatTimeoutMs: 6_000,
+      heartbeatTimeoutMs: options.heartbeatTimeoutMs ?? 6_000,
       checkIntervalMs: 2_000,
       rebalancePartitions: 4,
     };

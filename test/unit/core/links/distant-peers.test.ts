@@ -112,7 +112,7 @@ test("a distant leader never counts as unreachable", async () => {
 });
 
 test("the controller keeps a primary that is connecting to a distant voter", async () => {
-  const cluster = await startPartitioned({ workers: 3, partitions: 1 });
+  const cluster = await startPartitioned({ workers: 3, partitions: 1, heartbeatTimeoutMs: 4_000 });
   await cluster.clock.advance(3_000);
   const generationOf = () => cluster.controller.state?.partitions[0]?.assignment?.generation ?? 0;
   const [primary, generation] = [cluster.primaryOf("key"), generationOf()];
