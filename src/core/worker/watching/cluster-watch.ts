@@ -60,6 +60,7 @@ export class ClusterWatch implements Watch, WatchProgress {
   #start: typeof ALL | typeof NOW = ALL;
   /** Whether the watcher has received a full snapshot and now gets only changes. */
   #whole = false;
+  #progressed = () => {};
   readonly #outgoing: WatchEvent[] = [];
   readonly #waiter = new EventWaiter<WatchEvent>();
 
@@ -109,13 +110,19 @@ export class ClusterWatch implements Watch, WatchProgress {
 
   transferring(partitions: ReadonlySet<number>): void {
     const awaited = partitions.values().find((partition) => this.#behind.has(partition));
-    if (awaited !== undefined) this.#behind.advance(awaited);
+    if (awaited !== undefined) this.#received(awaited);
   }
 
-  /** See Moment. Writes to partitions that have caught up do not count: they would hide a stall. */
+  /** See Moment. */
   readonly onProgress = (listener: () => void): void => {
-    this.#behind.onProgress = listener;
+    this.#progressed = listener;
   };
+
+  /** Writes to a partition that has caught up are no progress, because they would hide a stall. */
+  #received(partition: number): void {
+    this.#behind.advance(partition);
+    if (this.#behind.has(partition)) this.#progressed();
+  }
 
   #resume(after: string): void {
     const { partitions } = this.#options;
@@ -205,7 +212,7 @@ export class ClusterWatch implements Watch, WatchProgress {
         this.#fallBehind(partition);
         return !this.#begun.has(partition) && this.#mayAskOthers(partition);
       case "changes":
-        this.#behind.advance(partition);
+        this.#received(partition);
         this.#moveTo(partition, event.position);
         this.#outgoing.push({
           type: "changes",

@@ -4,7 +4,6 @@ import type { Cancel } from "#base/clock.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 
 export class Lagging {
-  onProgress: () => void = () => {};
   readonly #clock: ProcessClock;
   readonly #wake: () => void;
   readonly #partitions = new Set<number>();
@@ -28,11 +27,10 @@ export class Lagging {
     this.#partitions.add(partition);
   }
 
-  /** Records that changes from this partition have arrived, or a part of them. */
+  /** Records that changes from this partition have arrived. */
   advance(partition: number): void {
     if (this.#partitions.has(partition)) {
       this.#progressAtMs = this.#clock.longWork.sharedClock.nowMs();
-      this.onProgress();
     }
   }
 

@@ -44,7 +44,7 @@ function startWatch() {
 test("a watch goes on while a value is arriving, and ends when it has stalled", async () => {
   const { state, receiveFrom } = startWatch();
   await receiveFrom("lagging", 200);
-  expect(state).toEqual({ isClosed: false, progress: 201 });
+  expect(state).toEqual({ isClosed: false, progress: 200 });
   await receiveFrom("current", 61);
-  expect(state).toEqual({ isClosed: true, progress: 201 });
+  expect(state).toEqual({ isClosed: true, progress: 200 });
 });
