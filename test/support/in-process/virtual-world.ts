@@ -6,8 +6,9 @@
 import type { Random } from "#base/random.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
+import { MBIT } from "../faults/slow-line.ts";
 import { StallableNetwork } from "../faults/stallable-network.ts";
-import type { VirtualLine } from "../faults/virtual-line.ts";
+import { VirtualLine } from "../faults/virtual-line.ts";
 import { createMemoryNetwork } from "./memory-network.ts";
 
 export class VirtualWorld {
@@ -31,6 +32,13 @@ export class VirtualWorld {
    * A separate generator for each node, so that an extra draw at one does not affect the others.
    */
   readonly nextRandom = () => createSeededRandom(Math.floor(this.#random.next() * 2 ** 32));
+
+  /** New links to this address get a round trip of 600 ms, and the handshake of a secured node. */
+  moveAway(address: string): void {
+    const line = new VirtualLine(this.clock, 100 * MBIT, 600);
+    line.handshakeSteps = 5;
+    this.virtualLines.set(address, line);
+  }
 
   /** Advances the clock until the condition is true. Fails after `timeoutMs` of virtual time. */
   async untilHolds(holds: () => boolean, timeoutMs = this.#timeoutMs): Promise<void> {

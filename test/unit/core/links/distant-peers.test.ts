@@ -5,27 +5,17 @@ import { probe } from "#core/replication/membership/probe.ts";
 import { Callee } from "#core/routing/calls/callee.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";
 import { groupDirectory } from "#core/routing/peers/directory.ts";
-import { MBIT } from "../../../support/faults/slow-line.ts";
-import { VirtualLine } from "../../../support/faults/virtual-line.ts";
 import {
   MemoryCluster,
   type MemoryClusterOptions,
 } from "../../../support/in-process/memory-cluster.ts";
 import { startPartitioned } from "../../../support/in-process/memory-partitioned.ts";
-import type { VirtualWorld } from "../../../support/in-process/virtual-world.ts";
 
 const FOLLOWER = "http://follower1";
 
-/** Affects only the links that are opened later. */
-function moveAway({ clock, virtualLines }: VirtualWorld, address: string): void {
-  const line = new VirtualLine(clock, 100 * MBIT, 600);
-  line.handshakeSteps = 5;
-  virtualLines.set(address, line);
-}
-
 async function startDistant(options: Partial<MemoryClusterOptions> = {}) {
   const group = new MemoryCluster({ followers: 2, writeQuorum: 1, ...options });
-  for (const { settings } of group.members) moveAway(group, settings.address);
+  for (const { settings } of group.members) group.moveAway(settings.address);
   await group.start();
   await group.outcome(group.write("key", "1"));
   return group;
@@ -117,7 +107,7 @@ test("the controller keeps a primary that is connecting to a distant voter", asy
   const generationOf = () => cluster.controller.state?.partitions[0]?.assignment?.generation ?? 0;
   const [primary, generation] = [cluster.primaryOf("key"), generationOf()];
   const others = cluster.workers.filter((place) => place !== primary);
-  for (const { address } of others) moveAway(cluster, address);
+  for (const { address } of others) cluster.moveAway(address);
   primary.stop();
   await cluster.untilHolds(() =>
     others.some(({ worker }) => worker.node.groups.get(0)?.leader?.open),
