@@ -242,8 +242,9 @@ export class VoteCount {
       const slots = electorates[at]?.slots ?? [];
       return length + rolledBack.filter(([slot]) => slots.includes(slot)).length >= needed;
     });
+    const isLastResort = wereRestored && !this.#knowsLaterMember;
     const proceeds =
-      options.force === true || (everybody && (this.#options.inMemory || wereRestored));
+      options.force === true || (everybody && (this.#options.inMemory || isLastResort));
     // Entries are acknowledged out of order, so any one of the newest states may be incomplete.
     let valid = newest;
     if (INJECTED_BUG === "merge-all") valid = [...counted];
@@ -280,6 +281,16 @@ export class VoteCount {
   get #isUnused(): boolean {
     const replies = this.#replies;
     return isUnused([...replies.values()], (slot) => replies.get(slot)?.empty === true);
+  }
+
+  /** Whether the positions show a member that was added after all the replies' data was written. */
+  get #knowsLaterMember(): boolean {
+    const { assigned, electorates } = this.#options;
+    const membership = newestMembership([...this.#replies.values()]);
+    const nextSlot = membership?.nextSlot ?? electorates[0]?.length ?? 0;
+    return (
+      !assigned && (this.#own.provenance?.positions ?? []).some(({ slot }) => slot >= nextSlot)
+    );
   }
 
   #forgetElsewhere(slot: number, incarnation: string): void {

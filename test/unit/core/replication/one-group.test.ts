@@ -69,10 +69,15 @@ describe("a node that has only been alone", () => {
     await group.clock.advance(1_000);
     group.leader.stop();
     await group.untilLed();
+    await group.clock.advance(1_000);
     disks.set("leader", copy);
-    const node = group.leader.create({ members: [FIRST, "http://n2", "http://n3"] });
+    // The real leader then does not reach the copy before the copy starts.
+    const members = [FIRST, "http://n2", "http://n3"];
+    for (const address of members) group.moveAway(address);
+    const node = group.leader.create({ members });
     const check = new MembershipCheck({ ...group, node, logger: silentLogger });
     await group.outcome(check.listen());
+    expect(node.group.rolledBack).toBe(true);
     node.start();
     await group.untilHolds(() => group.leader.service.readiness().ready);
     expect(node.group.role).toBe("follower");
