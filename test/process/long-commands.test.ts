@@ -87,6 +87,7 @@ test.if(LONG_SUITE)(
   async () => {
     const [leader, ...followers] = await startGroup();
     await ask(leader, ["EVAL", FILL, "1", "large"]);
+    await nodes.replicated(leader, ...followers);
     let reads = 0;
     let isOver = false;
     const readers = [...followers, ...followers].map(async (node) => {

@@ -4,6 +4,7 @@ import { orNextPorts } from "#tools/cli/commands/status.ts";
 import { NodeClient } from "#tools/cli/nodes/node-client.ts";
 import { call } from "../support/http/call.ts";
 import { untilBody, untilStatus } from "../support/http/until-answer.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
 import {
   type Group,
   type GroupNode,
@@ -106,6 +107,7 @@ describe("a leader that was killed", () => {
 
   test("is not replaced if a write could be lost, unless forced", async () => {
     await using group = await startSix();
+    await untilReplicated([group.leader, ...group.followers]);
     const [first, second, ...others] = group.followers as [GroupNode, GroupNode, ...GroupNode[]];
     await stopAll([group.leader, ...others], "SIGKILL");
 
