@@ -187,7 +187,7 @@ export interface Group extends AsyncDisposable {
   stop(): Promise<void>;
 }
 
-/** Starts a leader and its followers as separate processes. Resolves when the leader is ready. */
+/** Starts a leader and its followers as separate processes. Resolves when all are ready. */
 export async function startGroup(options: {
   readonly followers: number;
   /** For every node: WRITE_QUORUM, MAX_DELAY … */
@@ -211,7 +211,7 @@ export async function startGroup(options: {
     FOLLOWERS: ports.map((port) => `127.0.0.1:${port}`).join(","),
   });
   const stop = async () => void (await stopAll([leader, ...followers]));
-  await waitUntilReady(leader);
+  await Promise.all([leader, ...followers].map(waitUntilReady));
   return { leader, followers, stop, [Symbol.asyncDispose]: stop };
 }
 
