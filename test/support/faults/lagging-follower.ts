@@ -9,7 +9,6 @@
 import { execFileSync } from "node:child_process";
 import { renameSync } from "node:fs";
 import { join } from "node:path";
-import { untilReplicated } from "../http/until-replicated.ts";
 
 /** `npm run test:lag` sets this. It is 0 in every other run. */
 export const LAG_MS = Number(process.env.TEST_LAG_MS ?? 0);
