@@ -32,6 +32,7 @@ async function writeAndSwitchOff(all: readonly GroupNode[], { url }: GroupNode) 
     expect(status).toBe(200);
   };
   await put("long", HOUR_MS);
+  await nodes.replicated(...all.filter(({ env }) => env.ROLE !== "controller"));
   await Promise.all(SESSIONS.map((key) => put(key, SESSION_MS)));
   const writtenMs = performance.now();
   await stopAll(all, "SIGKILL");
