@@ -17,6 +17,7 @@ import { drawParameters } from "./draw-parameters.ts";
 import { drawFirstStart, interruptFirstStart } from "./faults/first-start.ts";
 import { GroupFaults } from "./faults/group-faults.ts";
 import { FirstStartVictims } from "./faults/group-victims.ts";
+import { playFlappingLink } from "./forwarded/flapping.ts";
 import { FreshReads } from "./fresh-reads.ts";
 import { FullMemory } from "./full-memory.ts";
 import { FunctionClients } from "./function-clients.ts";
@@ -159,6 +160,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
     elect: ({ process }) => process && recovery.promote(process),
     recover,
   });
+  playFlappingLink(world, recover);
   playOutages(world, { recovery, faults });
   const values = recovery.readAll();
   fullMemory.conclude();

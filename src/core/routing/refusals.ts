@@ -15,6 +15,19 @@ export const ABANDONED = refusal(
     "not applied; send it again on a new connection, and wait for the reply.",
 );
 
+export const NO_TIME_LEFT = refusal(
+  "recovering",
+  "The leader could not serve this request before its deadline, so nothing was changed; try again.",
+);
+
+export const WRITE_UNCONFIRMED = new KvError({
+  code: "quorum_timeout",
+  message:
+    "Too few followers confirmed the write before its deadline; it may still be applied, so read " +
+    "the key before you retry.",
+  outcome: "indeterminate",
+});
+
 /** A read requires a newer version than this node has. */
 export function behind(version: Version, timeoutMs: number): KvError {
   return new KvError({

@@ -22,7 +22,7 @@ import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
 import { outcomeOf } from "./attempt-outcome.ts";
 import type { WriteAttempt } from "./outages.ts";
-import { ABANDONED, readLost, writeLost } from "./refusals.ts";
+import { ABANDONED, NO_TIME_LEFT, readLost, WRITE_UNCONFIRMED, writeLost } from "./refusals.ts";
 import type { Router } from "./router.ts";
 import type { PartitionRoute } from "./topology.ts";
 
@@ -62,9 +62,11 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
   readonly #partition: number;
   readonly #call: LeaderCall<Request, Answer>;
   readonly #request: Request;
-  readonly #deadlineMs: number;
+  #deadlineMs: number;
   #timing: Timing | undefined;
   #retries = 0;
+  /** What the client gets if the deadline passes before the next attempt. Unset for the first. */
+  #lastError: KvError | undefined;
   /** Created when the request leaves the fast path of a local leader. */
   #outcome: PromiseWithResolvers<Answer> | undefined;
   #use: SlotUse | undefined;
@@ -91,7 +93,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
 
   /** Resolves to the leader's response, or rejects with a KvError, at the latest on timeout. */
   start(timing?: Timing): Promise<Answer> {
-    this.#timing = timing;
+    this.#useTiming(timing);
     const leader = this.#router.parts.node.groups.get(this.#partition)?.leader;
     if (leader === undefined || this.#mayBeAbandoned(leader, this.#sentAtMs)) {
       this.#outcome = Promise.withResolvers();
@@ -108,7 +110,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
 
   /** Starts a write without an attempt, so that it can be shared, unless an outage affects it. */
   hold(timing: Timing | undefined): Promise<Answer> | undefined {
-    this.#timing = timing;
+    this.#useTiming(timing);
     if (this.#mayBeAbandoned(undefined, this.#sentAtMs)) return undefined;
     timing?.start("leader", this.#sentAtMs);
     this.#outcome = Promise.withResolvers();
@@ -125,6 +127,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
   sendAlone(retries: number): void {
     this.release();
     this.#retries = retries;
+    if (retries > 0) this.#lastError = NO_TIME_LEFT;
     this.#attempt(this.#router.parts.clock.nowMs());
   }
 
@@ -142,6 +145,16 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
 
   isUnwanted(nowMs: number): boolean {
     return this.#timing?.isUnwanted(nowMs) === true;
+  }
+
+  #useTiming(timing: Timing | undefined): void {
+    this.#timing = timing;
+    if (timing?.keepsDeadline) {
+      this.#deadlineMs = timing.deadlineMs;
+      this.#lastError = NO_TIME_LEFT;
+    } else if (timing !== undefined) {
+      timing.deadlineMs = this.#deadlineMs;
+    }
   }
 
   get #writes(): boolean {
@@ -184,11 +197,26 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
   }
 
   #send(leader: GroupLeader | undefined): void {
-    if (leader === undefined) {
-      this.#forward();
-      return;
-    }
+    const { sharedClock } = this.#router.parts.clock.longWork;
+    if (this.#lastError && sharedClock.nowMs() > this.#deadlineMs) this.#giveUp(this.#lastError);
+    else if (leader === undefined) this.#forward();
+    else this.#serveHere(leader);
+  }
+
+  /** A leader allows REPLICATION_TIMEOUT for a key's queue, and then again for the quorum. */
+  #serveHere(leader: GroupLeader): void {
+    const { clock, node } = this.#router.parts;
+    const { sharedClock } = clock.longWork;
+    const { promise, resolve, reject } = Promise.withResolvers<Answer>();
+    const endMs = this.#deadlineMs + node.settings.replicationTimeoutMs + FORWARD_MARGIN_MS;
+    const timeOut = () => reject(this.#writes ? WRITE_UNCONFIRMED : NO_TIME_LEFT);
+    const cancelTimer =
+      this.#lastError && sharedClock.after(endMs - sharedClock.nowMs(), timeOut, clock);
     Promise.try(() => this.#call.here(leader, this.#nextRequest(), this.#timing)).then(
+      resolve,
+      reject,
+    );
+    promise.finally(cancelTimer).then(
       (answer) => this.#resolve(answer),
       (error) => this.#failed(error),
     );
@@ -288,10 +316,10 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
     this.#router.outages.failed(this.#partition, this.#sentAtMs);
     const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** this.#retries, PAUSE_MS_MAX);
     if (clock.longWork.sharedClock.nowMs() + pauseMs > this.#deadlineMs || node.awaitedStep) {
-      // A refusal says nothing about a lost attempt, and a library would send the write again.
-      this.#reject(INJECTED_BUG === "refused-in-doubt" ? last : (this.#doubt?.error ?? last));
+      this.#giveUp(last);
       return;
     }
+    this.#lastError = last;
     topology.outdated();
     this.#timing?.start("queue", clock.nowMs());
     const again = () => {
@@ -303,6 +331,11 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
       .pause(this.#partition, pauseMs)
       .then(again)
       .catch((error) => this.#reject(error));
+  }
+
+  #giveUp(last: KvError): void {
+    // A refusal says nothing about a lost attempt, and a library would send the write again.
+    this.#reject(INJECTED_BUG === "refused-in-doubt" ? last : (this.#doubt?.error ?? last));
   }
 
   #resolve(answer: Answer): void {

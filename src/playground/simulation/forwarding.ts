@@ -11,11 +11,16 @@ import { createForwardingService } from "#core/routing/group/service.ts";
 
 type Failed = (stack: unknown) => void;
 
+export interface ForwardingParts {
+  readonly network: Network;
+  /** By default, a call that times out leaves time for a retry. */
+  readonly callTimeoutMs?: number | undefined;
+}
+
 /** Serves the calls to this node, and returns the service that forwards its own writes. */
-export function startForwarding(node: Node, network: Network, failed: Failed): KvService {
+export function startForwarding(node: Node, parts: ForwardingParts, failed: Failed): KvService {
   const { clock, settings } = node;
-  // A call that times out leaves time for a retry.
-  const timeoutMs = settings.replicationTimeoutMs / 2;
+  const { network, callTimeoutMs: timeoutMs = settings.replicationTimeoutMs / 2 } = parts;
   // Writes need none of the methods that use HTTP.
   const forward = linkedForward({ node, network, clock, timeoutMs }) as LeaderForward;
   const service = createForwardingService(node, { forward, clock });

@@ -2,7 +2,7 @@
 
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { Node, type NodeParts } from "#core/replication/node/node.ts";
-import { startForwarding } from "./forwarding.ts";
+import { type ForwardingParts, startForwarding } from "./forwarding.ts";
 import { type GroupService, groupServiceOf } from "./group-service.ts";
 import { type MachineWorld, NodeMachine, type Process } from "./machine.ts";
 import type { SimulatedNetwork } from "./network.ts";
@@ -21,7 +21,8 @@ export interface GroupWorld extends MachineWorld {
 
 /** The parts of a node that do not come from its machine. */
 export type Program = Pick<NodeParts, "settings" | "logger" | "createEngine" | "createDelayLine"> &
-  Partial<Pick<NodeParts, "clock" | "build">>;
+  Partial<Pick<NodeParts, "clock" | "build">> &
+  Pick<ForwardingParts, "callTimeoutMs">;
 
 export abstract class GroupMachine extends NodeMachine<SimulatedProcess, GroupWorld> {
   /** Called for each start, before the process has its node. */
@@ -40,9 +41,7 @@ export abstract class GroupMachine extends NodeMachine<SimulatedProcess, GroupWo
     const disk = { storage: this.openStorage(process), createFile: this.disk?.createFile };
     const parts = { clock, ...this.programOf(process), ...disk, random, network };
     const node = new Node(parts);
-    const forwarding = startForwarding(node, network, (stack) =>
-      world.unexpectedError(name, stack),
-    );
+    const forwarding = startForwarding(node, parts, (stack) => world.unexpectedError(name, stack));
     Object.assign(process, { node, forwarding, service: groupServiceOf(node) });
     this.started(process);
     world.network.listen(this.address, process, node.accept);

@@ -108,6 +108,8 @@ export class WebSocketClient implements Socket {
 
   /** Called when a part of a message has arrived. A pong that nobody asked for needs no reply. */
   #receivedPart(): void {
+    // TCP also splits small messages, above all when it retransmits. That must extend no timeout.
+    if (this.#fragmentsBytes + this.#wantedBytes <= FRAGMENT_BYTES) return;
     const nowMs = systemClock.nowMs();
     if (nowMs - this.#receiptAtMs < RECEIPT_EVERY_MS) return;
     this.#receiptAtMs = nowMs;

@@ -3,12 +3,11 @@
  * even while the process is frozen. As in the real runtime, the process reads the end of the
  * connection one turn after the data before it.
  */
+
 import type { Socket } from "bun";
 import type { Clock } from "#base/clock.ts";
+import { RETRANSMIT_MS } from "../world/faulty-network.ts";
 import type { Port } from "./port.ts";
-
-/** TCP's first retransmission timeout, which doubles with each attempt. */
-const RETRANSMIT_MS = 200;
 
 export interface Path {
   readonly clock: Clock;

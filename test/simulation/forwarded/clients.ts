@@ -3,6 +3,7 @@
  * also break call links, which other faults rarely do during a call.
  */
 
+import type { Cancel } from "#base/clock.ts";
 import type { Random } from "#base/random.ts";
 import type { Engine } from "#core/contracts/interfaces/engine.ts";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
@@ -14,6 +15,7 @@ import {
 } from "#core/contracts/requests/transaction.ts";
 import { bytesOf } from "#core/entries/formats/value.ts";
 import { createStream } from "#playground/simulation/draw.ts";
+import type { Process } from "#playground/simulation/machine.ts";
 import { between, chance, logUniform, pick, untilNextMs } from "../draw.ts";
 import { type CallEnd, callNode } from "../world/node-call.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
@@ -47,6 +49,8 @@ export class ForwardedClients {
   readonly #sharing = new Set<number>();
   /** Set while it sends requests that start in one turn, so that they may be shared. */
   #turn: (PromiseWithResolvers<void> & { left: number }) | undefined;
+  /** Set while it sends requests whose node must respond within this time. */
+  #limitMs: number | undefined;
 
   /** `keyOf` puts the keys of each ledger into one partition. */
   constructor(world: ForwardingWorld, keyOf = (name: string, _ledger: number) => name) {
@@ -94,6 +98,20 @@ export class ForwardedClients {
     const requests = kinds.map((kind) => this.#ledgers[0].create(kind, true));
     this.#sendTogether(slot, requests);
     return requests;
+  }
+
+  /** Sends a read, and random writes that may be shared. */
+  askSeveral(slot: number): void {
+    const { key } = pick(this.#random, this.#ledgers);
+    this.#call(slot, transactionOf({ do: "get", key }), () => {});
+    this.#sendTogether(slot, this.#drawTurn());
+  }
+
+  /** Checks that each request which `ask` sends gets its response within this time. */
+  timed(limitMs: number, ask: () => void): void {
+    this.#limitMs = limitMs;
+    ask();
+    this.#limitMs = undefined;
   }
 
   /** Sends one request for a schedule. */
@@ -164,17 +182,18 @@ export class ForwardedClients {
     clock.after(untilNextMs(random, parameters.forwarded.turnsPerSecond), () => {
       if (!this.#working) return;
       const { slot } = pick(random, machines);
-      const common = pick(random, SHARED_KINDS);
-      const requests = Array.from({ length: between(random, 2, 3) }, () =>
-        pick(random, this.#ledgers).create(
-          chance(random, 0.8) ? common : pick(random, KINDS),
-          true,
-        ),
-      );
       this.#sharing.add(slot);
-      this.#sendTogether(slot, requests);
+      this.#sendTogether(slot, this.#drawTurn());
       this.#turnLater();
     });
+  }
+
+  #drawTurn(): LedgerRequest[] {
+    const random = this.#random;
+    const common = pick(random, SHARED_KINDS);
+    return Array.from({ length: between(random, 2, 3) }, () =>
+      pick(random, this.#ledgers).create(chance(random, 0.8) ? common : pick(random, KINDS), true),
+    );
   }
 
   #sendTogether(slot: number, requests: readonly LedgerRequest[]): void {
@@ -195,6 +214,13 @@ export class ForwardedClients {
     });
   }
 
+  /** Uses the node's clock, which may drift. The returned function reports the response. */
+  #expectResponse(slot: number, limitMs: number): Cancel {
+    const { name, clock } = this.#world.machine(slot).process as Process;
+    const message = `${name} has not responded to a request for ${Math.round(limitMs)} ms`;
+    return clock.after(limitMs, () => this.#world.broken("deadline", message));
+  }
+
   #call(
     slot: number,
     transaction: Transaction,
@@ -202,7 +228,11 @@ export class ForwardedClients {
   ): void {
     this.#inFlight += 1;
     const turn = this.#turn;
-    const execute = () => this.#world.forwardingAt(slot).execute(transaction);
+    const limitMs = this.#limitMs;
+    const execute = () => {
+      const answer = this.#world.forwardingAt(slot).execute(transaction);
+      return limitMs === undefined ? answer : answer.finally(this.#expectResponse(slot, limitMs));
+    };
     callNode(this.#world, {
       slot,
       latency: this.#random.next() * (turn ? 0 : 1),

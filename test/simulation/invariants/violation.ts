@@ -36,6 +36,7 @@ export const RULES = {
   clock: "a TTL rests on a recent clock that is committed or in the same batch",
   once: "a request with an idempotency key is applied at most once, and never after it is voided",
   forwarded: "a forwarded write is applied at most once, and gets the reply of that application",
+  deadline: "while a link goes down and up, every node responds within the guaranteed time",
   abandoned: "a write does not outlive its client at a node that was frozen, cut off or leaderless",
   served: "while a quorum is connected, every client that keeps trying is served",
   cached:

@@ -14,6 +14,7 @@ import { CollectionClients } from "../collections/clients.ts";
 import { playLastingFaults } from "../connected/lasting-faults.ts";
 import { pick } from "../draw.ts";
 import { drawFirstStart, interruptFirstStart } from "../faults/first-start.ts";
+import { playFlappingLink } from "../forwarded/flapping.ts";
 import { FunctionClients } from "../function-clients.ts";
 import { playLargeValue } from "../large-value.ts";
 import { playLoss } from "../losses/random-loss.ts";
@@ -79,6 +80,10 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
     world.broken("formed", `the cluster did not form within ${FORMING_MS} ms`);
     return 0;
   }
+  const recover = () => {
+    recovery.untilWritable();
+    recovery.untilInPlace();
+  };
   const stopListening = listenForLoss(world);
   if (parameters.schedule !== "none") {
     const { play } = CLUSTER_SCHEDULES[parameters.schedule as ClusterScheduleName];
@@ -91,10 +96,7 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
     labOf: ({ slot }) => world.machine(slot).process?.worker.node.lab,
     toleratesWiped: parameters.writeQuorum - 1,
     groupsOf: ({ slot }) => world.machine(slot).process?.worker.node.groups ?? new Map(),
-    converge() {
-      recovery.untilWritable();
-      recovery.untilInPlace();
-    },
+    converge: recover,
   });
   const collections = new CollectionClients(world);
   const functions = new FunctionClients(world, parameters.partitions, ({ worker }) => worker);
@@ -118,12 +120,8 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   // The placement is not final until the operators have canceled their drains.
   world.runUntil(() => false, UNDRAIN_AFTER_MS);
   recovery.untilInPlace();
-  faults.completeUpgrades(
-    () => {
-      recovery.untilWritable();
-      recovery.untilInPlace();
-    },
-    () => world.processes.map(({ worker }) => worker.node.featureLevel),
+  faults.completeUpgrades(recover, () =>
+    world.processes.map(({ worker }) => worker.node.featureLevel),
   );
   playLastingFaults(world, {
     connected: world.connected,
@@ -140,11 +138,9 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
     elect(_follower, primary) {
       if (parameters.durable) primary.kill("process");
     },
-    recover() {
-      recovery.untilWritable();
-      recovery.untilInPlace();
-    },
+    recover,
   });
+  playFlappingLink(world, recover);
   world.forwarded.conclude();
   functions.conclude();
   const unjudged = collections.conclude();

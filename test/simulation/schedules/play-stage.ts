@@ -22,7 +22,7 @@ class ScheduleAbandoned extends Error {}
 /** Ends a fault of the schedule. Calling it again does nothing. */
 export type Heal = () => void;
 
-type StagedWorld = SimulatedWorld & { readonly forwarded: ForwardedClients };
+export type StagedWorld = SimulatedWorld & { readonly forwarded: ForwardedClients };
 
 /** `Name` is how a schedule names a machine. */
 export abstract class PlayStage<World extends StagedWorld, Name> {
@@ -150,7 +150,7 @@ export abstract class PlayStage<World extends StagedWorld, Name> {
   }
 
   /** Blocks all messages on these routes. */
-  protected cutRoutes(routes: readonly Route[]): Heal {
+  cutRoutes(routes: readonly Route[]): Heal {
     return this.#untilHealed(`cut: ${formatRoutes(routes)}`, this.world.network.cuts.cut(routes));
   }
 

@@ -8,6 +8,7 @@ import type { Parameters } from "../parameters.ts";
 import * as caches from "./caches.ts";
 import * as careful from "./careful.ts";
 import * as collections from "./collections.ts";
+import { FLAPPING, lateProbe, lateRetry } from "./deadlines.ts";
 import * as elections from "./elections.ts";
 import * as files from "./files.ts";
 import * as forwarded from "./forwarded.ts";
@@ -327,6 +328,16 @@ export const SCHEDULES = {
     finds: "counts-itself",
     needs: { ...THREE, writeQuorum: 2 },
     play: replicas.oneFollowerShort,
+  },
+  "late-probe": {
+    finds: undefined,
+    needs: { ...THREE, ...FLAPPING },
+    play: (stage) => lateProbe(stage, 0, 1),
+  },
+  "late-retry": {
+    finds: undefined,
+    needs: { ...THREE, ...FLAPPING },
+    play: (stage) => lateRetry(stage, 0),
   },
 } as const satisfies Record<string, Schedule>;
 

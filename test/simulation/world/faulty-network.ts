@@ -3,6 +3,7 @@
  *
  * - Each direction between two nodes has its own delay.
  * - As with TCP, a message that meets a cut waits until the cut heals or the link is closed.
+ *   With `backsOff`, it waits for the first retransmission that meets no cut.
  * - A route can block large messages, which also blocks the messages queued after them.
  * - A route can have a bandwidth (bandwidth.ts), and can fail new dials while its links work.
  * - When a link breaks, one end may notice much later than the other.
@@ -25,6 +26,9 @@ import type { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { chance, logUniform } from "../draw.ts";
 import { Bandwidth } from "./bandwidth.ts";
 import { Names } from "./names.ts";
+
+/** TCP's first retransmission timeout, which doubles with each attempt. */
+export const RETRANSMIT_MS = 200;
 
 export interface NetworkParameters {
   /** The typical delay of a message. */
@@ -94,6 +98,7 @@ export class FaultyNetwork extends SimulatedNetwork {
   readonly #slowness: number[];
   /** Whether noise is enabled. True from the start of the faults until they heal. */
   noisy = false;
+  backsOff = false;
 
   constructor(options: FaultyNetworkOptions) {
     super(options.nodes, options.clock);
@@ -226,7 +231,18 @@ export class FaultyNetwork extends SimulatedNetwork {
     clock.at(wire.lastArrivalMs, () => this.#arrive(wire));
   }
 
+  /** Stalls the wire while it is cut, and tries it again after `pauseMs`. */
+  #retransmit(wire: Queue, pauseMs: number): void {
+    wire.stalled = this.cuts.isCut(wire.from.host.slot, wire.to.host.slot);
+    if (!wire.stalled) return;
+    this.clock.after(pauseMs, () => {
+      this.#retransmit(wire, 2 * pauseMs);
+      this.#unblock(wire);
+    });
+  }
+
   #arrive(wire: Queue): void {
+    if (this.backsOff && !wire.stalled) this.#retransmit(wire, RETRANSMIT_MS);
     if (wire.crossing === "begun" || this.#isBlocked(wire) || this.#beginsCrossing(wire)) {
       wire.blocked += 1;
       this.#blockedWires.add(wire);

@@ -19,6 +19,7 @@ import { DiskWithFiles } from "../bulk/disk-with-files.ts";
 import type { BulkTransfers } from "../bulk/transfers.ts";
 import type { CollectionChecks } from "../collections/checks.ts";
 import type { ForwardedClients } from "../forwarded/clients.ts";
+import { realCallTimeoutOf } from "../forwarded/parameters.ts";
 import type { Candidates } from "../invariants/candidates.ts";
 import type { ForgottenLeaders } from "../invariants/forgotten-leaders.ts";
 import { LeftTimers } from "../invariants/left-timers.ts";
@@ -113,6 +114,7 @@ export class Member extends GroupMachine {
         return world.forwarded.observe(world.collections.createEngine(leader, gate));
       },
       settings: { ...settingsOf(world, this), ...this.configured },
+      callTimeoutMs: realCallTimeoutOf(world.parameters),
       logger,
     };
   }

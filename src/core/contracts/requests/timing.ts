@@ -25,6 +25,10 @@ export class Timing {
   origin: Origin | undefined;
   /** For a forwarded request, whether its node has withdrawn it. */
   isWithdrawn: (() => boolean) | undefined;
+  /** The deadline that routing gave to the latest transaction, on `LongWork.sharedClock`. */
+  deadlineMs = 0;
+  /** Set during `withSameDeadline`. */
+  keepsDeadline = false;
   #wait: Wait = "nothing";
   #sinceMs = 0;
   #commit: CommitTimes | undefined;
@@ -36,6 +40,16 @@ export class Timing {
   /** Whether the request must not start anymore, because its client has left. */
   isUnwanted(nowMs: number): boolean {
     return this.isWithdrawn?.() ?? hasGivenUp(this.origin, nowMs);
+  }
+
+  /** The transaction that `send` starts replaces the latest one, and gets no additional time. */
+  withSameDeadline<T>(send: () => T): T {
+    this.keepsDeadline = true;
+    try {
+      return send();
+    } finally {
+      this.keepsDeadline = false;
+    }
   }
 
   reset(): void {

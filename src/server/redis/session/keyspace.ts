@@ -300,7 +300,8 @@ export class Keyspace {
       if (error instanceof KvError && error.code === "too_large") {
         this.#owner.account.add(this.#parts.scripts.parts.scriptTimeoutMs, performance.now());
       }
-      return this.#execute(amended(transaction, error), timing, service);
+      const send = () => this.#execute(amended(transaction, error), timing, service);
+      return timing === undefined ? send() : timing.withSameDeadline(send);
     };
     try {
       return service.execute(transaction, timing).catch(retry);

@@ -2,7 +2,9 @@
  * Scripted schedules for clusters: event orders that random faults rarely or never produce. Most
  * expose one injected bug.
  */
+
 import type { InjectedBug } from "#core/contracts/injected-bug.ts";
+import { FLAPPING, lateProbe, lateRetry } from "../../schedules/deadlines.ts";
 import type { ClusterParameters } from "../parameters.ts";
 import * as gray from "./gray-failures.ts";
 import * as plays from "./plays.ts";
@@ -73,6 +75,16 @@ export const CLUSTER_SCHEDULES = {
   "crash-is-noticed": { finds: undefined, needs: PATIENT, play: plays.crashIsNoticed },
   "dies-deciding": { finds: "generation-reissued", needs: FOUR, play: plays.diesDeciding },
   "dies-before-reply": { finds: "record-ignored", needs: FOUR, play: plays.diesBeforeReply },
+  "late-probe": {
+    finds: undefined,
+    needs: { ...PATIENT, ...FOUR, ...FLAPPING },
+    play: (stage) => lateProbe(stage, "A", "D"),
+  },
+  "late-retry": {
+    finds: undefined,
+    needs: { ...PATIENT, ...FOUR, ...FLAPPING },
+    play: (stage) => lateRetry(stage, "A"),
+  },
 } as const satisfies Record<string, ClusterSchedule>;
 
 export type ClusterScheduleName = keyof typeof CLUSTER_SCHEDULES;

@@ -9,6 +9,7 @@ import { Callee } from "#core/routing/calls/callee.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";
 import type { Returned } from "#playground/simulation/http-calls.ts";
 import { liveOf } from "../../../support/checks/live-entries.ts";
+import { realCallTimeoutOf } from "../../forwarded/parameters.ts";
 import { isClientError } from "../../world/node-call.ts";
 import type { Surroundings, WorkerProcess } from "./surroundings.ts";
 
@@ -50,7 +51,7 @@ export function createForwardPort(
       node,
       network: world.network.endpoint(from),
       clock: node.clock,
-      timeoutMs: world.parameters.calls.forwardTimeoutMs,
+      timeoutMs: realCallTimeoutOf(world.parameters) ?? world.parameters.calls.forwardTimeoutMs,
     }),
     list: (to, options) =>
       send(to, async (service) => {

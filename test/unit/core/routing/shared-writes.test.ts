@@ -1,9 +1,11 @@
 /** Which forwarded writes are shared, and what each client gets if their transaction fails. */
+
 import { expect, test } from "bun:test";
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Sent } from "#core/contracts/interfaces/forward-port.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import { RecordedRefusal } from "#core/contracts/requests/retry-slot.ts";
+import { Timing } from "#core/contracts/requests/timing.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { Router, type RouterParts } from "#core/routing/router.ts";
 import { SharedWrites } from "#core/routing/shared-writes.ts";
@@ -188,4 +190,16 @@ test("if no probe is answered, every write is indeterminate and none is sent aga
     expect(calls.filter(({ transaction }) => transaction.conditions.length === 0)).toEqual([]);
   }
   expect(replies).toEqual(["forward_lost", "forward_lost"]);
+});
+
+test("a write that replaces a refused one is not sent after the deadline of that one", async () => {
+  const { shared, pass } = setUp();
+  const timing = new Timing();
+  const send = () => shared.add(0, writeOf(put("a")), timing)?.catch((error) => error);
+  void send();
+  pass(2_400)[0]?.end({ kind: "error", error: refusal("not_found", "The script is unknown.") });
+  pass(0);
+  const second = timing.withSameDeadline(send);
+  expect(pass(0)).toEqual([]);
+  expect(await second).toMatchObject({ code: "recovering", outcome: "refused" });
 });

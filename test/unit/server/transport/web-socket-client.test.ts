@@ -5,9 +5,8 @@ import { Duplex } from "node:stream";
 import { WebSocketClient } from "#server/transport/web-socket-client.ts";
 import { openingAnswer } from "../../../fuzz/web-socket-bytes.ts";
 
-test.each([1, 7, 10_000])("fragments and pings are parsed, %d bytes at a time", (size) => {
+function createWire() {
   const sent: Buffer[] = [];
-  const received: unknown[] = [];
   const wire = new Duplex({
     read() {},
     write(bytes, _, done) {
@@ -15,6 +14,12 @@ test.each([1, 7, 10_000])("fragments and pings are parsed, %d bytes at a time", 
       done();
     },
   });
+  return { wire, sent };
+}
+
+test.each([1, 7, 10_000])("fragments and pings are parsed, %d bytes at a time", (size) => {
+  const { wire, sent } = createWire();
+  const received: unknown[] = [];
   new WebSocketClient(wire as Socket, "http://node:1", {
     opened: () => received.push("opened"),
     message: (bytes) => received.push(String(bytes)),
@@ -26,4 +31,23 @@ test.each([1, 7, 10_000])("fragments and pings are parsed, %d bytes at a time", 
   for (let at = 0; at < all.length; at += size) wire.emit("data", all.subarray(at, at + size));
   expect(received).toEqual(["opened", "hello", long, "bye"]);
   expect(sent.map((frame) => frame.toString("latin1"))).toContain("\x8a\x81\0\0\0\0?");
+});
+
+test.each([
+  { bytes: 2_000, reports: 0 },
+  { bytes: 20_000, reports: 1 },
+])("only a large message in several packets counts as a transfer: %j", ({ bytes, reports }) => {
+  const { wire, sent } = createWire();
+  const seen = { bytes: 0, reports: 0 };
+  new WebSocketClient(wire as Socket, "http://node:1", {
+    opened() {},
+    closed() {},
+    transferring: () => (seen.reports += 1),
+    message: ({ length }) => (seen.bytes = length),
+  });
+  wire.emit("data", openingAnswer(String(sent[0])));
+  const frame = Buffer.concat([Buffer.of(0x82, 126, bytes >> 8, bytes & 255), Buffer.alloc(bytes)]);
+  wire.emit("data", frame.subarray(0, 1_400));
+  wire.emit("data", frame.subarray(1_400));
+  expect(seen).toEqual({ bytes, reports });
 });
