@@ -41,7 +41,7 @@ export function playLargeValue<M extends NodeMachine>(
   const leader = machines.find((machine) => groupOf(machine)?.leader);
   if (leader === undefined || world.violation) return;
   // A promotion that an operator asked for during the faults may still be decided.
-  const hasCandidate = machines.some((machine) => groupOf(machine)?.role === "candidate");
+  const isPromoting = machines.some((machine) => groupOf(machine)?.roles.candidate?.manual);
   const spare = machines.filter(
     (one) => groupOf(one)?.follower.leadership && parts.canDoWithout(one),
   );
@@ -74,7 +74,7 @@ export function playLargeValue<M extends NodeMachine>(
   parts.recover();
   network.bandwidth.weigh = undefined;
   const hasNewLeader = groupOf(leader)?.leader?.epoch !== epoch;
-  if (way === "election" || (hasCandidate && hasNewLeader)) return;
+  if (way === "election" || (isPromoting && hasNewLeader)) return;
   const followers = machines.filter((machine) => machine !== leader && groupOf(machine)).length;
   if (hasNewLeader) {
     world.broken("large", `${leader.id} lost its leadership during a ${way} on slow links`);
