@@ -41,6 +41,9 @@ import { ALLOWS, type Modes } from "./shortcuts.ts";
 /** The result of an operation, from which a reply is built. */
 export type Found = Partial<OperationResult>;
 
+/** On a slow link, larger arguments could use up the deadline before each resend of a script. */
+const SMALL_SCRIPT_BYTES = 16 * 1024;
+
 const NOTHING: Found = {};
 
 /** A command, or the commands of a pipeline, as one transaction. */
@@ -301,7 +304,8 @@ export class Keyspace {
         this.#owner.account.add(this.#parts.scripts.parts.scriptTimeoutMs, performance.now());
       }
       const send = () => this.#execute(amended(transaction, error), timing, service);
-      return timing === undefined ? send() : timing.withSameDeadline(send);
+      const isSmall = writtenBytesOf(operations) <= SMALL_SCRIPT_BYTES;
+      return timing !== undefined && isSmall ? timing.withSameDeadline(send) : send();
     };
     try {
       return service.execute(transaction, timing).catch(retry);
