@@ -1,4 +1,5 @@
 /** The errors that an operator sees after misconfiguring a node of a partitioned cluster. */
+
 import { describe, expect, test } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -14,6 +15,7 @@ import {
   waitUntilReady,
 } from "../support/processes/kvnode-process.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const ONE_LINE = /^kvnode: [^\n]+\.\n$/;
@@ -99,4 +101,62 @@ describe("a running cluster", () => {
     await untilBody(`${back.url}/kv/a?level=local`, ({ value }) => value === 1);
     await stopAll([first, back, blank], "SIGKILL");
   });
+});
+
+test("a worker of another cluster at a worker's address gets none of its requests", async () => {
+  const root = newDirectory();
+  const shape = { REPLICAS: "1", WRITE_QUORUM: "1", REPLICATION_TIMEOUT: "1s" };
+  // The first cluster must keep its lost worker in the map.
+  const patient = { HEARTBEAT_TIMEOUT: "60s" };
+  const ports = [freePort(), freePort()];
+  const listed = { WORKERS: ports.map((port) => `127.0.0.1:${port}`).join() };
+  const ours = startController(join(root, "ours"), { ...patient, ...listed });
+  const theirs = startController(join(root, "theirs"));
+  const lostEnv = { ...workerEnv("w2", ours, join(root, "w2")), ...shape, PORT: String(ports[1]) };
+  const asked = startNode({
+    ...workerEnv("w1", ours, join(root, "w1")),
+    ...shape,
+    PORT: String(ports[0]),
+  });
+  const lost = startNode(lostEnv);
+  await Promise.all([asked, lost].map(waitUntilReady));
+  await untilBody(`${asked.url}/status`, ({ upgraded }) => upgraded);
+  let key = "";
+  const writesAtLost = async () => {
+    key += "k";
+    return (await call("PUT", `${asked.url}/kv/${key}`, { value: "ours" })).body.node === "w2";
+  };
+  await waitUntil(writesAtLost, { what: "a key of w2" });
+  lost.kill("SIGKILL");
+  await lost.finished;
+
+  const stranger = startNode({ ...lostEnv, CONTROLLER: theirs.url, DATA_DIR: join(root, "other") });
+  await waitUntilReady(stranger);
+  const writesThere = async () =>
+    (await call("PUT", `${stranger.url}/kv/${key}`, { value: "theirs" })).status === 200;
+  await waitUntil(writesThere, { what: "the other cluster" });
+  const [read, write, list, deletePrefix] = await Promise.all(
+    [
+      call("GET", `${asked.url}/kv/${key}`),
+      call("PUT", `${asked.url}/kv/${key}`, { value: "misdirected" }),
+      call("GET", `${asked.url}/kv`),
+      call("DELETE", `${asked.url}/kv?prefix=k`),
+    ].map(async (answer) => (await answer).body.error),
+  );
+  const refused = "recovering";
+  expect({ read, write, list, deletePrefix }).toEqual({
+    read: refused,
+    write: refused,
+    list: refused,
+    deletePrefix: refused,
+  });
+  expect((await call("GET", `${stranger.url}/kv/${key}`)).body.value).toBe("theirs");
+  await untilBody(`${asked.url}/status`, (it) => JSON.stringify(it).includes("another cluster"));
+  await stopAll([stranger, theirs]);
+
+  const renamed = await runKvnode(["serve"], { env: { ...lostEnv, NODE_ID: "w3" } });
+  expect(renamed).toMatchObject({ code: 2, stderr: expect.stringContaining('the worker "w2"') });
+  const back = startNode(lostEnv);
+  await untilBody(`${asked.url}/kv/${key}`, ({ value }) => value === "ours");
+  await stopAll([asked, back, ours]);
 });

@@ -29,6 +29,7 @@ import type { Group } from "../replication/group/group.ts";
 import { Node, type NodeParts } from "../replication/node/node.ts";
 import type { NodeSettings } from "../replication/options.ts";
 import { WorkerDirectory } from "./directory.ts";
+import { checkOwner, isKnownElsewhere } from "./directory-owner.ts";
 import { Heartbeats } from "./heartbeats.ts";
 import { checkCluster } from "./other-cluster.ts";
 import { createWorkerService, type WorkerService } from "./service.ts";
@@ -81,8 +82,10 @@ export class Worker {
   /** Whether another worker could replace this one; see HeartbeatAnswer. */
   #hasSuccessors = true;
   #settingsCompared = false;
+  /** Set while it may be a copy of a worker that still runs. Only the controller can tell. */
+  #mayBeCopy: boolean;
 
-  /** Throws OtherClusterError if the stored cluster does not match the settings. */
+  /** Throws OtherClusterError or OtherWorkerError if its data does not match the settings. */
   constructor(given: WorkerParts) {
     const { settings, random, controller, logger } = given;
     this.#instance = randomId(random);
@@ -99,7 +102,10 @@ export class Worker {
     this.directory = new WorkerDirectory(this.map, settings.nodeId);
     if (this.map.cluster !== undefined) {
       checkCluster(this.map.cluster, settings);
+      checkOwner(this.map, this.node.storedRecords.values(), settings.nodeId);
     }
+    this.#mayBeCopy = isKnownElsewhere(this.map, settings);
+    this.node.clusterId = this.map.cluster?.id;
     this.heartbeats = new Heartbeats({
       controller,
       clock,
@@ -234,12 +240,16 @@ export class Worker {
     if (cluster === undefined) {
       return;
     }
-    for (const [partition, copy] of this.node.storedCopies) {
+    for (const [partition, { copy }] of this.node.storedRecords) {
       // A discarded replica has copy number 0.
       if (copy > 0) {
         this.node.open(partition, copy);
       }
     }
+    if (!this.#mayBeCopy) this.#assignAll(cluster);
+  }
+
+  #assignAll(cluster: ClusterIdentity): void {
     for (const assignment of this.map.assignments.values()) {
       this.#assign(assignment, cluster);
     }
@@ -260,6 +270,11 @@ export class Worker {
     this.node.builds.joined(this.#parts.clock);
     this.#hasSuccessors = answer.successors ?? true;
     const updates = this.map.take(answer);
+    this.node.clusterId = answer.cluster.id;
+    if (this.#mayBeCopy && answer.challenge === undefined) {
+      this.#mayBeCopy = false;
+      this.#assignAll(answer.cluster);
+    }
     this.directory.update(answer.spares ?? {}, updates.length > 0);
     this.#compareSettings(answer.cluster);
     for (const assignment of updates) {

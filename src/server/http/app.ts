@@ -19,6 +19,7 @@ import { setGet, statusData } from "./compat/set-get.ts";
 import { COMPAT_TAGS } from "./compat/shared.ts";
 import { writeRead } from "./compat/write-read.ts";
 import { composeApp } from "./compose-app.ts";
+import { onlyOwnCluster } from "./forwarding/own-cluster.ts";
 import { createVia, via } from "./forwarding/via.ts";
 import { backup, hold } from "./kv/backup.ts";
 import { contents } from "./kv/contents.ts";
@@ -114,16 +115,12 @@ export function createApp(options: NodeAppOptions) {
   const app = composeApp({
     ...options,
     routes,
-    around: (routed) => parts.responses.around(keysFirst(calls, logger, routed)),
+    around: (routed) =>
+      parts.responses.around(keysFirst(calls, logger, onlyOwnCluster(service, routed))),
     requests: metrics.requests,
     observer: parts.slow,
     elsewhere: partitioned === undefined ? [] : [MEMBERS_ELSEWHERE],
-    docs: {
-      version: options.version,
-      description: "A replicated key-value store, and a lab for learning replication.",
-      tags: TAGS,
-      templates: { "/members/*": "/members/{node}", "/via/*": "/via/{node}/{path}" },
-    },
+    docs: { ...DOCS, version: options.version },
   });
   return { ...app, fetch: addStaleWarning(service, app.fetch) };
 }
@@ -134,3 +131,9 @@ const TAGS = [
   { name: "operation", description: "Health, metrics, slow requests, clients and events." },
   ...Object.values(COMPAT_TAGS),
 ];
+
+const DOCS = {
+  description: "A replicated key-value store, and a lab for learning replication.",
+  tags: TAGS,
+  templates: { "/members/*": "/members/{node}", "/via/*": "/via/{node}/{path}" },
+};

@@ -10,6 +10,7 @@ import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { OldReleaseError } from "#core/contracts/protocol/old-release.ts";
 import { ClusterSettingError } from "#core/controller/identity.ts";
 import { LoneDataError } from "#core/replication/node/lone-data.ts";
+import { OtherWorkerError } from "#core/worker/directory-owner.ts";
 import { OtherClusterError } from "#core/worker/other-cluster.ts";
 import { CertificateDateError, CertificateError } from "../security/certificates.ts";
 
@@ -20,6 +21,7 @@ const EXPECTED = [
   StorageError,
   ClusterSettingError,
   OtherClusterError,
+  OtherWorkerError,
   OldReleaseError,
   LoneDataError,
 ];

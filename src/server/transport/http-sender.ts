@@ -3,19 +3,27 @@
 import { errorIn } from "#base/errors.ts";
 import { type HttpRequest, requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
-import { forwardedBy, type Sent } from "#core/contracts/interfaces/forward-port.ts";
+import { CLUSTER_HEADER, forwardedBy, type Sent } from "#core/contracts/interfaces/forward-port.ts";
 
 /** Connections stay open until `close` is called. */
 export class HttpSender {
-  /** The header line that marks a request as forwarded. */
-  readonly mark: string;
   /** How long the other node may take to respond. */
   readonly timeoutMs: number;
   readonly #pool = new HttpPool();
+  readonly #nodeId: string;
+  readonly #clusterId: (() => string | undefined) | undefined;
 
-  constructor(nodeId: string, timeoutMs: number) {
-    this.mark = forwardedBy(nodeId);
+  constructor(nodeId: string, timeoutMs: number, clusterId?: () => string | undefined) {
+    this.#nodeId = nodeId;
     this.timeoutMs = timeoutMs;
+    this.#clusterId = clusterId;
+  }
+
+  /** The header lines that mark a request as forwarded. */
+  get marks(): string[] {
+    const clusterId = this.#clusterId?.();
+    const mark = forwardedBy(this.#nodeId);
+    return clusterId === undefined ? [mark] : [mark, `${CLUSTER_HEADER}: ${clusterId}`];
   }
 
   /** `read` converts the body of a successful response. Never rejects. */
@@ -24,7 +32,7 @@ export class HttpSender {
     request: Omit<HttpRequest, "headers">,
     read: (body: string) => T,
   ): Promise<Sent<T>> {
-    const written = requestTo(to, { ...request, headers: [this.mark] });
+    const written = requestTo(to, { ...request, headers: this.marks });
     const exchange = await this.#pool.exchange(to, written, this.timeoutMs);
     if (exchange.kind !== "answer") {
       return exchange;

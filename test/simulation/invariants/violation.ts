@@ -61,6 +61,7 @@ export const RULES = {
   slow: "leadership leaves a slow disk for a much faster one, and otherwise stays",
   generation: "no generation is assigned twice or announced before it is stored",
   dropped: "a dropped replica is deleted in the transaction that records the drop",
+  directory: "a worker refuses to start with the replicas of another worker",
   placement: "after the faults heal, every partition is on its preferred workers and no others",
   moves: "no write fails because of a planned partition move",
   alone: "reads and writes continue without the controller",

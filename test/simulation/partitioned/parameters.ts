@@ -112,7 +112,12 @@ function drawCalls(random: Random): CallParameters {
 export function controllerSettingsOf(parameters: ClusterParameters): ControllerOptions {
   const { calls, partitions, replicas, writeQuorum, workers, lateWorkers, movesAtOnce } =
     parameters;
-  const expected = Array.from({ length: workers - lateWorkers }, (_, slot) => `http://w${slot}`);
+  const random = createStream(parameters.seed, "listed workers");
+  // An outdated WORKERS lacks some workers, or names some that do not exist.
+  const isOutdated = parameters.schedule === "none" && chance(random, 0.15);
+  const first = isOutdated ? between(random, 0, workers) : 0;
+  const length = isOutdated ? between(random, 1, workers + 1) : workers - lateWorkers;
+  const expected = Array.from({ length }, (_, index) => `http://w${first + index}`);
   return {
     nodeId: "controller",
     cluster: "simulation",

@@ -26,6 +26,7 @@ import { drawClusterParameters } from "./draw-parameters.ts";
 import { ClusterFaults } from "./faults/faults.ts";
 import { UNDRAIN_AFTER_MS } from "./faults/operators.ts";
 import { ClusterVictims } from "./faults/victims.ts";
+import { playWrongDirectory } from "./faults/wrong-directory.ts";
 import type { ClusterParameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { CLUSTER_SCHEDULES, type ClusterScheduleName } from "./schedules/schedules.ts";
@@ -141,6 +142,7 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
     recover,
   });
   playFlappingLink(world, recover);
+  playWrongDirectory(world, recover);
   world.forwarded.conclude();
   functions.conclude();
   const unjudged = collections.conclude();

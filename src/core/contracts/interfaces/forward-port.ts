@@ -39,6 +39,9 @@ export const FORWARD_MARGIN_MS = 500;
 /** Marks a request forwarded by another node. Its value is the sender's ID. */
 export const FORWARDED_HEADER = "x-kvnode-forwarded";
 
+/** A worker adds the ID of its cluster, and any node outside that cluster refuses the request. */
+export const CLUSTER_HEADER = "x-kvnode-cluster-id";
+
 /** Returns that header line for the given node. */
 export function forwardedBy(nodeId: string): string {
   return `${FORWARDED_HEADER}: ${encodeURIComponent(nodeId)}`;

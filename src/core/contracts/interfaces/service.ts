@@ -285,6 +285,8 @@ export interface PartitionedService {
   readonly here: KvService;
   /** Throws `recovering` until the worker has joined a cluster. */
   partitionOf(key: string): number;
+  /** Undefined until the worker has joined a cluster. */
+  clusterId(): string | undefined;
   countPartitions(): number;
   /** Like KvService.entries, for the keys of all local replicas in key order. */
   keys(): Iterable<string | undefined>;

@@ -87,3 +87,11 @@ export function replicasOf(assignment: Assignment): readonly AssignedReplica[] {
   }
   return [...known.values()];
 }
+
+/** Why a node refuses a worker that has dialed it or forwarded a request to it. */
+export function outsideCluster(nodeId: string): string {
+  return (
+    `${nodeId} has a worker's address, but belongs to another cluster or has not joined one yet; ` +
+    "if this lasts, check its ADDRESS and CONTROLLER, and the DNS entry"
+  );
+}

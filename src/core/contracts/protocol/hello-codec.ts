@@ -2,7 +2,7 @@
  * Encodes `hello`. Releases up to 0.8 accept exactly four texts in it, so most of its facts travel
  * as marks around the instance:
  *
- *   [checking~][calls~ or topics~]INSTANCE[~B<build>][~D]~L<level>~4~2
+ *   [checking~][calls~ or topics~]INSTANCE[~B<build>][~C<cluster ID>][~D]~L<level>~4~2
  *
  * A new fact needs no mark. Append it as a field, and read it only if bytes are left, because a
  * node ignores whatever follows the fields that it knows. Release 0.8 refuses such a `hello`, so
@@ -16,6 +16,7 @@ type MarkedFacts = Omit<HelloMessage, "type" | "cluster" | "node" | "address">;
 
 const START = /^(checking~)?(?:(calls|topics)~)?([^~]*)/;
 const BUILD_MARK = /~B(\d+)~/;
+const CLUSTER_MARK = /~C([^~]+)~/;
 /** Every release from 0.4 on ends the text like this. They all require the `~4~2`. */
 const LEVEL_MARK = /~L(\d+)~4~2$/;
 
@@ -26,6 +27,7 @@ export function toMarkedInstance(facts: MarkedFacts): string {
     facts.purpose === "replication" ? "" : `${facts.purpose}~`,
     facts.instance,
     facts.build === undefined ? "" : `~B${facts.build}`,
+    facts.clusterId === undefined ? "" : `~C${facts.clusterId}`,
     facts.hasDisk ? "~D" : "",
     `~L${facts.featureLevelMax}~4~2`,
   ].join("");
@@ -39,6 +41,7 @@ export function fromMarkedInstance(text: string): MarkedFacts {
     purpose: purpose as LinkPurpose,
     isChecking: checking !== undefined,
     build: BUILD_MARK.exec(text)?.[1],
+    clusterId: CLUSTER_MARK.exec(text)?.[1],
     hasDisk: text.includes("~D~"),
     featureLevelMax: Number(LEVEL_MARK.exec(text)?.[1] ?? 0),
   };

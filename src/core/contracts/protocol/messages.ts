@@ -51,6 +51,8 @@ export interface HelloMessage {
   readonly isChecking: boolean;
   /** The sender's `Build.id`, if it can exchange images. */
   readonly build: string | undefined;
+  /** A worker sends the ID of its cluster from feature level 7 on. */
+  readonly clusterId?: string | undefined;
   readonly hasDisk: boolean;
   /** The highest feature level that the sender supports, or 0 before release 0.4. */
   readonly featureLevelMax: number;

@@ -7,6 +7,7 @@
 import { isSamePlace } from "#base/loopback.ts";
 import type { LongWork } from "#base/scheduling/long-work.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import { outsideCluster } from "../../contracts/protocol/assignment.ts";
 import type { DiskStatus } from "../../contracts/protocol/disk.ts";
 import {
   type HelloMessage,
@@ -54,6 +55,8 @@ export interface InboundLinksOptions extends Required<Omit<ConnectionParts, "net
   candidateLost(address: string): void;
   /** Called with the address of each node that opens a link. */
   dialed(address: string): void;
+  /** See Node.clusterId. */
+  clusterId(): string | undefined;
   readonly acceptors: LinkAcceptors;
 }
 
@@ -163,6 +166,11 @@ export class InboundLinks {
         `${own.node} belongs to cluster "${own.cluster}", not to "${hello.cluster}"; ` +
         "check CLUSTER";
       inbound.link.send({ type: "refuse", reason });
+      return;
+    }
+    // Two clusters may have the same name, the same secret and the same worker IDs.
+    if (hello.clusterId !== undefined && hello.clusterId !== this.#options.clusterId()) {
+      inbound.link.send({ type: "refuse", reason: outsideCluster(own.node) });
       return;
     }
     if (this.#rejectsOutdated(inbound.link, hello)) {

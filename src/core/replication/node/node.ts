@@ -78,6 +78,8 @@ export class Node {
   readonly reachability: Reachability;
   /** The `hello` that this node sends on each link. */
   readonly hello: HelloMessage;
+  /** On a worker, the ID of its cluster once it is known; set by Worker. */
+  clusterId: string | undefined;
   readonly #parts: NodeParts;
   readonly #pool: LinkPool;
   readonly #inbound: InboundLinks;
@@ -132,7 +134,7 @@ export class Node {
     this.durable = storage.durable;
     const replicas = () => Array.from(this.#groups.values(), ({ replica }) => replica);
     this.memory = new Memory(settings, parts.logger, parts.residentBytes, replicas);
-    this.hello = createHello(parts);
+    this.hello = createHello(parts, this);
     const { featureLevelMax } = this.hello;
     this.#stored = new Map([...storage.load()].map((stored) => [stored.group, stored]));
     const builds = new Builds({
@@ -168,6 +170,7 @@ export class Node {
         this.dialed(dialer);
       },
       acceptors: this.acceptors,
+      clusterId: () => this.clusterId,
     });
     this.reachability = this.#createReachability();
     this.#urgency = new Urgency({
@@ -277,9 +280,9 @@ export class Node {
     return this.#groups;
   }
 
-  /** On a worker, the replica numbers of the groups that are stored but not open, by group. */
-  get storedCopies(): ReadonlyMap<number, number> {
-    return new Map([...this.#stored].map(([group, { record }]) => [group, record.copy ?? 0]));
+  /** On a worker, the records of the groups that are stored but not open, by group. */
+  get storedRecords(): ReadonlyMap<number, StoredGroup["record"]> {
+    return new Map([...this.#stored].map(([group, { record }]) => [group, record]));
   }
 
   /** The open replicas that equal their rows on disk, by group. */
@@ -518,7 +521,7 @@ function partitionLogger(logger: Logger, partition: number): Logger {
   };
 }
 
-function createHello({ settings, storage, random, build }: NodeParts): HelloMessage {
+function createHello({ settings, storage, random, build }: NodeParts, node: Node): HelloMessage {
   return {
     type: "hello",
     cluster: settings.cluster,
@@ -528,6 +531,10 @@ function createHello({ settings, storage, random, build }: NodeParts): HelloMess
     purpose: "replication",
     isChecking: false,
     build: build?.id,
+    // Release 0.8 would take a changed mark for another process.
+    get clusterId() {
+      return node.featureLevel >= 7 ? node.clusterId : undefined;
+    },
     hasDisk: storage.durable,
     featureLevelMax: settings.featureLevelMax ?? FEATURE_LEVEL_MAX,
   };

@@ -85,7 +85,7 @@ function extraReplica(world: ClusterWorld): string | undefined {
   const { newest } = world.decisions;
   for (const { worker, machine } of world.processes) {
     const held = [...worker.node.groups.keys()];
-    const stored = [...worker.node.storedCopies].filter(([, copy]) => copy > 0);
+    const stored = [...worker.node.storedRecords].filter(([, { copy }]) => copy > 0);
     for (const partition of [...held, ...stored.map(([group]) => group)]) {
       const wanted = newest.get(partition)?.members.some((copy) => copy.worker === machine.id);
       if (wanted !== true) {
