@@ -212,8 +212,8 @@ export class GroupState {
     const { record } = this;
     const known = record.positions?.groupId === groupId ? record.positions.members : [];
     // An old copy of a directory knows fewer members, and must still keep its own position.
-    const sizes = [this.roster.members.length, this.roster.newest?.members.length ?? 0];
-    const size = Math.max(...sizes, record.identity ? 0 : heard.length);
+    const newest = this.roster.newest?.members.length ?? 0;
+    const size = Math.max(this.roster.members.length, newest, record.identity ? 0 : heard.length);
     const members = mergePositions(known, heard, 2 * size);
     if (members !== known) {
       this.update({ ...record, positions: { groupId, members } });
