@@ -97,6 +97,10 @@ export class Service {
     this.#shared = router && new SharedWrites(router, this.#execute);
   }
 
+  get storeId(): string | undefined {
+    return this.#node.storeId;
+  }
+
   get warning(): string | undefined {
     return this.#node.warning;
   }

@@ -28,7 +28,6 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
     hold,
     usagePage: (step) => usageOfLed(rangeParts, step),
     partitionOf: (key) => topology.partitionOf(key),
-    clusterId: () => node.clusterId,
     countPartitions: () => topology.partitionsWith("").length,
     workersWith: (partition) => topology.workersWith(partition),
     assignments: () => [...parts.map.assignments.values()],

@@ -11,7 +11,7 @@ import { HttpSender } from "../transport/http-sender.ts";
 export function createForward(node: Node, network: Network): LeaderForward {
   const { nodeId, replicationTimeoutMs } = node.settings;
   const timeoutMs = replicationTimeoutMs + FORWARD_MARGIN_MS;
-  const http = new HttpSender(nodeId, timeoutMs, () => node.clusterId);
+  const http = new HttpSender(nodeId, timeoutMs, () => node.storeId);
   const links = linkedForward({ node, network, clock: node.clock, timeoutMs });
   return {
     ...createHttpForward(http),

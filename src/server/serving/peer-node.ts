@@ -153,7 +153,7 @@ async function startNode<S extends PeerSettings>(
   const { node, here, anyKey } = served;
   const { clock } = node;
   closeLast(node);
-  security.identity.source = identityOf(served);
+  security.identity.source = identityOf(node);
   const releases = new ReleaseCheck({ ...parts, node, clock });
   releases.outcome.catch(fail);
   closeLast(releases);
@@ -265,11 +265,10 @@ function systemParts() {
   return { clock: systemClock, random: systemRandom, residentBytes, build };
 }
 
-function identityOf({ node, directory }: Served): IdentitySource {
+function identityOf(node: Node): IdentitySource {
   return {
     instance: node.hello.instance,
-    // A removed member is no longer in the directory, but still holds the group's data.
-    groupId: () => (node.removed ? node.group.record.identity?.groupId : directory.identity()?.id),
+    groupId: () => node.storeId,
     instanceAt: (address) => node.builds.instanceAt(address),
   };
 }

@@ -3,7 +3,7 @@
 import { errorIn } from "#base/errors.ts";
 import { type HttpRequest, requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
-import { CLUSTER_HEADER, forwardedBy, type Sent } from "#core/contracts/interfaces/forward-port.ts";
+import { forwardedBy, type Sent } from "#core/contracts/interfaces/forward-port.ts";
 
 /** Connections stay open until `close` is called. */
 export class HttpSender {
@@ -11,19 +11,17 @@ export class HttpSender {
   readonly timeoutMs: number;
   readonly #pool = new HttpPool();
   readonly #nodeId: string;
-  readonly #clusterId: (() => string | undefined) | undefined;
+  readonly #storeId: (() => string | undefined) | undefined;
 
-  constructor(nodeId: string, timeoutMs: number, clusterId?: () => string | undefined) {
+  constructor(nodeId: string, timeoutMs: number, storeId?: () => string | undefined) {
     this.#nodeId = nodeId;
     this.timeoutMs = timeoutMs;
-    this.#clusterId = clusterId;
+    this.#storeId = storeId;
   }
 
   /** The header lines that mark a request as forwarded. */
   get marks(): string[] {
-    const clusterId = this.#clusterId?.();
-    const mark = forwardedBy(this.#nodeId);
-    return clusterId === undefined ? [mark] : [mark, `${CLUSTER_HEADER}: ${clusterId}`];
+    return forwardedBy(this.#nodeId, this.#storeId?.());
   }
 
   /** `read` converts the body of a successful response. Never rejects. */

@@ -4,7 +4,7 @@ import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { FailingNames, nameOf } from "../../support/faults/failing-names.ts";
 import type { Server } from "../../support/processes/beside-files.ts";
-import { freePort, HOST } from "../../support/processes/free-port.ts";
+import { freePort, freePorts, HOST } from "../../support/processes/free-port.ts";
 import { waitUntilReady } from "../../support/processes/kvnode-process.ts";
 import { processFleet } from "../../support/processes/process-fleet.ts";
 import { Machines } from "./machines.ts";
@@ -129,4 +129,22 @@ test("a node that waits to be added tells Redis clients at once, and so does sta
   expect(await machines.command(0, "member", "add", 1)).toMatchObject({ code: 0 });
   expect((await machines.status(0)).waiting).toEqual([]);
   expect(await waiting.ask("INCR invoice")).toBe(4712);
+});
+
+test("a follower forwards nothing to another group's node at its leader's address", async () => {
+  const [first = "", second = "", third = ""] = freePorts(3).map(String);
+  const stranger = fleet.start({ PORT: first });
+  await waitUntilReady(stranger);
+  await fetch(`${stranger.url}/kv/own`, { method: "PUT", body: '{"value":1}' });
+  const shared = { FAILOVER_TIMEOUT: "20s", REPLICATION_TIMEOUT: "1s" };
+  const follower = fleet.start({ ...shared, PORT: second, ROLE: "follower" });
+  fleet.start({ ...shared, PORT: third, ADDRESS: stranger.url, FOLLOWERS: follower.url });
+  await follower.untilPrinted("upgrade.complete");
+  const answers = await Promise.all([
+    fetch(`${follower.url}/kv/own`, { method: "PUT", body: '{"value":2}' }),
+    fetch(`${follower.url}/kv/own?level=linearizable`),
+    fetch(`${follower.url}/kv?prefix=o`, { method: "DELETE" }),
+  ]);
+  expect(answers.map(({ status }) => status)).toEqual([503, 503, 503]);
+  expect(await (await fetch(`${stranger.url}/kv/own`)).json()).toMatchObject({ value: 1 });
 });

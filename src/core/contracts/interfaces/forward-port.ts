@@ -39,12 +39,13 @@ export const FORWARD_MARGIN_MS = 500;
 /** Marks a request forwarded by another node. Its value is the sender's ID. */
 export const FORWARDED_HEADER = "x-kvnode-forwarded";
 
-/** A worker adds the ID of its cluster, and any node outside that cluster refuses the request. */
+/** The ID of the sender's cluster or group. A node with another ID refuses the request. */
 export const CLUSTER_HEADER = "x-kvnode-cluster-id";
 
-/** Returns that header line for the given node. */
-export function forwardedBy(nodeId: string): string {
-  return `${FORWARDED_HEADER}: ${encodeURIComponent(nodeId)}`;
+/** Returns those header lines for the given node. */
+export function forwardedBy(nodeId: string, storeId?: string): string[] {
+  const sender = `${FORWARDED_HEADER}: ${encodeURIComponent(nodeId)}`;
+  return storeId === undefined ? [sender] : [sender, `${CLUSTER_HEADER}: ${storeId}`];
 }
 
 /** The result of forwarding a request. */

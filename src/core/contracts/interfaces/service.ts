@@ -127,6 +127,8 @@ export interface KvService {
   readonly nodeId: string;
   /** A human-readable reason why local reads may be stale. */
   readonly warning?: string | undefined;
+  /** The ID of this node's partitioned cluster or group, once it has joined one. */
+  readonly storeId?: string | undefined;
   /** The default read level. If undefined, it is local, or linearizable on a worker. */
   readonly readLevel?: ReadLevel | undefined;
   /**
@@ -285,8 +287,6 @@ export interface PartitionedService {
   readonly here: KvService;
   /** Throws `recovering` until the worker has joined a cluster. */
   partitionOf(key: string): number;
-  /** Undefined until the worker has joined a cluster. */
-  clusterId(): string | undefined;
   countPartitions(): number;
   /** Like KvService.entries, for the keys of all local replicas in key order. */
   keys(): Iterable<string | undefined>;

@@ -88,10 +88,10 @@ export function replicasOf(assignment: Assignment): readonly AssignedReplica[] {
   return [...known.values()];
 }
 
-/** Why a node refuses a worker that has dialed it or forwarded a request to it. */
+/** Why a node refuses a stranger that has dialed it or forwarded a request to it. */
 export function outsideCluster(nodeId: string): string {
   return (
-    `${nodeId} has a worker's address, but belongs to another cluster or has not joined one yet; ` +
-    "if this lasts, check its ADDRESS and CONTROLLER, and the DNS entry"
+    `${nodeId} belongs to another group or cluster, or has not joined one yet; ` +
+    "if this lasts, check each node's ADDRESS and DNS entry, and a worker's CONTROLLER"
   );
 }

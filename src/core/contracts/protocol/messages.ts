@@ -51,7 +51,7 @@ export interface HelloMessage {
   readonly isChecking: boolean;
   /** The sender's `Build.id`, if it can exchange images. */
   readonly build: string | undefined;
-  /** A worker sends the ID of its cluster from feature level 7 on. */
+  /** From feature level 7 on, the ID of a worker's cluster, or on a call link that of a group. */
   readonly clusterId?: string | undefined;
   readonly hasDisk: boolean;
   /** The highest feature level that the sender supports, or 0 before release 0.4. */

@@ -55,8 +55,8 @@ export interface InboundLinksOptions extends Required<Omit<ConnectionParts, "net
   candidateLost(address: string): void;
   /** Called with the address of each node that opens a link. */
   dialed(address: string): void;
-  /** See Node.clusterId. */
-  clusterId(): string | undefined;
+  /** See Node.storeId. */
+  storeId(): string | undefined;
   readonly acceptors: LinkAcceptors;
 }
 
@@ -168,8 +168,8 @@ export class InboundLinks {
       inbound.link.send({ type: "refuse", reason });
       return;
     }
-    // Two clusters may have the same name, the same secret and the same worker IDs.
-    if (hello.clusterId !== undefined && hello.clusterId !== this.#options.clusterId()) {
+    // Two clusters or groups may have the same name, the same secret and the same node IDs.
+    if (hello.clusterId !== undefined && hello.clusterId !== this.#options.storeId()) {
       inbound.link.send({ type: "refuse", reason: outsideCluster(own.node) });
       return;
     }

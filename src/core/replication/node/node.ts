@@ -170,7 +170,7 @@ export class Node {
         this.dialed(dialer);
       },
       acceptors: this.acceptors,
-      clusterId: () => this.clusterId,
+      storeId: () => this.storeId,
     });
     this.reachability = this.#createReachability();
     this.#urgency = new Urgency({
@@ -224,6 +224,11 @@ export class Node {
     const group = this.#groups.get(ONLY_GROUP);
     invariant(group !== undefined, "a leader or follower has its group");
     return group;
+  }
+
+  /** The ID of this node's partitioned cluster or group, once it has joined one. */
+  get storeId(): string | undefined {
+    return this.settings.role === "worker" ? this.clusterId : this.group.record.identity?.groupId;
   }
 
   /** See Builds. A feature of a higher level must answer `upgrade_first`. */

@@ -11,7 +11,7 @@ import { EXECUTE, type Method, READ, SETTLE } from "./methods.ts";
 import { type Call, OutgoingCalls } from "./outgoing-calls.ts";
 
 export interface CallerOptions {
-  readonly node: Pick<Node, "hello" | "builds" | "reachability">;
+  readonly node: Pick<Node, "hello" | "builds" | "reachability" | "storeId">;
   readonly network: Network;
   readonly clock: ProcessClock;
   /** How long a call may take, including the time to open its link. */
@@ -29,10 +29,12 @@ export function linkedForward(options: CallerOptions): KeyForward {
   };
 
   function dial(address: string): OutgoingCalls {
+    // Unlike the messages of replication, a call does not name its group.
+    const clusterId = node.builds.featureLevel >= 7 ? node.storeId : undefined;
     return new OutgoingCalls({
       ...options,
       address,
-      hello: { ...node.hello, purpose: "calls" },
+      hello: { ...node.hello, purpose: "calls", clusterId },
       greeted(peer, handshakeMs) {
         node.builds.met(address, peer);
         node.reachability.noteHandshake(address, handshakeMs);

@@ -28,7 +28,6 @@ const CONDITIONS = ["if-match", "if-none-match"];
  */
 export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts) {
   const pool = new HttpPool();
-  const mark = forwardedBy(service.nodeId);
   return async (request: Request, key: string): Promise<Response> => {
     const { leader } = service.status();
     if (leader === null || request.headers.has(FORWARDED_HEADER)) {
@@ -44,7 +43,10 @@ export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts) {
     const asked = requestTo(leader, {
       method: "GET",
       path: `${path}${path.includes("?") ? "&" : "?"}${query}`,
-      headers: [mark, ...conditions.map((name) => `${name}: ${request.headers.get(name)}`)],
+      headers: [
+        ...forwardedBy(service.nodeId, service.storeId),
+        ...conditions.map((name) => `${name}: ${request.headers.get(name)}`),
+      ],
     });
     const exchange = await pool.exchange(leader, asked, forwardTimeoutMs + MARGIN_MS);
     if (exchange.kind !== "answer") {
