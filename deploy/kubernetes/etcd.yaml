@@ -87,6 +87,9 @@ spec:
               value: http://$(ETCD_NAME).kvnode-etcd:2380
             - name: ETCD_INITIAL_CLUSTER
               value: kvnode-etcd-0=http://kvnode-etcd-0.kvnode-etcd:2380,kvnode-etcd-1=http://kvnode-etcd-1.kvnode-etcd:2380,kvnode-etcd-2=http://kvnode-etcd-2.kvnode-etcd:2380
+            # Without it, the clusters of two namespaces have the same ID. Only a new cluster reads it.
+            - name: ETCD_INITIAL_CLUSTER_TOKEN
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             # By default etcd keeps every old revision, until it reaches its quota and refuses writes.
             - { name: ETCD_AUTO_COMPACTION_MODE, value: periodic }
             - { name: ETCD_AUTO_COMPACTION_RETENTION, value: 1h }

@@ -1,4 +1,7 @@
 # Three nodes on three different machines: kubectl apply -f deploy/kubernetes/kvnode.yaml
+# Before the first apply, create the secret that keeps the pods of other installations out:
+#   kubectl create secret generic kvnode-peers --from-literal=PEER_SECRET="$(openssl rand -hex 32)"
+# If the pods already run, add it in two steps instead; see docs/operate/kubernetes.md.
 # After changing this file, apply it and run deploy/kubernetes/rollout.sh. Needs Kubernetes 1.28.
 # Clients in the cluster connect to http://kvnode:5000, which routes to any ready node.
 # Redis clients use port 6379 there, or list kvnode-0.kvnode-nodes:6379 and the other pods
@@ -70,6 +73,8 @@ spec:
           # Replace with the name of the image that you built from the Dockerfile and pushed.
           image: kvnode
           ports: [{ name: http, containerPort: 5000 }, { name: redis, containerPort: 6379 }]
+          # PEER_SECRET. It is optional so that an installation without it can upgrade pod by pod.
+          envFrom: [{ secretRef: { name: kvnode-peers, optional: true } }]
           env:
             - { name: NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: ADDRESS, value: "http://$(NODE_ID).kvnode-nodes:5000" }

@@ -1,5 +1,8 @@
 # A partitioned cluster with two controllers and four workers. It needs etcd.yaml and four machines:
 #   kubectl apply -f deploy/kubernetes/etcd.yaml -f deploy/kubernetes/partitioned.yaml
+# Before the first apply, create the secret that keeps the pods of other installations out:
+#   kubectl create secret generic kvnode-partitioned-peers --from-literal=PEER_SECRET="$(openssl rand -hex 32)"
+# If the pods already run, add it in two steps instead; see docs/operate/kubernetes.md.
 # After changing this file, apply it and run deploy/kubernetes/rollout.sh, first with
 # STATEFULSET=kvnode-controller and then with STATEFULSET=kvnode-worker.
 # Clients in the cluster connect to http://kvnode-partitioned:5000, which routes to any ready worker.
@@ -70,6 +73,8 @@ spec:
           # Replace with the name of the image that you built from the Dockerfile and pushed.
           image: kvnode
           ports: [{ name: http, containerPort: 5000 }]
+          # PEER_SECRET. It is optional so that an installation without it can upgrade pod by pod.
+          envFrom: [{ secretRef: { name: kvnode-partitioned-peers, optional: true } }]
           env:
             - { name: NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: ADDRESS, value: "http://$(NODE_ID).kvnode-controllers:5000" }
@@ -149,6 +154,8 @@ spec:
           # Replace with the name of the image that you built from the Dockerfile and pushed.
           image: kvnode
           ports: [{ name: http, containerPort: 5000 }, { name: redis, containerPort: 6379 }]
+          # PEER_SECRET. It is optional so that an installation without it can upgrade pod by pod.
+          envFrom: [{ secretRef: { name: kvnode-partitioned-peers, optional: true } }]
           env:
             - { name: NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: ADDRESS, value: "http://$(NODE_ID).kvnode-workers:5000" }

@@ -12,6 +12,18 @@ deadline=$(($(date +%s) + ${TIMEOUT:-600}))
 pod_fields='{.metadata.name} {.metadata.uid} {.metadata.labels.controller-revision-hash}'
 pod_fields="$pod_fields"' {.status.conditions[?(@.type=="Ready")].status}'
 
+# Pods start without their optional secret, so nothing else shows that it was forgotten.
+note_missing_secret() {
+  container='.spec.template.spec.containers[0]'
+  variables=$(kubectl "$@" get statefulset "$name" -o jsonpath="{$container.env[*].name}")
+  case "$variables" in *PEER_SECRET*) return ;; esac
+  secret=$(kubectl "$@" get statefulset "$name" -o jsonpath="{$container.envFrom[*].secretRef.name}")
+  case "$secret" in *-peers) ;; *) return ;; esac
+  case $(kubectl "$@" get secret "${secret##* }" 2>&1) in
+    *NotFound*) echo "These pods have no peer secret, so a pod of another installation could join them: see 'Add the secret to a running installation' in docs/operate/kubernetes.md." ;;
+  esac
+}
+
 while :; do
   state=$(kubectl "$@" get statefulset "$name" -o jsonpath='{.metadata.namespace} {.spec.replicas} {.metadata.generation} {.status.observedGeneration} {.status.updateRevision}')
   read -r namespace replicas generation observed revision <<EOF
@@ -44,6 +56,7 @@ $pods
 EOF
     if [ "$finished" = "$replicas" ]; then
       echo "All $replicas pods are up to date and ready."
+      note_missing_secret "$@" || true
       exit 0
     fi
   fi

@@ -3,6 +3,7 @@
  * environment, and reports its readiness. Host names become local ports, and each volume claim
  * becomes a directory.
  */
+import { expect } from "bun:test";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "../support/processes/free-port.ts";
@@ -11,9 +12,9 @@ import {
   KVNODE_COMMAND,
   startKvnode,
 } from "../support/processes/kvnode-process.ts";
+import { runShell } from "../support/processes/shell.ts";
 import type { ControlPlane } from "./control-plane.ts";
 
-const NAMESPACE = "/api/v1/namespaces/default";
 const SYNC_EVERY_MS = 100;
 /** For example `kvnode-0.kvnode-nodes:5000`. */
 const POD_ADDRESS = /kvnode[a-z-]*-\d+\.[a-z-]+:\d+/g;
@@ -23,6 +24,7 @@ interface Probe {
 }
 
 interface Container {
+  readonly image: string;
   /** Undefined for kvnode, which is the entry point of its image. */
   readonly command?: readonly string[];
   readonly ports: readonly [Port, ...Port[]];
@@ -31,6 +33,7 @@ interface Container {
     readonly value?: string;
     readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
   }[];
+  readonly envFrom?: readonly { readonly secretRef: { name: string; optional?: boolean } }[];
   readonly livenessProbe: Probe;
   readonly readinessProbe: Probe;
 }
@@ -56,20 +59,34 @@ interface Running {
   ready?: boolean;
 }
 
+interface KubeletOptions {
+  /** It runs only the pods of this namespace. */
+  readonly namespace?: string;
+  /** The local ports of some addresses. All others get free ports. */
+  readonly ports?: ReadonlyMap<string, number>;
+  /** The commands of images that are not the kvnode under test. */
+  readonly images?: Readonly<Record<string, readonly string[]>>;
+}
+
 export class Kubelet {
   readonly #plane: ControlPlane;
   readonly #directory: string;
+  readonly #namespace: string;
+  readonly #images: KubeletOptions["images"];
   /** The local port of each `host:port`. */
-  readonly #ports = new Map<string, number>();
+  readonly #ports: Map<string, number>;
   /** By the pod's UID. */
   readonly #running = new Map<string, Running>();
   readonly #ended: Promise<void>;
   #stopped = false;
 
-  constructor(plane: ControlPlane, directory: string) {
+  constructor(plane: ControlPlane, directory: string, options: KubeletOptions = {}) {
     this.#plane = plane;
     this.#directory = directory;
-    this.#ended = this.#run();
+    this.#namespace = options.namespace ?? "default";
+    this.#images = options.images;
+    this.#ports = new Map(options.ports);
+    this.#ended = this.#keepSyncing();
   }
 
   /** A process that has exited is not restarted until its pod is replaced. */
@@ -79,10 +96,26 @@ export class Kubelet {
 
   /** Replaces the pods' host names by their local addresses. */
   translate(text: string): string {
-    return text.replaceAll(".default.svc:", ":").replace(POD_ADDRESS, (address) => {
+    return text.replaceAll(`.${this.#namespace}.svc:`, ":").replace(POD_ADDRESS, (address) => {
       if (!this.#ports.has(address)) this.#ports.set(address, freePort());
       return `127.0.0.1:${this.#ports.get(address)}`;
     });
+  }
+
+  /** Runs documented commands, and returns their output. Only `kubectl exec` is emulated. */
+  async run(lines: readonly string[]): Promise<string> {
+    const options = [...this.#plane.kubectlOptions, `--namespace=${this.#namespace}`].join(" ");
+    const script = lines.map((line) =>
+      line.includes("kubectl exec")
+        ? this.translate(
+            line.replace(/kubectl exec (\S+) --/, "KVNODE_URL=http://$1.kvnode-nodes:5000"),
+          )
+        : line.replace(/^kubectl|^\S+rollout\.sh/, `$& ${options}`),
+    );
+    const launch = { env: { TIMEOUT: "60" } };
+    const { code, stdout, stderr } = await runShell(["set -ex", ...script].join("\n"), launch);
+    expect(code, stdout + stderr).toBe(0);
+    return stdout + stderr;
   }
 
   /** Returns the names of the pods whose liveness probe fails now. */
@@ -100,7 +133,7 @@ export class Kubelet {
     await Promise.all(this.nodes.map(({ finished }) => finished));
   }
 
-  async #run(): Promise<void> {
+  async #keepSyncing(): Promise<void> {
     while (!this.#stopped) {
       const { items } = await this.#get<{ items: Pod[] }>("pods");
       await Promise.all(items.filter(({ spec }) => spec.nodeName).map((pod) => this.#sync(pod)));
@@ -110,7 +143,7 @@ export class Kubelet {
 
   async #sync(pod: Pod): Promise<void> {
     const { name, uid, deletionTimestamp } = pod.metadata;
-    const path = `${NAMESPACE}/pods/${name}`;
+    const path = `/api/v1/namespaces/${this.#namespace}/pods/${name}`;
     const running = this.#running.get(uid);
     if (deletionTimestamp !== undefined) {
       this.#running.delete(uid);
@@ -131,20 +164,33 @@ export class Kubelet {
 
   async #start(pod: Pod): Promise<GroupNode> {
     const { name } = pod.metadata;
-    const [{ command, ports, env: variables }] = pod.spec.containers;
+    const [{ image, command, ports, env: variables }] = pod.spec.containers;
     const url = `http://${this.#addressOf(pod, ports[0].containerPort)}`;
     const volume = await this.#volumeOf(pod);
     const env: Record<string, string> =
       command === undefined ? { HOST: "127.0.0.1", PORT: new URL(url).port } : {};
+    Object.assign(env, await this.#secretsOf(pod));
     for (const { name: variable, value: given, valueFrom } of variables) {
-      const value = given ?? (valueFrom?.fieldRef.fieldPath === "metadata.name" ? name : "default");
+      const value =
+        given ?? (valueFrom?.fieldRef.fieldPath === "metadata.name" ? name : this.#namespace);
       env[variable] = this.translate(value.replace(/\$\((\w+)\)/g, (_, other) => env[other] ?? ""))
         .replace(/0\.0\.0\.0:(\d+)/, (_, port) => this.#addressOf(pod, Number(port)))
         .replace(/^\/data/, volume);
     }
     env.REDIS_PORT &&= this.#addressOf(pod, Number(env.REDIS_PORT)).replace(/.*:/, "");
-    const launch = { command: command ?? [...KVNODE_COMMAND, "serve"], env, cwd: volume };
+    const program = this.#images?.[image] ?? KVNODE_COMMAND;
+    const launch = { command: command ?? [...program, "serve"], env, cwd: volume };
     return { ...startKvnode([], launch), id: name, url, env };
+  }
+
+  async #secretsOf({ spec }: Pod): Promise<Record<string, string>> {
+    const env: Record<string, string> = {};
+    for (const { secretRef } of spec.containers[0].envFrom ?? []) {
+      const { data } = await this.#get<{ data?: typeof env }>(`secrets/${secretRef.name}`);
+      if (!data && !secretRef.optional) throw new Error(`the secret ${secretRef.name} is missing`);
+      for (const [name, encoded] of Object.entries(data ?? {})) env[name] = atob(encoded);
+    }
+    return env;
   }
 
   /** A pod without a volume claim gets a directory that no other pod will use. */
@@ -169,6 +215,10 @@ export class Kubelet {
   }
 
   async #get<T>(path: string): Promise<T> {
-    return (await (await this.#plane.request("GET", `${NAMESPACE}/${path}`)).json()) as T;
+    const answer = await this.#plane.request(
+      "GET",
+      `/api/v1/namespaces/${this.#namespace}/${path}`,
+    );
+    return (await answer.json()) as T;
   }
 }

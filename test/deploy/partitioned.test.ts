@@ -71,6 +71,13 @@ describe.skipIf(!HAS_KUBERNETES)("a partitioned cluster on Kubernetes", () => {
   });
 
   test("PodSecurity `restricted` admits the pods, and each kind is spread out", async () => {
+    await kubectl(
+      "create",
+      "secret",
+      "generic",
+      "kvnode-partitioned-peers",
+      `--from-literal=PEER_SECRET=${crypto.randomUUID()}`,
+    );
     await kubectl("apply", "-f", join(FOLDER, "etcd.yaml"), "-f", join(FOLDER, "partitioned.yaml"));
     const isKeptApart = async () => {
       return (await (await plane.request("GET", PODS)).text()).includes("match pod anti-affinity");
@@ -90,6 +97,9 @@ describe.skipIf(!HAS_KUBERNETES)("a partitioned cluster on Kubernetes", () => {
       expect(await rollOut(app)).toBe(`All ${count} pods are up to date and ready.\n`);
     }
     expect(await kubelet.notLive()).toEqual([]);
+    for (const name of ["kvnode-controller-0", "kvnode-worker-0"]) {
+      expect(pod(name).env.PEER_SECRET).toBeString();
+    }
     await write("first");
   });
 
