@@ -34,6 +34,8 @@ class RandomLoss {
 
   play(): void {
     const [world, loss, random] = [this.#world, this.#loss, this.#random];
+    // A new cluster may still be placing replicas. Restoring a copy without one would be a wipe.
+    if (this.#stage.promote === undefined) this.#stage.converge();
     for (const machine of this.#stage.promote ? [] : world.machines) {
       if (machine.disk !== undefined) this.#copies.set(machine, machine.disk.copy());
     }
