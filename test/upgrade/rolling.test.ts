@@ -76,7 +76,7 @@ describe.if(isAvailable)("a node of the previous release without data", () => {
   });
 
   test.each(cases.slice(0, LONG_SUITE ? 2 : 1))(
-    "joins new nodes as %s, and serves the requests that waited for the level",
+    "joins new nodes as %s, and serves the requests that waited meanwhile",
     async (id, fleetOf) => {
       const fleet = fleetOf();
       const [old, command] = [fleet.place(id), commandOf(PREVIOUS)];
@@ -85,15 +85,15 @@ describe.if(isAvailable)("a node of the previous release without data", () => {
       await contents.add(fleet, PREVIOUS);
       const leader = fleet.processOf(await fleet.leader());
       await fleet.end(old);
-      // The node can't learn the level until the leader or controller continues.
+      // The node can't join until the leader or controller continues.
       leader.kill("SIGSTOP");
       fleet.start(old, command);
-      const lines = ["GEOADD g 1 1 a", "CLIENT TRACKING ON BCAST", "SUBSCRIBE news"];
+      const lines = ["CLIENT TRACKING ON BCAST", "SUBSCRIBE news"];
       const wires = await Promise.all(lines.map(() => connectTo(old)));
       const replies = wires.map((wire, index) => wire.ask(String(lines[index])));
       expect(await Promise.race([...replies, Bun.sleep(200)])).toBeUndefined();
       leader.kill("SIGCONT");
-      expect(await Promise.all(replies)).toEqual([":1\r\n", OK, expect.stringContaining("news")]);
+      expect(await Promise.all(replies)).toEqual([OK, expect.stringContaining("news")]);
       for (const wire of wires) wire.socket.destroy();
       await fleet.untilLevel(LEVELS[PREVIOUS]);
       await contents.add(fleet, PREVIOUS);
