@@ -51,6 +51,15 @@ export function busyFault<M extends NodeMachine>(
   };
 }
 
+/** By process, the loads that it has been given. */
+const LOADS = new WeakMap<Process, { readonly isOver: boolean }[]>();
+
+/** Whether the process still has slow requests, or has just had a report of another's. */
+export function isAffectedByLoad(process: Process): boolean {
+  const isBusy = LOADS.get(process)?.some(({ isOver }) => !isOver) === true;
+  return isBusy || process.clock.longWork.isAnyPeerWorking;
+}
+
 export function keepBusy(world: SimulatedWorld, process: Process, load: Load) {
   const { gate, clock } = process;
   const { commandMs, clients, work = "reported", reconnects } = load;
@@ -58,6 +67,7 @@ export function keepBusy(world: SimulatedWorld, process: Process, load: Load) {
   const watch = new TurnWatch(clock, reporterOf(world, process, work === "reported"));
   const checkSilence = silenceCheck(world, process, commandMs);
   const busy = { commands: 0, isOver: false, end };
+  LOADS.getOrInsert(process, []).push(busy);
   let [running, repeats] = [Math.max(1, clients), clients > 0];
 
   /** The commands that have been sent still run. */

@@ -6,11 +6,14 @@ import { isProbe } from "#core/links/mtu-probe.ts";
 import { routesBetween } from "#playground/simulation/cuts.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { between, logUniform, pick } from "../draw.ts";
+import { isAffectedByLoad } from "../faults/busy.ts";
 import type { RunParameters } from "../parameters.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { ForwardedClients } from "./clients.ts";
 
 const FLAPS = 6;
+/** The time limit for the slow requests that an earlier phase has left behind. */
+const LOADS_MS = 30_000;
 /** The messages that advance a request. */
 const WORK = ["calls", "entries"];
 /** How many bursts of requests are sent while the link is down, and as many while it is up. */
@@ -32,6 +35,8 @@ export function playFlappingLink(
   const { network, parameters, processes, forwarded, trace } = world;
   const { seed, replicationTimeoutMs } = parameters;
   if (!parameters.forwarded.flaps || world.violation) return;
+  // The guarantee allows long commands to add to a response time.
+  world.pollUntil(() => !processes.some(isAffectedByLoad), LOADS_MS);
   const random = createStream(seed, "flapping link");
   const limitMs = responseMsMaxOf(parameters);
   const victim = pick(random, processes);
