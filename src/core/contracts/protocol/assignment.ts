@@ -91,7 +91,7 @@ export function replicasOf(assignment: Assignment): readonly AssignedReplica[] {
 /** Why a node refuses a stranger that has dialed it or forwarded a request to it. */
 export function outsideCluster(nodeId: string): string {
   return (
-    `${nodeId} belongs to another group or cluster, or has not joined one yet; ` +
+    `${nodeId} belongs to another cluster or group, or has not joined one yet; ` +
     "if this lasts, check each node's ADDRESS and DNS entry, and a worker's CONTROLLER"
   );
 }
