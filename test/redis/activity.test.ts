@@ -63,7 +63,9 @@ test("the slow log has the keys and waits of both protocols, but no values or to
   const requests = await slowAt(leader);
   const shown = requests.map((request) => {
     const { operation, keys, clientName, outcome } = request;
-    return [operation, ...keys, clientName, outcome, ...waitsOf(request)].join(" ");
+    // Several operations wait for the next turn if the node has used up its slice of this one.
+    const waits = waitsOf(keys.length > 1 ? { ...request, queueMs: 0 } : request);
+    return [operation, ...keys, clientName, outcome, ...waits].join(" ");
   });
   expect(shown).toEqual([
     ...["CLIENT SETNAME web ok", "SET a web ok followersMs", "GET a web ok"],
