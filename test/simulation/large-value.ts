@@ -59,14 +59,16 @@ export function playLargeValue<M extends NodeMachine>(
   }
   const mark = (write.value as string).slice(1, -1);
   const weight = BYTES_PER_MS * logUniform(random, 4_000, 12_000);
-  let copies = 0;
-  network.bandwidth.weigh = ({ bytes }) => {
+  const recipients: number[] = [];
+  network.bandwidth.weigh = ({ bytes }, toSlot) => {
     const frame = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     // The value alone is not enough, because w4 also begins the recovery's later write w40.
     if (!frame.includes(mark) || !frame.includes(key)) return 0;
-    copies += 1;
+    recipients.push(toSlot);
     return weight;
   };
+  // The leader may not have heard yet that the controller has dropped a learner.
+  const linked = groupOf(leader)?.links?.peers.filter(({ connected }) => connected).length ?? 0;
   heal();
   const epoch = groupOf(leader)?.leader?.epoch;
   if (absent && way === "election") parts.elect(absent, leader);
@@ -76,9 +78,10 @@ export function playLargeValue<M extends NodeMachine>(
   const hasNewLeader = groupOf(leader)?.leader?.epoch !== epoch;
   if (way === "election" || (isPromoting && hasNewLeader)) return;
   const followers = machines.filter((machine) => machine !== leader && groupOf(machine)).length;
+  const copiesMax = Math.min(new Set(recipients).size, Math.max(linked, followers));
   if (hasNewLeader) {
     world.broken("large", `${leader.id} lost its leadership during a ${way} on slow links`);
-  } else if (way === "write" && copies > followers) {
-    world.broken("large", `a large value was sent ${copies} times to ${followers} followers`);
+  } else if (way === "write" && recipients.length > copiesMax) {
+    world.broken("large", `a large value was sent to the machines ${recipients.join(", ")}`);
   }
 }

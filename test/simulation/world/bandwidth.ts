@@ -21,7 +21,7 @@ interface Crossing {
 
 export class Bandwidth {
   /** Undefined while the bandwidth is unlimited. Less than a fragment takes no time. */
-  weigh: ((frame: Frame) => number) | undefined;
+  weigh: ((frame: Frame, toSlot: number) => number) | undefined;
   readonly #clock: VirtualClock;
   /** By route, when it is free for the next fragment of any of its links. */
   readonly #freeAtMs = new Map<string, number>();
@@ -38,7 +38,7 @@ export class Bandwidth {
 
   /** Returns false, and calls nothing, if the frame crosses at once. */
   cross({ from, to }: Wire, frame: Frame, crossing: Crossing): boolean {
-    const fragments = Math.floor((this.weigh?.(frame) ?? 0) / FRAGMENT_BYTES);
+    const fragments = Math.floor((this.weigh?.(frame, to.host.slot) ?? 0) / FRAGMENT_BYTES);
     const route = `${from.host.slot} ${to.host.slot}`;
     let left = fragments;
     const send = () => {
