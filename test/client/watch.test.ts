@@ -4,6 +4,7 @@ import { connect, type WatchEvent } from "#tools/client/connect.ts";
 import { SILENCE_MS } from "#tools/client/event-stream.ts";
 import { Nodes } from "#tools/client/nodes.ts";
 import { watchKeys } from "#tools/client/watch.ts";
+import { untilReplicated } from "../support/http/until-replicated.ts";
 import { startHttpGroup } from "../support/in-process/http-group.ts";
 import { startHttpWorkers } from "../support/in-process/http-workers.ts";
 import { serveLocally } from "../support/stand-ins/local-server.ts";
@@ -130,6 +131,7 @@ test("a watch of a cluster resumes at another worker when its own stops", async 
   const store = connect(second!.url);
   const keys = Array.from({ length: 20 }, (_, index) => `k${index}`);
   for (const key of keys) await store.put(key, 0);
+  await untilReplicated(cluster.workers);
   const received = new Map<string, unknown>();
   const types: string[] = [];
   const watch = connect([first!.url, second!.url]).watch();
