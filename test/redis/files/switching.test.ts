@@ -215,10 +215,13 @@ test.if(canMount())("a read-only directory is refused in one sentence", async ()
 });
 
 test("a member neither loads nor writes the files", async () => {
-  const directory = withStrings(1, "value");
-  const before = redisFilesIn(directory);
+  const directory = newDirectory();
   const [port] = freePorts(1);
   const env = { KVNODE_PORT: `${port}`, KVNODE_MEMBERS: `${HOST}:${port}` };
+  // An empty member would create no group beside the file.
+  await visit(directory, ["SET a 0"], { env });
+  copyFileSync(join(withStrings(1, "value"), "dump.rdb"), join(directory, "dump.rdb"));
+  const before = redisFilesIn(directory);
   await using node = await start(directory, [], { env });
   expect([await node.ask("SET a 1"), await node.ask("DBSIZE")]).toEqual(["OK", 1]);
   await expect(node.ask("SAVE")).rejects.toThrow("unknown command");
