@@ -50,6 +50,7 @@ export const LISTED = {
     "unit/core/replication/stale-members.test.ts",
     "unit/core/storage/image.test.ts",
     // Each of these takes a few seconds of CPU time, for which `npm test` has no room.
+    "architecture/early-cleanup.test.ts",
     "http/backup.test.ts",
     "http/bad-input.test.ts",
     "http/canonical.test.ts",
