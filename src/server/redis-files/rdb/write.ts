@@ -23,6 +23,8 @@ export interface RdbWriterOptions {
    * server expects them: for Redis 6, without counters. The default is Redis 7.4's or Valkey 9's.
    */
   readonly loadedVersion?: number | undefined;
+  /** Byte strings that directly follow the header, uncompressed. Redis ignores unknown names. */
+  readonly auxiliary?: Readonly<Record<string, string>> | undefined;
 }
 
 /** What the file states before a collection's members. */
@@ -71,6 +73,9 @@ export class RdbWriter {
     this.#firstVersion = options.version ?? VERSIONS.streams;
     this.#version = this.#firstVersion;
     this.#output.text(headerOf(this.#version));
+    for (const [name, value] of Object.entries(options.auxiliary ?? {})) {
+      this.#output.byte(OPCODES.aux).string(name).string(value);
+    }
     // Without a field's TTL, nothing else would tell a later reader the dialect.
     if (options.dialect === "valkey") {
       this.#output.byte(OPCODES.aux).string("valkey-ver").string("kvnode");
