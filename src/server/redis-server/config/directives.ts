@@ -18,6 +18,7 @@ import {
   one,
   parseBind,
   parseSaveRules,
+  parseShutdownFlags,
   SIZE,
   TEXT,
   YES_OR_NO,
@@ -53,6 +54,8 @@ export const HONORED = {
   appenddirname: FILE_NAME,
   appendfilename: FILE_NAME,
   "aof-load-truncated": YES_OR_NO,
+  "shutdown-on-sigterm": parseShutdownFlags,
+  "shutdown-on-sigint": parseShutdownFlags,
 
   maxmemory: SIZE,
   "maxmemory-policy": one(parsePolicy),
@@ -113,7 +116,6 @@ export const UNSAFE: Readonly<Record<string, Unsafe>> = {
 /** These take several values. Every other harmless directive takes one. */
 export const HARMLESS_LISTS = namesIn(`
   client-output-buffer-limit latency-tracking-info-percentiles oom-score-adj-values rdma-bind
-  shutdown-on-{sigint,sigterm}
 `);
 
 /**

@@ -26,6 +26,8 @@ export function parametersOf({ values }: RedisConfig, { node, files, bind, prote
       appenddirname: files.appendDirname,
       appendfilename: files.appendFilename,
       "aof-load-truncated": files.loadsTruncated,
+      "shutdown-on-sigterm": values["shutdown-on-sigterm"]?.join(" ") ?? "default",
+      "shutdown-on-sigint": values["shutdown-on-sigint"]?.join(" ") ?? "default",
     }),
     port: node.redisPort ?? 0,
     "tls-port": values["tls-port"] ?? 0,

@@ -78,6 +78,25 @@ export function parseSaveRules(values: readonly string[]): SaveRule[] {
   return rules;
 }
 
+const SHUTDOWN_FLAGS = ["save", "nosave", "now", "force"] as const;
+/** `safe` and `failover` are Valkey's, and have an effect only in its cluster mode. */
+const NO_SHUTDOWN_FLAGS = ["default", "safe", "failover"];
+
+export type ShutdownFlag = "default" | (typeof SHUTDOWN_FLAGS)[number];
+
+/** Returns the flags in the order of Redis's CONFIG GET, or only `default` if there are none. */
+export function parseShutdownFlags(values: readonly string[]): readonly ShutdownFlag[] {
+  const words = new Set(listOf(values).map((word) => word.toLowerCase()));
+  if (words.size === 0 || !words.isSubsetOf(new Set([...SHUTDOWN_FLAGS, ...NO_SHUTDOWN_FLAGS]))) {
+    throw new NotAllowed("expected one or more of default, save, nosave, now and force");
+  }
+  if (words.has("save") && words.has("nosave")) {
+    throw new NotAllowed("save and nosave exclude each other, so remove one of them");
+  }
+  const flags = SHUTDOWN_FLAGS.filter((flag) => words.has(flag));
+  return flags.length > 0 ? flags : ["default"];
+}
+
 export interface BindAddress {
   readonly written: string;
   readonly host: string;

@@ -106,6 +106,16 @@ describe("the syntax", () => {
   });
 });
 
+test.each([
+  ["", "default"],
+  ["--shutdown-on-sigterm SAVE", "save"],
+  [["--shutdown-on-sigterm", "force now default nosave"], "nosave now force"],
+  ["--shutdown-on-sigterm save --shutdown-on-sigterm safe failover", "default"],
+])("%p stops with the flags %p", (args, flags) => {
+  const expected = { "shutdown-on-sigterm": flags, "shutdown-on-sigint": "default" };
+  expect(shown(args)).toMatchObject(expected);
+});
+
 test("no directive is in two lists", () => {
   const names = [...Object.keys(HONORED), ...Object.keys(UNSAFE), ...ALIASES.keys(), ...HARMLESS];
   expect(names).toHaveLength(new Set(names).size);
@@ -139,7 +149,9 @@ test.each<[Args, string, string?]>([
   ["--requirepass --appendonly yes", "took the next option"],
   ["--appendfsync --requirepass plum", "took the next option"],
   [["--hz", "--requirepass plum"], "give it a value"],
-  ["--shutdown-on-sigint --requirepass plum", "give it a value"],
+  ["--shutdown-on-sigint --requirepass plum", "default, save, nosave"],
+  ["--shutdown-on-sigint", "default, save, nosave"],
+  ["--shutdown-on-sigterm save nosave", "remove one"],
   [["--requirepass", "plum\ufffd"], "not UTF-8"],
   [["a.conf --requirepass plum"], "ENOENT"],
   [["--dir", "/data --requirepass plum"], "no directory"],
