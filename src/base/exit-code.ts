@@ -28,8 +28,8 @@ Exit codes:
 export class CommandError extends Error {
   readonly exitCode: ExitCode;
 
-  constructor(message: string, exitCode: ExitCode = EXIT.no) {
-    super(message);
+  constructor(message: string, exitCode: ExitCode = EXIT.no, options?: ErrorOptions) {
+    super(message, options);
     this.name = "CommandError";
     this.exitCode = exitCode;
   }

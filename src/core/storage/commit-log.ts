@@ -6,10 +6,9 @@
 
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import { StorageError } from "../contracts/interfaces/storage.ts";
 import { logPathsOf } from "./data-directory.ts";
 import { allocateAligned, BLOCK_BYTES, DirectFile } from "./direct-file.ts";
-import { DamagedRow, RECOVERY_ADVICE } from "./disk-error.ts";
+import { DamagedRow, damageError } from "./disk-error.ts";
 import { syncDirectory } from "./drive.ts";
 import {
   findLogRecord,
@@ -18,6 +17,7 @@ import {
   type LogStart,
   RecordWriter,
   readChanges,
+  resemblesRecord,
   type SpanId,
   spanIdAt,
 } from "./log-record.ts";
@@ -143,42 +143,43 @@ export class CommitLog {
 
 /**
  * Yields the log's commits from `start` on, in order. Throws StorageError if a file is missing,
- * belongs to another log or is newer than the database, and DamagedRow if there is a gap.
+ * belongs to another log or is from another time, and DamagedRow if a record is damaged.
  */
 export function* readLog(databasePath: string, start: LogStart): Generator<LoggedChange[]> {
   const paths = logPathsOf(databasePath);
   const missing = paths.find((path) => !existsSync(path));
   if (missing !== undefined) {
-    throw new StorageError(
-      `${missing} is missing, and it holds the latest writes to ${databasePath}; ` +
-        `${RECOVERY_ADVICE}.`,
-    );
+    const problem = `${missing} is missing, and it holds the latest writes to ${databasePath}`;
+    throw damageError("mismatch", problem);
   }
   let { number } = start;
+  let endsDamaged = false;
   for (const span of [start.span, start.span + 1]) {
     const spanId = { ...start, span };
     const path = paths[span % 2] as string;
     const bytes = readFileSync(path);
-    checkNotNewer(bytes, spanId, `${path} and ${databasePath} are from different points in time`);
+    const mismatch = () =>
+      damageError("mismatch", `${path} and ${databasePath} are from different points in time`);
+    if (isNewer(bytes, spanId)) throw mismatch();
     let at = 0;
     for (;;) {
       const found = findLogRecord(bytes, at, spanId);
       if (found === undefined) break;
-      if (found.number !== number) throw new DamagedRow("the log");
+      if (found.number !== number) throw endsDamaged ? new DamagedRow("the log") : mismatch();
       yield readChanges(bytes, at);
       number += 1;
       at = found.end;
     }
     checkEnd(bytes, at, spanId);
+    endsDamaged = resemblesRecord(bytes, at, { ...spanId, number });
   }
 }
 
 /** A file that does not have this span yet must hold an earlier one, or nothing readable. */
-function checkNotNewer(bytes: Buffer, { salt, span }: SpanId, otherwise: string): void {
+function isNewer(bytes: Buffer, { salt, span }: SpanId): boolean {
   const first = spanIdAt(bytes, 0);
-  if (first === undefined || findLogRecord(bytes, 0, first) === undefined) return;
-  if (first.salt !== salt || first.span > span)
-    throw new StorageError(`${otherwise}; ${RECOVERY_ADVICE}.`);
+  if (first === undefined || findLogRecord(bytes, 0, first) === undefined) return false;
+  return first.salt !== salt || first.span > span;
 }
 
 /** A torn record can only be the last one, so no valid record may follow it. */

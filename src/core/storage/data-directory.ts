@@ -20,7 +20,7 @@ import { attempt } from "#base/attempt.ts";
 import { DATABASE_FILE } from "#base/data-names.ts";
 import { StorageError } from "../contracts/interfaces/storage.ts";
 import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
-import { toOpeningError } from "./disk-error.ts";
+import { damageError, toOpeningError } from "./disk-error.ts";
 import { syncDirectory } from "./drive.ts";
 import { checkAccess, withAdvice } from "./refused-access.ts";
 import { migrate, NODE_SCHEMA, type Schema } from "./schema.ts";
@@ -120,9 +120,8 @@ function checkFile(path: string, schema: Schema): void {
     throw new StorageError(`${path} is not a file; move it away, or choose another DATA_DIR.`);
   }
   if (found.size > 0) return;
-  throw new StorageError(
-    `${path} is empty, so it was truncated or replaced; ${schema.recoveryAdvice}.`,
-  );
+  const problem = `${path} is empty, so it was truncated or replaced`;
+  throw damageError("corrupt", problem, { advice: schema.recoveryAdvice });
 }
 
 /** A WAL or log without a database means that the database was lost. They are useless alone. */
@@ -130,7 +129,8 @@ function checkNoRemains(path: string, schema: Schema): void {
   const candidates = [`${path}-wal`, `${path}-journal`, ...logPathsOf(path)];
   const remains = candidates.find((file) => existsSync(file)) ?? snapshotsIn(dirname(path))[0];
   if (remains === undefined) return;
-  throw new StorageError(`${remains} exists, but ${path} is missing; ${schema.recoveryAdvice}.`);
+  const problem = `${remains} exists, but ${path} is missing`;
+  throw damageError("mismatch", problem, { advice: schema.recoveryAdvice });
 }
 
 /**

@@ -3,7 +3,7 @@
 import { Database } from "bun:sqlite";
 import { dirname } from "node:path";
 import { StorageError } from "../contracts/interfaces/storage.ts";
-import { oneLine, toOpeningError } from "./disk-error.ts";
+import { damageError, oneLine, toOpeningError } from "./disk-error.ts";
 import { FLUSHES_DRIVE, syncDirectory } from "./drive.ts";
 import { migrate, NODE_SCHEMA, readPragma, SCHEMAS, type Schema, versionOf } from "./schema.ts";
 import { CHECKPOINT_PAGES } from "./transactions.ts";
@@ -73,10 +73,8 @@ function checkOwner(database: Database, path: string, schema: Schema): void {
     );
   }
   if (other === undefined) {
-    throw new StorageError(
-      `${path} is the database of another program, or its header is damaged; move it away, ` +
-        "or choose another DATA_DIR.",
-    );
+    const problem = `${path} is the database of another program, or its header is damaged`;
+    throw damageError("corrupt", problem, { advice: "move it away, or choose another DATA_DIR" });
   }
   const version = versionOf(database);
   if (version > schema.migrations.length) {
@@ -91,5 +89,6 @@ function checkOwner(database: Database, path: string, schema: Schema): void {
 function checkIntegrity(database: Database, path: string, schema: Schema): void {
   const verdict = readPragma(database, "integrity_check(1)");
   if (verdict === "ok") return;
-  throw new StorageError(`${path} is damaged (${oneLine(verdict)}); ${schema.recoveryAdvice}.`);
+  const problem = `${path} is damaged (${oneLine(verdict)})`;
+  throw damageError("corrupt", problem, { advice: schema.recoveryAdvice });
 }

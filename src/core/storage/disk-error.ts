@@ -1,13 +1,21 @@
 /** Translates SQLite and system errors into messages that tell the operator what to do. */
 import { SQLiteError } from "bun:sqlite";
 import { dirname } from "node:path";
-import { StorageError } from "../contracts/interfaces/storage.ts";
+import { type Damage, StorageError } from "../contracts/interfaces/storage.ts";
 import { adviceFor } from "./refused-access.ts";
 
 /** The advice for a node's file that can't be trusted. */
 export const RECOVERY_ADVICE =
   "move the directory away: the node then starts empty and gets its data from the rest of " +
   "its group (restore a copy of the directory only if no other member has the data)";
+
+export function damageError(
+  damage: Damage,
+  problem: string,
+  { advice = RECOVERY_ADVICE, ...options }: ErrorOptions & { readonly advice?: string } = {},
+): StorageError {
+  return new StorageError(`${problem}; ${advice}.`, { ...options, damage, problem });
+}
 
 /** A row whose checksum does not match its contents. `message` identifies the row. */
 export class DamagedRow extends Error {}
@@ -31,7 +39,9 @@ export function toStorageError(
   path: string,
   recoveryAdvice = RECOVERY_ADVICE,
 ): unknown {
-  const message = messageOf(error, path, recoveryAdvice);
+  const problem = corruptionOf(error, path);
+  if (problem) return damageError("corrupt", problem, { advice: recoveryAdvice, cause: error });
+  const message = messageOf(error, path);
   return message === undefined ? error : new StorageError(message, { cause: error });
 }
 
@@ -41,15 +51,25 @@ export function toOpeningError(
   path: string,
   recoveryAdvice = RECOVERY_ADVICE,
 ): unknown {
-  if (!(error instanceof SQLiteError)) return toStorageError(error, path, recoveryAdvice);
-  const damaged = `${path} is damaged (${oneLine(error.message)}); ${recoveryAdvice}.`;
-  return new StorageError(messageOf(error, path, recoveryAdvice) ?? damaged, { cause: error });
+  const known = toStorageError(error, path, recoveryAdvice);
+  if (!(known instanceof SQLiteError)) return known;
+  const problem = `${path} is damaged (${oneLine(known.message)})`;
+  return damageError("corrupt", problem, { advice: recoveryAdvice, cause: error });
 }
 
-function messageOf(error: unknown, path: string, recoveryAdvice: string): string | undefined {
+function corruptionOf(error: unknown, path: string): string | undefined {
   if (error instanceof DamagedRow) {
-    return `${path} is damaged (${error.message} failed verification); ${recoveryAdvice}.`;
+    return `${path} is damaged (${error.message} failed verification)`;
   }
+  if (!(error instanceof SQLiteError)) return undefined;
+  const problems: Record<string, string> = {
+    CORRUPT: `${path} is damaged (${error.code}: ${oneLine(error.message)})`,
+    NOTADB: `${path} is not a kvnode database, or its header is damaged`,
+  };
+  return problems[primaryCodeOf(error)];
+}
+
+function messageOf(error: unknown, path: string): string | undefined {
   if (!(error instanceof SQLiteError)) return systemMessageOf(error, path);
   const detail = `${error.code}: ${oneLine(error.message)}`;
   const unwritable = `${path} can't be written (${detail}); check its owner and mount options.`;
@@ -66,8 +86,6 @@ function messageOf(error: unknown, path: string, recoveryAdvice: string): string
     NOMEM: `There is not enough memory to use ${path} (${detail}); free some, or raise the limit.`,
     BUSY: locked,
     LOCKED: locked,
-    CORRUPT: `${path} is damaged (${detail}); ${recoveryAdvice}.`,
-    NOTADB: `${path} is not a kvnode database, or its header is damaged; ${recoveryAdvice}.`,
   };
   return messages[primaryCodeOf(error)];
 }

@@ -164,6 +164,14 @@ export function findLogRecord(
   return { number: bytes.readDoubleLE(at + 16), end };
 }
 
+/** Whether that record was written at this offset, even if a field of its header is damaged. */
+export function resemblesRecord(bytes: Buffer, at: number, expected: LogStart): boolean {
+  const found = spanIdAt(bytes, at);
+  if (found === undefined) return false;
+  const isInSpan = found.salt === expected.salt && found.span === expected.span;
+  return isInSpan || bytes.readDoubleLE(at + 16) === expected.number;
+}
+
 /** Decodes the changes of a record that `findLogRecord` has verified. */
 export function readChanges(bytes: Buffer, at: number): LoggedChange[] {
   const from = new ByteReader(bytes);

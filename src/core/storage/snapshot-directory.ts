@@ -1,13 +1,13 @@
 /** The files `kvnode.snapshot-NAME` in a data directory. */
-import { closeSync, constants, existsSync, readSync, statSync } from "node:fs";
+import { closeSync, constants, readSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { DATABASE_FILE } from "#base/data-names.ts";
 import { openFile } from "#base/net/open-files.ts";
-import { type Directory, StorageError } from "../contracts/interfaces/storage.ts";
+import type { Directory, StorageError } from "../contracts/interfaces/storage.ts";
 import { COMMIT_ROOM_BYTES, freeDiskBytes } from "./compaction.ts";
 import { removeQuietly, SNAPSHOT_PREFIX, snapshotsIn } from "./data-directory.ts";
-import { RECOVERY_ADVICE, toStorageError } from "./disk-error.ts";
+import { damageError, toStorageError } from "./disk-error.ts";
 import { own, syncDirectory, syncFile } from "./drive.ts";
 
 export function snapshotPathOf(directory: string, name: string): string {
@@ -19,8 +19,12 @@ export function snapshotDirectory(directory: string): Directory {
   const pathOf = (name: string) => snapshotPathOf(directory, name);
 
   function damaged(name: string): StorageError {
-    const problem = existsSync(pathOf(name)) ? "damaged" : "missing";
-    return new StorageError(`${pathOf(name)} holds data and is ${problem}; ${RECOVERY_ADVICE}.`);
+    return damageError("corrupt", `${pathOf(name)} holds data and is damaged`);
+  }
+
+  /** A file is synced before a record names it, so only an earlier copy of it lacks bytes. */
+  function lacking(name: string, how: "missing" | "incomplete"): StorageError {
+    return damageError("mismatch", `${pathOf(name)} holds data and is ${how}`);
   }
 
   function withFile(name: string, flags: number, use: (handle: number) => void): void {
@@ -33,7 +37,7 @@ export function snapshotDirectory(directory: string): Directory {
       }
     } catch (error) {
       const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
-      throw isMissing ? damaged(name) : toStorageError(error, pathOf(name));
+      throw isMissing ? lacking(name, "missing") : toStorageError(error, pathOf(name));
     }
   }
 
@@ -56,7 +60,8 @@ export function snapshotDirectory(directory: string): Directory {
     read(name, position, length) {
       const bytes = Buffer.allocUnsafeSlow(length);
       withFile(name, constants.O_RDONLY, (handle) => {
-        if (readSync(handle, bytes, 0, length, position) < length) throw damaged(name);
+        const found = readSync(handle, bytes, 0, length, position);
+        if (found < length) throw lacking(name, "incomplete");
       });
       return bytes;
     },

@@ -45,7 +45,8 @@ export function startupStep<T>(start: () => T): T {
 /** Throws the error of a startup step, as a CommandError if it is an expected one. */
 export function failStartup(error: unknown): never {
   if (!(error instanceof Error) || !EXPECTED.some((kind) => error instanceof kind)) throw error;
-  throw new CommandError(error.message, isTemporary(error) ? EXIT.temporary : EXIT.usage);
+  const exitCode = isTemporary(error) ? EXIT.temporary : EXIT.usage;
+  throw new CommandError(error.message, exitCode, { cause: error });
 }
 
 function isTemporary(error: Error): boolean {

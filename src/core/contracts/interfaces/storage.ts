@@ -138,7 +138,29 @@ export interface DraftFile {
 
 export type CreateFile = (name: string) => DraftFile;
 
-/** The disk is full or failing. The message tells the operator what to do. */
+/**
+ * What is wrong with the contents of a data directory. With a `mismatch`, the files are intact, but
+ * do not belong together or are not all there, as in a copy of a running node. No crash, power
+ * failure or flipped bit causes a mismatch.
+ */
+export type Damage = "mismatch" | "corrupt";
+
+interface StorageErrorOptions extends ErrorOptions {
+  readonly damage?: Damage;
+  readonly problem?: string;
+}
+
+/** The disk is full or failing, or its files are unusable. The message says what to do. */
 export class StorageError extends Error {
   override readonly name = "StorageError";
+  /** Undefined unless the contents of the files are at fault. */
+  readonly damage: Damage | undefined;
+  /** With `damage`, this is the message without its advice and without a period. */
+  readonly problem: string;
+
+  constructor(message: string, options: StorageErrorOptions = {}) {
+    super(message, options);
+    this.damage = options.damage;
+    this.problem = options.problem ?? message;
+  }
 }

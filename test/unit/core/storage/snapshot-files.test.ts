@@ -186,7 +186,7 @@ describe("a node refuses to start, and leaves its files", () => {
     const directory = withTwoFiles();
     for (const length of [600, 512, 4, 0]) {
       truncateSync(fileIn(directory), length);
-      expect(refusalIn(directory)).toBe(sentence(directory));
+      expect(refusalIn(directory)).toBe(sentence(directory, "incomplete"));
       using node = new SnapshotNode(directory);
       expect(refusalOf(() => node.files.load())).toBe(sentence(directory));
     }
