@@ -20,6 +20,19 @@ export interface Section {
   readonly end: number;
 }
 
+/** Yields each command, and returns where the last whole command or transaction ends. */
+export function* scanCommands(section: Section) {
+  const reader = new CommandReader(section);
+  let multiOffset: number | undefined;
+  for (let args = reader.next(); args !== undefined; args = reader.next()) {
+    const name = args.length === 1 ? args[0]?.toUpperCase() : "";
+    if (name === "MULTI") multiOffset ??= reader.offset;
+    else if (name === "EXEC") multiOffset = undefined;
+    else yield { args, offset: reader.offset };
+  }
+  return { end: multiOffset ?? reader.offset, isInMulti: multiOffset !== undefined };
+}
+
 export class CommandReader {
   /** Where the latest command starts. After the last, it is below the end if the next is torn. */
   offset: number;

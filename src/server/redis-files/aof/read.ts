@@ -1,14 +1,15 @@
 /** Replays append-only files, and gives their final state as RedisRecords; see DESIGN.md. */
-import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import { closeSync, openSync, readSync } from "node:fs";
 import type { StopSignal } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
 import { ReplyError } from "../../redis/resp/reply.ts";
 import { type RdbOptions, type RdbSummary, readRdb, verifyRdb } from "../rdb/read.ts";
 import { type Dialect, RedisFileError, type RedisRecord } from "../records.ts";
-import { CommandReader, REPAIR_ADVICE, type Section } from "./commands.ts";
+import { CommandReader, REPAIR_ADVICE, type Section, scanCommands } from "./commands.ts";
 import { CommandFailure } from "./failure.ts";
 import { type AppendOnlyFiles, inFile } from "./find.ts";
 import type { KeyspaceOptions } from "./keyspace.ts";
+import { dataEndOf } from "./marker.ts";
 import { Replay } from "./replay.ts";
 import { isSpillError } from "./spill.ts";
 
@@ -29,6 +30,8 @@ export interface AppendOnlyState extends Disposable {
   readonly dialect: Dialect | undefined;
   /** How much of the last file was dropped as torn. */
   readonly droppedBytes: number;
+  /** Whether kvnode has marked the files as lacking writes. The marker itself is skipped. */
+  readonly isMarked: boolean;
   /** Yields each key once, with the databases in any order. It may be called again. */
   records(): Generator<RedisRecord>;
 }
@@ -56,6 +59,7 @@ export async function readAppendOnly(
 class Reading implements AppendOnlyState {
   dialect: Dialect | undefined;
   droppedBytes = 0;
+  isMarked = false;
   readonly #files: AppendOnlyFiles;
   readonly #options: AppendOnlyOptions & KeyspaceOptions;
   readonly #replay: Replay;
@@ -83,7 +87,9 @@ class Reading implements AppendOnlyState {
       const isBase = file === 0 && this.#hasBase;
       if (isBase && !this.#rdbOptions.isPreamble) continue;
       const start = isBase ? verifyRdb(fd, this.#rdbOptions).end : 0;
-      sections.set(file, yield* this.#scan({ fd, start, end: fstatSync(fd).size }));
+      const { end, isMarked } = dataEndOf(fd);
+      this.isMarked ||= isMarked;
+      sections.set(file, yield* this.#scan({ fd, start, end }));
     }
     this.#file = 0;
     const base = this.#base();
@@ -136,20 +142,17 @@ class Reading implements AppendOnlyState {
 
   /** Checks the format, and returns the part with whole commands and transactions. */
   *#scan(section: Section): Generator<undefined, Section> {
-    const reader = new CommandReader(section);
-    let multiOffset: number | undefined;
-    for (let args = reader.next(); args !== undefined; args = reader.next()) {
-      const name = args.length === 1 ? args[0]?.toUpperCase() : "";
-      if (name === "MULTI") multiOffset ??= reader.offset;
-      else if (name === "EXEC") multiOffset = undefined;
-      else if (this.#hasBase) this.#replay.announce(args);
+    const commands = scanCommands(section);
+    let next = commands.next();
+    for (; !next.done; next = commands.next()) {
+      if (this.#hasBase) this.#replay.announce(next.value.args);
       yield;
     }
-    const end = multiOffset ?? reader.offset;
+    const { end, isInMulti } = next.value;
     if (end === section.end) return section;
     const isLast = this.#file === this.#fds.length - 1;
     if (!isLast || !this.#options.loadsTruncated) {
-      const what = multiOffset === undefined ? "command" : "transaction";
+      const what = isInMulti ? "transaction" : "command";
       const advice = isLast
         ? REPAIR_ADVICE
         : "later files build on it, so restore it from a backup";
@@ -160,7 +163,7 @@ class Reading implements AppendOnlyState {
   }
 }
 
-function isRdb(fd: number): boolean {
+export function isRdb(fd: number): boolean {
   const start = Buffer.alloc(6);
   readSync(fd, start, 0, start.length, 0);
   return /^(REDIS|VALKEY)/.test(start.toString("latin1"));

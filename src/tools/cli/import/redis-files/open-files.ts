@@ -35,6 +35,12 @@ export async function openRecords(
         `last ${count(state.droppedBytes, "byte")} are left out.`,
     );
   }
+  if (state.isMarked) {
+    printNote(
+      "Warning: kvnode has accepted writes that these append-only files lack. To get those " +
+        "writes too, export them from the running node with kvnode export.",
+    );
+  }
   return () => state.records();
 }
 
