@@ -81,10 +81,11 @@ const LAYERS = {
   logging: { to: ["utilities"], outside: true },
   scheduling: { to: ["utilities"] },
   net: { to: ["scheduling", "utilities"], outside: true },
+  files: { to: ["net", "utilities"], outside: true },
   memory: { to: ["net", "scheduling", "utilities"], outside: true },
   links: { to: SHARED },
   watching: { to: SHARED },
-  storage: { to: ["net", ...SHARED], outside: true },
+  storage: { to: ["files", "net", ...SHARED], outside: true },
   controller: { to: SHARED },
   replication: { to: ["links", "watching", ...SHARED] },
   routing: { to: ["replication", "engine", "links", ...SHARED] },
@@ -347,6 +348,7 @@ module.exports = {
       from: { path: inside("cli", "lab") },
       to: [
         inside("cli", "lab", "diagnosis", "client", "net", "logging", "utilities", "config"),
+        inside("files"),
         // Pure helpers shared with the server, such as key placement and the backup format.
         "^src/core/contracts/(protocol/placement|interfaces/forward-port|api/backup)\\.ts$",
         "^src/server/contracts/quorum-risk\\.ts$",

@@ -98,6 +98,15 @@ describe("project conventions", () => {
     expect(linesWhere(files, (line) => READS_MESSAGE.test(line), false)).toEqual([]);
   });
 
+  test("one module syncs files, because each system has its own rules for that", () => {
+    const usesFiles = (file: string) => /"node:fs(\/promises)?"|\/disk\.ts"/.test(read(file));
+    const syncs = /\bf(data)?sync(Sync)?\b|\.(data)?sync\(\)|\bflush: true/;
+    const lines = linesWhere(filesIn("src").filter(usesFiles), (line) => syncs.test(line), false);
+    expect([...new Set(lines.map((line) => line.split(":")[0]))]).toEqual([
+      "src/base/files/drive.ts",
+    ]);
+  });
+
   test("the sliced work of an HTTP request stops with that request", () => {
     const files = [...filesIn("src/server/http"), ...filesIn("src/core/routing", "pull.ts")];
     expect(linesWhere(files, (line) => line.includes("UNSTOPPABLE"))).toEqual([]);

@@ -6,10 +6,10 @@
 
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
+import { syncDirectory } from "#base/files/drive.ts";
 import { logPathsOf } from "./data-directory.ts";
 import { allocateAligned, BLOCK_BYTES, DirectFile } from "./direct-file.ts";
 import { DamagedRow, damageError } from "./disk-error.ts";
-import { syncDirectory } from "./drive.ts";
 import {
   findLogRecord,
   finishRecord,

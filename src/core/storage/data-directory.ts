@@ -18,10 +18,10 @@ import {
 import { dirname, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { DATABASE_FILE } from "#base/data-names.ts";
+import { syncDirectory } from "#base/files/drive.ts";
 import { StorageError } from "../contracts/interfaces/storage.ts";
 import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
 import { damageError, toOpeningError } from "./disk-error.ts";
-import { syncDirectory } from "./drive.ts";
 import { checkAccess, withAdvice } from "./refused-access.ts";
 import { migrate, NODE_SCHEMA, type Schema } from "./schema.ts";
 import { removeWal } from "./wal.ts";

@@ -2,9 +2,9 @@
 
 import { Database } from "bun:sqlite";
 import { dirname } from "node:path";
+import { FLUSHES_DRIVE, syncDirectory } from "#base/files/drive.ts";
 import { StorageError } from "../contracts/interfaces/storage.ts";
 import { damageError, oneLine, toOpeningError } from "./disk-error.ts";
-import { FLUSHES_DRIVE, syncDirectory } from "./drive.ts";
 import { migrate, NODE_SCHEMA, readPragma, SCHEMAS, type Schema, versionOf } from "./schema.ts";
 import { CHECKPOINT_PAGES } from "./transactions.ts";
 import { rewriteWal } from "./wal.ts";

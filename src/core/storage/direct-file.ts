@@ -4,9 +4,9 @@
  * saves a fifth of a commit's CPU time and a tenth of its latency.
  */
 import { ptr } from "bun:ffi";
-import { closeSync, constants, fdatasyncSync, ftruncateSync, writeSync } from "node:fs";
+import { closeSync, constants, ftruncateSync, writeSync } from "node:fs";
+import { own, syncData } from "#base/files/drive.ts";
 import { openFile } from "#base/net/open-files.ts";
-import { own } from "./drive.ts";
 
 /** O_DIRECT requires file offsets, lengths and memory addresses to be multiples of this. */
 export const BLOCK_BYTES = 512;
@@ -34,7 +34,7 @@ export class DirectFile {
   /** Returns once the bytes are durable. Their length and position must be whole blocks. */
   write(bytes: Uint8Array, position: number): void {
     own.write(this.#handle, bytes, position);
-    if (!this.#direct) fdatasyncSync(this.#handle);
+    if (!this.#direct) syncData(this.#handle);
   }
 
   /** Shortens the file. This need not be durable. */

@@ -3,7 +3,9 @@
  * separate file. The system releases it when the process exits, even on kill -9, and a node that is
  * locked out can still read the holder's name from the file.
  */
-import { Database } from "bun:sqlite";
+import { Database, SQLiteError } from "bun:sqlite";
+import { randomUUID } from "node:crypto";
+import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { StorageError } from "../contracts/interfaces/storage.ts";
@@ -47,9 +49,16 @@ export function lockDirectory(
 
 function refusalOf(error: unknown, path: string, database: Database | undefined): unknown {
   const code = primaryCodeOf(error);
+  const holder = holderIn(database);
+  if (isLockFailure(error) && holder === "" && lacksLocks(path)) {
+    return new StorageError(
+      `The volume that holds ${dirname(path)} does not support file locks, which kvnode needs; ` +
+        "enable them (for NFS, start its lock service), or use another volume.",
+    );
+  }
   if (code === "BUSY") {
     return new StorageError(
-      `The directory ${dirname(path)} is in use${holderIn(database)}; stop that node, or give ` +
+      `The directory ${dirname(path)} is in use${holder}; stop that node, or give ` +
         "this one its own DATA_DIR.",
     );
   }
@@ -57,6 +66,24 @@ function refusalOf(error: unknown, path: string, database: Database | undefined)
     return new StorageError(`${path} is not a kvnode lock file; remove it.`, { cause: error });
   }
   return toOpeningError(error, path);
+}
+
+function isLockFailure(error: unknown): boolean {
+  return error instanceof SQLiteError && /^SQLITE_(BUSY|IOERR_\w*LOCK)$/.test(error.code ?? "");
+}
+
+/** SQLite reports ENOLCK like a lock that is taken, so this tries a file that nobody else knows. */
+function lacksLocks(lockPath: string): boolean {
+  const path = `${lockPath}-${randomUUID()}`;
+  try {
+    using probe = new Database(path, { create: true, readwrite: true });
+    probe.run("PRAGMA user_version");
+    return false;
+  } catch (error) {
+    return isLockFailure(error);
+  } finally {
+    attempt(() => rmSync(path));
+  }
 }
 
 /** Returns nothing if the holder is still writing its name. */

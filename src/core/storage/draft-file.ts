@@ -3,8 +3,8 @@
 import { closeSync, mkdtempSync, openSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { own, syncDirectory, syncFile } from "#base/files/drive.ts";
 import type { CreateFile, DraftFile } from "../contracts/interfaces/storage.ts";
-import { own, syncDirectory, syncFile } from "./drive.ts";
 import { withAdvice } from "./refused-access.ts";
 
 /** Creates files in the data directory, or else in a private temporary one. */

@@ -3,8 +3,8 @@
  * which is verified before any of its bytes is used, so damage can't cause a huge allocation.
  */
 import { readSync } from "node:fs";
+import { own } from "#base/files/drive.ts";
 import type { ImageReader, ImageWriter } from "../entries/formats/image.ts";
-import { own } from "./drive.ts";
 
 /** A frame stays in the CPU cache between being copied and hashed. */
 export const FRAME_BYTES = 256 * 1024;

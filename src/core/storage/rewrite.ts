@@ -8,11 +8,11 @@
 
 import { Database } from "bun:sqlite";
 import { chmodSync, statSync } from "node:fs";
+import { syncPath } from "#base/files/drive.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import { entrySizeOf } from "../entries/formats/packed-entry.ts";
 import { compareKeys } from "../entries/keys/key-order.ts";
 import { removeUnfinished, unfinishedPathOf } from "./data-directory.ts";
-import { syncPath } from "./drive.ts";
 import { type EntryRows, ROW_BYTES } from "./entry-table.ts";
 import { NODE_SCHEMA, raise } from "./schema.ts";
 import { type Mirror, rowsOf, type Tables } from "./tables.ts";

@@ -3,12 +3,12 @@ import { closeSync, constants, readSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { DATABASE_FILE } from "#base/data-names.ts";
+import { own, syncDirectory, syncFile } from "#base/files/drive.ts";
 import { openFile } from "#base/net/open-files.ts";
 import type { Directory, StorageError } from "../contracts/interfaces/storage.ts";
 import { COMMIT_ROOM_BYTES, freeDiskBytes } from "./compaction.ts";
 import { removeQuietly, SNAPSHOT_PREFIX, snapshotsIn } from "./data-directory.ts";
 import { damageError, toStorageError } from "./disk-error.ts";
-import { own, syncDirectory, syncFile } from "./drive.ts";
 
 export function snapshotPathOf(directory: string, name: string): string {
   return join(directory, SNAPSHOT_PREFIX + name);

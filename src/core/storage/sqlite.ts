@@ -3,6 +3,7 @@
  * that are not in it yet. When `commit` returns, the changes are synced to disk.
  */
 
+import { FLUSHES_DRIVE } from "#base/files/drive.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import {
   type Compacting,
@@ -24,7 +25,6 @@ import { openDataDirectory, removeImage, replaceDatabase } from "./data-director
 import { type DirectoryOptions, openDatabase } from "./database.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
 import { DamagedRow, isDamage, toOpeningError, toStorageError } from "./disk-error.ts";
-import { FLUSHES_DRIVE } from "./drive.ts";
 import { removeLeftovers } from "./leftovers.ts";
 import type { LoggedChange } from "./log-record.ts";
 import { LoggedCommits, spanBytesFor } from "./logged-commits.ts";

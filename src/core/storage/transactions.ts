@@ -8,8 +8,8 @@
  * sync, and the caller rewrites the rest after it reopens the database.
  */
 import { type Database, SQLiteError, type Statement } from "bun:sqlite";
+import { FLUSHES_DRIVE } from "#base/files/drive.ts";
 import { invariant } from "#base/invariant.ts";
-import { FLUSHES_DRIVE } from "./drive.ts";
 import { readPragma } from "./schema.ts";
 import { cutWal, syncWal } from "./wal.ts";
 

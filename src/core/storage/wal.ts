@@ -7,7 +7,7 @@
  */
 
 import { closeSync, existsSync, openSync, readSync, rmSync, statSync, truncateSync } from "node:fs";
-import { own, syncFile, syncPath } from "./drive.ts";
+import { own, syncFile, syncPath } from "#base/files/drive.ts";
 
 const HEADER_BYTES = 32;
 const FRAME_HEADER_BYTES = 24;

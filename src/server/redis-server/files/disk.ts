@@ -4,6 +4,7 @@
  */
 import { constants, readdirSync, statSync, writeFileSync } from "node:fs";
 import { copyFile, mkdir, open, rename, rm, writeFile } from "node:fs/promises";
+import { syncInBackground } from "#base/files/drive.ts";
 
 export const disk = {
   create: (path: string) => open(path, "w"),
@@ -15,12 +16,8 @@ export const disk = {
   makeDirectory: (path: string) => mkdir(path, { recursive: true }),
   rename: (from: string, to: string) => rename(from, to),
   remove: (path: string) => rm(path, { recursive: true, force: true }),
-  /** For a file or directory. Windows syncs neither through a handle for reading. */
-  async sync(path: string): Promise<void> {
-    if (process.platform === "win32") return;
-    await using handle = await open(path, "r");
-    await handle.sync();
-  },
+  /** For a file or directory. */
+  sync: syncInBackground,
 };
 
 /** The names in a directory. A missing one has none. */

@@ -1,5 +1,6 @@
 /** Writes a snapshot as RDB files, in steps between which clients are served. */
 import type { FileHandle } from "node:fs/promises";
+import { writeBack } from "#base/files/drive.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { RdbWriter, type RdbWriterOptions } from "../../redis-files/rdb/write.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
@@ -43,7 +44,7 @@ export async function writeSnapshot(
     await writeAll(files, chunks.splice(0), written);
     written = encoded;
     if (isUrgent || written < synced + SYNC_BYTES) return;
-    for (const file of files) await file.datasync();
+    for (const file of files) await writeBack(file);
     synced = written;
   }
   const writer = new RdbWriter({ dialect, loadedVersion, write });

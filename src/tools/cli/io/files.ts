@@ -4,6 +4,7 @@ import * as fs from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { succeeds } from "#base/attempt.ts";
 import { CommandError, UsageError } from "#base/exit-code.ts";
+import { syncDirectory, syncFile } from "#base/files/drive.ts";
 import { codeOfSignal, stopSignals } from "#base/stop-signals.ts";
 
 /** Keeps the temporary name within the 255 bytes that file systems allow. */
@@ -43,9 +44,11 @@ export class DraftFile {
 
   /** Puts the file in place; when this returns, it survives a power cut. */
   commit(): void {
-    fs.fsyncSync(this.fd);
+    syncFile(this.fd);
     fs.renameSync(this.#path, this.#target);
-    syncDirectory(dirname(this.#target));
+    const directory = dirname(this.#target);
+    // A drop box can be written but not opened.
+    if (succeeds(() => fs.accessSync(directory, fs.constants.R_OK))) syncDirectory(directory);
   }
 
   /** Closes the file, and removes it unless it was committed. */
@@ -71,27 +74,6 @@ export class DraftFile {
   #stopListening(): void {
     process.off("exit", this.#remove);
     for (const signal of this.#signals) process.off(signal, this.#interrupt);
-  }
-}
-
-/** Syncs a descriptor, unless it is of a kind that has nothing to sync, such as a pipe. */
-export function syncIfPossible(fd: number): void {
-  try {
-    fs.fsyncSync(fd);
-  } catch (error) {
-    const { code = "" } = error as NodeJS.ErrnoException;
-    if (!/^(EINVAL|ENOTSUP|EBADF|EPERM|EISDIR)$/.test(code)) throw error;
-  }
-}
-
-function syncDirectory(path: string): void {
-  // A drop box can be written but not opened.
-  if (!succeeds(() => fs.accessSync(path, fs.constants.R_OK))) return;
-  const fd = fs.openSync(path, "r");
-  try {
-    syncIfPossible(fd);
-  } finally {
-    fs.closeSync(fd);
   }
 }
 

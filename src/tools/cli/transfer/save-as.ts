@@ -9,7 +9,8 @@ import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
 import { constants, createGzip, createZstdCompress } from "node:zlib";
 import { CommandError, UsageError } from "#base/exit-code.ts";
-import { DraftFile, resolveLinks, syncIfPossible, writeError } from "../io/files.ts";
+import { syncIfPossible } from "#base/files/drive.ts";
+import { DraftFile, resolveLinks, writeError } from "../io/files.ts";
 import { onClosedOutput } from "../io/output.ts";
 
 type Content = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;

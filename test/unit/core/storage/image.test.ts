@@ -2,13 +2,13 @@
 import { beforeAll, expect, spyOn, test } from "bun:test";
 import fs from "node:fs";
 import { join } from "node:path";
+import { own } from "#base/files/drive.ts";
 import { YoungGarbage } from "#base/memory/young-garbage.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { levelChange } from "#core/contracts/interfaces/storage.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { holdingOf } from "#core/replication/holding.ts";
-import { own } from "#core/storage/drive.ts";
 import { writeImage } from "#core/storage/image-file.ts";
 import { FRAME_BYTES } from "#core/storage/image-stream.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";

@@ -4,10 +4,10 @@
  */
 import { afterAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import { own } from "#base/files/drive.ts";
 import { type Random, randomBelow } from "#base/random.ts";
 import type { RecordChange } from "#core/contracts/interfaces/controller-store.ts";
 import { type GroupChange, levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
-import { own } from "#core/storage/drive.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { openControllerStore } from "#core/storage/sqlite-controller.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";

@@ -1,11 +1,13 @@
 /** Storage under the rules that Windows has for syncs. */
 import { expect, spyOn, test } from "bun:test";
 import * as fs from "node:fs";
+import * as promises from "node:fs/promises";
 import { join } from "node:path";
 import { succeeds } from "#base/attempt.ts";
 import { filesIn } from "#core/storage/draft-file.ts";
 import { snapshotDirectory } from "#core/storage/snapshot-directory.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
+import { disk } from "#server/redis-server/files/disk.ts";
 import { replaceFile } from "#tools/cli/io/files.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { compact, EAGER, keptIn } from "./node-files.ts";
@@ -47,4 +49,15 @@ test("no directory and no read-only file has to be synced", () => {
   replaceFile(path, "second", 0o600);
   expect(fs.readFileSync(path, "utf8")).toBe("second");
   expect(fs.fsyncSync).toHaveBeenCalled();
+});
+
+test("a save syncs its file through a handle for writing, and skips the directory", async () => {
+  const directory = newDirectory();
+  const path = join(directory, "dump.rdb");
+  fs.writeFileSync(path, "");
+  using _ = pretendWindows();
+  using opened = spyOn(promises, "open");
+  await disk.sync(path);
+  await disk.sync(directory);
+  expect(opened.mock.calls).toEqual([[path, "r+"]]);
 });

@@ -5,7 +5,7 @@
 import { cc, JSCallback, type Pointer } from "bun:ffi";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { own } from "#core/storage/drive.ts";
+import { own } from "#base/files/drive.ts";
 
 export interface SystemCalls {
   /** Reports a write. The bytes are in the file, but may not be on the disk yet. */
